@@ -24,7 +24,7 @@ type job struct {
 }
 
 // goBuildEnvironment replaces the caller's settings that would change what is built, or whether it can be.
-var goBuildEnvironment = []string{"CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off", "GO111MODULE=on", "GOOS=", "GOARCH=", "GOEXPERIMENT="}
+var goBuildEnvironment = []string{"GOFLAGS=", "GOWORK=off", "GO111MODULE=on", "GOOS=", "GOARCH=", "GOEXPERIMENT="}
 
 func (j job) run() error {
 	if j.tool.make != nil {
@@ -36,8 +36,8 @@ func (j job) run() error {
 	return err
 }
 
-// buildFlags drop paths, symbols and the state of the repository, none of which a test tool needs, so that the same
-// sources give the same file anywhere.
+// buildFlags affect only the linker. A compiler setting such as -trimpath or CGO_ENABLED=0 would recompile every dependency that
+// the tools share with Ichor.
 func buildFlags(t tool, version string) []string {
 	ldflags := []string{"-s", "-w"}
 	major, minor := majorMinor(version)
@@ -49,7 +49,7 @@ func buildFlags(t tool, version string) []string {
 			"-X", p+".gitTreeState=clean",
 		)
 	}
-	return []string{"-mod=readonly", "-trimpath", "-buildvcs=false", "-ldflags=" + strings.Join(ldflags, " ")}
+	return []string{"-mod=readonly", "-buildvcs=false", "-ldflags=" + strings.Join(ldflags, " ")}
 }
 
 func majorMinor(version string) (major, minor string) {
