@@ -91,10 +91,11 @@ linters:
           files:
             - "${base-path}/internal/etcd/**"
             - "${base-path}/internal/rollout/**"
-            - "${base-path}/internal/suggest/**"
-            - "${base-path}/internal/yamlsyntax/**"
+            - "${base-path}/internal/nodeops/**"
+            - "${base-path}/internal/text/suggest/**"
+            - "${base-path}/internal/text/yamlsyntax/**"
             - "${base-path}/internal/targeting/**"
-            - "${base-path}/internal/prose/**"
+            - "${base-path}/internal/text/prose/**"
             - "${base-path}/internal/validation/**"
             - "!$test"
           allow:
@@ -105,7 +106,7 @@ linters:
             - github.com/maesh-dev/ichor/internal/etcd
             - github.com/maesh-dev/ichor/internal/expression
             - github.com/maesh-dev/ichor/internal/machineconfig
-            - github.com/maesh-dev/ichor/internal/prose
+            - github.com/maesh-dev/ichor/internal/text/prose
             - github.com/maesh-dev/ichor/internal/rollout
             - github.com/maesh-dev/ichor/internal/secrets
             - github.com/maesh-dev/ichor/internal/storage
@@ -135,7 +136,7 @@ linters:
         pure-with-machinery:
           list-mode: strict
           files:
-            - "${base-path}/internal/convert/**"
+            - "${base-path}/internal/cli/convert/**"
             - "${base-path}/internal/expression/**"
             - "${base-path}/internal/machineconfig/**"
             - "${base-path}/internal/storage/**"
@@ -149,11 +150,11 @@ linters:
             - github.com/maesh-dev/ichor/api
             - github.com/maesh-dev/ichor/internal/expression
             - github.com/maesh-dev/ichor/internal/machineconfig
-            - github.com/maesh-dev/ichor/internal/prose
+            - github.com/maesh-dev/ichor/internal/text/prose
             - github.com/maesh-dev/ichor/internal/secrets
             - github.com/maesh-dev/ichor/internal/storage
-            - github.com/maesh-dev/ichor/internal/suggest
-            - github.com/maesh-dev/ichor/internal/yamlsyntax
+            - github.com/maesh-dev/ichor/internal/text/suggest
+            - github.com/maesh-dev/ichor/internal/text/yamlsyntax
             - github.com/maesh-dev/ichor/internal/targeting
             - github.com/maesh-dev/ichor/internal/version
             - github.com/hashicorp/go-multierror
@@ -234,9 +235,10 @@ linters:
         adapters:
           list-mode: lax
           files:
-            - "${base-path}/internal/clustersecrets/**"
-            - "${base-path}/internal/inputs/**"
+            - "${base-path}/internal/controller/clustersecrets/**"
+            - "${base-path}/internal/controller/inputs/**"
             - "${base-path}/internal/longhorn/**"
+            - "${base-path}/internal/disruption/**"
             - "${base-path}/internal/talos/**"
             - "${base-path}/internal/workload/**"
           deny:
@@ -452,7 +454,7 @@ linters:
         text: "^(optional|required)fields: field \\w+\\.(ObjectMeta|Spec) has a valid zero value"
       - path: _test\.go$
         linters: [kubeapilinter, funlen, gocyclo, unparam]
-      - path-except: ^internal/(convert|etcd|machineconfig|prose|rollout|secrets|storage|targeting|version)/
+      - path-except: ^internal/(cli/convert|etcd|machineconfig|nodeops|text/prose|rollout|secrets|storage|targeting|version)/
         linters: [forbidigo]
         text: "pure:"
       # A comment on a constant of a block, or on a getter, may say what it is without its name.
@@ -469,7 +471,7 @@ linters:
         linters: [staticcheck]
         text: "^SA1019: .*machinery/config/types/v1alpha1"
       # The simulated node answers what older nodes answer, deprecated or not.
-      - path: ^test/talossim/
+      - path: ^test/sim/talossim/
         linters: [staticcheck]
         text: "^SA1019: .*machinery/(api/machine|client|config/types/v1alpha1)"
       - path: _test\.go$

@@ -39,8 +39,8 @@ PROVIDERS := $(foreach p,bootstrap controlplane,$(if $(wildcard api/$(p)/v1alpha
 MANAGERS := $(foreach p,$(PROVIDERS),$(if $(wildcard $(p)/main.go),$(p)))
 WEBHOOKS := $(foreach p,$(MANAGERS),$(if $(wildcard $(p)/webhooks/*.go),$(p)))
 
-INFRASTRUCTURE := test/infrastructure
-LONGHORN := test/longhornsim
+INFRASTRUCTURE := test/sim/infrastructure
+LONGHORN := test/sim/longhornsim
 
 # Every module of the repository but the fixtures, tracked or about to be.
 MODULE_DIRS = $(sort $(dir $(shell git ls-files -co --exclude-standard -- go.mod '*/go.mod' ':!:*/testdata/*')))
@@ -176,9 +176,9 @@ test-unit: ## Tests that need no test tools, with the race detector: the inner l
 
 .PHONY: test-long
 test-long: test-tools ## Tests that find more the longer they run: managers killed at random for TURMOIL, with SEEDS seeds; control planes with real etcd members
-	go test -count=1 -timeout 0 -v ./test/rivals -turmoil $(TURMOIL) -seeds $(SEEDS)
-	go test -count=1 -timeout 0 -v ./test/controlplane -long
-	go test -count=1 -timeout 0 -v ./test/scenario -run Outage -long
+	go test -count=1 -timeout 0 -v ./test/stress -turmoil $(TURMOIL) -seeds $(SEEDS)
+	go test -count=1 -timeout 0 -v ./test/integration/controlplane -long
+	go test -count=1 -timeout 0 -v ./test/framework/scenario -run Outage -long
 	go test -count=1 -timeout 0 ./controlplane/reconcilers/taloscontrolplane -run BootstrapOnce -lives $(LIVES)
 
 .PHONY: test-tools
@@ -239,8 +239,8 @@ REPOSITORY_VERSION ?= $(if $(filter v%,$(VERSION)),$(VERSION),$(shell sed -n 's/
 
 .PHONY: release-manifests
 release-manifests: ## Write the files of release VERSION, with images of REGISTRY, into _artifacts/release
-	go run ./internal/tools/release -version '$(VERSION)' -registry '$(REGISTRY)' -output '$(RELEASE_DIR)'
+	go run ./internal/tools/release/cmd -version '$(VERSION)' -registry '$(REGISTRY)' -output '$(RELEASE_DIR)'
 
 .PHONY: local-repository
 local-repository: ## Write a repository for clusterctl, with images of REGISTRY, and its clusterctl.yaml into _artifacts/repository
-	go run ./internal/tools/release -repository -version '$(REPOSITORY_VERSION)' -registry '$(REGISTRY)' -output '$(REPOSITORY_DIR)'
+	go run ./internal/tools/release/cmd -repository -version '$(REPOSITORY_VERSION)' -registry '$(REGISTRY)' -output '$(REPOSITORY_DIR)'

@@ -17,7 +17,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/consistency"
+	"github.com/maesh-dev/ichor/internal/controller/consistency"
 )
 
 // conflictPause is how long to wait for the cache after somebody else has written first.

@@ -18,7 +18,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
-	"github.com/maesh-dev/ichor/internal/consistency"
+	"github.com/maesh-dev/ichor/internal/controller/consistency"
 )
 
 // deferred has the versions that a next reconcile waits for.

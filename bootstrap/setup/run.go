@@ -22,9 +22,9 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reconcilers/talosconfig"
 	"github.com/maesh-dev/ichor/bootstrap/reconcilers/talosconfigpatch"
 	"github.com/maesh-dev/ichor/bootstrap/webhooks"
-	"github.com/maesh-dev/ichor/internal/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/inputs"
-	"github.com/maesh-dev/ichor/internal/launch"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 

@@ -10,7 +10,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/launch"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
 // slimmer makes small what there is one of for each machine: see launch.Slimmer.

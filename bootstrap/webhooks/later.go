@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/webhook"
 	"github.com/maesh-dev/ichor/internal/targeting"
-	"github.com/maesh-dev/ichor/internal/validating"
 )
 
 // around looks at what there is beside an object. Its reader is the manager's cache.
@@ -29,7 +29,7 @@ func (a around) clusterConfig(ctx context.Context, before, after *bootstrapv1.Ta
 		return nil
 	}
 
-	return validating.GoneEtcdFlags(ctx, a.reader, after.Namespace, field, func(patch *bootstrapv1.TalosConfigPatch) bool {
+	return webhook.GoneEtcdFlags(ctx, a.reader, after.Namespace, field, func(patch *bootstrapv1.TalosConfigPatch) bool {
 		return slices.ContainsFunc(clusters.Items, func(cluster clusterv1.Cluster) bool {
 			return targets(after.Spec.ClusterTargeting, &cluster) && targets(patch.Spec.ClusterTargeting, &cluster)
 		})
@@ -47,14 +47,14 @@ func laterEtcdIn(config *bootstrapv1.TalosClusterConfig) string {
 	talos := &config.Spec.Talos
 
 	switch {
-	case validating.NeedsLaterEtcd(talos.Version):
+	case webhook.NeedsLaterEtcd(talos.Version):
 		return "spec.talos.version"
-	case validating.NeedsLaterEtcd(talos.ConfigContract):
+	case webhook.NeedsLaterEtcd(talos.ConfigContract):
 		return "spec.talos.configContract"
 	}
 
 	for i := range talos.Pools {
-		if validating.NeedsLaterEtcd(talos.Pools[i].Version) {
+		if webhook.NeedsLaterEtcd(talos.Pools[i].Version) {
 			return "spec.talos.pools[" + talos.Pools[i].Name + "].version"
 		}
 	}

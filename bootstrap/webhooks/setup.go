@@ -8,7 +8,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/validating"
+	"github.com/maesh-dev/ichor/internal/controller/webhook"
 	"github.com/maesh-dev/ichor/internal/validation"
 )
 
@@ -22,24 +22,24 @@ import (
 
 // SetupWithManager registers the webhooks of all kinds with the manager's webhook server.
 func SetupWithManager(mgr ctrl.Manager) error {
-	room, beside := validating.NewRoom(), around{mgr.GetClient()}
+	room, beside := webhook.NewRoom(), around{mgr.GetClient()}
 
 	return errors.Join(
-		validating.Register(mgr, &bootstrapv1.TalosConfig{}, validating.Validator[*bootstrapv1.TalosConfig]{
+		webhook.Register(mgr, &bootstrapv1.TalosConfig{}, webhook.Validator[*bootstrapv1.TalosConfig]{
 			Room: room, Look: validation.TalosConfig, Spec: func(o *bootstrapv1.TalosConfig) any { return o.Spec }, Change: changeOfTalosConfig,
 		}),
-		validating.Register(mgr, &bootstrapv1.TalosConfigTemplate{}, validating.Validator[*bootstrapv1.TalosConfigTemplate]{
+		webhook.Register(mgr, &bootstrapv1.TalosConfigTemplate{}, webhook.Validator[*bootstrapv1.TalosConfigTemplate]{
 			Room: room, Look: validation.TalosConfigTemplate, Spec: func(o *bootstrapv1.TalosConfigTemplate) any { return o.Spec },
-			Change: validating.ChangeOfTemplate[*bootstrapv1.TalosConfigTemplate],
+			Change: webhook.ChangeOfTemplate[*bootstrapv1.TalosConfigTemplate],
 		}),
-		validating.Register(mgr, &bootstrapv1.TalosClusterConfig{}, validating.Validator[*bootstrapv1.TalosClusterConfig]{
+		webhook.Register(mgr, &bootstrapv1.TalosClusterConfig{}, webhook.Validator[*bootstrapv1.TalosClusterConfig]{
 			Room: room, Look: validation.TalosClusterConfig, Spec: func(o *bootstrapv1.TalosClusterConfig) any { return o.Spec },
 			Change: changeOfClusterConfig, Around: beside.clusterConfig,
 		}),
-		validating.Register(mgr, &bootstrapv1.TalosConfigPatch{}, validating.Validator[*bootstrapv1.TalosConfigPatch]{
+		webhook.Register(mgr, &bootstrapv1.TalosConfigPatch{}, webhook.Validator[*bootstrapv1.TalosConfigPatch]{
 			Room: room, Look: validation.TalosConfigPatch, Spec: func(o *bootstrapv1.TalosConfigPatch) any { return o.Spec },
 		}),
-		validating.Register(mgr, &bootstrapv1.TalosStorage{}, validating.Validator[*bootstrapv1.TalosStorage]{
+		webhook.Register(mgr, &bootstrapv1.TalosStorage{}, webhook.Validator[*bootstrapv1.TalosStorage]{
 			Room: room, Look: validation.TalosStorage, Spec: func(o *bootstrapv1.TalosStorage) any { return o.Spec }, Change: changeOfStorage,
 		}),
 	)

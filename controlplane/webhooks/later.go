@@ -11,8 +11,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/webhook"
 	"github.com/maesh-dev/ichor/internal/targeting"
-	"github.com/maesh-dev/ichor/internal/validating"
 )
 
 // The manager has no cache of patches: they are read live, when a config contract is said that brings another etcd.
@@ -25,7 +25,7 @@ type around struct{ cached, live client.Reader }
 // controlPlane warns of patches that go no further when its machines are to boot a Talos with etcd 3.7.
 func (a around) controlPlane(ctx context.Context, before, after *controlplanev1.TalosControlPlane) []string {
 	now := &after.Spec.TalosConfigSpec
-	if !validating.NeedsLaterEtcd(now.ConfigContract) {
+	if !webhook.NeedsLaterEtcd(now.ConfigContract) {
 		return nil
 	}
 
@@ -45,7 +45,7 @@ func (a around) controlPlane(ctx context.Context, before, after *controlplanev1.
 		return ref.APIGroup != controlplanev1.GroupVersion.Group || ref.Name != after.Name
 	})
 
-	return validating.GoneEtcdFlags(ctx, a.live, after.Namespace, "spec.talosConfigSpec.configContract", func(patch *bootstrapv1.TalosConfigPatch) bool {
+	return webhook.GoneEtcdFlags(ctx, a.live, after.Namespace, "spec.talosConfigSpec.configContract", func(patch *bootstrapv1.TalosConfigPatch) bool {
 		referred := slices.ContainsFunc(now.PatchRefs, func(ref bootstrapv1.PatchReference) bool { return ref.Name == patch.Name })
 
 		return referred || slices.ContainsFunc(own, func(cluster clusterv1.Cluster) bool {

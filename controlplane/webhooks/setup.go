@@ -8,7 +8,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/validating"
+	"github.com/maesh-dev/ichor/internal/controller/webhook"
 	"github.com/maesh-dev/ichor/internal/validation"
 )
 
@@ -19,16 +19,16 @@ import (
 
 // SetupWithManager registers the webhooks of all kinds with the manager's webhook server.
 func SetupWithManager(mgr ctrl.Manager) error {
-	room, beside := validating.NewRoom(), around{cached: mgr.GetClient(), live: mgr.GetAPIReader()}
+	room, beside := webhook.NewRoom(), around{cached: mgr.GetClient(), live: mgr.GetAPIReader()}
 
 	return errors.Join(
-		validating.Register(mgr, &controlplanev1.TalosControlPlane{}, validating.Validator[*controlplanev1.TalosControlPlane]{
+		webhook.Register(mgr, &controlplanev1.TalosControlPlane{}, webhook.Validator[*controlplanev1.TalosControlPlane]{
 			Room: room, Look: validation.TalosControlPlane, Spec: func(o *controlplanev1.TalosControlPlane) any { return o.Spec }, Change: changeOfControlPlane,
 			Around: beside.controlPlane,
 		}),
-		validating.Register(mgr, &controlplanev1.TalosControlPlaneTemplate{}, validating.Validator[*controlplanev1.TalosControlPlaneTemplate]{
+		webhook.Register(mgr, &controlplanev1.TalosControlPlaneTemplate{}, webhook.Validator[*controlplanev1.TalosControlPlaneTemplate]{
 			Room: room, Look: validation.TalosControlPlaneTemplate, Spec: func(o *controlplanev1.TalosControlPlaneTemplate) any { return o.Spec },
-			Change: validating.ChangeOfTemplate[*controlplanev1.TalosControlPlaneTemplate],
+			Change: webhook.ChangeOfTemplate[*controlplanev1.TalosControlPlaneTemplate],
 		}),
 	)
 }

@@ -11,8 +11,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/maesh-dev/ichor/internal/convert"
-	"github.com/maesh-dev/ichor/internal/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/cli/convert"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // checkSecretsFile refuses what a file with secrets cannot be: a terminal or a pipe would show them.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/maesh-dev/ichor/internal/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // Output formats.

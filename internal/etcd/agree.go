@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/maesh-dev/ichor/internal/prose"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // claim is a member list and the machines whose nodes report it.

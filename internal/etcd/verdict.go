@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/maesh-dev/ichor/internal/prose"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // Reason is why a Verdict is as it is.

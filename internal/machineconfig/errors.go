@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/prose"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // Reason says what sort of thing is wrong with the inputs of a config. It is the reason of the ConfigRendered condition.

@@ -16,7 +16,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
-	"github.com/maesh-dev/ichor/internal/suggest"
+	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
 // etcdValue says what a flag of etcd takes, and whether a value is of that sort.

@@ -21,7 +21,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// variants are what a config is rendered with. test/compat validates the same golden files with older machinery.
+// variants are what a config is rendered with. test/integration/compat validates the same golden files with older machinery.
 var variants = map[string]func(testing.TB, *machineconfig.Input){
 	"plain":                  func(testing.TB, *machineconfig.Input) {},
 	"registries":             withRegistries,

@@ -10,7 +10,7 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
-	"github.com/maesh-dev/ichor/internal/suggest"
+	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
 // flagTypos finds flags of Kubernetes' programs that are probably misspelt: not known, and hardly different from one that is. The programs do

@@ -9,7 +9,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/prose"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // leave takes the etcd members of Machines that are being deleted out of etcd and lets the Machines go. It is the only place where a

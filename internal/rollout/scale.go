@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/prose"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // roll replaces machines that are not as the spec wants them, as far as the strategy allows.

@@ -17,7 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/test/talossim"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 func TestObserveWhatANodeSays(t *testing.T) {

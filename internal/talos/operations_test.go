@@ -14,7 +14,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/test/talossim"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 func TestBootstrap(t *testing.T) {

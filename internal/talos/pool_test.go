@@ -17,7 +17,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/test/talossim"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // ofClients finds goroutines of connections: those of this package, and of gRPC's clients.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/test/talossim"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // patience is for what must happen, however busy the machine is.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/test/hostile"
+	"github.com/maesh-dev/ichor/test/framework/hostile"
 )
 
 // What a look at a hostile patch may allocate, which does not depend on the machine as its time does: some tenths of a second of work.

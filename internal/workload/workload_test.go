@@ -23,7 +23,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/workload"
-	"github.com/maesh-dev/ichor/test/harness"
+	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
 var key = client.ObjectKey{Namespace: "default", Name: "prod"}

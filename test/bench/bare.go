@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
-	"github.com/maesh-dev/ichor/test/scale"
+	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
 // bareLoop makes the writes and the renders that a manager makes for a machine, and nothing else: no cache, no watch, no queue, no

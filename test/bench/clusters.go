@@ -19,13 +19,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/test/builder"
-	"github.com/maesh-dev/ichor/test/harness"
-	infrav1 "github.com/maesh-dev/ichor/test/infrastructure/api/v1alpha1"
-	"github.com/maesh-dev/ichor/test/installation"
-	"github.com/maesh-dev/ichor/test/scale"
-	"github.com/maesh-dev/ichor/test/scratch"
-	"github.com/maesh-dev/ichor/test/stage"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/scale"
+	"github.com/maesh-dev/ichor/test/framework/scratch"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 const (

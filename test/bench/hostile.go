@@ -16,9 +16,9 @@ import (
 	"k8s.io/client-go/rest"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/test/harness"
-	"github.com/maesh-dev/ichor/test/hostile"
-	"github.com/maesh-dev/ichor/test/scale"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/hostile"
+	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/test/scale"
+	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
 // way is one in which a patch is answered: what is sent for a spec, and to whom. It returns the status.

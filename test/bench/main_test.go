@@ -9,7 +9,7 @@ import (
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/maesh-dev/ichor/test/harness"
+	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
 func TestMain(m *testing.M) {

@@ -13,7 +13,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/maesh-dev/ichor/test/talossim"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 const (

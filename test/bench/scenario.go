@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// lightScenario is a test of test/scenario: it makes a Cluster of five light machines, bootstraps it, waits until nothing happens any more, and
+	// lightScenario is a test of test/framework/scenario: it makes a Cluster of five light machines, bootstraps it, waits until nothing happens any more, and
 	// deletes it.
 	lightScenario = "TestLightCluster"
 
@@ -29,7 +29,7 @@ func measureScenario(ctx context.Context, s sizes) ([]result, error) {
 		return nil, err
 	}
 
-	command := exec.CommandContext(ctx, "go", "test", "-json", fmt.Sprintf("-count=%d", s.scenarioRounds), "-run", "^"+lightScenario+"$", "./test/scenario")
+	command := exec.CommandContext(ctx, "go", "test", "-json", fmt.Sprintf("-count=%d", s.scenarioRounds), "-run", "^"+lightScenario+"$", "./test/framework/scenario")
 	command.Dir = root
 
 	output, err := command.Output()

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/maesh-dev/ichor/test/harness"
+	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
 // writing are the verbs that change something.

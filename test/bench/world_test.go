@@ -10,7 +10,7 @@ import (
 
 	. "github.com/onsi/gomega"
 
-	"github.com/maesh-dev/ichor/test/scale"
+	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
 // small sizes prove that each part works, and what does not depend on the machine.
@@ -77,7 +77,7 @@ func checkMemory(t *testing.T, world *scale.World) {
 	}
 }
 
-// checkHostile has hostile patches answered in each way; test/admission has every one answered. How fast is for the benchmark to judge.
+// checkHostile has hostile patches answered in each way; test/integration/admission has every one answered. How fast is for the benchmark to judge.
 func checkHostile(t *testing.T, world *scale.World) {
 	t.Helper()
 

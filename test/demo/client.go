@@ -6,7 +6,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/test/stage"
+	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
 func newClient(kubeconfig string) (client.WithWatch, error) {

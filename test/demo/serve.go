@@ -12,10 +12,10 @@ import (
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/maesh-dev/ichor/test/harness"
-	"github.com/maesh-dev/ichor/test/infrastructure/inprocess"
-	"github.com/maesh-dev/ichor/test/infrastructure/machines"
-	"github.com/maesh-dev/ichor/test/installation"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/inprocess"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 )
 
 // serveCommand runs the demo's world until it is told to stop.

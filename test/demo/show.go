@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
-	"github.com/maesh-dev/ichor/test/invariants"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
 
 const (

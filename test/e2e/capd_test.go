@@ -14,7 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/certs"
 
-	"github.com/maesh-dev/ichor/test/builder"
+	"github.com/maesh-dev/ichor/test/framework/builder"
 )
 
 // capdCluster is a Cluster on CAPD's in-memory machines, which become Nodes as soon as they have bootstrap data that nobody reads. They have

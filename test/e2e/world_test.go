@@ -23,10 +23,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/maesh-dev/ichor/test/builder"
-	"github.com/maesh-dev/ichor/test/clusterctl"
-	"github.com/maesh-dev/ichor/test/scratch"
-	"github.com/maesh-dev/ichor/test/stage"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/clusterctl"
+	"github.com/maesh-dev/ichor/test/framework/scratch"
+	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
 // infraVariable names the infrastructure provider that a MachineDeployment scales on. Without it, it is CAPD.

@@ -28,9 +28,9 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/moving"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
-	"github.com/maesh-dev/ichor/internal/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/consistency"
-	"github.com/maesh-dev/ichor/internal/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/consistency"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 )
 
 // desk is a Reconciler on an API that is none, whose live reads may fail.

@@ -10,8 +10,8 @@
 //	decide.go    which one of the steps comes next: wait, render, keep, refresh, claim, adopt, refuse, forgo
 //	execute.go   the steps
 //	refresh.go   the step that is for MachinePools alone: another config into the same Secret
-//	inputs.go    what a render needs beyond the observation, read only for a render; see internal/inputs
-//	bundle.go    the cluster's secrets and the contract; see internal/clustersecrets
+//	inputs.go    what a render needs beyond the observation, read only for a render; see internal/controller/inputs
+//	bundle.go    the cluster's secrets and the contract; see internal/controller/clustersecrets
 //	describe.go  what the data Secret says of its config, so that a lost status comes back
 //	status.go    conditions and status
 //	events.go    events

@@ -25,7 +25,7 @@ import (
 
 	"github.com/maesh-dev/ichor/bootstrap/setup"
 	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/test/harness"
+	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
 // The manager under test runs as this user, with the rights of config/bootstrap/rbac and no more.

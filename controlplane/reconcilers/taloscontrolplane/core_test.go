@@ -31,8 +31,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
-	infrav1 "github.com/maesh-dev/ichor/test/infrastructure/api/v1alpha1"
-	"github.com/maesh-dev/ichor/test/talossim"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // lifeSecrets are of a cluster, and what is made with them.

@@ -20,7 +20,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	infrav1 "github.com/maesh-dev/ichor/test/infrastructure/api/v1alpha1"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // failing is a client of an API server that refuses some of what it is asked.

@@ -17,7 +17,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
-	infrav1 "github.com/maesh-dev/ichor/test/infrastructure/api/v1alpha1"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // letGo is a control plane that a user deletes with --cascade=orphan in the middle of a reconcile, which has read everything before.

@@ -17,7 +17,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
-	infrav1 "github.com/maesh-dev/ichor/test/infrastructure/api/v1alpha1"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // applier counts what is applied, and has nothing change by it.

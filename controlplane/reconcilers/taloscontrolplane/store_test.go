@@ -31,7 +31,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	infrav1 "github.com/maesh-dev/ichor/test/infrastructure/api/v1alpha1"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // storeScheme has the kinds of a management cluster, and no others: a fake client is made for each look of a cache.

@@ -23,7 +23,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
-	"github.com/maesh-dev/ichor/test/harness"
+	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
 // sweepWorld is a control plane on a real API server, without anybody else: nobody collects garbage, and nothing goes but what is swept.

@@ -12,7 +12,7 @@ import (
 	structuralschema "k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/maesh-dev/ichor/internal/suggest"
+	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
 // fieldOf is the field of an error; the schema's own errors of the whole object have a name that says nothing.

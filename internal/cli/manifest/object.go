@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 	sigsyaml "sigs.k8s.io/yaml"
 
-	"github.com/maesh-dev/ichor/internal/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // Ref names an object.

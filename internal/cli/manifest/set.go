@@ -18,7 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
-	"github.com/maesh-dev/ichor/internal/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // Problem is something wrong with one object, which the object alone shows.

@@ -16,7 +16,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/maesh-dev/ichor/internal/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // Load parses a patch: one or more Talos documents in YAML or JSON, the modern

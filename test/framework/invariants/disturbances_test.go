@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package invariants_test
+
+import (
+	"fmt"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+	"github.com/siderolabs/talos/pkg/machinery/role"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+// leave takes a node's member out of etcd, as a control plane does with a machine that goes.
+func (c *cluster) leave(node *talossim.Node) {
+	c.t.Helper()
+
+	talos, err := c.of.Client(c.t.Context(), node, role.Admin)
+	c.Expect(err).NotTo(HaveOccurred())
+	c.Expect(talos.EtcdLeaveCluster(c.t.Context(), &machineapi.EtcdLeaveClusterRequest{})).To(Succeed())
+	c.Expect(talos.Close()).To(Succeed())
+}
+
+// join adds a node, and waits until it has done so.
+func (c *cluster) join(kind machine.Type, name string) *talossim.Node {
+	c.t.Helper()
+
+	config, err := c.of.Config(kind)
+	c.Expect(err).NotTo(HaveOccurred())
+	node, err := c.Start(c.t.Context(), talossim.NodeOptions{Name: name}, config)
+	c.Expect(err).NotTo(HaveOccurred())
+	c.Eventually(node.State).Should(Equal(talossim.NodeReady), name)
+
+	return node
+}
+
+// Machines that go are disturbances until they are gone: members that leave, not their nodes' health, tell it at once.
+func TestMachinesThatGo(t *testing.T) {
+	tests := map[string]struct {
+		do    func(c *cluster, nodes []*talossim.Node)
+		fault string
+	}{
+		"one after the other": {do: func(c *cluster, nodes []*talossim.Node) {
+			for _, node := range nodes[3:] {
+				c.leave(node)
+				c.Expect(node.Destroy()).To(Succeed())
+			}
+		}},
+		"two at once": {do: func(c *cluster, nodes []*talossim.Node) {
+			c.leave(nodes[3])
+			c.leave(nodes[4])
+			c.Expect(nodes[3].Destroy()).To(Succeed())
+			c.Expect(nodes[4].Destroy()).To(Succeed())
+		}, fault: "2 nodes at once, where 1 may be: cp4 (leaves etcd), cp5 (leaves etcd)"},
+		"one while another has no power": {do: func(c *cluster, nodes []*talossim.Node) {
+			nodes[3].PowerOff()
+			c.leave(nodes[4])
+		}, fault: "2 nodes at once, where 1 may be: cp4 (off), cp5 (leaves etcd)"},
+		"workers": {do: func(c *cluster, _ []*talossim.Node) {
+			for _, worker := range []*talossim.Node{c.join(machine.TypeWorker, "w1"), c.join(machine.TypeWorker, "w2")} {
+				c.Expect(c.watch.Check(t.Context())).To(Succeed())
+				c.Expect(worker.Destroy()).To(Succeed())
+			}
+		}},
+	}
+
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, "cp1", "cp2", "cp3", "cp4", "cp5")
+			test.do(c, c.Nodes())
+
+			if test.fault == "" {
+				c.Expect(c.broken()).To(BeEmpty())
+			} else {
+				c.Expect(c.broken()).To(HaveKeyWithValue(invariants.Disturbances, ContainSubstring(test.fault)))
+			}
+		})
+	}
+}
+
+// The place of a machine that is gone counts until another is ready in it, unless the control plane is to be without.
+func TestMachinesInPlaceOfOthers(t *testing.T) {
+	controlPlane := func(replicas int32) *controlplanev1.TalosControlPlane {
+		return &controlplanev1.TalosControlPlane{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp"}, Spec: controlplanev1.TalosControlPlaneSpec{Replicas: new(replicas)},
+		}
+	}
+	deleted := controlPlane(3)
+	deleted.DeletionTimestamp, deleted.Finalizers = new(metav1.Now()), []string{"x/y"}
+
+	tests := map[string]struct {
+		of      []client.Object
+		replace bool
+		fault   string
+	}{
+		"each replaced before the next":     {of: []client.Object{controlPlane(3)}, replace: true},
+		"the next before one is replaced":   {of: []client.Object{controlPlane(3)}, fault: "of 3 control-plane machines 2 are not ready or gone without another in their place, where 1 may be"},
+		"scaled down":                       {of: []client.Object{controlPlane(1)}},
+		"the control plane is deleted":      {of: []client.Object{deleted}},
+		"nobody says how many there are to": {},
+	}
+
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, "cp1", "cp2", "cp3")
+			scheme := harness.NewScheme()
+			c.Expect(controlplanev1.AddToScheme(scheme)).To(Succeed())
+
+			c.watch = invariants.Start(t.Context(), invariants.Options{
+				Client: fake.NewClientBuilder().WithScheme(scheme).WithObjects(test.of...).Build(), Namespace: "ns",
+				Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps,
+			})
+			t.Cleanup(c.watch.Stop)
+			c.Expect(c.watch.Check(t.Context())).To(Succeed())
+
+			for i, node := range c.Nodes()[1:] {
+				c.leave(node)
+				c.Expect(node.Destroy()).To(Succeed())
+
+				if test.replace {
+					c.join(machine.TypeControlPlane, fmt.Sprintf("cp%d", i+4))
+				}
+
+				c.broken()
+			}
+
+			if test.fault == "" {
+				c.Expect(c.broken()).To(BeEmpty())
+			} else {
+				c.Expect(c.broken()).To(HaveKeyWithValue(invariants.Disturbances, ContainSubstring(test.fault)))
+			}
+		})
+	}
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scratch_test
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/test/framework/scratch"
+)
+
+// child is set for a process that this test starts of itself: one that makes a directory, and waits to be killed or ends.
+const child = "ICHOR_SCRATCH_TEST_CHILD"
+
+func TestMain(m *testing.M) {
+	role := os.Getenv(child)
+	if role == "" {
+		os.Exit(m.Run())
+	}
+
+	dir, err := scratch.Dir("test")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+
+	fmt.Fprintln(os.Stdout, dir)
+
+	if role == "waits" {
+		select {}
+	}
+}
+
+// play starts such a process, and returns its directory.
+func play(t *testing.T, role string) (*exec.Cmd, string) {
+	t.Helper()
+
+	g := NewWithT(t)
+	command := exec.CommandContext(t.Context(), os.Args[0])
+	command.Env = append(os.Environ(), child+"="+role)
+	command.Stderr = os.Stderr
+	output, err := command.StdoutPipe()
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(command.Start()).To(Succeed())
+
+	lines := bufio.NewScanner(output)
+	g.Expect(lines.Scan()).To(BeTrue(), "the child said nothing")
+
+	return command, lines.Text()
+}
+
+// What a killed process has left goes with the next one that makes a directory, but for its logs, which go a day later. What a living one has
+// stays.
+func TestKilledProcessLeavesNothing(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+
+	g := NewWithT(t)
+	living, mine := play(t, "waits")
+	killed, left := play(t, "waits")
+
+	for _, dir := range []string{mine, left} {
+		g.Expect(os.MkdirAll(filepath.Join(dir, "etcd", "member"), 0o700)).To(Succeed())
+		g.Expect(os.WriteFile(filepath.Join(dir, "etcd", "member", "db"), []byte("x"), 0o600)).To(Succeed())
+		g.Expect(os.WriteFile(filepath.Join(dir, "etcd.log"), []byte("x"), 0o600)).To(Succeed())
+	}
+
+	g.Expect(killed.Process.Kill()).To(Succeed())
+	g.Expect(killed.Wait()).To(MatchError(ContainSubstring("killed")))
+
+	next, _ := play(t, "ends")
+	g.Expect(next.Wait()).To(Succeed())
+	g.Expect(filepath.Join(mine, "etcd", "member", "db")).To(BeAnExistingFile())
+	g.Expect(filepath.Join(left, "etcd", "member", "db")).NotTo(BeAnExistingFile())
+	g.Expect(filepath.Join(left, "etcd.log")).To(BeAnExistingFile())
+
+	old := time.Now().Add(-48 * time.Hour)
+	g.Expect(os.Chtimes(filepath.Join(left, "etcd.log"), old, old)).To(Succeed())
+
+	next, _ = play(t, "ends")
+	g.Expect(next.Wait()).To(Succeed())
+	g.Expect(left).NotTo(BeADirectory())
+	g.Expect(filepath.Join(mine, "etcd.log")).To(BeAnExistingFile())
+
+	g.Expect(living.Process.Kill()).To(Succeed())
+	g.Expect(living.Wait()).To(MatchError(ContainSubstring("killed")))
+}
+
+// Who is done removes its directory.
+func TestRemove(t *testing.T) {
+	g := NewWithT(t)
+	dir, err := scratch.Dir("test")
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(dir).To(BeADirectory())
+	g.Expect(scratch.Remove(dir)).To(Succeed())
+	g.Expect(dir).NotTo(BeADirectory())
+	g.Expect(scratch.Remove("")).To(Succeed())
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talossim_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/api/machine"
+	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
+	"github.com/siderolabs/talos/pkg/machinery/role"
+
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+// orphanDirectory is set for the process that TestLostProcessLeavesNothing starts of itself: where its machines write.
+const orphanDirectory = "ICHOR_TALOSSIM_TEST_DIRECTORY"
+
+// TestLostProcessLeavesNothing ends a test that has machines of full fidelity in ways in which nobody closes their world.
+func TestLostProcessLeavesNothing(t *testing.T) {
+	if dir := os.Getenv(orphanDirectory); dir != "" {
+		panicWhenTold(t, dir)
+	}
+	tests := map[string]struct {
+		end  func(g *WithT, child *exec.Cmd, input io.Writer)
+		said string
+	}{
+		"killed": {func(g *WithT, child *exec.Cmd, _ io.Writer) { g.Expect(child.Process.Kill()).To(Succeed()) }, "killed"},
+		"panics": {func(g *WithT, _ *exec.Cmd, input io.Writer) {
+			_, err := fmt.Fprintln(input, "panic")
+			g.Expect(err).NotTo(HaveOccurred())
+		}, "exit status 2"},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			dir := t.TempDir()
+			child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestLostProcessLeavesNothing$")
+			child.Env = append(os.Environ(), orphanDirectory+"="+dir)
+			input, err := child.StdinPipe()
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(child.Start()).To(Succeed())
+			g.Eventually(func() ([]string, error) { return programsOf(dir) }, fullWait, "200ms").
+				Should(Equal([]string{"etcd", "kube-apiserver", "kube-controller-manager"}))
+			tt.end(g, child, input)
+			g.Expect(child.Wait()).To(MatchError(ContainSubstring(tt.said)))
+			g.Eventually(func() ([]string, error) { return programsOf(dir) }, wait, "50ms").Should(BeEmpty())
+		})
+	}
+}
+
+// panicWhenTold is a test that does so while a control-plane machine runs.
+func panicWhenTold(t *testing.T, dir string) {
+	world := talossim.ForTest(t, talossim.Options{Full: true, Dir: dir})
+	s := &subject{WithT: NewWithT(t), ctx: t.Context(), world: world}
+	endpoint, err := world.NewEndpoint("6443")
+	s.Expect(err).NotTo(HaveOccurred())
+	s.cluster = clusterOf(t, "v1.14").At(endpoint.URL())
+	s.node = s.start(talossim.NodeOptions{Name: "cp1"}, s.config(machinetype.TypeControlPlane))
+	s.Expect(s.as(role.Admin).Bootstrap(s.ctx, &machine.BootstrapRequest{})).To(Succeed())
+	_, _ = bufio.NewReader(os.Stdin).ReadString('\n')
+	panic("as a test does that has a fault")
+}
+
+// programsOf are the processes whose arguments name a directory.
+func programsOf(dir string) ([]string, error) {
+	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, file := range files {
+		content, err := os.ReadFile(file)
+		if err != nil {
+			continue // The process has ended since.
+		}
+		program, arguments, _ := strings.Cut(string(content), "\x00")
+		if strings.Contains(arguments, dir) {
+			names = append(names, filepath.Base(program))
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
