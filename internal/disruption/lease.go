@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package disruption
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// Label marks the ConfigMaps that the control-plane manager caches, which include all leases.
+const Label = "controlplane.ichor.maesh.dev/node-operations"
+
+// Deletion is the operation ID of a Machine's deletion. Evacuation and the removal of the etcd member share one entry.
+const Deletion = "delete"
+
+// Entry permits the disruption of one Machine.
+type Entry struct {
+	// Operation is the ID of an in-place operation, or Deletion.
+	Operation string `json:"operation"`
+
+	// Node is the name of the Machine's Node, if it has one.
+	Node string `json:"node,omitempty"`
+
+	// ControlPlane is true for a control-plane Machine.
+	ControlPlane bool `json:"controlPlane,omitempty"`
+}
+
+// Lease is the disruption lease of one Cluster, as it was read.
+type Lease struct {
+	// Entries are keyed by Machine name, because a move changes UIDs. Change them with Acquire and Release.
+	Entries map[string]Entry
+
+	object *corev1.ConfigMap
+}
+
+// Name returns the name of a Cluster's lease ConfigMap.
+func Name(cluster string) string { return cluster + "-disruption-lease" }
+
+// Read returns the lease of a Cluster, which is empty if the ConfigMap does not exist. A cached reader is safe for deciding on a
+// write, because a stale version causes a conflict. Use a live reader to confirm an entry before disrupting a node.
+func Read(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (*Lease, error) {
+	key := client.ObjectKey{Namespace: cluster.Namespace, Name: Name(cluster.Name)}
+	lease := &Lease{Entries: map[string]Entry{}, object: &corev1.ConfigMap{}}
+
+	switch err := reader.Get(ctx, key, lease.object); {
+	case apierrors.IsNotFound(err):
+		lease.object = NewConfigMap(cluster, key.Name)
+	case err != nil:
+		return nil, fmt.Errorf("read disruption lease %s: %w", key.Name, err)
+	}
+
+	for machine, value := range lease.object.Data {
+		var entry Entry
+		if err := json.Unmarshal([]byte(value), &entry); err != nil {
+			return nil, fmt.Errorf("ConfigMap %s: data.%s is not a lease entry; correct or remove it: %w", key.Name, machine, err)
+		}
+
+		lease.Entries[machine] = entry
+	}
+
+	return lease, nil
+}
+
+// NewConfigMap returns an empty ConfigMap that the Cluster owns and the control-plane manager caches.
+func NewConfigMap(cluster *clusterv1.Cluster, name string) *corev1.ConfigMap {
+	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{
+		Namespace: cluster.Namespace, Name: name,
+		Labels: map[string]string{Label: "", clusterv1.ClusterNameLabel: cluster.Name},
+		OwnerReferences: []metav1.OwnerReference{{
+			APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: cluster.Name, UID: cluster.UID,
+		}},
+	}}
+}
+
+// Acquire adds or replaces entries. It returns a conflict error if the lease changed after it was read.
+func (l *Lease) Acquire(ctx context.Context, writer client.Writer, entries map[string]Entry) error {
+	next := maps.Clone(l.Entries)
+	maps.Copy(next, entries)
+
+	return l.write(ctx, writer, next)
+}
+
+// Release removes the entries of Machines. It returns a conflict error if the lease changed after it was read.
+func (l *Lease) Release(ctx context.Context, writer client.Writer, machines ...string) error {
+	next := maps.Clone(l.Entries)
+	for _, machine := range machines {
+		delete(next, machine)
+	}
+
+	return l.write(ctx, writer, next)
+}
+
+// Prune releases the entries of Machines that no longer exist. It confirms each absence from the cache with a live read. Do not
+// call it for a paused Cluster: a move may not have created the Machines yet.
+func (l *Lease) Prune(ctx context.Context, cached client.Client, live client.Reader) error {
+	var gone []string
+
+	for name, entry := range l.Entries {
+		key, machine := client.ObjectKey{Namespace: l.object.Namespace, Name: name}, &clusterv1.Machine{}
+
+		err := cached.Get(ctx, key, machine)
+		if apierrors.IsNotFound(err) {
+			err = live.Get(ctx, key, machine)
+		}
+
+		switch {
+		case apierrors.IsNotFound(err):
+			gone = append(gone, name)
+		case err != nil:
+			return fmt.Errorf("read Machine %s of operation %s: %w", name, entry.Operation, err)
+		}
+	}
+
+	return l.Release(ctx, cached, gone...)
+}
+
+func (l *Lease) write(ctx context.Context, writer client.Writer, entries map[string]Entry) error {
+	if maps.Equal(entries, l.Entries) {
+		return nil
+	}
+
+	object := l.object.DeepCopy()
+	object.Data = make(map[string]string, len(entries))
+
+	for machine, entry := range entries {
+		value, err := json.Marshal(entry)
+		if err != nil {
+			return err
+		}
+
+		object.Data[machine] = string(value)
+	}
+
+	if err := Save(ctx, writer, object); err != nil {
+		return fmt.Errorf("update disruption lease %s: %w", object.Name, err)
+	}
+
+	l.object, l.Entries = object, entries
+
+	return nil
+}
+
+// Save creates a new ConfigMap or updates one that was read. It returns a conflict error if another writer was first.
+func Save(ctx context.Context, writer client.Writer, object *corev1.ConfigMap) error {
+	if object.ResourceVersion != "" {
+		return writer.Update(ctx, object)
+	}
+
+	err := writer.Create(ctx, object)
+	if apierrors.IsAlreadyExists(err) {
+		return apierrors.NewConflict(corev1.Resource("configmaps"), object.Name, err)
+	}
+
+	return err
+}
