@@ -442,7 +442,7 @@ linters:
         text: "^nobools: field (InstallSpec.Wipe|Registry.SkipFallback|RegistryEndpoint.OverridePath|RegistryTLS.InsecureSkipVerify|TalosConfigInitializationStatus.DataSecretCreated) "
       - path: ^api/controlplane/
         linters: [kubeapilinter]
-        text: "^nobools: field TalosControlPlaneInitializationStatus.ControlPlaneInitialized "
+        text: "^nobools: field (TalosControlPlaneInitializationStatus.ControlPlaneInitialized|NodeOperationsSpec.AllowDowntime) "
       # Types of others: omitzero writes none, and an empty one means the same as none or is refused by its own markers.
       - path: ^api/controlplane/
         linters: [kubeapilinter]

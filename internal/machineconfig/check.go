@@ -78,7 +78,7 @@ func (r *render) checkVersions() error {
 		return machineFault(r.in, "spec.version", err)
 	}
 
-	if r.settings.version == "" {
+	if r.talosVersion() == "" {
 		return nil
 	}
 
@@ -92,11 +92,11 @@ func (r *render) checkVersions() error {
 // talos is the version that the machine runs as far as it is known: what the cluster or pool says, else the first of the
 // contract's minor.
 func (r *render) talos() (version.Talos, error) {
-	if r.settings.version == "" {
+	if r.talosVersion() == "" {
 		return r.in.Contract.Talos(), nil
 	}
 
-	talos, err := version.ParseTalos(r.settings.version)
+	talos, err := version.ParseTalos(r.talosVersion())
 	if err != nil {
 		return version.Talos{}, &Error{Reason: ReasonRenderFailed, Source: r.settings.source, Field: "version", Err: err}
 	}

@@ -25,6 +25,9 @@ type Input struct {
 	// Contract is the config format to render; see SelectContract.
 	Contract version.Contract
 
+	// Talos is the version of a running node to validate the config for. Unset: the version that a new Machine boots.
+	Talos version.Talos
+
 	// TalosConfig of the machine.
 	TalosConfig *bootstrapv1.TalosConfig
 

@@ -129,7 +129,7 @@ func SelectContract(talosConfig *bootstrapv1.TalosConfig, clusterConfig *bootstr
 	}
 
 	if clusterConfig != nil && clusterConfig.Spec.Talos.Version != "" {
-		talos, err := version.ParseTalos(clusterConfig.Spec.Talos.Version)
+		talos, err := version.ParseTalos(cmp.Or(clusterConfig.Spec.Talos.BootVersion, clusterConfig.Spec.Talos.Version))
 		if err != nil {
 			return version.Contract{}, &Error{
 				Reason: ReasonRenderFailed,
@@ -151,6 +151,7 @@ func SelectContract(talosConfig *bootstrapv1.TalosConfig, clusterConfig *bootstr
 
 // talosSettings are what the cluster and the first matching pool say of a machine's Talos.
 type talosSettings struct {
+	bootVersion          string
 	version, schematicID string
 	installer            bootstrapv1.InstallerSpec
 	source               Source
@@ -163,7 +164,7 @@ func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[strin
 
 	spec := config.Spec.Talos
 	settings := talosSettings{
-		version: spec.Version, schematicID: spec.SchematicID, installer: spec.Installer,
+		version: spec.Version, bootVersion: spec.BootVersion, schematicID: spec.SchematicID, installer: spec.Installer,
 		source: Source{Layer: LayerSystem, Kind: KindTalosClusterConfig, Name: config.Name, Path: "spec.talos"},
 	}
 
@@ -184,6 +185,7 @@ func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[strin
 		}
 
 		settings.version = cmp.Or(pool.Version, settings.version)
+		settings.bootVersion = cmp.Or(pool.BootVersion, settings.bootVersion)
 		settings.schematicID = cmp.Or(pool.SchematicID, settings.schematicID)
 		settings.installer.Registry = cmp.Or(pool.Installer.Registry, settings.installer.Registry)
 		settings.installer.Platform = cmp.Or(pool.Installer.Platform, settings.installer.Platform)

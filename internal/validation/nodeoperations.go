@@ -71,7 +71,11 @@ func (r *Report) gate(path *field.Path, gate *controlplanev1.Gate) {
 		r.fail(object.Child("apiVersion"), `must be a version, with the group in front of it if there is one, such as "v1" or "apps/v1"`)
 	}
 
-	r.objectName(object.Child("name"), gate.Object.Kind, gate.Object.Name)
+	if gate.Object.Selector != nil {
+		r.selector(object.Child("selector"), gate.Object.Selector)
+	} else {
+		r.objectName(object.Child("name"), gate.Object.Kind, gate.Object.Name)
+	}
 
 	if gate.Object.Namespace != "" {
 		r.objectName(object.Child("namespace"), "Namespace", gate.Object.Namespace)

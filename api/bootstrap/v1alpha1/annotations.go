@@ -39,11 +39,15 @@ const (
 	GivenEndpointsAnnotation = "bootstrap.ichor.maesh.dev/given-endpoints"
 )
 
-// Annotations of a Machine that say which config its node runs. They are for whoever changes the config of a node that runs, and go before what the
-// machine was given to boot from. Ichor changes none yet and writes neither: without them, a machine that has joined runs what it was given.
+// Machine annotations that describe the config that the node runs. The control-plane provider writes them. Without them, a Machine
+// that has joined is assumed to run its bootstrap data.
 const (
 	// RunningHashAnnotation is the SHA-256 of the config that the node runs, in hex, as RenderedHashAnnotation has it.
 	RunningHashAnnotation = "bootstrap.ichor.maesh.dev/running-hash"
+
+	// RunningFingerprintAnnotation is the fingerprint of that config's inputs, in the form of InputsFingerprintAnnotation. While the inputs
+	// and the node's config stay the same, nothing is applied, whatever a newer Ichor would render.
+	RunningFingerprintAnnotation = "bootstrap.ichor.maesh.dev/running-fingerprint"
 
 	// RunningInputsAnnotation is the objects that went into the config that the node runs, as JSON, in the form of
 	// status.inputs: [{"kind":"TalosConfigPatch","name":"gpu","generation":3,"layer":"Pool"}]. Without a name it is that of the machine's

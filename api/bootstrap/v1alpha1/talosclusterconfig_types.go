@@ -108,6 +108,14 @@ type TalosSpec struct {
 	// +kubebuilder:validation:MaxLength=64
 	Version string `json:"version,omitempty"`
 
+	// bootVersion is the Talos version of the image that new Machines boot, if it is older than version. Their bootstrap data is
+	// validated for it, and they are upgraded after they join. Unset: version.
+	// +optional
+	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$`
+	// +kubebuilder:validation:MinLength=6
+	// +kubebuilder:validation:MaxLength=64
+	BootVersion string `json:"bootVersion,omitempty"`
+
 	// configContract is the config format of new machines, for example "v1.13". Unset: pinned once, at the cluster's first
 	// render, to the minor of version, and unchanged by later upgrades.
 	// +optional
@@ -195,6 +203,13 @@ type TalosPool struct {
 	// +kubebuilder:validation:MinLength=6
 	// +kubebuilder:validation:MaxLength=64
 	Version string `json:"version,omitempty"`
+
+	// bootVersion overrides spec.talos.bootVersion for the pool.
+	// +optional
+	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$`
+	// +kubebuilder:validation:MinLength=6
+	// +kubebuilder:validation:MaxLength=64
+	BootVersion string `json:"bootVersion,omitempty"`
 
 	// schematicID is the Image Factory schematic of the pool.
 	// +optional

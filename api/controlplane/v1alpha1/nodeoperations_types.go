@@ -57,6 +57,15 @@ type NodeOperationsSpec struct {
 	// +kubebuilder:validation:Minimum=60
 	ReadyTimeoutSeconds int32 `json:"readyTimeoutSeconds,omitempty"`
 
+	// rebootMode is Default, which uses kexec where possible, or PowerCycle, which boots through the firmware. Unset: Default.
+	// +optional
+	RebootMode RebootMode `json:"rebootMode,omitempty"`
+
+	// allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
+	// with its sole replicas. It never covers two-member etcd or a deletion. Unset: false.
+	// +optional
+	AllowDowntime *bool `json:"allowDowntime,omitempty"`
+
 	// configChanges Apply, the default, brings a node's config to what is rendered for it. Report says what differs.
 	// +optional
 	ConfigChanges ConfigChanges `json:"configChanges,omitempty"`
@@ -88,6 +97,18 @@ const (
 
 	// PlanOnlyMode says what it would do.
 	PlanOnlyMode NodeOperationsMode = "PlanOnly"
+)
+
+// RebootMode selects how a node reboots.
+// +kubebuilder:validation:Enum=Default;PowerCycle
+type RebootMode string
+
+const (
+	// DefaultReboot uses kexec where possible.
+	DefaultReboot RebootMode = "Default"
+
+	// PowerCycleReboot boots through the firmware.
+	PowerCycleReboot RebootMode = "PowerCycle"
 )
 
 // ConfigChanges says what happens when a node's config differs from what is rendered for it.
@@ -194,9 +215,26 @@ type Gate struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
 	Message string `json:"message,omitempty"`
+
+	// deletions set to Hold also holds the drain of deleted Machines while the gate is closed. Unset: Ignore.
+	// +optional
+	Deletions GateDeletions `json:"deletions,omitempty"`
 }
 
-// GateObject names an object of the workload cluster.
+// GateDeletions selects whether a gate applies to Machine deletions.
+// +kubebuilder:validation:Enum=Ignore;Hold
+type GateDeletions string
+
+const (
+	// IgnoreDeletions applies the gate to in-place operations only.
+	IgnoreDeletions GateDeletions = "Ignore"
+
+	// HoldDeletions also applies it to Machine deletions.
+	HoldDeletions GateDeletions = "Hold"
+)
+
+// GateObject selects objects of the workload cluster.
+// +kubebuilder:validation:XValidation:rule="has(self.name) != has(self.selector)",message="set exactly one of name and selector"
 type GateObject struct {
 	// apiVersion of the object, for example "apps/v1".
 	// +required
@@ -210,17 +248,21 @@ type GateObject struct {
 	// +kubebuilder:validation:MaxLength=63
 	Kind string `json:"kind,omitempty"`
 
-	// namespace of the object. Unset for kinds without one.
+	// namespace of the object. Unset for cluster-scoped kinds, or to apply selector to all namespaces.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Namespace string `json:"namespace,omitempty"`
 
 	// name of the object.
-	// +required
+	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name,omitempty"`
+
+	// selector selects objects by label. At least one must match, and the expression must be true for all of them.
+	// +optional
+	Selector *metav1.LabelSelector `json:"selector,omitempty"`
 }
 
 // DrainSpec says how a node is emptied before it is rebooted.
@@ -286,6 +328,10 @@ type NodeOperationsPool struct {
 	// +optional
 	// +kubebuilder:validation:Minimum=60
 	ReadyTimeoutSeconds int32 `json:"readyTimeoutSeconds,omitempty"`
+
+	// rebootMode overrides nodeOperations.rebootMode for the pool.
+	// +optional
+	RebootMode RebootMode `json:"rebootMode,omitempty"`
 
 	// configChanges of the pool, in place of nodeOperations.configChanges.
 	// +optional

@@ -112,6 +112,10 @@ type TalosControlPlaneStatus struct {
 	// +optional
 	LastRemediation LastRemediationStatus `json:"lastRemediation,omitempty,omitzero"`
 
+	// nodes summarizes the Talos version and the progress of node operations.
+	// +optional
+	Nodes NodesStatus `json:"nodes,omitempty,omitzero"`
+
 	// plan is what happens next, or what blocks it.
 	// +optional
 	Plan PlanStatus `json:"plan,omitempty,omitzero"`
@@ -186,6 +190,8 @@ type PlanStatus struct {
 // +kubebuilder:printcolumn:name="Up-to-date",type="integer",JSONPath=".status.upToDateReplicas",description="How many machines are as the spec wants them"
 // +kubebuilder:printcolumn:name="Version",type="string",JSONPath=".spec.version",description="Kubernetes version"
 // +kubebuilder:printcolumn:name="Plan",type="string",JSONPath=".status.plan.reason",description="What happens next, or what blocks it"
+// +kubebuilder:printcolumn:name="Talos",type="string",JSONPath=".status.nodes.talosVersion",description="Oldest Talos version of any node"
+// +kubebuilder:printcolumn:name="Progress",type="string",JSONPath=".status.nodes.progress",description="Up-to-date nodes out of all nodes"
 // +kubebuilder:printcolumn:name="Initialized",type="boolean",priority=1,JSONPath=".status.initialization.controlPlaneInitialized",description="Whether the API server has answered"
 // +kubebuilder:printcolumn:name="Paused",type="string",priority=1,JSONPath=".status.conditions[?(@.type=='Paused')].status",description="Whether nothing is done"
 // +kubebuilder:printcolumn:name="Message",type="string",priority=1,JSONPath=".status.plan.message",description="What happens next and why, or what blocks it"

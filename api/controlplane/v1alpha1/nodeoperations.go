@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package v1alpha1
+
+import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+const (
+	// NodeOperationsAnnotation on a TalosControlPlane activates node operations when its value is NodeOperationsEnabledValue. The
+	// controller sets it before it creates a cluster's first Machine. Without it, pending operations are only reported.
+	NodeOperationsAnnotation = "controlplane.ichor.maesh.dev/node-operations"
+
+	// NodeOperationsEnabledValue is the value of NodeOperationsAnnotation that activates node operations.
+	NodeOperationsEnabledValue = "Enabled"
+)
+
+// NodeOperationsEnabled reports whether node operations are activated for the control plane's Cluster.
+func (c *TalosControlPlane) NodeOperationsEnabled() bool {
+	return c.Annotations[NodeOperationsAnnotation] == NodeOperationsEnabledValue
+}
+
+// Machine annotations of node operations.
+const (
+	// RebootAnnotation requests a reboot. Each new value requests one.
+	RebootAnnotation = "controlplane.ichor.maesh.dev/reboot"
+
+	// OperationAnnotation is the write-ahead record of the running operation, as JSON. Do not edit it.
+	OperationAnnotation = "controlplane.ichor.maesh.dev/operation"
+
+	// OperationHistoryAnnotation holds what later operations need to know about earlier ones, as JSON. Do not edit it.
+	OperationHistoryAnnotation = "controlplane.ichor.maesh.dev/operation-history"
+
+	// OperationFailedAnnotation describes a failed operation, as JSON. It stops the rollout until the target changes. Remove it to retry.
+	OperationFailedAnnotation = "controlplane.ichor.maesh.dev/operation-failed"
+
+	// GatesHookAnnotation holds the drain of a deleted Machine until the gates with deletions: Hold are open.
+	GatesHookAnnotation = clusterv1.PreDrainDeleteHookAnnotationPrefix + "/ichor-gates"
+)
+
+// NodeChangesAnnotation on a Node lists the changes that the running operation undoes when it ends: cordon, scale-down.
+const NodeChangesAnnotation = "controlplane.ichor.maesh.dev/changes"
+
+// Reasons of the NodeOperations condition. It is true only with PlanUpToDateReason. When the control plane has nothing else to do,
+// status.plan has the same reason and message. A running operation has PlanOperationRunningReason.
+const (
+	// NodesUnknownReason means that a node has not joined, is unreachable or has not been probed.
+	NodesUnknownReason = "NodesUnknown"
+
+	// NodeOperationsDisabledReason means that the TalosControlPlane lacks NodeOperationsAnnotation.
+	NodeOperationsDisabledReason = "NodeOperationsDisabled"
+
+	// PlanOnlyReason means that a setting limits Ichor to reporting the operation.
+	PlanOnlyReason = "PlanOnly"
+
+	// MachineLockedReason means that the Machine has LockLabel.
+	MachineLockedReason = "MachineLocked"
+
+	// UpgradeUnsupportedReason means that the node cannot be upgraded directly to the desired version or image.
+	UpgradeUnsupportedReason = "UpgradeUnsupported"
+
+	// ConfigInvalidReason means that the desired machine config cannot be rendered.
+	ConfigInvalidReason = "ConfigInvalid"
+
+	// ConfigNotApplicableReason means that a config change is impossible or destructive on a running node.
+	ConfigNotApplicableReason = "ConfigNotApplicable"
+
+	// OperationFailedReason means that an operation failed and stopped the rollout.
+	OperationFailedReason = "OperationFailed"
+
+	// OperationStuckReason means that a running operation has exceeded its timeout.
+	OperationStuckReason = "OperationStuck"
+
+	// OperationPostponedReason means that an operation was undone before the reboot and will be retried.
+	OperationPostponedReason = "OperationPostponed"
+
+	// OperationQueuedReason means that other nodes go first.
+	OperationQueuedReason = "OperationQueued"
+
+	// OutsideWindowReason means that no maintenance window is open.
+	OutsideWindowReason = "OutsideWindow"
+
+	// NodesUnavailableReason means that too many other nodes are unavailable.
+	NodesUnavailableReason = "NodesUnavailable"
+
+	// GateClosedReason means that a gate is false or unreadable.
+	GateClosedReason = "GateClosed"
+
+	// EtcdUnsafeReason means that etcd cannot tolerate the reboot.
+	EtcdUnsafeReason = "EtcdUnsafe"
+
+	// DowntimeNotAllowedReason means that the reboot needs allowDowntime.
+	DowntimeNotAllowedReason = "DowntimeNotAllowed"
+
+	// StorageUnsafeReason means that the reboot would endanger a volume, or that Longhorn is unreadable.
+	StorageUnsafeReason = "StorageUnsafe"
+
+	// WaitingForSnapshotReason means that the etcd snapshot before the upgrade has not succeeded.
+	WaitingForSnapshotReason = "WaitingForSnapshot"
+)
+
+// NodesStatus summarizes the nodes of the Cluster, workers included.
+// +kubebuilder:validation:MinProperties=1
+type NodesStatus struct {
+	// talosVersion is the oldest Talos version that a node runs.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=64
+	TalosVersion string `json:"talosVersion,omitempty"`
+
+	// progress is the number of up-to-date nodes and the number of all nodes, for example "3/8".
+	// +optional
+	// +kubebuilder:validation:MinLength=3
+	// +kubebuilder:validation:MaxLength=32
+	Progress string `json:"progress,omitempty"`
+}
