@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package storage knows what a TalosStorage means: which one governs a machine, and what its preset prepares on a node.
+// Package storage implements TalosStorage: which one governs a Machine (Select), what its preset prepares on a node (Prepare), and
+// whether Longhorn's volumes allow a node to be rebooted or deleted (State).
 //
-// Longhorn applies the Node's disk annotation once, and ignores it as a whole, with no more than a log line, when anything in it is not
-// as it wants. So what it would ignore is refused here, before a node gets it.
+// Longhorn applies a Node's disk annotation once, and ignores all of it if any part is invalid. Prepare therefore rejects what Longhorn
+// would ignore.
 //
-// The package is pure. Rendering and every controller that acts on storage may import it; it imports Talos' config types, of which the
-// preparation is made, and internal/targeting and internal/version.
+// Verdicts count healthy replicas by distinct usable nodes. They do not rely on a volume's robustness, which is unknown while the volume
+// is detached and healthy even if all replicas share one node.
+//
+// The package is pure. Rendering, the controllers and the CLI may import it.
 package storage

@@ -54,3 +54,14 @@ const (
 	// TalosConfig. A patch counts as applied when it is in there with its present generation.
 	RunningInputsAnnotation = "bootstrap.ichor.maesh.dev/running-inputs"
 )
+
+// Annotations that you set on a Machine to override a storage verdict. Each value is a comma-separated list of Longhorn volume names.
+// There is no wildcard.
+const (
+	// AcceptDataLossAnnotation lists the volumes and backing images whose data may be lost when the Machine is deleted.
+	AcceptDataLossAnnotation = "bootstrap.ichor.maesh.dev/accept-data-loss"
+
+	// AcknowledgeStrictLocalAnnotation lists the strict-local volumes that may be unavailable while the node reboots. It applies if
+	// spec.reboot.strictLocal of the TalosStorage is AllowWithAcknowledgement.
+	AcknowledgeStrictLocalAnnotation = "bootstrap.ichor.maesh.dev/acknowledge-strict-local"
+)

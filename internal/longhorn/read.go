@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+const (
+	pageSize  = 500
+	csiDriver = "driver.longhorn.io"
+)
+
+// Read returns the storage state of a cluster. The reader must be uncached. Errors become a state whose verdicts are unknown.
+//
+// If Longhorn is not in the namespace, Read searches the others, so that a wrong namespace never looks like a cluster without volumes.
+func Read(ctx context.Context, reader client.Reader, namespace string) *storage.State {
+	found, err := locate(ctx, reader, namespace)
+	if err != nil {
+		return diagnose(ctx, reader, err)
+	}
+
+	if found == "" {
+		return confirmAbsence(ctx, reader)
+	}
+
+	objects := &storage.Objects{Namespace: found}
+
+	// Pods come first: a new pod then implies that the other objects were read after its creation.
+	if err := forEach(ctx, reader, corev1.SchemeGroupVersion.WithKind("Pod"), appendTo(&objects.InstanceManagerPods),
+		client.InNamespace(found), client.MatchingLabels{ComponentLabel: "instance-manager"}); err != nil {
+		return storage.Unreadable(err)
+	}
+
+	for _, k := range kinds(objects) {
+		if err := forEach(ctx, reader, k.GroupVersionKind, k.add, client.InNamespace(found)); err != nil && (!k.optional || !notServed(err)) {
+			return storage.Unreadable(err)
+		}
+	}
+
+	return storage.NewState(objects)
+}
+
+// locate returns the namespace that has Longhorn nodes, or "" if none has.
+func locate(ctx context.Context, reader client.Reader, preferred string) (string, error) {
+	for _, namespace := range []string{preferred, corev1.NamespaceAll} {
+		nodes := newList(nodeKind)
+		if err := reader.List(ctx, nodes, client.InNamespace(namespace), client.Limit(1)); err != nil {
+			return "", fmt.Errorf("list %s: %w", nodeKind.GroupKind(), err)
+		}
+
+		if len(nodes.Items) > 0 {
+			return nodes.Items[0].GetNamespace(), nil
+		}
+	}
+
+	return "", nil
+}
+
+// diagnose uses the CRD to tell a missing or unsupported Longhorn from one that cannot be read.
+func diagnose(ctx context.Context, reader client.Reader, cause error) *storage.State {
+	object := newObject(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"))
+
+	err := reader.Get(ctx, client.ObjectKey{Name: "volumes." + groupVersion.Group}, object)
+	if apierrors.IsNotFound(err) {
+		return confirmAbsence(ctx, reader)
+	}
+
+	var crd apiextensionsv1.CustomResourceDefinition
+	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &crd) != nil {
+		return storage.Unreadable(cause)
+	}
+
+	var served []string
+
+	for _, version := range crd.Spec.Versions {
+		if version.Served {
+			served = append(served, version.Name)
+		}
+	}
+
+	if len(served) > 0 && !slices.Contains(served, groupVersion.Version) {
+		return storage.UnknownVersion(strings.Join(served, ", "))
+	}
+
+	return storage.Unreadable(cause)
+}
+
+// confirmAbsence reports Longhorn as not installed only if no PersistentVolume uses it.
+func confirmAbsence(ctx context.Context, reader client.Reader) *storage.State {
+	err := forEach(ctx, reader, corev1.SchemeGroupVersion.WithKind("PersistentVolume"), func(volume *unstructured.Unstructured) error {
+		if driver, _, _ := unstructured.NestedString(volume.Object, "spec", "csi", "driver"); driver == csiDriver {
+			return fmt.Errorf("PersistentVolume %s uses %s, but Longhorn's CRDs or nodes are missing", volume.GetName(), csiDriver)
+		}
+
+		return nil
+	})
+	if err != nil && !meta.IsNoMatchError(err) {
+		return storage.Unreadable(err)
+	}
+
+	return storage.NotInstalled()
+}
+
+func notServed(err error) bool { return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) }
+
+// forEach lists objects one page at a time, so that only the decoded fields stay in memory.
+func forEach(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind, visit func(*unstructured.Unstructured) error, options ...client.ListOption) error {
+	for next := ""; ; {
+		page := newList(gvk)
+		if err := reader.List(ctx, page, append(options, client.Limit(pageSize), client.Continue(next))...); err != nil {
+			return fmt.Errorf("list %s: %w", gvk.GroupKind(), err)
+		}
+
+		for i := range page.Items {
+			if err := visit(&page.Items[i]); err != nil {
+				return err
+			}
+		}
+
+		if next = page.GetContinue(); next == "" {
+			return nil
+		}
+	}
+}

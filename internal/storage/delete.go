@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"maps"
+	"slices"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+)
+
+// Delete checks that the node's disks may be lost, under the policy's delete strategy. If the verdict is blocked, its Eviction reports
+// whether requesting eviction resolves that.
+func (s *State) Delete(request Request) Verdict {
+	if request.Policy.Delete.Strategy == bootstrapv1.StorageStrategyNone {
+		return permit(request.Node)
+	}
+
+	return s.removal(&request, request.Policy.Delete.Strategy != bootstrapv1.StorageStrategyWaitHealthy, "delete")
+}
+
+// Evacuation is the check for reboot strategy Evict: it is ok once the node holds nothing that a volume needs. It accepts no losses.
+func (s *State) Evacuation(request Request) Verdict {
+	request.AcceptedLosses = nil
+
+	return s.removal(&request, true, "reboot")
+}
+
+// removal evaluates the loss of one node's disks.
+type removal struct {
+	state   *State
+	request *Request
+	host    *host
+
+	// operation is the TalosStorage field that holds the strategy.
+	operation string
+
+	// scheduler is nil if nothing is evicted.
+	scheduler *scheduler
+}
+
+func (s *State) removal(request *Request, evict bool, operation string) Verdict {
+	r := removal{state: s, request: request, host: s.host(request.Node), operation: operation}
+
+	// Longhorn cancels the eviction of a node that is down.
+	if evict && r.host.reachable() {
+		r.scheduler = newScheduler(s, request)
+	}
+
+	verdict := s.evaluate(request.Node, func(v *volumeState) VolumeVerdict { return r.acceptLoss(v.Name, r.volume(v)) })
+
+	if verdict.Result != ResultUnknown {
+		r.addBackingImages(&verdict)
+	}
+
+	switch {
+	case verdict.OK():
+	case r.scheduler == nil, verdict.Result == ResultUnknown,
+		slices.ContainsFunc(verdict.Volumes, func(v VolumeVerdict) bool { return v.Result != ResultOK && !v.evictable }):
+		verdict.Eviction = EvictionInfeasible
+	default:
+		verdict.Eviction = EvictionFeasible
+	}
+
+	return verdict
+}
+
+// acceptLoss lets the user override a result that eviction cannot resolve.
+func (r *removal) acceptLoss(name string, result VolumeVerdict) VolumeVerdict {
+	switch {
+	case result.Result == ResultOK || result.evictable:
+	case slices.Contains(r.request.AcceptedLosses, name):
+		return VolumeVerdict{Result: ResultOK, Reason: ReasonDataLossAccepted, Detail: "the loss of its data on this node was accepted"}
+	case !r.host.reachable() && r.operation == "delete":
+		result.Detail += ", or accept the loss by adding " + name + " to the Machine annotation " + bootstrapv1.AcceptDataLossAnnotation
+	}
+
+	return result
+}
+
+func (r *removal) volume(v *volumeState) VolumeVerdict {
+	stored, activity := v.storedOn(r.host.name), v.activity()
+
+	switch {
+	case !stored && (v.faulted() || !r.host.reachable()):
+		return pass()
+	case !stored:
+		return activity
+	case !r.host.reachable():
+		return r.unreachable(v)
+	case v.faulted():
+		return denyFaulted()
+	}
+
+	result := r.reachable(v)
+	if activity.Result != ResultOK && (result.Result == ResultOK || result.evictable) {
+		return activity
+	}
+
+	return result
+}
+
+// unreachable requires only one other copy, because keeping a node that is down protects nothing more.
+func (r *removal) unreachable(v *volumeState) VolumeVerdict {
+	if v.sharded() {
+		return r.state.tolerates(v, r.request)
+	}
+
+	c := r.state.copies(v, r.request)
+	if c.elsewhere == 0 && c.unusable.Reason == "" {
+		return deny(ReasonNoHealthyReplicaElsewhere, "has no healthy replica on another node and this node is unreachable, so bring the node back")
+	}
+
+	return c.require(v, 1)
+}
+
+func (r *removal) reachable(v *volumeState) VolumeVerdict {
+	c := r.state.copies(v, r.request)
+
+	switch {
+	case v.strictLocal():
+		return deny(ReasonStrictLocal, "is strict-local and cannot be moved, so detach it and change its dataLocality, or delete it")
+	case r.scheduler == nil && v.sharded():
+		return r.state.tolerates(v, r.request)
+	case r.scheduler == nil:
+		return c.require(v, max(1, r.state.required(v, r.request)))
+	case v.sharded() || c.here > 0:
+		return r.evict(v, c)
+	case c.elsewhere == 0 || c.elsewhere >= v.Spec.NumberOfReplicas || v.Status.Robustness == "healthy":
+		return c.require(v, 1)
+	}
+
+	// The replica on this node has failed, as after a drain. Wait for its replacement if there can be one.
+	if result := r.evict(v, c); result.evictable {
+		return pending(ReasonWaitingForRebuild, "waiting for a replica to be rebuilt on another node"+v.progressSuffix())
+	}
+
+	return warn("stays degraded: its replica on this node is not healthy and cannot be replaced yet")
+}
+
+// evict checks that Longhorn can move the volume's data off the node, and reserves space for it.
+func (r *removal) evict(v *volumeState, c copies) VolumeVerdict {
+	alternative := "set TalosStorage spec." + r.operation + ".strategy: WaitHealthy"
+
+	switch reason := r.host.longhorn.Status.Conditions.get("Ready").Reason; {
+	case reason == "ManagerPodDown" || reason == "ManagerPodMissing":
+		return deny(ReasonStorageNotReady, "cannot be moved while longhorn-manager is down on this node, so repair its pod or %s", alternative)
+	case c.here > 0 && c.elsewhere == 0 && !r.host.runs(v.Spec.DataEngine):
+		return deny(ReasonReplicaStranded, "has its only usable replica on this node, where no instance manager runs, so uncordon node %s and check that one starts", r.host.name)
+	case r.state.settings.of(v).number(settingRebuildLimit) == 0:
+		return deny(ReasonRebuildLimitZero, "cannot be moved while the Longhorn setting %s is 0, so raise it", settingRebuildLimit)
+	case slices.ContainsFunc(v.replicas, func(replica *Replica) bool {
+		return replica.Spec.NodeID == r.host.name && r.state.cloneSources[replica.Name]
+	}):
+		return deny(ReasonLinkedCloneSource, "cannot be moved while linked clones read from its replica, so delete the clones")
+	}
+
+	if obstacle := r.scheduler.place(v); obstacle != nil {
+		if v.Spec.NumberOfReplicas > 1 {
+			return deny(obstacle.reason, "%s, lower its numberOfReplicas, or %s", obstacle.detail, alternative)
+		}
+
+		return deny(obstacle.reason, "%s", obstacle.detail)
+	}
+
+	return pending(ReasonReplicaOnNode, "its data must move to another node"+v.progressSuffix())
+}
+
+// addBackingImages blocks on each backing image that has no ready copy on another node.
+func (r *removal) addBackingImages(verdict *Verdict) {
+	names := map[string]int64{}
+
+	for _, d := range r.host.disks {
+		maps.Copy(names, d.ScheduledBackingImage)
+
+		for name, image := range r.state.images {
+			if image.Status.Files[d.UUID].State == "ready" {
+				names[name] = d.ScheduledBackingImage[name]
+			}
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if r.hasOtherCopy(r.state.images[name]) {
+			continue
+		}
+
+		result := deny(ReasonBackingImageOnNode, "is a backing image with no ready copy on another node, so copy or delete it")
+		if r.scheduler != nil && r.scheduler.hasSpace(names[name]) {
+			result = pending(ReasonBackingImageOnNode, "is a backing image that must be copied to another node")
+		}
+
+		result = r.acceptLoss(name, result)
+		result.Name = name
+		verdict.add(result)
+	}
+}
+
+func (r *removal) hasOtherCopy(image *BackingImage) bool {
+	if image == nil {
+		return false
+	}
+
+	for uuid, file := range image.Status.Files {
+		d := r.state.diskByID[uuid]
+		if file.State == "ready" && d != nil && d.host != r.host && d.host.ready() && !slices.Contains(r.request.Disrupted, d.host.name) {
+			return true
+		}
+	}
+
+	return false
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"fmt"
+	"slices"
+)
+
+// maxRebuildRetries is how often Longhorn tries to reuse a failed replica (scheduler.FailedReplicaMaxRetryCount).
+const maxRebuildRetries = 5
+
+// Baseline records the storage of a node before a reboot. Its size does not depend on the number of volumes.
+type Baseline struct {
+	// Ready is true if Longhorn was working on the node.
+	Ready bool `json:"ready,omitempty"`
+
+	// Cordoned is true if the node was already cordoned.
+	Cordoned bool `json:"cordoned,omitempty"`
+
+	// Disks maps the names of the ready disks to their UUIDs.
+	Disks map[string]string `json:"disks,omitempty"`
+
+	// Pods are the UIDs of the instance manager pods. They do not survive a reboot.
+	Pods []string `json:"pods,omitempty"`
+
+	// LastFailure is the latest failedAt among the node's replicas. The reboot did not cause failures up to that time.
+	LastFailure string `json:"lastFailure,omitempty"`
+}
+
+// Baseline returns what Healed compares with. Take it before the cordon, from the State that permitted the reboot.
+func (s *State) Baseline(node string) Baseline {
+	h := s.host(node)
+	if h.longhorn == nil {
+		return Baseline{}
+	}
+
+	baseline := Baseline{Ready: h.ready(), Cordoned: h.cordoned(), Disks: map[string]string{}}
+
+	for _, d := range h.disks {
+		if d.Conditions.ready() {
+			baseline.Disks[d.name] = d.UUID
+		}
+	}
+
+	for _, pod := range h.pods {
+		baseline.Pods = append(baseline.Pods, pod.UID)
+	}
+
+	for _, v := range h.volumes {
+		for _, r := range v.replicas {
+			if r.Spec.NodeID == node {
+				baseline.LastFailure = max(baseline.LastFailure, r.Spec.FailedAt)
+			}
+		}
+	}
+
+	return baseline
+}
+
+// Healed checks that a node's storage has recovered. Call it only after the node has rebooted and been uncordoned.
+//
+// Longhorn's objects can still look healthy just after a reboot, so they count only once the node has a new instance manager pod.
+// Healed does not wait for what was broken before, or for replicas that Longhorn will not rebuild; the verdict for the next node
+// accounts for those. ReasonDiskChanged needs the user to act.
+func (s *State) Healed(node string, before Baseline) Verdict {
+	if !before.Ready && len(before.Disks) == 0 {
+		return permit(node)
+	}
+
+	h := s.host(node)
+
+	if d := h.changedDisk(before); d != nil {
+		return nodeVerdict(node, ResultBlocked, ReasonDiskChanged, fmt.Sprintf("Longhorn disk %s of node %s (%s) was wiped or replaced during the reboot; "+
+			"mount the original disk, or remove this one from the Longhorn node to continue without its replicas", d.name, node, d.Path))
+	}
+
+	if !before.Ready || (before.Cordoned && h.cordoned()) {
+		verdict := permit(node)
+		verdict.Warnings = []string{"Not waiting for the replicas of node " + node + ", which was already cordoned or not ready"}
+
+		return verdict
+	}
+
+	if problem := h.recovering(before); s.Installed() && problem != "" {
+		return nodeVerdict(node, ResultBlocked, ReasonStorageNotReady, "Waiting for Longhorn on node "+node+": "+problem)
+	}
+
+	return s.evaluate(node, func(v *volumeState) VolumeVerdict { return s.healedVolume(v, h, before) })
+}
+
+func (h *host) changedDisk(before Baseline) *disk {
+	for _, d := range h.disks {
+		// Longhorn keeps the old UUID in status and reports the mismatch as a condition.
+		if uuid, known := before.Disks[d.name]; known && ((d.UUID != "" && d.UUID != uuid) || d.Conditions.get("Ready").Reason == "DiskFilesystemChanged") {
+			return d
+		}
+	}
+
+	return nil
+}
+
+// recovering returns what Longhorn still lacks on the node.
+func (h *host) recovering(before Baseline) string {
+	switch {
+	case h.cordoned():
+		return "no instance manager starts on a cordoned node, so uncordon it"
+	case !h.ready() || !h.longhorn.Status.Conditions.schedulable():
+		return "the node is not ready; if this persists, check its longhorn-manager pod and system extensions"
+	case len(before.Pods) > 0 && !slices.ContainsFunc(h.managers, func(m *InstanceManager) bool { return h.restarted(m, before) }):
+		return "its instance manager has not restarted yet"
+	}
+
+	for _, d := range h.disks {
+		if before.Disks[d.name] != "" && !d.Conditions.ready() {
+			return "disk " + d.name + " is not ready; if this persists, check that " + d.Path + " is mounted"
+		}
+	}
+
+	return ""
+}
+
+// restarted reports whether the instance manager runs in a pod that was created after the baseline.
+func (h *host) restarted(m *InstanceManager, before Baseline) bool {
+	return m.Status.CurrentState == stateRunning && slices.ContainsFunc(h.pods, func(pod *Pod) bool {
+		return pod.Name == m.Name && pod.Status.Conditions.ready() && !slices.Contains(before.Pods, pod.UID)
+	})
+}
+
+// serves reports whether the replica's process has started since the baseline.
+func (h *host) serves(r *Replica, before Baseline) bool {
+	return slices.ContainsFunc(h.managers, func(m *InstanceManager) bool {
+		return m.Status.InstanceReplicas[r.Name].Status.State == stateRunning && h.restarted(m, before)
+	})
+}
+
+func (s *State) healedVolume(v *volumeState, h *host, before Baseline) VolumeVerdict {
+	rebuilding := pending(ReasonWaitingForRebuild, "waiting for Longhorn to rebuild its replica"+v.progressSuffix())
+	if v.sharded() && v.attached() && v.group.Status.State != "healthy" {
+		return rebuilding
+	}
+
+	result, c := pass(), s.copies(v, &Request{Node: h.name})
+
+	for _, r := range v.replicas {
+		switch {
+		case r.Spec.NodeID != h.name, !r.Spec.Active, c.elsewhere >= v.Spec.NumberOfReplicas:
+		case v.healthy(r):
+			if v.attached() && !h.serves(r, before) {
+				return rebuilding
+			}
+		case v.attached() && (c.rebuildingElsewhere || s.willRebuild(v, r, before)):
+			return rebuilding
+		default:
+			result = warn("stays degraded: Longhorn is not rebuilding its replica on this node")
+		}
+	}
+
+	return result
+}
+
+// willRebuild reports whether Longhorn can be expected to repair an unhealthy replica of an attached volume in place.
+func (s *State) willRebuild(v *volumeState, r *Replica, before Baseline) bool {
+	if s.settings.of(v).number(settingRebuildLimit) == 0 {
+		return false
+	}
+
+	d := s.diskByID[r.Spec.DiskID]
+
+	return r.Spec.FailedAt == "" || (r.Spec.FailedAt > before.LastFailure && r.Spec.RebuildRetryCount < maxRebuildRetries &&
+		v.Status.Robustness != "healthy" && d != nil && d.enabled() && d.Conditions.schedulable())
+}

@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+const (
+	stateRunning = "running"
+	dataEngineV2 = "v2"
+
+	// maxAutoRequired caps minHealthyElsewhere: Auto. Two copies survive one more failure during the disruption.
+	maxAutoRequired = 2
+)
+
+// volumeState is a volume with its active engines and the replicas or shards that are not being deleted.
+type volumeState struct {
+	*Volume
+
+	replicas []*Replica
+	engines  []*Engine
+	group    *ShardGroup
+	shards   []*Shard
+}
+
+func (v *volumeState) attached() bool    { return v.Status.State == "attached" }
+func (v *volumeState) detached() bool    { return v.Status.State == "detached" }
+func (v *volumeState) faulted() bool     { return v.Status.Robustness == "faulted" }
+func (v *volumeState) sharded() bool     { return v.Spec.DataLayout.Type == "sharded" }
+func (v *volumeState) strictLocal() bool { return v.Spec.DataLocality == "strict-local" }
+
+func (v *volumeState) identify(result VolumeVerdict) VolumeVerdict {
+	result.Name, result.Namespace, result.PVC = v.Name, v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName
+
+	return result
+}
+
+// used reports whether the volume may contain data.
+func (v *volumeState) used() bool {
+	return v.sharded() || v.attached() || slices.ContainsFunc(v.replicas, func(r *Replica) bool { return !r.empty() })
+}
+
+// missing names the objects that a verdict on the volume needs and that were not found.
+func (v *volumeState) missing() string {
+	switch {
+	case v.sharded() && v.group == nil:
+		return "shardgroups.longhorn.io"
+	case v.sharded() && len(v.shards) < max(1, v.group.Spec.DataChunks+v.group.Spec.ParityChunks):
+		return "shards.longhorn.io"
+	case !v.sharded() && v.attached() && len(v.engines) == 0:
+		return "engines.longhorn.io"
+	}
+
+	return ""
+}
+
+// storedOn reports whether the node has data of the volume, including failed replicas and those that are being rebuilt.
+func (v *volumeState) storedOn(node string) bool {
+	return slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.NodeID == node && (!r.empty() || v.attached()) }) ||
+		slices.ContainsFunc(v.shards, func(shard *Shard) bool { return shard.Spec.NodeID == node })
+}
+
+// healthy reports whether the replica has all data. A running engine has the last word; without one, only the timestamps are known.
+func (v *volumeState) healthy(r *Replica) bool {
+	if !r.Spec.Active || r.Spec.HealthyAt == "" || r.Spec.FailedAt != "" {
+		return false
+	}
+
+	if v.detached() || len(v.engines) == 0 {
+		return true
+	}
+
+	status := &v.engines[0].Status
+
+	return status.ReplicaModeMap[r.Name] == "RW" || (status.CurrentState != stateRunning && len(status.ReplicaModeMap) == 0)
+}
+
+// rebuildProgress returns the percentage of the running rebuild, or -1.
+func (v *volumeState) rebuildProgress() int {
+	progress := -1
+
+	for _, e := range v.engines {
+		for _, rebuild := range e.Status.RebuildStatus {
+			if rebuild.IsRebuilding {
+				progress = max(progress, rebuild.Progress)
+			}
+		}
+	}
+
+	return progress
+}
+
+func (v *volumeState) progressSuffix() string {
+	if progress := v.rebuildProgress(); progress >= 0 {
+		return fmt.Sprintf(" (%d%% copied)", progress/10*10)
+	}
+
+	return ""
+}
+
+// activity blocks a volume while it runs an operation that a disruption would break.
+func (v *volumeState) activity() VolumeVerdict {
+	// A standby volume always requires a restore, so only its engine knows whether one is running.
+	restoring := v.Status.RestoreRequired && !v.Spec.Standby
+
+	for _, e := range v.engines {
+		for _, restore := range e.Status.RestoreStatus {
+			restoring = restoring || restore.IsRestoring
+		}
+	}
+
+	switch {
+	case v.Spec.MigrationNodeID != "" || v.Status.CurrentMigrationNodeID != "" || len(v.engines) > 1:
+		return pending(ReasonVolumeMigrating, "waiting for its live migration to finish")
+	case restoring:
+		return pending(ReasonVolumeBusy, "waiting for its restore to finish")
+	case v.Status.CloneStatus.State == "initiated":
+		return pending(ReasonVolumeBusy, "waiting for its clone to finish")
+	case v.Status.ExpansionRequired:
+		return pending(ReasonVolumeBusy, "waiting for its expansion to finish")
+	}
+
+	return pass()
+}
+
+// copies describes the replicas of a volume from the viewpoint of one node.
+type copies struct {
+	// here counts the healthy replicas on the node, and elsewhere the distinct usable other nodes that have one.
+	here, elsewhere int
+
+	// unusable explains why a healthy replica on another node does not count.
+	unusable VolumeVerdict
+
+	colocated, rebuildingHere, rebuildingElsewhere bool
+}
+
+func (s *State) copies(v *volumeState, request *Request) copies {
+	var c copies
+
+	nodes := make([]string, 0, 4)
+
+	for _, r := range v.replicas {
+		switch node := r.Spec.NodeID; {
+		case node == "":
+		case r.empty() && v.attached():
+			c.rebuildingHere, c.rebuildingElsewhere = c.rebuildingHere || node == request.Node, c.rebuildingElsewhere || node != request.Node
+		case !v.healthy(r):
+		case node == request.Node:
+			c.here++
+		case slices.Contains(nodes, node):
+			c.colocated = true
+		default:
+			if result := s.usable(v, r, request); result.Result == ResultOK {
+				nodes = append(nodes, node)
+			} else {
+				c.unusable = result
+			}
+		}
+	}
+
+	c.elsewhere, c.colocated = len(nodes), c.colocated || c.here > 1
+
+	return c
+}
+
+// usable checks that a healthy replica can be relied on for the duration of a disruption.
+func (s *State) usable(v *volumeState, r *Replica, request *Request) VolumeVerdict {
+	switch h, d := s.host(r.Spec.NodeID), s.diskByID[r.Spec.DiskID]; {
+	case slices.Contains(request.Disrupted, h.name):
+		return deny(ReasonReplicaNodeDisrupted, "wait for the operation on node %s to finish", h.name)
+	case !h.ready():
+		return deny(ReasonReplicaNodeNotReady, "repair node %s, which is not ready", h.name)
+	case h.cordoned():
+		return deny(ReasonReplicaNodeUnschedulable, "uncordon node %s", h.name)
+	case d == nil || !d.Conditions.ready():
+		return deny(ReasonReplicaNodeNotReady, "repair the Longhorn disk of node %s, which is not ready", h.name)
+	case !h.runs(v.Spec.DataEngine):
+		return deny(ReasonReplicaNodeNotReady, "check the instance manager of node %s, which is not running", h.name)
+	case r.Spec.EvictionRequested || d.evicting():
+		return deny(ReasonReplicaEvicting, "finish or cancel the eviction from node %s", h.name)
+	}
+
+	return pass()
+}
+
+// required returns how many other nodes must have a healthy replica.
+func (s *State) required(v *volumeState, request *Request) int {
+	if minimum := request.Policy.Reboot.MinHealthyElsewhere; minimum != nil && minimum.Type == intstr.Int {
+		return int(minimum.IntVal)
+	}
+
+	others := s.storageNodes
+	if s.host(request.Node).isStorageNode() {
+		others--
+	}
+
+	// A node that accepts no new replicas still counts for the volumes that it holds.
+	for _, r := range v.replicas {
+		if h := s.host(r.Spec.NodeID); h.name != request.Node && h.kubernetes != nil && !h.isStorageNode() {
+			others++
+		}
+	}
+
+	return max(1, min(maxAutoRequired, v.Spec.NumberOfReplicas-1, others))
+}
+
+// require checks that enough other nodes have a healthy replica, and names the most specific cause if not.
+func (c copies) require(v *volumeState, required int) VolumeVerdict {
+	if c.elsewhere >= required {
+		if c.rebuildingHere {
+			return warn("the rebuild of its replica on this node will be interrupted")
+		}
+
+		return pass()
+	}
+
+	reason, remedy := ReasonVolumeDegraded, "wait for Longhorn to rebuild it, or check why it cannot"
+
+	switch {
+	case c.unusable.Reason != "":
+		return deny(c.unusable.Reason, "%s, so %s", c.count(required), c.unusable.Detail)
+	case c.rebuildingElsewhere:
+		reason, remedy = ReasonRebuildInProgress, "wait for its rebuild to finish"+v.progressSuffix()
+	case c.colocated:
+		reason, remedy = ReasonColocatedReplicas, "spread the replicas that share a node"
+	case c.here+c.elsewhere >= v.Spec.NumberOfReplicas:
+		remedy = "raise its numberOfReplicas"
+	case v.detached():
+		remedy = "attach it or enable offline replica rebuilding to let Longhorn rebuild it"
+	}
+
+	if c.elsewhere == 0 {
+		reason = ReasonNoHealthyReplicaElsewhere
+	}
+
+	return deny(reason, "%s, so %s", c.count(required), remedy)
+}
+
+func (c copies) count(required int) string {
+	return fmt.Sprintf("has %d of %d required healthy replicas on other nodes", c.elsewhere, required)
+}
+
+// tolerates checks that a sharded volume survives without the node. Unless the node is already lost, the group must also be healthy.
+func (s *State) tolerates(v *volumeState, request *Request) VolumeVerdict {
+	lost, failedHere := 0, false
+
+	for _, shard := range v.shards {
+		h, failed := s.host(shard.Spec.NodeID), shard.Status.State != "normal"
+		if h.name == request.Node {
+			lost, failedHere = lost+1, failedHere || failed
+		} else if failed || !h.ready() || h.cordoned() || slices.Contains(request.Disrupted, h.name) {
+			lost++
+		}
+	}
+
+	switch status := v.group.Status; {
+	case lost > v.group.Spec.ParityChunks:
+		return deny(ReasonShardGroupNotTolerant, "would lose %d shards but tolerates the loss of %d, so restore or spread its shards", lost, v.group.Spec.ParityChunks)
+	case status.RebuildInProgress || (status.State != "healthy" && !failedHere):
+		return deny(ReasonShardGroupNotTolerant, "waiting for its shard group to become healthy")
+	}
+
+	return pass()
+}

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import "slices"
+
+// scheduler predicts whether Longhorn finds a disk for every replica that leaves a node. It follows longhorn-manager,
+// scheduler/replica_scheduler.go, and reserves space as it goes, so that volumes compete for it.
+type scheduler struct {
+	state   *State
+	request *Request
+
+	// targets are copies of the disks that accept replicas.
+	targets []disk
+}
+
+// obstacle is a scheduling rule that no disk satisfies.
+type obstacle struct {
+	reason Reason
+	detail string
+}
+
+// The scheduling rules, in the order in which they are applied.
+const (
+	ruleNode = iota
+	ruleTags
+	ruleTopology
+	ruleZone
+	ruleSpace
+	allRulesMet
+)
+
+var obstacles = [...]obstacle{
+	ruleNode:     {ReasonNoNodeLeft, "has no other node to move to, so add a storage node"},
+	ruleTags:     {ReasonTagMismatch, "has no other disk that matches its nodeSelector and diskSelector, so add or tag one"},
+	ruleTopology: {ReasonTopologyMismatch, "has no other node that matches its topologyRequirement, so add one"},
+	ruleZone:     {ReasonZoneAntiAffinity, "has no node in an unused zone to move to, so add one"},
+	ruleSpace:    {ReasonNoSpace, "does not fit on any other disk, so add capacity"},
+}
+
+func newScheduler(s *State, request *Request) *scheduler {
+	result := &scheduler{state: s, request: request}
+
+	for _, d := range s.disks {
+		if h := d.host; result.stays(h) && !h.cordoned() && h.longhorn.Status.Conditions.schedulable() && d.enabled() && d.Conditions.ready() {
+			result.targets = append(result.targets, *d)
+		}
+	}
+
+	return result
+}
+
+func (s *scheduler) stays(h *host) bool {
+	return h.name != s.request.Node && h.ready() && !slices.Contains(s.request.Disrupted, h.name)
+}
+
+func (s *scheduler) hasSpace(size int64) bool {
+	return slices.ContainsFunc(s.targets, func(d disk) bool { return d.Conditions.schedulable() && d.StorageAvailable > size })
+}
+
+// placement holds the scheduling constraints of one volume.
+type placement struct {
+	volume *volumeState
+
+	// used are the disks that keep or receive a replica, and wanted is how many there must be.
+	used   []*disk
+	wanted int
+
+	size, actualSize                   int64
+	overProvisioning, minimalAvailable int64
+	shareNode, shareZone, shareDisk    bool
+	anyNode, anyDisk                   bool
+}
+
+func (s *scheduler) placement(v *volumeState) placement {
+	settings := s.state.settings.of(v)
+	p := placement{
+		volume: v, wanted: v.Spec.NumberOfReplicas, size: v.Spec.Size.Value(), actualSize: v.Status.ActualSize,
+		overProvisioning: settings.number(settingOverProvisioning), minimalAvailable: settings.number(settingMinimalAvailable),
+		shareNode: settings.enabled(settingNodeSoftAffinity, v.Spec.ReplicaSoftAntiAffinity),
+		shareZone: settings.enabled(settingZoneSoftAffinity, v.Spec.ReplicaZoneSoftAntiAffinity),
+		shareDisk: settings.enabled(settingDiskSoftAffinity, v.Spec.ReplicaDiskSoftAntiAffinity),
+		anyNode:   settings.enabled(settingEmptyNodeSelector, ""), anyDisk: settings.enabled(settingEmptyDiskSelector, ""),
+	}
+
+	for _, r := range v.replicas {
+		if d := s.state.diskByID[r.Spec.DiskID]; r.Spec.NodeID != "" && d != nil && s.stays(d.host) && !d.evicting() && r.Spec.FailedAt == "" && r.Spec.Active {
+			p.used = append(p.used, d)
+		}
+	}
+
+	if v.sharded() {
+		chunks := int64(max(1, v.group.Spec.DataChunks))
+		p.wanted, p.size, p.actualSize, p.shareNode = len(v.shards), p.size/chunks, p.actualSize/chunks, false
+
+		for _, shard := range v.shards {
+			if h := s.state.host(shard.Spec.NodeID); s.stays(h) {
+				p.used = append(p.used, &disk{host: h})
+			}
+		}
+	}
+
+	return p
+}
+
+// place finds disks for all missing replicas, because Longhorn evicts only from a volume that is otherwise complete. If it fails, it
+// returns the rule that excluded the most suitable disk.
+func (s *scheduler) place(v *volumeState) *obstacle {
+	for p := s.placement(v); len(p.used) < p.wanted; {
+		var best *disk
+
+		furthest := ruleNode
+
+		for i := range s.targets {
+			d := &s.targets[i]
+			if best != nil && d.unscheduled() <= best.unscheduled() {
+				continue
+			}
+
+			rule := p.violatedRule(d)
+			if furthest = max(furthest, rule); rule == allRulesMet {
+				best = d
+			}
+		}
+
+		if best == nil {
+			return &obstacles[furthest]
+		}
+
+		best.StorageScheduled += p.size
+		best.StorageAvailable -= p.actualSize
+		p.used = append(p.used, best)
+	}
+
+	return nil
+}
+
+func (d *disk) unscheduled() int64 { return d.StorageMaximum - d.StorageReserved - d.StorageScheduled }
+
+func (p *placement) violatedRule(d *disk) int {
+	spec, node := &p.volume.Spec, d.host.longhorn
+
+	switch {
+	case !d.host.runs(spec.DataEngine), (d.Type == diskTypeBlock) != (spec.DataEngine == dataEngineV2), p.occupies(d):
+		return ruleNode
+	case !matchesTags(spec.NodeSelector, node.Spec.Tags, p.anyNode), !matchesTags(spec.DiskSelector, d.Tags, p.anyDisk):
+		return ruleTags
+	case len(spec.TopologyRequirement) > 0 && !slices.ContainsFunc(spec.TopologyRequirement, node.inTopology):
+		return ruleTopology
+	case !p.shareZone && slices.ContainsFunc(p.used, func(u *disk) bool { return u.host.longhorn.Status.Zone == node.Status.Zone }):
+		return ruleZone
+	case !d.Conditions.schedulable(), d.StorageAvailable-p.actualSize <= d.StorageMaximum*p.minimalAvailable/100,
+		d.StorageScheduled+p.size > (d.StorageMaximum-d.StorageReserved)*p.overProvisioning/100:
+		return ruleSpace
+	}
+
+	return allRulesMet
+}
+
+// occupies reports whether node or disk anti-affinity excludes the disk.
+func (p *placement) occupies(d *disk) bool {
+	return slices.ContainsFunc(p.used, func(u *disk) bool {
+		return u.host == d.host && (!p.shareNode || (!p.shareDisk && u.name == d.name))
+	})
+}
+
+func (n *Node) inTopology(term TopologyTerm) bool {
+	return (term.Zone == "" || term.Zone == n.Status.Zone) && (term.Region == "" || term.Region == n.Status.Region)
+}
+
+func matchesTags(selector, tags []string, allowEmpty bool) bool {
+	if len(selector) == 0 {
+		return allowEmpty || len(tags) == 0
+	}
+
+	return !slices.ContainsFunc(selector, func(tag string) bool { return !slices.Contains(tags, tag) })
+}
