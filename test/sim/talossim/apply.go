@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/config/configdiff"
+	"github.com/siderolabs/talos/pkg/machinery/config/container"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/role"
-	"github.com/siderolabs/talos/pkg/machinery/textdiff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -44,10 +45,16 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 		b.settle() // whatever comes of this call
 	}
 	config, warnings, err := n.world.load(ctx, b.image, n.options.Metal, request.GetData())
+	if err == nil && !maintenance {
+		err = b.validateAgainstMachine(ctx, config)
+	}
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	answer := &machine.ApplyConfiguration{Warnings: warnings, Mode: request.GetMode()}
+	if request.GetDryRun() {
+		answer.Warnings = nil
+	}
 	if maintenance {
 		err = b.applyInMaintenance(request, config, answer)
 	} else {
@@ -58,6 +65,15 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 		return nil, err
 	}
 	return &machine.ApplyConfigurationResponse{Messages: []*machine.ApplyConfiguration{answer}}, nil
+}
+
+// validateAgainstMachine runs machinery's checks against the node's resources. An installed machine needs no install section on any platform.
+func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) error {
+	if err := b.show(); err != nil {
+		return err
+	}
+	_, err := config.RuntimeValidate(ctx, b.state, cloud)
+	return err
 }
 
 // applyInMaintenance makes the node go on with its boot, or install and reboot, with the configuration.
@@ -136,7 +152,11 @@ func (b *boot) resolveMode(mode machine.ApplyConfigurationRequest_Mode, current,
 			if mode == machine.ApplyConfigurationRequest_AUTO {
 				return machine.ApplyConfigurationRequest_REBOOT, nil
 			}
-			return mode, status.Error(codes.InvalidArgument, "this config change can't be applied in immediate mode")
+			diff, err := configdiff.DiffConfigs(container.NewV1Alpha1(current.RawV1Alpha1()), container.NewV1Alpha1(next.RawV1Alpha1()))
+			if err != nil {
+				return mode, err
+			}
+			return mode, status.Errorf(codes.InvalidArgument, "this config change can't be applied in immediate mode\ndiff:\n%s", diff)
 		}
 		if mode == machine.ApplyConfigurationRequest_AUTO {
 			return machine.ApplyConfigurationRequest_NO_REBOOT, nil
@@ -155,6 +175,7 @@ func (b *boot) use(config *nodeConfig) {
 	b.active = config
 	b.mu.Unlock()
 	b.settle()
+	b.configureKernel(config)
 	if kubeletPrint(before, b.node) != kubeletPrint(config, b.node) {
 		b.restarted("kubelet")
 	}
@@ -209,15 +230,7 @@ func (b *boot) tryOut(current, config *nodeConfig, timeout time.Duration) {
 }
 
 func dryRun(mode machine.ApplyConfigurationRequest_Mode, current, next *nodeConfig) (string, error) {
-	oldText, err := current.RedactSecrets("<redacted>").EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-	if err != nil {
-		return "", err
-	}
-	newText, err := next.RedactSecrets("<redacted>").EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-	if err != nil {
-		return "", err
-	}
-	diff, err := textdiff.Diff(string(oldText), string(newText))
+	diff, err := configdiff.DiffConfigs(current, next) // Talos does not redact secrets.
 	if err != nil {
 		return "", err
 	}
@@ -236,7 +249,7 @@ var modeWords = map[machine.ApplyConfigurationRequest_Mode]string{
 }
 
 // needsReboot tells whether a Talos before 1.14 can apply a change only by a reboot. Documents beside the first apply at
-// once, and of the first what the Talos documentation lists (Editing machine configuration, "without a reboot").
+// once, and of the first what Talos' CanApplyImmediate lists.
 func needsReboot(current, next *nodeConfig) bool {
 	before, errBefore := rebootRelevant(current)
 	after, errAfter := rebootRelevant(next)
@@ -254,8 +267,10 @@ func rebootRelevant(config *nodeConfig) ([]byte, error) {
 		m.MachineNodeLabels, m.MachineNodeAnnotations, m.MachineNodeTaints = nil, nil, nil
 		m.MachineSysctls, m.MachineSysfs, m.MachineLogging, m.MachineControlPlane = nil, nil, nil, nil
 		m.MachineKubelet, m.MachinePods, m.MachineKernel, m.MachineRegistries = nil, nil, nil, v1alpha1.RegistriesConfig{}
-		if m.MachineFeatures != nil {
-			m.MachineFeatures.KubernetesTalosAPIAccessConfig = nil
+		m.MachineCA, m.MachineAcceptedCAs, m.MachineSeccompProfiles = nil, nil, nil
+		if f := m.MachineFeatures; f != nil {
+			f.KubernetesTalosAPIAccessConfig, f.KubePrismSupport, f.HostDNSSupport = nil, nil, nil
+			f.ImageCacheSupport, f.FeatureNodeAddressSortAlgorithm = nil, ""
 		}
 		return nil
 	})

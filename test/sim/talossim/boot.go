@@ -28,6 +28,11 @@ type boot struct {
 	image osImage
 	// refused is why the configuration was not accepted.
 	refused error
+	// initial is the config at boot, and stalled is set if its machine.files cannot be written.
+	initial *nodeConfig
+	stalled bool
+	// recoveryFailed is set if etcd could not be restored from a snapshot.
+	recoveryFailed atomic.Bool
 
 	ctx    context.Context //nolint:containedctx // It is the life of the machine, not of a call.
 	cancel context.CancelFunc
@@ -67,6 +72,10 @@ type boot struct {
 	mu     sync.Mutex
 	stage  runtimeres.MachineStage
 	active *nodeConfig // nil in maintenance mode
+	// elapsed is the time added by Elapse.
+	elapsed time.Duration
+	// modules are the kernel modules loaded in this boot. Talos never unloads one.
+	modules []string
 	// left is set when the etcd member left the cluster: the service stays down until the next boot.
 	left bool
 	// etcdService is the state of etcd's service if its arguments keep it from running in this boot.
@@ -120,27 +129,42 @@ func (n *Node) tryBoots(ctx context.Context) error {
 			// This boot does nothing but install, and boot again.
 			n.disk.staged = nil
 			n.mu.Unlock()
-			_, _ = n.installUpgrade(*staged, nil) // One that fails leaves what was there, and is noted.
+			_, _ = n.installUpgrade(ctx, *staged, nil) // One that fails leaves what was there, and is noted.
 			n.mu.Lock()
 			n.boots++
 		}
 		image, faults := n.disk.slots[n.disk.next], n.faults
+		if imageMatches(image, faults.BootHangs) {
+			n.mu.Unlock()
+			n.note("does not boot %s", image.version)
+			break
+		}
 		if !imageMatches(image, faults.BootFails) {
 			n.mu.Unlock()
 			return n.run(ctx, image, uuid.NewString())
 		}
 		// Machined fails during its boot sequence: it goes back to the entry before the upgrade, and reboots.
-		back := n.disk.fallback >= 0
-		if back {
-			n.disk.next, n.disk.fallback = n.disk.fallback, -1
-		}
 		n.mu.Unlock()
 		n.note("does not boot %s", image.version)
-		if back {
-			n.note("goes back to the system before")
-		}
+		n.revertUpgrade()
 	}
 	return fmt.Errorf("node %s: image %s: %w", n.Name(), n.options.Image, errBootFails)
+}
+
+// revertUpgrade makes the previous image the default again if an upgrade is unconfirmed. Source: Talos, internal/app/machined/revert.go.
+func (n *Node) revertUpgrade() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.disk.fallback >= 0 {
+		n.disk.next, n.disk.fallback = n.disk.fallback, -1
+		n.note("goes back to the system before")
+	}
+}
+
+// restartAfterFailure is how machined handles any failed sequence. Source: Talos, internal/app/machined/main.go.
+func (n *Node) restartAfterFailure(ctx context.Context) error {
+	n.revertUpgrade()
+	return n.start(ctx)
 }
 
 // run boots one image, or goes on with a boot that waited for a configuration.
@@ -153,15 +177,15 @@ func (n *Node) run(ctx context.Context, image osImage, id string) error {
 	b.streams, b.endStreams = context.WithCancel(b.ctx)
 
 	n.mu.Lock()
-	config := n.disk.config
+	config, load := n.disk.config, validate
 	if config == nil {
-		config = n.userData
+		config, load = n.userData, n.world.load
 	}
 	installed := n.disk.installed
 	n.mu.Unlock()
 
 	if config != nil {
-		loaded, _, err := n.world.load(ctx, image, n.options.Metal, config)
+		loaded, _, err := load(ctx, image, n.options.Metal, config)
 		switch {
 		case err != nil:
 			b.refused = err
@@ -174,7 +198,7 @@ func (n *Node) run(ctx context.Context, image osImage, id string) error {
 			n.keep(config)
 			return n.start(ctx)
 		default:
-			b.active = loaded
+			b.active, b.initial, b.stalled = loaded, loaded, !loaded.filesWritable()
 			n.keep(config)
 		}
 	}
@@ -211,6 +235,7 @@ func (n *Node) keep(config []byte) {
 func (b *boot) up() error {
 	n := b.node
 	b.prepareState()
+	b.configureKernel(b.active)
 	b.server = b.newServer()
 	if config := b.active; config != nil {
 		if err := n.prepareEtcd(config); err != nil {
@@ -284,11 +309,10 @@ func (b *boot) config() *nodeConfig {
 	return b.active
 }
 
-// setStage shows what the node is doing, and returns what it did before.
-func (b *boot) setStage(stage runtimeres.MachineStage) (before runtimeres.MachineStage) {
+// setStage shows what the node is doing.
+func (b *boot) setStage(stage runtimeres.MachineStage) {
 	b.mu.Lock()
-	before, b.stage = b.stage, stage
+	b.stage = stage
 	b.mu.Unlock()
 	b.publish()
-	return before
 }

@@ -5,6 +5,8 @@ package talossim
 import (
 	"context"
 	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 )
 
 // bootstrapDelay is what a node takes to start etcd when it has answered Bootstrap. A real one has an image to pull first.
@@ -13,10 +15,10 @@ const bootstrapDelay = 20 * time.Millisecond
 // bootstrapEtcd has the node's member start a cluster, some time later. Until then the data directory is empty, and who asks again is
 // answered as before, without effect. What was asked is in memory alone: a node that goes down before waits to be asked again.
 // Source: Talos, internal/app/machined/internal/server/v1alpha1, Bootstrap; v1alpha1 sequencer, Bootstrap.
-func (b *boot) bootstrapEtcd(etcd etcdMember) {
+func (b *boot) bootstrapEtcd(etcd etcdMember, request *machine.BootstrapRequest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.bootstrapping != nil || b.etcdService != "" {
+	if b.bootstrapping != nil || b.etcdService != "" || b.stalled {
 		return
 	}
 	done := make(chan struct{})
@@ -25,7 +27,7 @@ func (b *boot) bootstrapEtcd(etcd etcdMember) {
 		defer close(done)
 		select {
 		case <-time.After(bootstrapDelay):
-			if b.awaitNo(func(f Faults) bool { return f.BootstrapWaits }) == nil && !etcd.exists() {
+			if b.node.awaitNo(b.ctx, func(f Faults) bool { return f.BootstrapWaits }) == nil && !etcd.exists() && b.recoverEtcd(etcd, request) {
 				err := etcd.bootstrap(b.ctx)
 				b.node.fail(err)
 				if err == nil {

@@ -185,9 +185,10 @@ var inputClaims = []claim{
 		},
 	},
 	{
-		says: "etcd is not bootstrapped empty for one who wants a snapshot back", source: "a real node restores it, which none of these can", options: subjectOptions{bare: true},
+		says: "etcd is not bootstrapped empty for one who wants a snapshot back", source: sourceRecovery, options: subjectOptions{bare: true},
 		check: func(_ *testing.T, s *subject) {
-			s.Expect(s.as(role.Admin).Bootstrap(s.ctx, &machine.BootstrapRequest{RecoverEtcd: true})).To(code(codes.Unimplemented))
+			s.Expect(s.as(role.Admin).Bootstrap(s.ctx, &machine.BootstrapRequest{RecoverEtcd: true})).To(Succeed())
+			s.Eventually(func() string { return stateOf(s, "etcd") }, wait, "5ms").Should(Equal("Failed"))
 			s.Consistently(s.node.EtcdMemberID, "100ms", "10ms").Should(BeZero())
 		},
 	},
@@ -271,16 +272,16 @@ var etcdInputClaims = []claim{
 		},
 	},
 	{
-		says: "a graceful reset without a quorum leaves the node as it is, also with an alarm raised", source: sourceReset, options: three,
+		says: "a graceful reset without a quorum reboots and wipes nothing, also with an alarm raised", source: sourceReset, options: three,
 		check: func(_ *testing.T, s *subject) {
 			s.Expect(s.node.RaiseEtcdAlarm(machine.EtcdMemberAlarm_NOSPACE)).To(Succeed())
 			s.nodes[1].PowerOff()
 			s.nodes[2].PowerOff()
-			ch := events(s)
+			ch, before := events(s), s.node.BootID()
 			s.Expect(s.as(role.Admin).Reset(s.ctx, true, true)).To(Succeed())
 			receiveUntil(s, ch, sequenceOf, "reset STOP")
 			s.Expect(s.node.Config()).NotTo(BeNil())
-			s.Eventually(func() string { return statusOf(s) }, wait, "5ms").Should(HavePrefix("running"))
+			rebooted(s, before)
 			s.Expect(s.nodes[1].PowerOn(s.ctx)).To(Succeed())
 			s.Eventually(func() bool { return s.voter(s.nodes[1]) }, wait, "5ms").Should(BeTrue())
 			s.Expect(s.as(role.Admin).Reset(s.ctx, true, true)).To(Succeed(), "another may follow")
@@ -339,7 +340,7 @@ var sequenceClaims = []claim{
 
 var installerClaims = []claim{
 	{
-		says: "an installer refuses what may not follow the Talos that runs, and a Kubernetes that it does not run", source: sourceInstaller,
+		says: "an installer refuses what may not follow the Talos that runs", source: sourceInstaller, options: subjectOptions{contract: "v1.13"},
 		check: func(_ *testing.T, s *subject) {
 			for _, image := range []string{image112, "ghcr.io/siderolabs/installer:v1.12.7"} {
 				s.Expect(pull(s, s.as(role.Admin), image)).To(Succeed())
@@ -353,7 +354,7 @@ var installerClaims = []claim{
 		},
 	},
 	{
-		says: "an installer refuses a Kubernetes that its Talos does not run", source: sourceInstaller, options: subjectOptions{image: image112},
+		says: "an installer checks the Kubernetes version only from 1.14 on", source: sourceInstaller, options: subjectOptions{image: image112},
 		check: func(_ *testing.T, s *subject) {
 			config := s.config(machinetype.TypeControlPlane, `{machine: {kubelet: {image: "ghcr.io/siderolabs/kubelet:v1.30.4"}}}`)
 			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, config)
@@ -362,7 +363,9 @@ var installerClaims = []claim{
 			_, err = s.as(role.Admin).UpgradeWithOptions(s.ctx, client.WithUpgradeImage(image113))
 			s.Expect(err).NotTo(HaveOccurred())
 			rebooted(s, before)
-			s.Expect(s.node.Version()).To(Equal("v1.12.0"))
+			s.Expect(s.node.Version()).To(Equal("v1.13.0"))
+			s.Expect(pull(s, s.as(role.Admin), image114)).To(Succeed())
+			s.Expect(upgrade(s, s.as(role.Admin), image114)).To(Equal(int32(1)))
 		},
 	},
 }

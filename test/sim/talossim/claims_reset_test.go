@@ -54,10 +54,11 @@ var resetClaims = []claim{
 		says: "a graceful one that cannot leave etcd wipes nothing", source: sourceReset,
 		options: subjectOptions{controlPlanes: 3, faults: talossim.Faults{LeaveFails: "no"}},
 		check: func(_ *testing.T, s *subject) {
-			ch := events(s)
+			ch, before := events(s), s.node.BootID()
 			s.Expect(s.as(role.Admin).Reset(s.ctx, true, true)).To(Succeed())
 			stop := receiveUntil(s, ch, sequenceOf, "reset STOP")
 			s.Expect(stop.Event.Payload.(*machine.SequenceEvent).GetError().GetMessage()).To(Equal("no")) //nolint:forcetypeassert // receiveUntil looked
+			rebooted(s, before)
 			s.Expect(s.node.Config()).NotTo(BeNil())
 			s.Expect(members(s, s.node)).To(HaveLen(3))
 		},

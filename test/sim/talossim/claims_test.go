@@ -270,6 +270,10 @@ var conformance = map[string][]claim{
 	"etcd input":         etcdInputClaims,
 	"sequences":          sequenceClaims,
 	"installer":          installerClaims,
+	"images":             imageCases,
+	"upgrade failures":   upgradeFailureCases,
+	"config changes":     configChangeCases,
+	"etcd data":          etcdDataCases,
 	"Reboot": {
 		{
 			says: "gives a new boot ID and keeps version and configuration", source: sourceUpgrade,
@@ -344,8 +348,9 @@ func ready(s *subject) bool {
 
 // rebooted waits for another boot than the one that was, by the node's own word.
 func rebooted(s *subject, before string) {
+	c := s.as(role.Admin)
 	s.Eventually(func() string {
-		bootID, err := read(s, s.as(role.Admin), "/proc/sys/kernel/random/boot_id")
+		bootID, err := read(s, c, "/proc/sys/kernel/random/boot_id")
 		if err != nil {
 			return before
 		}

@@ -96,6 +96,15 @@ func (runtimeMode) InContainer() bool       { return false }
 // load does what a node of that version does with a configuration before it uses it: strict decoding, validation, and
 // the check that this Talos runs that Kubernetes. Older versions do it with their own machinery.
 func (w *World) load(ctx context.Context, image osImage, onMetal bool, raw []byte) (*nodeConfig, []string, error) {
+	loaded, warnings, err := validate(ctx, image, onMetal, raw)
+	if err != nil {
+		return nil, warnings, err
+	}
+	return loaded, warnings, checkKubernetes(image.version, loaded)
+}
+
+// validate is the part of load that also applies in the installer and to a stored config. It covers the Kubernetes version only from 1.14 on.
+func validate(ctx context.Context, image osImage, onMetal bool, raw []byte) (*nodeConfig, []string, error) {
 	var warnings []string
 	var err error
 	mode := runtimeMode(onMetal)
@@ -118,6 +127,9 @@ func (w *World) load(ctx context.Context, image osImage, onMetal bool, raw []byt
 		}
 	}
 	loaded := &nodeConfig{Provider: provider, raw: bytes.Clone(raw)}
+	if !image.version.Contract().AtLeast(14) {
+		return loaded, warnings, nil
+	}
 	return loaded, warnings, checkKubernetes(image.version, loaded)
 }
 

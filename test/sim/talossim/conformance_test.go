@@ -233,8 +233,7 @@ func TestConformance(t *testing.T) {
 // TestRealNode tries the harmless claims on a node that the environment names. Without one there is nothing to test.
 func TestRealNode(t *testing.T) {
 	if os.Getenv(realTalosconfig) == "" || os.Getenv(realNode) == "" {
-		t.Logf("%s and %s name no real node", realTalosconfig, realNode)
-		return
+		t.Skipf("set %s and %s to test a real node", realTalosconfig, realNode)
 	}
 	talosconfig, err := clientconfig.Open(os.Getenv(realTalosconfig))
 	if err != nil {

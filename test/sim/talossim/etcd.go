@@ -55,6 +55,8 @@ type etcdMember interface {
 	// leave removes this member from the cluster.
 	leave(ctx context.Context) error
 	snapshot(ctx context.Context, to io.Writer) error
+	// restore prepares the next bootstrap to start from a snapshot.
+	restore(data []byte, skipHashCheck bool) error
 	// raise sets an alarm on this member.
 	raise(ctx context.Context, alarm machine.EtcdMemberAlarm_AlarmType) error
 }

@@ -52,6 +52,9 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 // startEtcd runs the member that the disk holds, or waits for a cluster to join. A node without etcd has booted.
 func (b *boot) startEtcd() {
 	etcd := b.node.member()
+	if b.stalled {
+		return
+	}
 	if etcd == nil {
 		b.booted()
 		return
@@ -76,6 +79,7 @@ func (b *boot) startEtcd() {
 		b.booted()
 		if b.control != nil {
 			b.tasks.Go(b.claimManager)
+			b.tasks.Go(b.runManifests)
 			b.runKubernetes()
 		}
 	})
@@ -84,30 +88,33 @@ func (b *boot) startEtcd() {
 // awaitTime waits until the node knows the time: etcd does not start before. Source: Talos, internal/app/machined/pkg/system/services/etcd.go,
 // Condition.
 func (b *boot) awaitTime() error {
-	return b.awaitNo(func(f Faults) bool { return f.TimeUnsynced })
+	return b.node.awaitNo(b.ctx, func(f Faults) bool { return f.TimeUnsynced })
 }
 
 // awaitNo waits until the node does not have a fault.
-func (b *boot) awaitNo(fault func(Faults) bool) error {
-	w := b.node.world
+func (n *Node) awaitNo(ctx context.Context, fault func(Faults) bool) error {
+	w := n.world
 	for {
 		w.mu.Lock()
 		changed := w.changed
 		w.mu.Unlock()
-		if !fault(b.node.Faults()) {
-			return nil
+		if !fault(n.Faults()) {
+			return ctx.Err()
 		}
 		select {
 		case <-changed:
-		case <-b.ctx.Done():
-			return b.ctx.Err()
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
 }
 
-// etcdRefuses tells whether the node's etcd does not run for its arguments, and shows it.
+// etcdRefuses tells whether the node's etcd does not run for its arguments or its version, and shows it.
 func (b *boot) etcdRefuses() bool {
 	action, fault := b.etcdFault()
+	if err := b.selectEtcdVersion(); err != nil {
+		action, fault = machine.ServiceStateEvent_WAITING, err
+	}
 	if fault == nil {
 		return false
 	}

@@ -5,6 +5,7 @@ package talossim
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
@@ -36,15 +37,12 @@ func (s *machineService) Bootstrap(_ context.Context, request *machine.Bootstrap
 		return nil, status.Error(codes.InvalidArgument, "etcd is not configured, bootstrap is not possible")
 	case b.node.Faults().TimeUnsynced:
 		return nil, status.Error(codes.FailedPrecondition, "time is not in sync yet")
-	case request.GetRecoverEtcd():
-		// A real one would start with the data of a snapshot: an empty cluster is no answer to that.
-		return nil, status.Error(codes.Unimplemented, "a simulated node does not recover etcd from a snapshot")
 	}
 	etcd := b.node.member()
 	if etcd.exists() {
 		return nil, status.Error(codes.AlreadyExists, "etcd data directory is not empty")
 	}
-	b.bootstrapEtcd(etcd)
+	b.bootstrapEtcd(etcd, request)
 	return &machine.BootstrapResponse{Messages: []*machine.Bootstrap{{}}}, nil
 }
 
@@ -183,6 +181,11 @@ func (s *machineService) EtcdStatus(ctx context.Context, _ *emptypb.Empty) (*mac
 	if err != nil {
 		return nil, etcdError(err)
 	}
+	n := s.boot.node
+	member.StorageVersion = fmt.Sprintf("3.%d.0", n.etcdStorageVersion())
+	n.mu.Lock()
+	member.ProtocolVersion = n.etcdVersion.String()
+	n.mu.Unlock()
 	return &machine.EtcdStatusResponse{Messages: []*machine.EtcdStatus{{MemberStatus: member}}}, nil
 }
 

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"sync"
@@ -23,13 +22,6 @@ var (
 	// errTransfer is etcd's of a member that does not take the leadership over.
 	errTransfer     = errors.New("etcdserver: request timed out, leader transfer took too long")
 	errNoTransferee = errors.New("cannot forfeit leadership, only one member")
-)
-
-// etcdVersion is the release whose rules the model has, and which a member of it reports; etcdStorage is the version of
-// what it would store.
-const (
-	etcdVersion = "3.6.16"
-	etcdStorage = "3.6.0"
 )
 
 // modelEtcd is one node's member in the model.
@@ -290,7 +282,6 @@ func (e *modelEtcd) healthy(_ context.Context, member *machine.EtcdMember) error
 func (e *modelEtcd) status(context.Context) (status *machine.EtcdMemberStatus, err error) {
 	err = e.at(func(c *etcdCluster, m *modelMember) error {
 		status = &machine.EtcdMemberStatus{
-			StorageVersion: etcdStorage, ProtocolVersion: etcdVersion,
 			MemberId: m.id, DbSize: m.dbSize, DbSizeInUse: m.dbSize, Leader: c.leader, IsLearner: m.learner,
 			RaftIndex: c.index, RaftAppliedIndex: c.index, RaftTerm: c.term,
 		}
@@ -352,13 +343,6 @@ func (e *modelEtcd) forfeit(context.Context) (leader string, err error) {
 
 func (e *modelEtcd) leave(context.Context) error {
 	return e.at(func(c *etcdCluster, m *modelMember) error { return c.removeMember(m.id, m.id) })
-}
-
-func (e *modelEtcd) snapshot(_ context.Context, to io.Writer) error {
-	return e.at(func(c *etcdCluster, _ *modelMember) error {
-		_, err := fmt.Fprintf(to, "snapshot of the model at index %d, members %d\n", c.index, len(c.members))
-		return err
-	})
 }
 
 // raise sets an alarm on this member.

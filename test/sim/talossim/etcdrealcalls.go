@@ -65,8 +65,8 @@ func (e *realEtcd) status(ctx context.Context) (status *machine.EtcdMemberStatus
 			return err
 		}
 		status = &machine.EtcdMemberStatus{
-			StorageVersion: s.StorageVersion, ProtocolVersion: s.Version, MemberId: s.Header.MemberId,
-			DbSize: s.DbSize, DbSizeInUse: s.DbSizeInUse, Leader: s.Leader, IsLearner: s.IsLearner, Errors: s.Errors,
+			MemberId: s.Header.MemberId,
+			DbSize:   s.DbSize, DbSizeInUse: s.DbSizeInUse, Leader: s.Leader, IsLearner: s.IsLearner, Errors: s.Errors,
 			RaftIndex: s.RaftIndex, RaftAppliedIndex: s.RaftAppliedIndex, RaftTerm: s.RaftTerm,
 		}
 		return nil

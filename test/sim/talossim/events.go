@@ -161,6 +161,8 @@ type sequence struct {
 	phases []string
 	// takesOver ends any other sequence that runs.
 	takesOver bool
+	// forced skips stopping services and unmounting.
+	forced bool
 }
 
 var (

@@ -48,11 +48,25 @@ type Faults struct {
 
 	// PullFails is the message with which pulling an image fails.
 	PullFails string
+	// ImageMissing fails pulls with NotFound if the reference contains it.
+	ImageMissing string
+	// PrivateRegistry rejects pulls unless the machine config has its password.
+	PrivateRegistry Registry
+	// DrainFails is the error of the drain in a legacy upgrade, shutdown or graceful reset.
+	DrainFails string
+	// PodsLinger keeps deleted pods terminating. It needs full fidelity.
+	PodsLinger bool
+	// RebootHangs holds a reboot after pods, the kubelet and etcd have stopped, as a stuck mount does. A forced reboot still works.
+	RebootHangs bool
+	// BootHangs names an image that never reaches machined, so nothing reverts it. It matches as BootFails does.
+	BootHangs string
+	// InstallHeld keeps the installer running until the fault is cleared.
+	InstallHeld bool
 	// InstallTakes is how long the installer works, in which the power may go.
 	InstallTakes time.Duration
 	// InstallExitCode is what the installer ends with.
 	InstallExitCode int32
-	// BootFails names the image whose boots fail: any image whose reference ends with it. Machined then goes back to the
+	// BootFails names the image whose boots fail: any image whose reference ends with it, or with that schematic ID. Machined then goes back to the
 	// image before, if it was an upgrade, and tries for ever if not.
 	BootFails string
 	// NeverReady keeps the node from being ready after a boot of this image; the same match as for BootFails.

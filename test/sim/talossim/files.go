@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"google.golang.org/grpc/codes"
@@ -58,4 +59,32 @@ func (s *machineService) List(request *machine.ListRequest, stream machine.Machi
 		}
 	}
 	return nil
+}
+
+// filesWritable reports whether machine.files creates files only where Talos allows it. Source: Talos, v1alpha1 sequencer, WriteUserFiles.
+func (c *nodeConfig) filesWritable() bool {
+	for _, file := range c.RawV1Alpha1().MachineConfig.MachineFiles {
+		allowed := strings.HasPrefix(file.Path(), "/var/") || path.Dir(file.Path()) == constants.ManifestsDirectory ||
+			file.Path() == path.Join("/etc", constants.CRICustomizationConfigPart)
+		if file.Op() == "create" && !allowed {
+			return false
+		}
+	}
+	return true
+}
+
+// Read serves the boot ID and machine.files, which Talos writes only at boot.
+func (s *machineService) Read(request *machine.ReadRequest, stream machine.MachineService_ReadServer) error {
+	b := s.boot
+	files := map[string]string{"/proc/sys/kernel/random/boot_id": b.id + "\n"}
+	if b.initial != nil && !b.stalled {
+		for _, file := range b.initial.RawV1Alpha1().MachineConfig.MachineFiles {
+			files[file.Path()] = file.Content()
+		}
+	}
+	content, found := files[request.GetPath()]
+	if !found {
+		return status.Errorf(codes.Unknown, "stat %s: no such file or directory", request.GetPath())
+	}
+	return stream.Send(&common.Data{Bytes: []byte(content)})
 }

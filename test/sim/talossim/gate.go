@@ -20,6 +20,7 @@ type gate struct {
 	down      bool
 	serving   bool
 	blackHole bool
+	filtered  bool
 	// refused is why it does not listen although it should.
 	refused error
 	// open is closed unless the gate is a black hole.
@@ -53,9 +54,17 @@ func (g *gate) set(down, blackHole bool) {
 	}
 }
 
+// filter rejects new connections and keeps established ones, as a stateful firewall does.
+func (g *gate) filter(filtered bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.filtered = filtered
+	g.apply()
+}
+
 // apply opens or closes the listener. The caller holds the lock.
 func (g *gate) apply() {
-	listen := g.serving && !g.down
+	listen := g.serving && !g.down && !g.filtered
 	switch {
 	case listen && g.listener == nil:
 		listener, err := net.Listen("tcp", g.address)

@@ -314,7 +314,9 @@ func (k *kubelet) syncPods(ctx context.Context) {
 	for _, pod := range list.Items {
 		switch {
 		case pod.DeletionTimestamp != nil:
-			k.remove(ctx, &pod)
+			if !k.boot.node.Faults().PodsLinger {
+				k.remove(ctx, &pod)
+			}
 		case pod.Annotations[corev1.MirrorPodAnnotationKey] != "":
 			mirrored[pod.Name] = &pod
 		case pod.Status.Phase == corev1.PodPending:
@@ -326,6 +328,9 @@ func (k *kubelet) syncPods(ctx context.Context) {
 
 // showRunning says that a pod's containers have started and are ready. What fails is tried again at the next tick.
 func (k *kubelet) showRunning(ctx context.Context, pod *corev1.Pod) {
+	if slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return k.boot.pullForPod(c.Image) != nil }) {
+		return
+	}
 	now := metav1.Now()
 	updated := pod.DeepCopy()
 	updated.Status.Phase, updated.Status.StartTime = corev1.PodRunning, &now

@@ -108,6 +108,10 @@ func (b *boot) syncPods() {
 			b.setPod(pod{component: one})
 			p.end(one.id)
 		}
+		if b.pullForPod(one.image) != nil {
+			b.setPod(pod{component: one, noImage: true})
+			continue
+		}
 		err := p.begin(b.ctx, one.id)
 		b.node.fail(err)
 		if err != nil {

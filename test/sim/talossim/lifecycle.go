@@ -3,8 +3,8 @@
 package talossim
 
 import (
+	"cmp"
 	"fmt"
-	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"google.golang.org/grpc/codes"
@@ -40,7 +40,8 @@ func (s *lifecycleService) Upgrade(request *machine.LifecycleServiceUpgradeReque
 	}
 	defer b.installing.Unlock()
 	ref := request.GetSource().GetImageName()
-	remark(stream.Context()).say("image=%s", ref)
+	image, err := n.pulledInstaller(request.GetContainerd(), ref)
+	remark(stream.Context()).say("image=%s", cmp.Or(image.ref, ref))
 	n.mu.Lock()
 	installed := n.disk.installed
 	n.mu.Unlock()
@@ -49,11 +50,7 @@ func (s *lifecycleService) Upgrade(request *machine.LifecycleServiceUpgradeReque
 		return status.Error(codes.FailedPrecondition, "machine is not installed")
 	case ref == "":
 		return status.Error(codes.InvalidArgument, "installer image name is required")
-	case !n.hasPulled(ref):
-		return status.Errorf(codes.Internal, "upgrade failed: installer image %q not found in containerd store", ref)
-	}
-	image, err := parseImage(ref)
-	if err != nil {
+	case err != nil:
 		return status.Errorf(codes.Internal, "upgrade failed: %v", err)
 	}
 	send := func(progress *machine.LifecycleServiceInstallProgress) {
@@ -66,17 +63,10 @@ func (s *lifecycleService) Upgrade(request *machine.LifecycleServiceUpgradeReque
 		})
 	}
 	say("running Talos installer %s", image.version)
-	if hold := n.Faults().InstallTakes; hold > 0 {
-		timer := time.NewTimer(hold)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-b.ctx.Done():
-			return errGoingDown // the power went while it installed: nothing was changed
-		}
-	}
-	code, refused := n.installUpgrade(image, b)
+	code, refused := n.installUpgrade(b.ctx, image, b)
 	switch {
+	case b.ctx.Err() != nil:
+		return errGoingDown
 	case refused != nil:
 		say("pre-flight checks failed: %v", refused)
 	case code == 0:
@@ -85,36 +75,4 @@ func (s *lifecycleService) Upgrade(request *machine.LifecycleServiceUpgradeReque
 	remark(stream.Context()).say("exit=%d", code)
 	send(&machine.LifecycleServiceInstallProgress{Response: &machine.LifecycleServiceInstallProgress_ExitCode{ExitCode: code}})
 	return nil
-}
-
-// imageService answers the calls of ImageService, which came with Talos 1.13.
-type imageService struct {
-	machine.UnimplementedImageServiceServer
-
-	boot *boot
-}
-
-// Pull fetches an image.
-func (s *imageService) Pull(request *machine.ImageServicePullRequest, stream machine.ImageService_PullServer) error {
-	n := s.boot.node
-	ref := request.GetImageRef()
-	remark(stream.Context()).say("image=%s", ref)
-	switch {
-	case ref == "":
-		return status.Error(codes.InvalidArgument, "image reference is empty")
-	case !n.world.hasImage(ref):
-		return status.Errorf(codes.NotFound, "failed to resolve reference %q: not found", ref)
-	case n.Faults().PullFails != "":
-		return status.Error(codes.Unknown, n.Faults().PullFails)
-	}
-	n.mu.Lock()
-	n.pulled[ref] = true
-	n.mu.Unlock()
-	return stream.Send(&machine.ImageServicePullResponse{Response: &machine.ImageServicePullResponse_Name{Name: ref}})
-}
-
-func (n *Node) hasPulled(ref string) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.pulled[ref]
 }

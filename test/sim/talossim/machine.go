@@ -55,14 +55,6 @@ func (s *machineService) Hostname(context.Context, *emptypb.Empty) (*machine.Hos
 	return &machine.HostnameResponse{Messages: []*machine.Hostname{{Hostname: name}}}, nil
 }
 
-// Read gives the one file that tells the boot ID on versions that have no resource for it.
-func (s *machineService) Read(request *machine.ReadRequest, stream machine.MachineService_ReadServer) error {
-	if request.GetPath() != "/proc/sys/kernel/random/boot_id" {
-		return status.Errorf(codes.Unknown, "stat %s: no such file or directory", request.GetPath())
-	}
-	return stream.Send(&common.Data{Bytes: []byte(s.boot.id + "\n")})
-}
-
 func (b *boot) mustBeConfigured(what string) error {
 	if b.config() == nil {
 		return status.Errorf(codes.FailedPrecondition, "%s: not possible in maintenance mode", what)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	netutils "k8s.io/utils/net"
@@ -83,7 +84,8 @@ func (m *memory) handler(cluster string) http.Handler {
 	}
 	group := hex.EncodeToString([]byte(cluster)) // it is a label of metrics
 	m.manager.AddResourceGroup(group)
-	m.handlers[cluster] = api.NewAPIServerHandler(m.manager, logr.Discard(), func(string) (string, error) { return group, nil })
+	upstream := api.NewAPIServerHandler(m.manager, logr.Discard(), func(string) (string, error) { return group, nil })
+	m.handlers[cluster] = withPersistentVolumes(upstream, m.manager.GetResourceGroup(group).GetClient())
 	return m.handlers[cluster]
 }
 
@@ -116,12 +118,17 @@ func (m *memory) monitorNodes(ctx context.Context) {
 
 func (m *memory) monitor(ctx context.Context, group string) {
 	c := m.manager.GetResourceGroup(group).GetClient()
-	list := &corev1.NodeList{}
+	// The store keeps patched objects unstructured, which makes a typed list fail.
+	list := &unstructured.UnstructuredList{}
+	list.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
 	if c.List(ctx, list) != nil {
 		return // there is none yet
 	}
 	for i := range list.Items {
-		node := &list.Items[i]
+		node := &corev1.Node{}
+		if runtime.DefaultUnstructuredConverter.FromUnstructured(list.Items[i].Object, node) != nil {
+			continue
+		}
 		lost := false
 		for j := range node.Status.Conditions {
 			condition := &node.Status.Conditions[j]

@@ -7,15 +7,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/blang/semver/v4"
 	"github.com/google/uuid"
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 )
 
@@ -77,7 +81,12 @@ type Node struct {
 	traps    []trap
 	calls    []Call
 	lookers  []func(ctx context.Context, method string, request any)
-	pulled   map[string]bool
+	images   map[imageKey]*storedImage
+	// etcdVersion is the etcd release of the last boot, and etcdStorage the minor version of the data on disk.
+	etcdVersion semver.Version
+	etcdStorage uint64
+	// snapshot is the etcd snapshot uploaded for recovery.
+	snapshot []byte
 	// labelError is why the API server refused labels.
 	labelError error
 	failure    error
@@ -96,7 +105,7 @@ func newNode(w *World, address string, options NodeOptions) (*Node, error) {
 		return nil, err
 	}
 	return &Node{
-		world: w, options: options, address: address, uuid: uuid.NewString(), pulled: map[string]bool{},
+		world: w, options: options, address: address, uuid: uuid.NewString(), images: map[imageKey]*storedImage{},
 		gate: newGate(net.JoinHostPort(address, strconv.Itoa(constants.ApidPort))),
 		disk: disk{slots: [2]osImage{image}, fallback: -1, installed: !options.Blank, meta: map[uint32][]byte{}},
 	}, nil
@@ -196,6 +205,8 @@ func (n *Node) halt() {
 	n.mu.Lock()
 	etcd := n.etcd
 	n.boot = nil
+	// The system containerd keeps its images in memory.
+	maps.DeleteFunc(n.images, func(key imageKey, _ *storedImage) bool { return key.store.driver == common.ContainerDriver_CONTAINERD })
 	n.mu.Unlock()
 	if etcd != nil {
 		etcd.stop()
@@ -334,6 +345,15 @@ func (n *Node) Config() []byte {
 	return bytes.Clone(n.disk.config)
 }
 
+// BootConfig returns the config that the node booted with. It governs the settings that Talos reads only at boot, such as machine.files,
+// the environment and disk encryption, whatever was applied since.
+func (n *Node) BootConfig() []byte {
+	if b := n.current(); b != nil && b.initial != nil {
+		return bytes.Clone(b.initial.raw)
+	}
+	return nil
+}
+
 // Maintenance tells whether the node runs in maintenance mode, and why if it was given a configuration that it refused.
 func (n *Node) Maintenance() (bool, error) {
 	b := n.current()
@@ -372,7 +392,7 @@ func (n *Node) LabelError() error {
 
 // imageMatches tells whether a fault that names an image is about this one.
 func imageMatches(image osImage, suffix string) bool {
-	return suffix != "" && len(image.ref) >= len(suffix) && image.ref[len(image.ref)-len(suffix):] == suffix
+	return suffix != "" && (strings.HasSuffix(image.ref, suffix) || image.schematic == suffix)
 }
 
 // hasImage tells whether the image can be pulled.

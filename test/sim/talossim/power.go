@@ -14,7 +14,7 @@ import (
 )
 
 // leave ends the boot after the call is answered, by a sequence that an actor asked for. What fails before the services
-// are stopped ends the sequence, and the boot goes on. Nothing comes of it while another sequence runs that this one may not take over:
+// are stopped ends the sequence, and the node reboots. Nothing comes of it while another sequence runs that this one may not take over:
 // the caller is answered all the same, and only the events tell. Source: Talos, v1alpha1 controller, Run, and its priority lock.
 func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func(context.Context) error) (actor string) {
 	actor = newActor()
@@ -27,7 +27,7 @@ func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func
 	}
 	b.node.leaveFor(b, func(b *boot) error {
 		b.begin(actor, s)
-		before := b.setStage(stage)
+		b.setStage(stage)
 		if first != nil {
 			err := first(ctx)
 			if ctx.Err() != nil {
@@ -35,8 +35,13 @@ func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func
 			}
 			if err != nil {
 				b.end(actor, s, err)
-				b.release()
-				b.setStage(before)
+				next = b.node.restartAfterFailure
+				return nil
+			}
+		}
+		if !s.forced && b.node.Faults().RebootHangs {
+			b.stopWorkloads()
+			if err := b.node.awaitNo(ctx, func(f Faults) bool { return f.RebootHangs }); err != nil {
 				return err
 			}
 		}
@@ -47,7 +52,7 @@ func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func
 			b.events.add(actor, &machine.RestartEvent{})
 		}
 		return nil
-	}, next)
+	}, func(ctx context.Context) error { return next(ctx) })
 	return actor
 }
 
@@ -67,14 +72,6 @@ func (b *boot) takeOver(s sequence) (ctx context.Context, free bool) {
 	return ctx, true
 }
 
-// release says that no sequence runs any more.
-func (b *boot) release() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.leaving.end()
-	b.leaving = nil
-}
-
 // leaving is the sequence by which a boot ends.
 type leaving struct {
 	name string
@@ -84,20 +81,25 @@ type leaving struct {
 // takenOver are by a sequence those that it may end. Source: Talos, internal/app/machined/pkg/runtime, CanTakeOver.
 var takenOver = map[string][]string{rebootSequence.name: {rebootSequence.name, resetSequence.name}}
 
-// drained is the first thing of a sequence that drains the Node. How that goes stops nothing.
-func (b *boot) drained(ctx context.Context) error {
-	b.cordonAndDrain(ctx)
-	return nil
+// stopWorkloads stops pods, the kubelet and etcd. The Talos API stays up. Source: Talos, v1alpha1 sequencer, StopServicesEphemeral.
+func (b *boot) stopWorkloads() {
+	b.endPods()
+	b.setStopped("kubelet", true)
+	if etcd := b.node.member(); etcd != nil {
+		etcd.stop()
+	}
 }
 
 func (s *machineService) Reboot(ctx context.Context, request *machine.RebootRequest) (*machine.RebootResponse, error) {
 	remark(ctx).say("mode=%s", request.GetMode())
-	actor := s.boot.leave(rebootSequence, runtimeres.MachineStageRebooting, nil, s.boot.node.start)
+	reboot := rebootSequence
+	reboot.forced = request.GetMode() == machine.RebootRequest_FORCE
+	actor := s.boot.leave(reboot, runtimeres.MachineStageRebooting, nil, s.boot.node.start)
 	return &machine.RebootResponse{Messages: []*machine.Reboot{{ActorId: actor}}}, nil
 }
 
 func (s *machineService) Shutdown(_ context.Context, request *machine.ShutdownRequest) (*machine.ShutdownResponse, error) {
-	first := s.boot.drained
+	first := s.boot.cordonAndDrain
 	if request.GetForce() {
 		first = nil
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 // booted ends the sequence of the boot, unless another has begun. It ends when all services are up: a control-plane node is
-// booting for as long as it waits for its etcd to be bootstrapped, and any node while the service of an extension waits, or its kubelet is not healthy. That a real one
-// reboots after BootTimeout, an hour and ten minutes, is not played. Source: Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
+// booting for as long as it waits for its etcd to be bootstrapped, and any node while the service of an extension waits, or its kubelet is not healthy. See Elapse
+// for the timeout. Source: Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
 func (b *boot) booted() {
 	b.mu.Lock()
 	b.started = true

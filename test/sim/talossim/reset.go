@@ -53,9 +53,11 @@ func (s *machineService) Reset(ctx context.Context, request *machine.ResetReques
 	return &machine.ResetResponse{Messages: []*machine.Reset{{ActorId: actor}}}, nil
 }
 
-// leaveGracefully drains the Node, whatever comes of it, and leaves etcd, without which there is no reset.
+// leaveGracefully drains the Node and leaves etcd, without which there is no reset.
 func (b *boot) leaveGracefully(ctx context.Context) error {
-	b.cordonAndDrain(ctx)
+	if err := b.cordonAndDrain(ctx); err != nil {
+		return err
+	}
 	if etcd := b.node.member(); etcd != nil && etcd.running() {
 		return b.leaveEtcd(ctx)
 	}

@@ -101,6 +101,9 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	all = append(all, b.nodeResources(c)...)
 	all = append(all, b.configResources(c)...)
 	all = append(all, b.kernel(c)...)
+	for _, manifest := range c.manifests() {
+		all = append(all, manifest)
+	}
 	all = append(all, b.secretResources(c)...)
 
 	cache := cri.NewImageCacheConfig()
@@ -129,8 +132,10 @@ func (b *boot) kernel(c *nodeConfig) []resource.Resource {
 	if !b.image.version.Contract().AtLeast(14) {
 		return all
 	}
-	for _, module := range c.KernelModuleConfigs() {
-		r := runtime.NewKernelModuleStatus(runtime.NamespaceName, module.Name())
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, module := range b.modules {
+		r := runtime.NewKernelModuleStatus(runtime.NamespaceName, module)
 		r.TypedSpec().State = runtime.KernelModuleStateLive
 		all = append(all, r)
 	}

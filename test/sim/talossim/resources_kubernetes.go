@@ -188,11 +188,16 @@ type pod struct {
 
 	// crashes is true of one whose process does not start, or ends at once.
 	crashes bool
+	// noImage is set if the image cannot be pulled.
+	noImage bool
 }
 
 // container is what a kubelet says of the pod's only one.
 func (p pod) container() map[string]any {
 	status := map[string]any{"name": p.id, "image": p.image, "ready": p.ready}
+	if p.noImage {
+		status["state"] = map[string]any{"waiting": map[string]any{"reason": "ImagePullBackOff"}}
+	}
 	if p.crashes {
 		status["state"] = map[string]any{"waiting": map[string]any{"reason": "CrashLoopBackOff"}}
 	}
@@ -223,7 +228,8 @@ func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 	if !b.node.world.kubernetes() {
 		running := map[string]pod{}
 		for _, one := range wanted {
-			running[one.id] = pod{component: one, ready: true}
+			pulled := b.pullForPod(one.image) == nil
+			running[one.id] = pod{component: one, ready: pulled, noImage: !pulled}
 		}
 		b.mu.Lock()
 		b.pods = running

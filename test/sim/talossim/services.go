@@ -56,23 +56,29 @@ func (b *boot) services() []service {
 	slices.Sort(ids)
 	var all []service
 	for _, id := range ids {
-		s := service{id: id, state: "Running", running: true, healthy: true}
-		member := b.node.member()
-		switch {
-		case id == "etcd" && (member == nil || !member.running()):
-			s = service{id: id, state: b.etcdState()}
-		case id == "etcd":
-			s.healthy = member.consents()
-		case b.waits(id):
-			s = service{id: id, state: "Waiting"}
-		case b.stopped(id):
-			s = service{id: id, state: "Finished"}
-		case id == "kubelet" && imageMatches(b.image, b.node.Faults().NeverReady):
-			s.healthy = false
-		}
-		all = append(all, s)
+		all = append(all, b.service(id, c))
 	}
 	return all
+}
+
+func (b *boot) service(id string, c *nodeConfig) service {
+	s := service{id: id, state: "Running", running: true, healthy: true}
+	member := b.node.member()
+	switch {
+	case id == "etcd" && (member == nil || !member.running()):
+		s = service{id: id, state: b.etcdState()}
+	case id == "etcd":
+		s.healthy = member.consents()
+	case b.waits(id):
+		s = service{id: id, state: "Waiting"}
+	case id == "kubelet" && (b.stalled || !b.hasKubeletImage(c)):
+		s = service{id: id, state: "Preparing"}
+	case b.stopped(id):
+		s = service{id: id, state: "Finished"}
+	case id == "kubelet" && imageMatches(b.image, b.node.Faults().NeverReady):
+		s.healthy = false
+	}
+	return s
 }
 
 // waits tells whether a service waits for what is not there.
@@ -88,6 +94,9 @@ var requiredServices = []string{"apid", "etcd", "kubelet", "machined", "trustd"}
 func (b *boot) etcdState() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.recoveryFailed.Load() {
+		return "Failed"
+	}
 	if b.left {
 		return "Finished"
 	}

@@ -55,6 +55,7 @@ var resourceKinds = []struct {
 	{kind: k8s.NewAPIServerConfig("")},
 	{kind: k8s.NewControllerManagerConfig("")},
 	{kind: k8s.NewSchedulerConfig("")},
+	{kind: k8s.NewManifest("", "")},
 	{kind: k8s.NewStaticPod("", "")},
 	{kind: k8s.NewStaticPodStatus("", "")},
 	{kind: network.NewHostnameStatus("", "")},

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/compatibility"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -28,8 +29,8 @@ const drainTimeout = 5 * time.Minute
 // drainInterval is how often an eviction that a disruption budget refuses is tried again.
 const drainInterval = 100 * time.Millisecond
 
-// Upgrade is the legacy call: it validates, and then does everything by itself. Preserve means nothing: since Talos 1.8 the
-// data is always kept.
+// Upgrade is the legacy call: it validates, and then does everything by itself. Data is always kept; Preserve only skips the
+// etcd check, as Force does.
 func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRequest) (*machine.UpgradeResponse, error) {
 	b, n := s.boot, s.boot.node
 	remark(ctx).say("image=%s", request.GetImage())
@@ -43,10 +44,13 @@ func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRe
 		return nil, err
 	}
 	image, err := parseImage(request.GetImage())
-	if err != nil || !n.world.hasImage(request.GetImage()) || n.Faults().PullFails != "" {
-		return nil, status.Errorf(codes.Unknown, "error validating installer image %q: cannot be pulled: %v %s", request.GetImage(), err, n.Faults().PullFails)
+	if err == nil {
+		err = n.pull(imageStore{namespace: common.ContainerdNamespace_NS_SYSTEM}, image.ref, b.config())
 	}
-	if b.config().controlPlane() && !request.GetForce() {
+	if err != nil {
+		return nil, status.Errorf(codes.Unknown, "error validating installer image %q: %s", request.GetImage(), status.Convert(err).Message())
+	}
+	if b.config().controlPlane() && !request.GetForce() && !request.GetPreserve() {
 		if err := b.validateEtcdForUpgrade(ctx); err != nil {
 			return nil, status.Errorf(codes.Unknown, "error validating etcd for upgrade: %v", err)
 		}
@@ -58,16 +62,22 @@ func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRe
 		actor := b.leave(stageSequence, runtimeres.MachineStageUpgrading, nil, n.start)
 		return &machine.UpgradeResponse{Messages: []*machine.Upgrade{{Ack: "Upgrade request received", ActorId: actor}}}, nil
 	}
-	actor := b.leave(upgradeSequence, runtimeres.MachineStageUpgrading, b.drained, func(ctx context.Context) error {
-		_, _ = n.installUpgrade(image, b) // One that fails leaves what was there, and is noted.
-		return n.start(ctx)
-	})
+	actor := b.leave(upgradeSequence, runtimeres.MachineStageUpgrading, func(ctx context.Context) error {
+		if err := b.cordonAndDrain(ctx); err != nil {
+			return err
+		}
+		b.stopWorkloads()
+		if code, err := n.installUpgrade(ctx, image, b); code != 0 {
+			return errors.Join(fmt.Errorf("installer failed: exit code %d", code), err)
+		}
+		return nil
+	}, n.start)
 	return &machine.UpgradeResponse{Messages: []*machine.Upgrade{{Ack: "Upgrade request received", ActorId: actor}}}, nil
 }
 
-// preflight is what an installer checks before it touches the disk: that it may follow the Talos that runs, and runs the Kubernetes of the node's
+// preflight is what an installer checks before it touches the disk: that it may follow the Talos that runs, and accepts the active
 // configuration. A staged one runs before there is any. Source: Talos, cmd/installer/pkg/install, PreflightChecks.
-func (n *Node) preflight(image osImage, from *boot) error {
+func (n *Node) preflight(ctx context.Context, image osImage, from *boot) error {
 	n.mu.Lock()
 	runs := n.disk.slots[n.disk.next]
 	n.mu.Unlock()
@@ -88,27 +98,39 @@ func (n *Node) preflight(image osImage, from *boot) error {
 	if from == nil || from.config() == nil {
 		return nil
 	}
-	return checkKubernetes(image.version, from.config())
+	_, _, err = validate(ctx, image, n.options.Metal, from.config().raw)
+	return err
 }
 
-// installUpgrade runs the installer, in a boot or before there is one, and tells with what it ends and, if it would not begin, why.
-func (n *Node) installUpgrade(image osImage, from *boot) (code int32, refused error) {
-	refused = n.preflight(image, from)
-	n.mu.Lock()
-	code = n.faults.InstallExitCode
-	if refused != nil {
-		code = 1
-	}
-	if code == 0 {
-		n.disk.install(image)
-	}
-	n.mu.Unlock()
-	if code == 0 {
-		n.note("installs %s beside what runs", image.version)
-	} else {
+// installUpgrade runs the installer and returns its exit code, with the reason if it rejected the upgrade. from is nil for a staged upgrade.
+// The spare image is deleted first, so a failed or interrupted install leaves nothing to roll back to.
+// Source: Talos, internal/app/machined/pkg/runtime/v1alpha1/bootloader/sdboot.
+func (n *Node) installUpgrade(ctx context.Context, image osImage, from *boot) (code int32, err error) {
+	if err := n.preflight(ctx, image, from); err != nil {
 		n.note("fails to install %s", image.version)
+		return 1, err
 	}
-	return code, refused
+	n.mu.Lock()
+	n.disk.slots[1-n.disk.next], n.disk.fallback = osImage{}, -1
+	n.mu.Unlock()
+	if from != nil {
+		select {
+		case <-time.After(n.Faults().InstallTakes):
+		case <-ctx.Done():
+		}
+		if err := n.awaitNo(ctx, func(f Faults) bool { return f.InstallHeld }); err != nil {
+			return 1, err
+		}
+	}
+	if code := n.Faults().InstallExitCode; code != 0 {
+		n.note("fails to install %s", image.version)
+		return code, nil
+	}
+	n.mu.Lock()
+	n.disk.install(image)
+	n.mu.Unlock()
+	n.note("installs %s beside what runs", image.version)
+	return 0, nil
 }
 
 // validateEtcdForUpgrade is what the legacy upgrade asks of a control-plane node's cluster, under a lock that the cluster has
@@ -156,18 +178,21 @@ func (b *boot) validateEtcdForUpgrade(ctx context.Context) error {
 // cordonAndDrain is what the legacy upgrade and a graceful reset do with the Node before anything else: cordon it, with an
 // annotation by which the next boot knows that it may undo that, and evict its pods but for mirror pods, those of
 // DaemonSets and those that nobody manages. Source: Talos, pkg/kubernetes, CordonAndDrain.
-func (b *boot) cordonAndDrain(ctx context.Context) {
-	if !b.node.world.kubernetes() {
-		return
+func (b *boot) cordonAndDrain(ctx context.Context) error {
+	if fault := b.node.Faults().DrainFails; fault != "" {
+		return errors.New(fault)
+	}
+	if !b.hasRegistered() {
+		return nil
 	}
 	k, err := b.newKubelet()
 	if err != nil {
-		return
+		return err
 	}
 	patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}},"spec":{"unschedulable":true}}`, constants.AnnotationCordonedKey, constants.AnnotationCordonedValue)
 	node, err := k.nodes.Get(ctx, k.name, metav1.GetOptions{})
 	if err != nil {
-		return
+		return err
 	}
 	if !node.Spec.Unschedulable {
 		_, _ = k.admin.Patch(ctx, k.name, types.StrategicMergePatchType, []byte(patch), metav1.PatchOptions{})
@@ -179,6 +204,7 @@ func (b *boot) cordonAndDrain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	k.evictAll(ctx)
+	return nil
 }
 
 // evictAll waits until the pods that it evicts are gone, or ctx is done.

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talossim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
+	utilyaml "sigs.k8s.io/cluster-api/util/yaml"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// workloadManifest is Talos' template for a component, reduced to its identity and image. The arguments are kind, name, label and image.
+const workloadManifest = `
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: %[2]s, namespace: kube-system}
+---
+apiVersion: apps/v1
+kind: %[1]s
+metadata: {name: %[2]s, namespace: kube-system, labels: {k8s-app: %[3]s}}
+spec:
+  selector: {matchLabels: {k8s-app: %[3]s}}
+  template:
+    metadata: {labels: {k8s-app: %[3]s}}
+    spec:
+      serviceAccountName: %[2]s
+      tolerations: [{operator: Exists}]
+      containers: [{name: %[2]s, image: %[4]q}]
+`
+
+// manifests returns the bootstrap manifests of a control-plane node. Source: Talos, internal/app/machined/pkg/controllers/k8s/manifest.go.
+func (c *nodeConfig) manifests() []*k8s.Manifest {
+	if !c.controlPlane() {
+		return nil
+	}
+	var all []*k8s.Manifest
+	add := func(id, text string) {
+		objects, err := utilyaml.ToUnstructured([]byte(text))
+		if err != nil {
+			return // Talos only logs an invalid inline manifest.
+		}
+		manifest := k8s.NewManifest(k8s.ControlPlaneNamespaceName, id)
+		for _, object := range objects {
+			manifest.TypedSpec().Items = append(manifest.TypedSpec().Items, k8s.SingleManifest{Object: object.Object})
+		}
+		all = append(all, manifest)
+	}
+	if proxy := c.K8sProxyConfig(); proxy != nil && proxy.Enabled() {
+		add("10-kube-proxy", fmt.Sprintf(workloadManifest, "DaemonSet", "kube-proxy", "kube-proxy", proxy.Image()))
+	}
+	if dns := c.K8sCoreDNSConfig(); dns != nil && dns.Enabled() {
+		add("11-core-dns", fmt.Sprintf(workloadManifest, "Deployment", "coredns", "kube-dns", dns.Image()))
+	}
+	for _, inline := range c.K8sInlineManifestConfigs() {
+		add("99-"+inline.Name(), inline.Contents())
+	}
+	return all
+}
+
+// runManifests applies the manifests of each config once, and schedules kube-proxy, on the node that runs the controller manager.
+func (b *boot) runManifests() {
+	ticker := time.NewTicker(podRestart)
+	defer ticker.Stop()
+	var admin client.Client
+	var applied *nodeConfig
+	for {
+		select {
+		case <-b.ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if !b.control.leads.Load() || !b.runningPods()[k8s.APIServerID].ready {
+			continue
+		}
+		if config := b.config(); config != applied {
+			var err error
+			if admin, err = config.adminClient(b.node.address); err != nil {
+				b.node.fail(err)
+				return
+			}
+			if createMissing(b.ctx, admin, config.manifests()) == nil {
+				applied = config
+			}
+		}
+		if b.node.world.options.Full {
+			scheduleKubeProxy(b.ctx, admin)
+		}
+	}
+}
+
+func (c *nodeConfig) adminClient(address string) (client.Client, error) {
+	ca := c.K8sAPIServerCAConfig().IssuingCA()
+	pair, err := clientPair(ca, "talos", "system:masters")
+	if err != nil {
+		return nil, err
+	}
+	return client.New(&rest.Config{
+		Host: "https://" + c.serverAddress(address), QPS: -1, Timeout: 10 * time.Second, WarningHandler: rest.NoWarnings{},
+		TLSClientConfig: rest.TLSClientConfig{CAData: ca.Crt, CertData: pair.CrtPEM, KeyData: pair.KeyPEM},
+	}, client.Options{})
+}
+
+// createMissing never updates an existing object. Source: Talos, internal/app/machined/pkg/controllers/k8s/manifest_apply.go.
+func createMissing(ctx context.Context, c client.Client, manifests []*k8s.Manifest) error {
+	var errs []error
+	for _, manifest := range manifests {
+		for _, item := range manifest.TypedSpec().Items {
+			err := c.Create(ctx, &unstructured.Unstructured{Object: item.Object}, client.FieldOwner(constants.KubernetesFieldManagerName))
+			errs = append(errs, client.IgnoreAlreadyExists(err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// scheduleKubeProxy binds each pod to the node that the DaemonSet controller created it for. The next tick retries failures.
+func scheduleKubeProxy(ctx context.Context, c client.Client) {
+	list := &corev1.PodList{}
+	if c.List(ctx, list, client.InNamespace(systemNamespace), client.HasLabels{"pod-template-generation"},
+		client.MatchingLabels{"k8s-app": "kube-proxy"}, client.MatchingFields{"spec.nodeName": ""}) != nil {
+		return
+	}
+	for _, pending := range list.Items {
+		node := pending.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms[0].MatchFields[0].Values[0]
+		_ = c.SubResource("binding").Create(ctx, &pending, &corev1.Binding{
+			ObjectMeta: metav1.ObjectMeta{Name: pending.Name}, Target: corev1.ObjectReference{Kind: "Node", Name: node},
+		})
+	}
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talossim
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
+	"github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// Registry is a container registry that requires a password.
+type Registry struct {
+	Host, Password string
+}
+
+// imageStore is one namespace of one of a node's two containerd instances.
+type imageStore struct {
+	driver    common.ContainerDriver
+	namespace common.ContainerdNamespace
+}
+
+var (
+	// podImages holds the images of pods.
+	podImages = imageStore{common.ContainerDriver_CRI, common.ContainerdNamespace_NS_CRI}
+	// systemImages holds the kubelet and etcd images.
+	systemImages = imageStore{common.ContainerDriver_CRI, common.ContainerdNamespace_NS_SYSTEM}
+)
+
+// imageKey identifies an image on a node.
+type imageKey struct {
+	store imageStore
+	name  string
+}
+
+// storedImage is a pulled image. ref has the tag, from which the simulator derives an installer's version.
+type storedImage struct {
+	ref string
+	age time.Duration
+}
+
+// storeOf validates the containerd instance of a request. Source: Talos, internal/app/internal/ctrhelper.
+func storeOf(instance *common.ContainerdInstance) (imageStore, error) {
+	store := imageStore{instance.GetDriver(), instance.GetNamespace()}
+	switch {
+	case store.namespace == common.ContainerdNamespace_NS_UNKNOWN:
+		return store, status.Errorf(codes.InvalidArgument, "invalid containerd namespace %s", store.namespace)
+	case store.driver == common.ContainerDriver_CONTAINERD && store.namespace == common.ContainerdNamespace_NS_CRI:
+		return store, status.Error(codes.InvalidArgument, "cannot use CRI namespace with containerd driver")
+	}
+	return store, nil
+}
+
+// pinned returns a reference as repository@digest. The digest of a tag is the hash of the reference.
+func pinned(ref string) string {
+	repository, digest, found := strings.Cut(ref, "@")
+	if !found {
+		digest = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(ref)))
+	}
+	if i := strings.LastIndex(repository, ":"); i > strings.LastIndex(repository, "/") {
+		repository = repository[:i]
+	}
+	return repository + "@" + digest
+}
+
+// pull stores an image under its tag and its digest, using the registry credentials of config. It skips images that are present.
+func (n *Node) pull(store imageStore, ref string, config *nodeConfig) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case ref == "":
+		return status.Error(codes.InvalidArgument, "image reference is empty")
+	case n.images[imageKey{store, ref}] != nil:
+		return nil
+	case !n.world.hasImage(ref), n.faults.ImageMissing != "" && strings.Contains(ref, n.faults.ImageMissing):
+		return status.Errorf(codes.NotFound, "error pulling image: failed to resolve reference %q: not found", ref)
+	case n.faults.PullFails != "":
+		return status.Error(codes.Unknown, n.faults.PullFails)
+	case !n.faults.PrivateRegistry.allows(ref, config):
+		return status.Errorf(codes.Unknown, "failed to resolve reference %q: 401 Unauthorized", ref)
+	}
+	for _, name := range []string{ref, pinned(ref)} {
+		n.images[imageKey{store, name}] = &storedImage{ref: ref}
+	}
+	return nil
+}
+
+func (r Registry) allows(ref string, config *nodeConfig) bool {
+	if !strings.HasPrefix(ref, r.Host+"/") {
+		return true
+	}
+	if config == nil {
+		return false
+	}
+	auth := config.RegistryAuthConfigs()[r.Host]
+	return auth != nil && auth.Password() == r.Password
+}
+
+// pullForPod pulls through the CRI, which before Talos 1.14 reads registry credentials only at boot.
+// Source: Talos, v1alpha1 runtime, CanApplyImmediate; internal/app/machined/pkg/controllers/cri/service.go.
+func (b *boot) pullForPod(ref string) error {
+	config := b.initial
+	if b.image.version.Contract().AtLeast(14) {
+		config = b.config()
+	}
+	return b.node.pull(podImages, ref, config)
+}
+
+// hasKubeletImage pulls the kubelet image if necessary and reports whether it is present.
+func (b *boot) hasKubeletImage(c *nodeConfig) bool {
+	kubelet := c.K8sKubeletConfig()
+	return kubelet == nil || b.node.pull(systemImages, kubelet.Image(), c) == nil
+}
+
+// pulledInstaller looks up an installer image by tag or digest.
+func (n *Node) pulledInstaller(instance *common.ContainerdInstance, name string) (osImage, error) {
+	store, err := storeOf(instance)
+	if err != nil {
+		return osImage{}, err
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	image := n.images[imageKey{store, name}]
+	if image == nil {
+		return osImage{}, fmt.Errorf("installer image %q not found in containerd store", name)
+	}
+	return parseImage(image.ref)
+}
+
+// imageService implements ImageService, which was added in Talos 1.13.
+type imageService struct {
+	machine.UnimplementedImageServiceServer
+
+	boot *boot
+}
+
+// Pull streams progress and then the image's name as repository@digest. Source: Talos, internal/app/images.
+func (s *imageService) Pull(request *machine.ImageServicePullRequest, stream machine.ImageService_PullServer) error {
+	ref := request.GetImageRef()
+	remark(stream.Context()).say("image=%s", ref)
+	store, err := storeOf(request.GetContainerd())
+	if err != nil {
+		return err
+	}
+	if err := s.boot.node.pull(store, ref, s.boot.config()); err != nil {
+		return err
+	}
+	progress := &machine.ImageServicePullProgress{
+		LayerId: "layer", Progress: &machine.ImageServicePullLayerProgress{Status: machine.ImageServicePullLayerProgress_EXTRACT_COMPLETE},
+	}
+	if err := stream.Send(&machine.ImageServicePullResponse{Response: &machine.ImageServicePullResponse_PullProgress{PullProgress: progress}}); err != nil {
+		return err
+	}
+	return stream.Send(&machine.ImageServicePullResponse{Response: &machine.ImageServicePullResponse_Name{Name: pinned(ref)}})
+}
+
+// ImagePull is the only pull API of Talos 1.12. It always uses the CRI's containerd.
+func (s *machineService) ImagePull(ctx context.Context, request *machine.ImagePullRequest) (*machine.ImagePullResponse, error) {
+	remark(ctx).say("image=%s", request.GetReference())
+	store, err := storeOf(&common.ContainerdInstance{Driver: common.ContainerDriver_CRI, Namespace: request.GetNamespace()})
+	if err != nil {
+		return nil, err
+	}
+	return &machine.ImagePullResponse{Messages: []*machine.ImagePull{{}}}, s.boot.node.pull(store, request.GetReference(), s.boot.config())
+}
