@@ -39,6 +39,10 @@ type Options struct {
 	// ClusterCacheQPS and ClusterCacheBurst limit the requests to the API server of each workload cluster.
 	ClusterCacheQPS   float32
 	ClusterCacheBurst int
+
+	// ClusterCacheRetryInterval is the delay after a failed connection to a workload cluster. Zero means Cluster API's 30 seconds. It has
+	// no flag, because Cluster API supports changing it only in tests.
+	ClusterCacheRetryInterval time.Duration
 }
 
 // NewOptions returns the defaults.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
@@ -110,6 +111,11 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 	}, controller.Options{MaxConcurrentReconciles: options.ClusterCacheConcurrency})
 	if err != nil {
 		return nil, fmt.Errorf("connections to workload clusters: %w", err)
+	}
+
+	tunable, ok := clusters.(interface{ SetConnectionCreationRetryInterval(interval time.Duration) })
+	if ok && options.ClusterCacheRetryInterval > 0 {
+		tunable.SetConnectionCreationRetryInterval(options.ClusterCacheRetryInterval)
 	}
 
 	return clusters, nil

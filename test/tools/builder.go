@@ -16,8 +16,7 @@ import (
 	"time"
 )
 
-// CacheEnv names the environment variable that moves the cache out of the repository, for instance to share it between
-// checkouts.
+// CacheEnv names the environment variable that overrides the cache directory.
 const CacheEnv = "ICHOR_TEST_TOOLS"
 
 // modulePath identifies the repository's root among the directories above the working directory.
@@ -37,7 +36,7 @@ type Builder struct {
 }
 
 // NewBuilder returns a builder for the repository that holds the working directory. The cache is the directory in the
-// environment variable ICHOR_TEST_TOOLS, or bin/test-tools in the repository.
+// environment variable ICHOR_TEST_TOOLS, or ichor/test-tools in the user's cache directory.
 func NewBuilder(progress io.Writer) (*Builder, error) {
 	root, err := RepositoryRoot()
 	if err != nil {
@@ -45,7 +44,11 @@ func NewBuilder(progress io.Writer) (*Builder, error) {
 	}
 	cache := os.Getenv(CacheEnv)
 	if cache == "" {
-		cache = filepath.Join(root, "bin", "test-tools")
+		user, err := os.UserCacheDir()
+		if err != nil {
+			return nil, fmt.Errorf("test tools: %w; set %s to a cache directory", err, CacheEnv)
+		}
+		cache = filepath.Join(user, "ichor", "test-tools")
 	}
 	cache, err = filepath.Abs(cache)
 	if err != nil {
@@ -104,6 +107,9 @@ func (b *Builder) Path(ctx context.Context, name string) (string, error) {
 	path := filepath.Join(b.Cache, id.directory(), t.name)
 	if isFile(path) {
 		return path, nil
+	}
+	if installed := findInstalled(ctx, t, id.version); installed != "" {
+		return installed, nil
 	}
 	if err := b.build(ctx, t, id, path); err != nil {
 		return "", fmt.Errorf("test tool %s %s: %w", name, id.version, err)

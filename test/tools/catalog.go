@@ -12,6 +12,9 @@ const (
 	// CAPICore is the Cluster API core manager.
 	CAPICore = "capi-core-manager"
 
+	// CAPICoreFastRetry is the core manager, retrying connections to workload clusters every second instead of every 30.
+	CAPICoreFastRetry = "capi-core-manager-fast-retry"
+
 	// Clusterctl is Cluster API's command line, for moves between management clusters.
 	Clusterctl = "clusterctl"
 
@@ -80,6 +83,12 @@ var catalog = []tool{
 		versionOf:       "sigs.k8s.io/cluster-api",
 		mainPackage:     "sigs.k8s.io/cluster-api/core",
 		versionPackages: []string{"sigs.k8s.io/cluster-api/version"},
+	},
+	{
+		name: CAPICoreFastRetry, module: "capi",
+		versionOf:       "sigs.k8s.io/cluster-api",
+		versionPackages: []string{"sigs.k8s.io/cluster-api/version"},
+		make:            buildFastRetry,
 	},
 	{
 		name: Clusterctl, module: "capi",

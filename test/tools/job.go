@@ -63,20 +63,26 @@ func majorMinor(version string) (major, minor string) {
 // kustomizeModule renders a kustomization that lies in a module's sources.
 func kustomizeModule(module, directory string) func(job) error {
 	return func(j job) error {
-		if _, err := j.command("go", "mod", "download", module); err != nil {
-			return err
-		}
-		moduleDir, err := j.command("go", "list", "-mod=readonly", "-m", "-f", "{{.Dir}}", module)
+		moduleDir, err := j.download(module)
 		if err != nil {
 			return err
 		}
-		kustomization := filepath.Join(strings.TrimSpace(string(moduleDir)), filepath.FromSlash(directory))
+		kustomization := filepath.Join(moduleDir, filepath.FromSlash(directory))
 		rendered, err := j.command(j.needs[Kubectl], "kustomize", kustomization)
 		if err != nil {
 			return err
 		}
 		return os.WriteFile(j.output, rendered, 0o644)
 	}
+}
+
+// download returns the source directory of a dependency.
+func (j job) download(module string) (string, error) {
+	if _, err := j.command("go", "mod", "download", module); err != nil {
+		return "", err
+	}
+	dir, err := j.command("go", "list", "-mod=readonly", "-m", "-f", "{{.Dir}}", module)
+	return strings.TrimSpace(string(dir)), err
 }
 
 // command runs a program in the nested module and returns its output. What it wrote to its error output is in the error.

@@ -121,7 +121,7 @@ func (mc *ManagementCluster) startCAPICore(ctx context.Context, core *capiCore) 
 		return err
 	}
 	return mc.run(ctx, program{
-		name: tools.CAPICore, path: mc.paths[tools.CAPICore], grace: componentGrace,
+		name: tools.CAPICore, path: mc.paths[tools.CAPICoreFastRetry], grace: componentGrace,
 		args: []string{
 			"--kubeconfig=" + kubeconfig,
 			"--leader-elect=false",

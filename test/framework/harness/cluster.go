@@ -123,7 +123,7 @@ func toolPaths(ctx context.Context, options Options) (map[string]string, error) 
 		names = append(names, tools.KubeControllerManager)
 	}
 	if options.CAPICore {
-		names = append(names, tools.CAPICore, tools.CAPICoreComponents)
+		names = append(names, tools.CAPICoreFastRetry, tools.CAPICoreComponents)
 	}
 	builder, err := tools.NewBuilder(options.Progress)
 	if err != nil {

@@ -48,6 +48,7 @@ func newControlPlaneManager(ctx context.Context, config *rest.Config, set func(*
 	// Simulated machines are faster than real ones. When all is well they are looked at as often, so that what a look writes in vain is
 	// written again before a scenario calls the state steady.
 	options.PollInterval, options.HealthInterval = time.Second, time.Second
+	options.ClusterCacheRetryInterval = time.Second
 
 	return controlplanesetup.NewManager(ctx, config, options, change)
 }

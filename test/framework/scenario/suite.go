@@ -5,7 +5,6 @@ package scenario
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,18 +20,13 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
-
-// long has those scenarios played, too, that take longer.
-var long = flag.Bool("long", false, "play the scenarios that take longer, too")
 
 // OnlyLong skips a test that takes longer, unless it is asked for with -long.
 func OnlyLong(t *testing.T) {
 	t.Helper()
-
-	if !*long {
-		t.Skip("takes longer: -long")
-	}
+	tier.OnlyLong(t)
 }
 
 // Suite is the stage of all scenarios of a package.

@@ -30,7 +30,7 @@ func run(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("build", flag.ExitOnError)
 	asJSON := flags.Bool("print", false, "print the paths as JSON, by name, on the standard output")
 	flags.Usage = func() {
-		fmt.Fprintf(flags.Output(), "Usage: build [-print] [TOOL...]\n\nTools: %s\nCache: $%s, or bin/test-tools\n\n",
+		fmt.Fprintf(flags.Output(), "Usage: build [-print] [TOOL...]\n\nTools: %s\nCache: $%s, or ichor/test-tools in the user's cache directory\n\n",
 			strings.Join(tools.Names(), " "), tools.CacheEnv)
 		flags.PrintDefaults()
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -39,9 +40,10 @@ type Options struct {
 	// earlier run has left is not removed.
 	Keep bool
 
-	// Schematics and MissingImages are those of talossim.Options.
-	Schematics    map[string][]string
-	MissingImages []string
+	// NodeMonitorGrace, Schematics and MissingImages are those of talossim.Options.
+	NodeMonitorGrace time.Duration
+	Schematics       map[string][]string
+	MissingImages    []string
 }
 
 // Farm holds machines. Its methods may be called from several goroutines.
@@ -158,7 +160,7 @@ func (f *Farm) cluster(of Cluster) (*cluster, error) {
 
 	c.world, err = talossim.New(talossim.Options{
 		Full: full, Kubernetes: ptr.Deref(of.Kubernetes, f.options.Kubernetes), Dir: c.dir, Keep: c.dir != "" && f.options.Keep,
-		Schematics: f.options.Schematics, MissingImages: f.options.MissingImages,
+		Schematics: f.options.Schematics, MissingImages: f.options.MissingImages, NodeMonitorGrace: f.options.NodeMonitorGrace,
 	})
 	if err != nil {
 		return nil, err

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package tools
+
+import (
+	"path/filepath"
+	"testing"
+)
+
+func TestFindInstalled(t *testing.T) {
+	etcd, err := Path(t.Context(), Etcd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("KUBEBUILDER_ASSETS", filepath.Dir(etcd))
+	t.Setenv(CacheEnv, t.TempDir())
+	if got, err := Path(t.Context(), Etcd); got != etcd {
+		t.Errorf("Path with an empty cache = %q, %v; want the installed %q", got, err, etcd)
+	}
+	if got := findInstalled(t.Context(), tool{name: Etcd}, "v3.0.0"); got != "" {
+		t.Errorf("%s was accepted for another version", got)
+	}
+}
