@@ -7,6 +7,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	capisecret "sigs.k8s.io/cluster-api/util/secret"
@@ -15,6 +16,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -25,7 +27,8 @@ func cached() map[client.Object]cache.ByObject {
 	definition.SetGroupVersionKind(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"))
 
 	return map[client.Object]cache.ByObject{
-		&corev1.Secret{}: launch.Secrets(isOfCluster),
+		&corev1.Secret{}:    launch.Secrets(isOfCluster),
+		&corev1.ConfigMap{}: {Label: labels.SelectorFromSet(labels.Set{disruption.Label: ""})},
 		// Definitions are in no namespace, also for a manager of one namespace.
 		definition: {Field: fields.Everything()},
 	}

@@ -72,6 +72,10 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 		return err
 	}
 
+	if err := addStorageReconcilers(mgr, clusters, options); err != nil {
+		return err
+	}
+
 	nodes := talos.NewPool(talos.Options{Clock: clock.RealClock{}})
 	if err := mgr.Add(nodes); err != nil {
 		return fmt.Errorf("connections to nodes: %w", err)

@@ -82,18 +82,22 @@ func NewConfigMap(cluster *clusterv1.Cluster, name string) *corev1.ConfigMap {
 
 // Acquire adds or replaces entries. It returns a conflict error if the lease changed after it was read.
 func (l *Lease) Acquire(ctx context.Context, writer client.Writer, entries map[string]Entry) error {
-	next := maps.Clone(l.Entries)
-	maps.Copy(next, entries)
-
-	return l.write(ctx, writer, next)
+	return l.Replace(ctx, writer, nil, entries)
 }
 
 // Release removes the entries of Machines. It returns a conflict error if the lease changed after it was read.
 func (l *Lease) Release(ctx context.Context, writer client.Writer, machines ...string) error {
+	return l.Replace(ctx, writer, machines, nil)
+}
+
+// Replace is Release followed by Acquire, in one write.
+func (l *Lease) Replace(ctx context.Context, writer client.Writer, release []string, acquire map[string]Entry) error {
 	next := maps.Clone(l.Entries)
-	for _, machine := range machines {
+	for _, machine := range release {
 		delete(next, machine)
 	}
+
+	maps.Copy(next, acquire)
 
 	return l.write(ctx, writer, next)
 }

@@ -49,14 +49,26 @@ func Restore(ctx context.Context, c client.Client, namespace, node string) error
 	return update(ctx, c, namespace, node, restored)
 }
 
-// RestoreReplaced calls Restore if the change was made for an earlier Kubernetes Node of the same name.
-func RestoreReplaced(ctx context.Context, c client.Client, namespace, node string, current types.UID) error {
-	return update(ctx, c, namespace, node, func(spec Scheduling, record *Record) (Scheduling, *Record) {
-		if record != nil && record.NodeUID == current {
-			return spec, record
+// RestoreReplaced restores each Longhorn node that was changed for an earlier Kubernetes Node of the same name. Otherwise the new node
+// would never receive replicas.
+func RestoreReplaced(ctx context.Context, c client.Client) error {
+	return forEach(ctx, c, nodeKind, func(object *unstructured.Unstructured) error {
+		if _, changed := object.GetAnnotations()[RecordAnnotation]; !changed {
+			return nil
 		}
 
-		return restored(spec, record)
+		node := &corev1.Node{}
+		if err := c.Get(ctx, client.ObjectKey{Name: object.GetName()}, node); err != nil {
+			return client.IgnoreNotFound(err)
+		}
+
+		return update(ctx, c, object.GetNamespace(), node.Name, func(spec Scheduling, record *Record) (Scheduling, *Record) {
+			if record != nil && record.NodeUID == node.UID {
+				return spec, record
+			}
+
+			return restored(spec, record)
+		})
 	})
 }
 

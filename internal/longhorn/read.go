@@ -55,6 +55,19 @@ func Read(ctx context.Context, reader client.Reader, namespace string) *storage.
 	return storage.NewState(objects)
 }
 
+// HasCRDs reports, with one request, whether a cluster has Longhorn's CRDs.
+func HasCRDs(ctx context.Context, reader client.Reader) (bool, error) {
+	_, err := volumeCRD(ctx, reader)
+
+	return err == nil, client.IgnoreNotFound(err)
+}
+
+func volumeCRD(ctx context.Context, reader client.Reader) (*unstructured.Unstructured, error) {
+	crd := newObject(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"))
+
+	return crd, reader.Get(ctx, client.ObjectKey{Name: "volumes." + groupVersion.Group}, crd)
+}
+
 // locate returns the namespace that has Longhorn nodes, or "" if none has.
 func locate(ctx context.Context, reader client.Reader, preferred string) (string, error) {
 	for _, namespace := range []string{preferred, corev1.NamespaceAll} {
@@ -73,9 +86,7 @@ func locate(ctx context.Context, reader client.Reader, preferred string) (string
 
 // diagnose uses the CRD to tell a missing or unsupported Longhorn from one that cannot be read.
 func diagnose(ctx context.Context, reader client.Reader, cause error) *storage.State {
-	object := newObject(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"))
-
-	err := reader.Get(ctx, client.ObjectKey{Name: "volumes." + groupVersion.Group}, object)
+	object, err := volumeCRD(ctx, reader)
 	if apierrors.IsNotFound(err) {
 		return confirmAbsence(ctx, reader)
 	}

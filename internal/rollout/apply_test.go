@@ -169,10 +169,6 @@ func (w *world) create(a rollout.CreateMachine) {
 		w.against("a machine is made while another goes")
 	}
 
-	if w.busy(nil) {
-		w.against("a machine is made during an operation in place")
-	}
-
 	// A learner that joins at this moment is soon through with it. A voter that is down is not.
 	if up, all := w.voters(0); up < all && len(w.nodes) > 0 {
 		w.against("a machine is made, and %d of %d voters are down: etcd may not take it in", all-up, all)
@@ -224,7 +220,7 @@ func (w *world) delete(machine string) {
 		w.against("%s is deleted, and the others are no quorum", machine)
 	}
 
-	if w.busy(nil) {
+	if w.busy(n) && n.up && n.reachable {
 		w.against("%s is deleted during an operation in place", machine)
 	}
 
@@ -338,8 +334,8 @@ func (w *world) remove(a rollout.RemoveEtcdMember) {
 		w.against("the member of %s is removed, whose Machine has not been brought", m.host)
 	}
 
-	if w.busy(n) {
-		w.against("member %s is removed during an operation in place on another machine", a.Member)
+	if w.busy(n) && n != nil && n.up && n.reachable && n.member == a.Member && !n.foreign && m.started {
+		w.against("live member %s is removed during an operation in place on another machine", a.Member)
 	}
 
 	w.drop(a.Member)

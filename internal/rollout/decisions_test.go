@@ -444,7 +444,7 @@ func TestPlan(t *testing.T) {
 				s.Orphans = map[etcd.MemberID]time.Time{4: s.Now.Add(-time.Hour)}
 				s.Machines[2].Operation = "reboot"
 			},
-			wait(controlplanev1.PlanOperationRunningReason),
+			decision{rollout.RemoveEtcdMember{Member: 4, Through: "cp03"}, controlplanev1.PlanRemovingOrphanReason},
 		},
 	})
 }

@@ -32,7 +32,6 @@ var creation = []gate{
 	{"An infrastructure machine is made from the template.", templateThere},
 	{"A topology that is about to say another version would have the machine replaced at once.", topologySettled},
 	{"One machine at a time: none is made while one goes, unless it is the last, which goes only when another is there.", nobodyLeaves},
-	{"An operation in place takes a node away for a while: no member joins meanwhile.", nothingOperates},
 	{"Every machine is up and well before another is made; to replace an unhealthy one it is enough that one has a whole Kubernetes control plane.", othersWell},
 	{"A machine that joins needs somebody to join: without any, etcd is lost, or its Machines have not been brought.", somebodyThere},
 	{"A member that never starts must not cost the quorum, and etcd takes none in before every voter is well.", memberMayJoin},
@@ -46,10 +45,11 @@ var removal = []gate{
 	{"A cluster that is being deleted is left to its deletion.", clusterStays},
 	{"A topology that is about to say another version would have the next machine replaced for nothing.", topologySettled},
 	{"One machine at a time.", nobodyLeaves},
-	{"An operation in place takes a node away for a while: no other goes meanwhile.", nothingOperates},
+	{"An operation in place takes a node away for a while: no other goes meanwhile.", (*planner).operates},
 	{"What is to be replaced goes only when another can be made: a fault of what it is made from must not cost a machine.", replaceable},
 	{"The machines that stay carry the cluster: each has a node, and its conditions are true. Unknown is not true.", othersWell},
 	{"The members that stay must be a quorum.", memberMayLeave},
+	{"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.", storageAllows},
 }
 
 // Gates are the gates in their order, for documentation: what they are for, and a line of reason each.
@@ -152,7 +152,7 @@ func topologySettled(p *planner, _ *Machine) *Decision {
 }
 
 func nobodyLeaves(p *planner, m *Machine) *Decision {
-	if len(p.leaving) == 0 || (m == nil && p.lastLeaves()) {
+	if len(p.leaving) == 0 || (m == nil && (p.lastLeaves() || p.needsSurge())) {
 		return nil
 	}
 
@@ -169,8 +169,6 @@ func (p *planner) lastLeaves() bool {
 
 	return len(members) == 1 && p.etcd.MayRemove(members[0].ID).Reason == etcd.LastMember
 }
-
-func nothingOperates(p *planner, _ *Machine) *Decision { return p.operates(nil) }
 
 // operates is when an operation in place is running on a machine beside one.
 func (p *planner) operates(beside *Machine) *Decision {

@@ -77,7 +77,6 @@ var gateCases = map[string]map[string]gateCase{
 			*s = settled(1)
 			leaving(s, 0, stages[1])
 		}, ""},
-		"An operation in place takes a node away for a while: no member joins meanwhile.":                                                              {operate, controlplanev1.PlanOperationRunningReason},
 		"Every machine is up and well before another is made; to replace an unhealthy one it is enough that one has a whole Kubernetes control plane.": {unwell, controlplanev1.PlanMachineUnhealthyReason},
 		"Every machine is up and well before another is made; to replace an unhealthy one it is enough that one has a whole Kubernetes control plane. | for one that is gone": {func(s *rollout.Snapshot) {
 			unwell(s)
@@ -98,6 +97,9 @@ var gateCases = map[string]map[string]gateCase{
 		"A member that never starts must not cost the quorum, and etcd takes none in before every voter is well.":        {silent(1), controlplanev1.PlanEtcdQuorumAtRiskReason},
 	}),
 	"removal": {
+		"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {func(s *rollout.Snapshot) {
+			s.Machines[4].StorageBlocker = "1 volume blocks node cp05"
+		}, controlplanev1.StorageUnsafeReason},
 		"A cluster that is being deleted is left to its deletion.":                                          {gone, controlplanev1.PlanClusterDeletingReason},
 		"A topology that is about to say another version would have the next machine replaced for nothing.": {ahead, controlplanev1.PlanWaitingForTopologyReason},
 		"One machine at a time.": {goes, controlplanev1.PlanMachineDeletingReason},

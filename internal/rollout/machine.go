@@ -50,6 +50,11 @@ func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UI
 
 	if !machine.DeletionTimestamp.IsZero() {
 		out.Deletion = deletionOf(machine)
+
+		c := meta.FindStatusCondition(out.Conditions, controlplanev1.MachineStorageEvacuatedCondition)
+		if c != nil && c.Status != metav1.ConditionTrue && has(machine, controlplanev1.StoragePreTerminateHookAnnotation) {
+			out.StorageBlocker, out.NeedsStorageNode = c.Message, c.Reason == controlplanev1.StorageWaitingForCapacityReason
+		}
 	}
 
 	return out, out.readRecords(machine)

@@ -49,7 +49,7 @@ func (p *planner) leave() *Decision {
 	switch blocked.Reason {
 	case controlplanev1.PlanEtcdLastMemberReason, controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason:
 	default:
-		if !p.lastLeaves() {
+		if !p.lastLeaves() && !p.needsSurge() {
 			return blocked
 		}
 	}
@@ -69,7 +69,7 @@ func (p *planner) strip() *Decision {
 			continue
 		}
 
-		if d := p.lateMember(m); d != nil && acts(d.Action) && p.operates(m) == nil {
+		if d := p.lateMember(m); d != nil && acts(d.Action) && (p.removesDeadMember(d.Action) || p.operates(m) == nil) {
 			return d
 		}
 
@@ -103,7 +103,7 @@ func (p *planner) lateMember(m *Machine) *Decision {
 func (p *planner) leaveInTurn(m *Machine) *Decision {
 	d := p.leaveOne(m)
 
-	if _, done := d.Action.(ReleaseHook); acts(d.Action) && !done {
+	if _, done := d.Action.(ReleaseHook); acts(d.Action) && !done && !p.removesDeadMember(d.Action) {
 		if busy := p.operates(m); busy != nil {
 			return busy
 		}
@@ -114,7 +114,7 @@ func (p *planner) leaveInTurn(m *Machine) *Decision {
 
 func (p *planner) leaveOne(m *Machine) *Decision {
 	switch {
-	case !m.Deletion.AtHook:
+	case !m.Deletion.AtHook, m.StorageBlocker != "":
 		return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s is being deleted: %s", m.Name, m.stage())
 	case len(m.OtherHooks) > 0:
 		return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s is being deleted and leaves etcd after the other pre-terminate hooks are gone: %s", m.Name, prose.Names(m.OtherHooks))
@@ -365,6 +365,10 @@ func blockedByEtcd(verdict etcd.Verdict, what string) *Decision {
 
 // stage says in words how far a Machine's deletion is.
 func (m *Machine) stage() string {
+	if m.StorageBlocker != "" {
+		return m.StorageBlocker
+	}
+
 	if m.Deletion.Stage == "" {
 		return "it has just begun"
 	}

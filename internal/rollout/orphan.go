@@ -74,7 +74,11 @@ func (p *planner) spare(orphan *etcd.MemberState, what string) *Decision {
 		return d
 	}
 
-	return nothingOperates(p, nil)
+	if !orphan.Healthy() {
+		return nil // See removesDeadMember.
+	}
+
+	return p.operates(nil)
 }
 
 // graceOf is how much is left of the time that a member gets which is on no Machine, or has not started. It never runs out for others than those of

@@ -81,7 +81,7 @@ func TestOrphan(t *testing.T) {
 		"a Node that is not ready has its address": {3, []func(*rollout.Snapshot){left(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
 			{Name: "kube-9", Addresses: []string{"10.9.9.9"}},
 		}})}, 9, ""},
-		"during an operation": {3, []func(*rollout.Snapshot){left(long, 9), func(s *rollout.Snapshot) { s.Machines[0].Operation = "Upgrade" }}, 0, controlplanev1.PlanOperationRunningReason},
+		"during an operation": {3, []func(*rollout.Snapshot){left(long, 9), func(s *rollout.Snapshot) { s.Machines[0].Operation = "Upgrade" }}, 9, ""},
 		"a machine whose part in etcd is not known": {3, []func(*rollout.Snapshot){left(long, 9), silent(2), func(s *rollout.Snapshot) {
 			s.Machines = append(s.Machines, s.Machines[2])
 			s.Machines[3].Name, s.Machines[3].RecordedMembers, s.Machines[3].Addresses, s.Machines[3].AddressRecorded = "cp04", nil, []string{"10.0.0.44"}, true

@@ -42,7 +42,7 @@ var remediation = []struct {
 }{
 	{"A cluster that is being deleted is left to its deletion.", func(p *planner, _ *Machine) *no { return deferral(clusterStays(p, nil)) }},
 	{"A topology that is about to say another version would have the replacement replaced at once.", func(p *planner, _ *Machine) *no { return deferral(topologySettled(p, nil)) }},
-	{"A node that is rebooting for us is not ill.", func(p *planner, _ *Machine) *no { return deferral(nothingOperates(p, nil)) }},
+	{"A node that is rebooting for us is not ill.", noOperationInterferes},
 	{"What is replaced goes only when another can be made.", func(p *planner, m *Machine) *no { return deferral(replaceable(p, m)) }},
 	{"A fault that comes back with every replacement is not mended by another.", retryLimits},
 	{"One machine at a time, but if those that go cannot for want of healthy members, one that has none to lose goes too.", nobodyElseLeaves},

@@ -39,7 +39,7 @@ func TestReplicas(t *testing.T) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
 				s.Machines[0].Operation = "upgrade to Talos v1.14.1"
 			},
-			wait(controlplanev1.PlanOperationRunningReason),
+			decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
 		"too few, and the topology is ahead": {
 			3, func(s *rollout.Snapshot) {

@@ -129,6 +129,13 @@ type Machine struct {
 	// Operation is the name of the operation in place that is running on it, or empty.
 	Operation string
 
+	// StorageBlocker explains why its volumes prevent or delay its deletion, or is empty. For a Machine that is not deleted yet, the
+	// observer sets it only when a plan would delete the Machine.
+	StorageBlocker string
+
+	// NeedsStorageNode is true if it is being deleted and its replicas have no node to move to.
+	NeedsStorageNode bool
+
 	// LeaveFailed is true when its etcd member was asked to leave and did not, as far as the observer remembers. It is then removed by
 	// its ID.
 	LeaveFailed bool

@@ -6,14 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/block"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
-	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/validation"
 
@@ -54,9 +52,8 @@ var longhornV2Modules = []string{"nvme_tcp", "vfio_pci", "uio_pci_generic", "ubl
 // namespace, and a mount of the kubelet there is known to hide the volume or to pile up until the disk is full (talos#13053, talos#13069).
 func longhornV1(spec *bootstrapv1.TalosStorageSpec) (Preparation, error) {
 	document, volumeErr := userVolume(longhornName, spec.Volume)
-	mount := path.Join(constants.UserVolumeMountPoint, longhornName)
 
-	disk, diskErr := longhornDiskOf(spec, longhornDisk{Path: mount, DiskType: diskTypeFilesystem})
+	disk, diskErr := longhornDiskOf(spec, longhornDisk{Path: longhornMount, DiskType: diskTypeFilesystem})
 	if err := errors.Join(volumeErr, diskErr); err != nil {
 		return Preparation{}, err
 	}
@@ -72,9 +69,8 @@ func longhornV1(spec *bootstrapv1.TalosStorageSpec) (Preparation, error) {
 // longhornV2 prepares a raw block device, and the kernel for the V2 engine.
 func longhornV2(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Preparation, error) {
 	document, volumeErr := rawVolume(longhornName, spec.Volume)
-	device := "/dev/disk/by-partlabel/" + constants.RawVolumePrefix + longhornName
 
-	disk, diskErr := longhornDiskOf(spec, longhornDisk{Path: device, DiskType: diskTypeBlock})
+	disk, diskErr := longhornDiskOf(spec, longhornDisk{Path: longhornDevice, DiskType: diskTypeBlock})
 	if err := errors.Join(volumeErr, diskErr); err != nil {
 		return Preparation{}, err
 	}

@@ -66,7 +66,8 @@ type KubernetesNode struct {
 	Metadata `json:"metadata"`
 
 	Spec struct {
-		Unschedulable bool `json:"unschedulable"`
+		ProviderID    string `json:"providerID"`
+		Unschedulable bool   `json:"unschedulable"`
 	} `json:"spec"`
 	Status struct {
 		Conditions Conditions `json:"conditions"`

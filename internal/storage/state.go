@@ -105,6 +105,17 @@ func (s *State) Namespace() string { return s.namespace }
 // HasNode reports whether any object refers to the node.
 func (s *State) HasNode(node string) bool { return s.hosts[node] != nil }
 
+// NodeWithProviderID returns the name of the Kubernetes Node with the provider ID, or "".
+func (s *State) NodeWithProviderID(id string) string {
+	for name, h := range s.hosts {
+		if id != "" && h.kubernetes != nil && h.kubernetes.Spec.ProviderID == id {
+			return name
+		}
+	}
+
+	return ""
+}
+
 // Reachable reports whether the Kubernetes Node exists and is ready. Longhorn evicts replicas only from such a node.
 func (s *State) Reachable(node string) bool { return s.host(node).reachable() }
 

@@ -17,9 +17,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/util/cert"
-	"sigs.k8s.io/cluster-api/util/kubeconfig"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/rollout"
@@ -82,17 +80,10 @@ func ready(node *corev1.Node) bool {
 // Answers is nil when the Kubernetes API server of a cluster says that it is ready, at the cluster's endpoint and to whom the cluster's
 // kubeconfig names. Cluster API's connection to the cluster may take half a minute more to be there.
 func Answers(ctx context.Context, reader client.Reader, cluster client.ObjectKey) error {
-	content, err := kubeconfig.FromSecret(ctx, reader, cluster)
+	config, err := restConfig(ctx, reader, cluster)
 	if err != nil {
-		return fmt.Errorf("kubeconfig of cluster %s: %w", cluster.Name, err)
+		return err
 	}
-
-	config, err := clientcmd.RESTConfigFromKubeConfig(content)
-	if err != nil {
-		return fmt.Errorf("kubeconfig of cluster %s: it cannot be read", cluster.Name) // the error may quote it
-	}
-
-	config.Timeout = timeout
 
 	answering, err := rest.HTTPClientFor(config)
 	if err != nil {

@@ -235,3 +235,55 @@ const (
 	// MoveLabelRemovedReason is the reason when somebody has taken the label away after the manager had set it. It is not set again.
 	MoveLabelRemovedReason = "LabelRemoved"
 )
+
+// TalosStorage's Ready condition and its reasons.
+const (
+	// TalosStorageReadyCondition is true when every governed Machine runs a config that contains this generation. It is also true if
+	// there are none, so that a GitOps tool can go on to create them.
+	TalosStorageReadyCondition = clusterv1.ReadyCondition
+
+	// TalosStorageReadyReason means that all governed Machines are prepared.
+	TalosStorageReadyReason = clusterv1.ReadyReason
+
+	// TalosStorageClusterNotFoundReason means that the TalosStorage targets no existing Cluster.
+	TalosStorageClusterNotFoundReason = "ClusterNotFound"
+
+	// TalosStorageNoMachinesSelectedReason means that the TalosStorage governs no Machine.
+	TalosStorageNoMachinesSelectedReason = "NoMachinesSelected"
+
+	// TalosStorageMachinesNotConvergedReason means that a governed Machine has not joined or runs an older config.
+	TalosStorageMachinesNotConvergedReason = "MachinesNotConverged"
+)
+
+// TalosStorage's informational conditions and their reasons. They do not affect Ready.
+const (
+	// StorageSystemConsistentCondition is true when Longhorn's namespace and settings match the TalosStorage.
+	StorageSystemConsistentCondition = "StorageSystemConsistent"
+
+	// ExtensionsPresentCondition is true when every governed node has the system extensions that Longhorn needs.
+	ExtensionsPresentCondition = "ExtensionsPresent"
+
+	// DisksReadyCondition is true when Longhorn uses the prepared volume on every governed node.
+	DisksReadyCondition = "DisksReady"
+
+	// StorageSafeCondition is true when no volume blocks the reboot of a governed node, or a deletion in progress.
+	StorageSafeCondition = "StorageSafe"
+
+	// StorageCheckPassedReason is the reason of each of these conditions when it is true.
+	StorageCheckPassedReason = "CheckPassed"
+
+	// StorageSettingsMismatchReason means that Longhorn is configured differently than the TalosStorage expects.
+	StorageSettingsMismatchReason = "SettingsMismatch"
+
+	// StorageMissingExtensionsReason means that a node lacks a system extension.
+	StorageMissingExtensionsReason = "MissingExtensions"
+
+	// StorageDisksNotReadyReason means that a Longhorn disk is missing, not ready, or on the wrong file system.
+	StorageDisksNotReadyReason = "DisksNotReady"
+
+	// StorageVolumesBlockingReason means that status.blockingVolumes is not empty.
+	StorageVolumesBlockingReason = "VolumesBlocking"
+
+	// StorageNodesNotObservedReason means that no governed Machine has a Node, or that the Nodes cannot be read.
+	StorageNodesNotObservedReason = "NodesNotObserved"
+)

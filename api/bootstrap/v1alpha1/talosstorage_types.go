@@ -249,7 +249,8 @@ type StorageRebootPolicy struct {
 	Strategy StorageStrategy `json:"strategy,omitempty"`
 
 	// minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Unset: Auto, which is
-	// one less than the volume's replica count, and at least one.
+	// one less than the volume's replica count, but at least one, at most two, and no more than there are other storage nodes.
+	// Replicas that share a node count once. It also applies to delete strategy WaitHealthy, with a minimum of one.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 && self <= 20 : self == 'Auto'",message="minHealthyElsewhere must be Auto or a number from 0 to 20"
@@ -276,6 +277,7 @@ type StorageDeletePolicy struct {
 	Strategy StorageStrategy `json:"strategy,omitempty"`
 
 	// stallTimeoutSeconds is how long an evacuation may stand still before it is reported as stalled. It never turns into permission.
+	// Unset: 1800.
 	// +optional
 	// +kubebuilder:validation:Minimum=60
 	// +kubebuilder:validation:Maximum=86400
@@ -296,6 +298,58 @@ type TalosStorageStatus struct {
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+
+	// blockingVolumes lists up to 50 volumes that block the reboot of a governed node, or a deletion in progress.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=50
+	BlockingVolumes []BlockingVolume `json:"blockingVolumes,omitempty"`
+}
+
+// BlockingVolume is a Longhorn volume that blocks the disruption of a node.
+type BlockingVolume struct {
+	// volume is the name of the Longhorn volume.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	Volume string `json:"volume,omitempty"`
+
+	// clusterName is the Cluster that has the volume.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	ClusterName string `json:"clusterName,omitempty"`
+
+	// node is the first node that the volume blocks.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	Node string `json:"node,omitempty"`
+
+	// namespace is the namespace of the volume's claim.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	Namespace string `json:"namespace,omitempty"`
+
+	// pvc is the name of the volume's claim.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	PVC string `json:"pvc,omitempty"`
+
+	// reason identifies the cause, for example OnlyReplicaOnNode.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=64
+	Reason string `json:"reason,omitempty"`
+
+	// detail states the problem and the remedy.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=2048
+	Detail string `json:"detail,omitempty"`
 }
 
 // TalosStorage prepares the nodes that it targets for a storage system, and keeps its data safe while they are disturbed.

@@ -7,6 +7,16 @@ rules:
 - apiGroups:
   - ""
   resources:
+  - configmaps
+  verbs:
+  - create
+  - get
+  - list
+  - update
+  - watch
+- apiGroups:
+  - ""
+  resources:
   - secrets
   verbs:
   - create
@@ -37,6 +47,7 @@ rules:
   - bootstrap.ichor.maesh.dev
   resources:
   - talosclusterconfigs
+  - talosstorages
   verbs:
   - list
   - watch
@@ -57,6 +68,12 @@ rules:
   - patch
   - watch
 - apiGroups:
+  - bootstrap.ichor.maesh.dev
+  resources:
+  - talosstorages/status
+  verbs:
+  - patch
+- apiGroups:
   - cluster.x-k8s.io
   resources:
   - clusters
@@ -64,6 +81,13 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - cluster.x-k8s.io
+  resources:
+  - machinedrainrules
+  verbs:
+  - create
+  - get
 - apiGroups:
   - cluster.x-k8s.io
   resources:

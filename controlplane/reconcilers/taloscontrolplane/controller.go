@@ -209,7 +209,7 @@ func (r *Reconciler) decide(ctx context.Context, seen *observation) rollout.Deci
 		decision = rollout.Plan(seen.snapshot)
 	}
 
-	return decision
+	return r.checkStorage(ctx, seen, decision)
 }
 
 // responsible says whether this manager reconciles the control plane. Other objects may wake any.

@@ -23,7 +23,11 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 
 	ctrl.LoggerFrom(ctx).Info(decision.Message, "action", rollout.Name(decision.Action), "reason", decision.Reason)
 
-	err := r.act(ctx, seen, decision)
+	err := r.acquireLease(ctx, seen, decision.Action)
+	if err == nil {
+		err = r.act(ctx, seen, decision)
+	}
+
 	r.recordAction(seen, decision, err)
 
 	// What fails may fail for days. Everything else must not wait for it: kubeconfigs expire, and a Machine that drains for ever needs its new
@@ -55,7 +59,7 @@ func (r *Reconciler) settle(ctx context.Context, seen *observation) error {
 
 	seen.kubeconfigFault, seen.kubeconfigLooked = r.ensureKubeconfig(ctx, seen), true
 
-	return errors.Join(seen.kubeconfigFault, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen))
+	return errors.Join(seen.kubeconfigFault, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), r.releaseUnusedEntry(ctx, seen))
 }
 
 //nolint:gocyclo // One case for each action.

@@ -26,6 +26,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -78,6 +79,9 @@ type observation struct {
 
 	// unread are the kinds that could not be read in this reconcile, with the reason: each is tried once.
 	unread map[schema.GroupKind]error
+
+	// lease is the Cluster's disruption lease. It is nil if the Cluster is missing or being deleted.
+	lease *disruption.Lease
 
 	plane    *plane
 	snapshot rollout.Snapshot
@@ -152,6 +156,10 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 	seen.snapshot = rollout.Snapshot{Now: r.Clock.Now(), Cluster: clusterOf(cluster), ControlPlane: seen.controlPlaneOf(), Workers: workers}
 	seen.readMachines()
 	seen.snapshot.LoseEtcd(tcp.Annotations[controlplanev1.EtcdLostAnnotation])
+
+	if err := r.observeLease(ctx, seen); err != nil {
+		return nil, err
+	}
 
 	if err := r.connect(ctx, seen); err != nil {
 		// As if no node answered: the control plane says so, and is looked at again.

@@ -61,7 +61,7 @@ func storedKinds() []client.ObjectList {
 	return []client.ObjectList{
 		&apiextensionsv1.CustomResourceDefinitionList{}, &clusterv1.ClusterList{}, &controlplanev1.TalosControlPlaneList{}, &clusterv1.MachineList{},
 		&clusterv1.MachinePoolList{}, &bootstrapv1.TalosClusterConfigList{}, &bootstrapv1.TalosConfigList{}, &corev1.SecretList{}, &infrav1.SimMachineTemplateList{},
-		&infrav1.SimMachineList{},
+		&infrav1.SimMachineList{}, &corev1.ConfigMapList{},
 	}
 }
 

@@ -358,6 +358,14 @@ spec:
                   format new machines get.
                 minProperties: 1
                 properties:
+                  bootVersion:
+                    description: |-
+                      bootVersion is the Talos version of the image that new Machines boot, if it is older than version. Their bootstrap data is
+                      validated for it, and they are upgraded after they join. Unset: version.
+                    maxLength: 64
+                    minLength: 6
+                    pattern: ^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$
+                    type: string
                   cloudProvider:
                     description: |-
                       cloudProvider External turns on Talos' external cloud provider setting: the kubelet waits for a cloud controller
@@ -408,6 +416,13 @@ spec:
                       description: TalosPool is the Talos settings of the machines
                         that it selects, where they differ from the cluster's.
                       properties:
+                        bootVersion:
+                          description: bootVersion overrides spec.talos.bootVersion
+                            for the pool.
+                          maxLength: 64
+                          minLength: 6
+                          pattern: ^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$
+                          type: string
                         installer:
                           description: installer of the pool, field by field over
                             the cluster's.

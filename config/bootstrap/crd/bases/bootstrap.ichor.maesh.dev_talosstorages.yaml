@@ -121,9 +121,9 @@ spec:
                 minProperties: 1
                 properties:
                   stallTimeoutSeconds:
-                    description: stallTimeoutSeconds is how long an evacuation may
-                      stand still before it is reported as stalled. It never turns
-                      into permission.
+                    description: |-
+                      stallTimeoutSeconds is how long an evacuation may stand still before it is reported as stalled. It never turns into permission.
+                      Unset: 1800.
                     format: int32
                     maximum: 86400
                     minimum: 60
@@ -242,7 +242,8 @@ spec:
                     - type: string
                     description: |-
                       minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Unset: Auto, which is
-                      one less than the volume's replica count, and at least one.
+                      one less than the volume's replica count, but at least one, at most two, and no more than there are other storage nodes.
+                      Replicas that share a node count once. It also applies to delete strategy WaitHealthy, with a minimum of one.
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: minHealthyElsewhere must be Auto or a number from 0
@@ -390,6 +391,59 @@ spec:
             description: status is the observed state.
             minProperties: 1
             properties:
+              blockingVolumes:
+                description: blockingVolumes lists up to 50 volumes that block the
+                  reboot of a governed node, or a deletion in progress.
+                items:
+                  description: BlockingVolume is a Longhorn volume that blocks the
+                    disruption of a node.
+                  properties:
+                    clusterName:
+                      description: clusterName is the Cluster that has the volume.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    detail:
+                      description: detail states the problem and the remedy.
+                      maxLength: 2048
+                      minLength: 1
+                      type: string
+                    namespace:
+                      description: namespace is the namespace of the volume's claim.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    node:
+                      description: node is the first node that the volume blocks.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    pvc:
+                      description: pvc is the name of the volume's claim.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    reason:
+                      description: reason identifies the cause, for example OnlyReplicaOnNode.
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    volume:
+                      description: volume is the name of the Longhorn volume.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                  required:
+                  - clusterName
+                  - detail
+                  - node
+                  - reason
+                  - volume
+                  type: object
+                maxItems: 50
+                minItems: 1
+                type: array
+                x-kubernetes-list-type: atomic
               conditions:
                 description: 'conditions of the TalosStorage: Ready, StorageSystemConsistent,
                   ExtensionsPresent, DisksReady, StorageSafe.'

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/controllers/clustercache"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/longhorn"
+)
+
+// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosstorages,verbs=list;watch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinedrainrules,verbs=get;create
+// +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch;create;update
+
+// conflictDelay gives the cache time to catch up after a conflict.
+const conflictDelay = 200 * time.Millisecond
+
+// Reconciler protects the Machines of a Cluster and evacuates those that are deleted.
+type Reconciler struct {
+	Client       client.Client
+	APIReader    client.Reader
+	ClusterCache clustercache.ClusterCache
+	Recorder     events.EventRecorder
+	Clock        clock.PassiveClock
+
+	// WatchFilter is the value of the watch-filter label on the Clusters to reconcile. Empty selects all.
+	WatchFilter string
+
+	// HealthInterval is how often a cluster without a TalosStorage is checked for Longhorn.
+	HealthInterval time.Duration
+
+	// PollInterval is the longest delay between two checks of a pending deletion.
+	PollInterval time.Duration
+
+	watcher longhorn.Watcher
+
+	// memos holds a *memo for each Cluster, and evacuating the keys of the Clusters that have pending deletions.
+	memos, evacuating sync.Map
+}
+
+// memo saves repeated requests for one Cluster. Losing it is harmless, except that stall timeouts start again.
+type memo struct {
+	cluster types.UID
+
+	nextProbe    time.Time
+	hasDrainRule bool
+
+	// checked are the joined Machines at the last search for same-name replacements.
+	checked []types.UID
+
+	// progress is keyed by Machine name.
+	progress map[string]progress
+}
+
+// Reconcile updates the storage hooks of a Cluster's Machines and advances each pending deletion by one step.
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+	cluster := &clusterv1.Cluster{}
+	if err := r.Client.Get(ctx, request.NamespacedName, cluster); err != nil {
+		r.memos.Delete(request.NamespacedName)
+		r.evacuating.Delete(request.NamespacedName)
+
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+
+	if annotations.IsPaused(cluster, cluster) || (r.WatchFilter != "" && cluster.Labels[clusterv1.WatchLabel] != r.WatchFilter) {
+		return ctrl.Result{}, nil
+	}
+
+	seen, err := r.observe(ctx, cluster)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+
+	err = r.syncHooks(ctx, seen)
+	if cluster.DeletionTimestamp.IsZero() {
+		err = errors.Join(err, r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.restoreReplaced(ctx, seen))
+	}
+
+	switch {
+	case apierrors.IsConflict(err):
+		return ctrl.Result{RequeueAfter: conflictDelay}, nil
+	case err != nil:
+		return ctrl.Result{}, err
+	case len(seen.deleted) > 0:
+		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
+	case seen.awaitsLonghorn:
+		return ctrl.Result{RequeueAfter: r.HealthInterval}, nil
+	}
+
+	return ctrl.Result{}, nil
+}
+
+func (r *Reconciler) memoOf(cluster *clusterv1.Cluster) *memo {
+	stored, _ := r.memos.Load(client.ObjectKeyFromObject(cluster))
+
+	m, found := stored.(*memo)
+	if !found || m.cluster != cluster.UID {
+		m = &memo{cluster: cluster.UID}
+		r.memos.Store(client.ObjectKeyFromObject(cluster), m)
+	}
+
+	return m
+}

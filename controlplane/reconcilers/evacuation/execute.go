@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/controllers/clustercache"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+// pass holds the live reads from which all deletions of one reconcile are decided.
+type pass struct {
+	*Reconciler
+
+	lease  *disruption.Lease
+	remote client.Client
+	state  *storage.State
+}
+
+func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
+	lease, err := r.readLease(ctx, seen)
+	if err != nil || len(seen.deleted) == 0 {
+		r.evacuating.Delete(seen.key)
+
+		return err
+	}
+
+	r.evacuating.Store(seen.key, true)
+
+	deletions := make([]storage.Deletion, len(seen.deleted))
+
+	for i, machine := range seen.deleted {
+		if deletions[i], err = seen.deletionOf(machine); err != nil {
+			return r.report(ctx, machine, storage.Step{Reason: controlplanev1.StorageUnknownReason, Message: err.Error()})
+		}
+	}
+
+	p := pass{Reconciler: r, lease: lease}
+	p.remote, p.state = readLonghorn(ctx, r.Client, r.ClusterCache, seen.key, deletions[0].Request.Policy.Namespace)
+
+	if err := r.watcher.Watch(ctx, seen.key, p.state); err != nil && !errors.Is(err, clustercache.ErrClusterNotConnected) {
+		return err
+	}
+
+	// A move or a restore drops status.nodeRef.
+	for i, machine := range seen.deleted {
+		if deletions[i].Request.Node == "" {
+			deletions[i].Request.Node = p.state.NodeWithProviderID(machine.Spec.ProviderID)
+		}
+	}
+
+	steps := p.state.PlanDeletions(deletions, seen.holders(lease))
+	seen.memo.markStalled(r.Clock.Now(), deletions, steps)
+
+	var errs []error
+	for i, step := range steps {
+		errs = append(errs, p.execute(ctx, seen.deleted[i], deletions[i], step))
+	}
+
+	return errors.Join(errs...)
+}
+
+// readLease returns the lease without the entries of Machines that no longer exist. It reads live if a deletion depends on it.
+func (r *Reconciler) readLease(ctx context.Context, seen *observation) (*disruption.Lease, error) {
+	var reader client.Reader = r.Client
+	if len(seen.deleted) > 0 {
+		reader = r.APIReader
+	}
+
+	lease, err := disruption.Read(ctx, reader, seen.cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	return lease, lease.Prune(ctx, r.Client, r.APIReader)
+}
+
+func (o *observation) deletionOf(machine *clusterv1.Machine) (storage.Deletion, error) {
+	request, err := requestFor(o.cluster, o.storages, machine)
+	request.Drained = !metav1.HasAnnotation(machine.ObjectMeta, preDrainHook)
+
+	return storage.Deletion{
+		Machine: machine.Name, Request: request,
+		// The holder of the control-plane entry may be waiting for the removal of this Machine's dead etcd member.
+		ControlPlane: util.IsControlPlaneMachine(machine) && !conditions.IsFalse(machine, controlplanev1.MachineEtcdMemberHealthyCondition),
+		Terminating:  deletionStage(machine) == clusterv1.MachineDeletingWaitingForPreTerminateHookReason,
+	}, err
+}
+
+func deletionStage(machine *clusterv1.Machine) string {
+	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition)
+}
+
+func (o *observation) holders(lease *disruption.Lease) map[string]storage.Holder {
+	holders := make(map[string]storage.Holder, len(lease.Entries))
+
+	for name, entry := range lease.Entries {
+		// A control-plane Machine without hooks may wait long for etcd, and must not use up the storage budget meanwhile.
+		counts := !entry.ControlPlane || slices.ContainsFunc(o.deleted, func(m *clusterv1.Machine) bool { return m.Name == name })
+		holders[name] = storage.Holder{Node: entry.Node, ControlPlane: entry.ControlPlane, Evacuating: entry.Operation == disruption.Deletion && counts}
+	}
+
+	return holders
+}
+
+// execute takes the lease before it changes Longhorn, and removes hooks last.
+func (p pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage.Deletion, step storage.Step) error {
+	if current, held := p.lease.Entries[d.Machine]; step.Acquire && current.Operation != disruption.Deletion {
+		entry := disruption.Entry{Operation: disruption.Deletion, Node: d.Request.Node, ControlPlane: current.ControlPlane || (!held && d.ControlPlane)}
+		if err := p.lease.Acquire(ctx, p.Client, map[string]disruption.Entry{d.Machine: entry}); err != nil {
+			return err
+		}
+	}
+
+	if err := p.updateLonghorn(ctx, d.Request, step.Action); apierrors.IsConflict(err) {
+		return err
+	} else if err != nil {
+		step = storage.Step{Reason: controlplanev1.StorageEvacuationBlockedReason, Message: "Retrying after an error; if it persists, check longhorn-manager: " + err.Error()}
+
+		return errors.Join(err, p.report(ctx, machine, step))
+	}
+
+	if err := p.report(ctx, machine, step); err != nil {
+		return err
+	}
+
+	switch step.Action {
+	case storage.StepYield:
+		return p.lease.Release(ctx, p.Client, d.Machine)
+	case storage.StepAllowDrain:
+		return p.setHooks(ctx, machine, false, preDrainHook)
+	case storage.StepAllowTermination:
+		return p.setHooks(ctx, machine, false, preDrainHook, preTerminateHook)
+	default:
+		return nil
+	}
+}
+
+func (p pass) updateLonghorn(ctx context.Context, request storage.Request, action storage.StepAction) error {
+	switch {
+	case !p.state.Installed() || request.Node == "" || action == storage.StepWait:
+		return nil
+	case action == storage.StepEvict:
+		return longhorn.RequestEviction(ctx, p.remote, p.state.Namespace(), request.Node)
+	case action == storage.StepYield:
+		return longhorn.Restore(ctx, p.remote, p.state.Namespace(), request.Node)
+	}
+
+	err := longhorn.DisableScheduling(ctx, p.remote, p.state.Namespace(), request.Node)
+
+	// Longhorn can reject every update of a node that is down (longhorn#13494). No replica is scheduled to such a node anyway.
+	if err != nil && (!p.state.Reachable(request.Node) || request.Policy.Delete.Strategy == bootstrapv1.StorageStrategyNone) {
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to disable scheduling; remove the Longhorn node manually", "Node", request.Node)
+
+		return nil
+	}
+
+	return err
+}

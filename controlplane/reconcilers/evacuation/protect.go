@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+const (
+	preDrainHook     = controlplanev1.StoragePreDrainHookAnnotation
+	preTerminateHook = controlplanev1.StoragePreTerminateHookAnnotation
+
+	// drainOrder places Longhorn's pods after all others, whose default order is 0.
+	drainOrder int32 = 10000
+)
+
+func hasAnyHook(machine *clusterv1.Machine) bool {
+	return metav1.HasAnnotation(machine.ObjectMeta, preDrainHook) || metav1.HasAnnotation(machine.ObjectMeta, preTerminateHook)
+}
+
+func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
+	var errs []error
+
+	for _, machine := range seen.protected {
+		errs = append(errs, r.setHooks(ctx, machine, true, preDrainHook, preTerminateHook))
+	}
+
+	for _, machine := range seen.unprotected {
+		errs = append(errs, r.setHooks(ctx, machine, false, preDrainHook, preTerminateHook))
+	}
+
+	return errors.Join(errs...)
+}
+
+// setHooks adds or removes hooks. The patch is unconditional, because Cluster API writes to a new Machine too often to win a race.
+func (r *Reconciler) setHooks(ctx context.Context, machine *clusterv1.Machine, present bool, hooks ...string) error {
+	if !slices.ContainsFunc(hooks, func(hook string) bool { return metav1.HasAnnotation(machine.ObjectMeta, hook) != present }) {
+		return nil
+	}
+
+	// A computed patch would remove the whole map with its last key, including annotations that the cache has not seen.
+	values := map[string]*string{}
+	for _, hook := range hooks {
+		if values[hook] = nil; present {
+			values[hook] = new("")
+		}
+	}
+
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": machine.UID, "annotations": values}})
+	if err != nil {
+		return err
+	}
+
+	if err := r.Client.Patch(ctx, machine.DeepCopy(), client.RawPatch(types.MergePatchType, patch)); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("update storage hooks of Machine %s: %w", machine.Name, err)
+	}
+
+	return nil
+}
+
+// ensureDrainRule makes Cluster API drain Longhorn's pods last, because the other pods need them to detach their volumes. It leaves an
+// existing rule unchanged.
+func (r *Reconciler) ensureDrainRule(ctx context.Context, seen *observation) error {
+	if seen.memo.hasDrainRule || len(seen.protected) == 0 {
+		return nil
+	}
+
+	rule := drainRule(seen.cluster)
+	if err := controllerutil.SetOwnerReference(seen.cluster, rule, r.Client.Scheme()); err != nil {
+		return err
+	}
+
+	err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(rule), &clusterv1.MachineDrainRule{})
+	if apierrors.IsNotFound(err) {
+		err = client.IgnoreAlreadyExists(r.Client.Create(ctx, rule))
+	}
+
+	if err != nil {
+		return fmt.Errorf("create MachineDrainRule %s: %w", rule.Name, err)
+	}
+
+	seen.memo.hasDrainRule = true
+
+	return nil
+}
+
+func drainRule(cluster *clusterv1.Cluster) *clusterv1.MachineDrainRule {
+	labels := map[string]string{clusterv1.ClusterNameLabel: cluster.Name}
+	pods := func(key string, values ...string) clusterv1.MachineDrainRulePodSelector {
+		return clusterv1.MachineDrainRulePodSelector{Selector: &metav1.LabelSelector{
+			MatchExpressions: []metav1.LabelSelectorRequirement{{Key: key, Operator: metav1.LabelSelectorOpIn, Values: values}},
+		}}
+	}
+
+	return &clusterv1.MachineDrainRule{
+		ObjectMeta: metav1.ObjectMeta{Namespace: cluster.Namespace, Name: cluster.Name + "-longhorn", Labels: maps.Clone(labels)},
+		Spec: clusterv1.MachineDrainRuleSpec{
+			Drain:    clusterv1.MachineDrainRuleDrainConfig{Behavior: clusterv1.MachineDrainRuleDrainBehaviorDrain, Order: new(drainOrder)},
+			Machines: []clusterv1.MachineDrainRuleMachineSelector{{Selector: &metav1.LabelSelector{MatchLabels: labels}}},
+			Pods: []clusterv1.MachineDrainRulePodSelector{
+				pods(longhorn.ComponentLabel, "instance-manager", "share-manager"), pods("app", "csi-attacher", "csi-provisioner"),
+			},
+		},
+	}
+}
+
+// restoreReplaced re-enables Longhorn nodes that a new Machine has inherited by name. It runs when the set of joined Machines changes.
+func (r *Reconciler) restoreReplaced(ctx context.Context, seen *observation) error {
+	var joined []types.UID
+
+	for _, machine := range seen.protected {
+		if machine.Status.NodeRef.IsDefined() {
+			joined = append(joined, machine.UID)
+		}
+	}
+
+	if slices.Sort(joined); len(joined) == 0 || slices.Equal(joined, seen.memo.checked) {
+		return nil
+	}
+
+	remote, err := workload.Connect(ctx, r.Client, r.ClusterCache, seen.key)
+	if err != nil {
+		return err
+	}
+
+	installed, err := longhorn.HasCRDs(ctx, remote)
+	if installed {
+		err = longhorn.RestoreReplaced(ctx, remote)
+	}
+
+	if err != nil {
+		return fmt.Errorf("restore the Longhorn nodes of replaced Machines: %w", err)
+	}
+
+	seen.memo.checked = joined
+
+	return nil
+}

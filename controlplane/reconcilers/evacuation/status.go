@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/klog/v2"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// maxEventNote keeps a message within the API server's limit of 1 KiB for an event.
+const maxEventNote = 1000
+
+// progress records when an evacuation last advanced.
+type progress struct {
+	value [2]int
+	since time.Time
+}
+
+// markStalled changes the reason and message of evacuations that exceeded their stall timeout. It never changes an action.
+func (m *memo) markStalled(now time.Time, deletions []storage.Deletion, steps []storage.Step) {
+	previous := m.progress
+	m.progress = map[string]progress{}
+
+	for i, d := range deletions {
+		step := &steps[i]
+		if step.Action != storage.StepEvict {
+			continue
+		}
+
+		last, known := previous[d.Machine]
+		if !known || last.value != step.Progress {
+			last = progress{value: step.Progress, since: now}
+		}
+
+		m.progress[d.Machine] = last
+
+		if timeout := time.Duration(d.Request.Policy.Delete.StallTimeoutSeconds) * time.Second; now.Sub(last.since) >= timeout {
+			step.Reason = controlplanev1.StorageEvacuationStalledReason
+			step.Message = fmt.Sprintf("No progress for at least %s; check the volumes' events and the longhorn-manager logs. %s", timeout, step.Message)
+		}
+	}
+}
+
+// report sets the StorageEvacuated condition, and emits an event when its reason changes.
+func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, step storage.Step) error {
+	condition := metav1.Condition{
+		Type: controlplanev1.MachineStorageEvacuatedCondition, Status: metav1.ConditionFalse,
+		Reason: step.Reason, Message: step.Message, ObservedGeneration: machine.Generation,
+	}
+	eventType := corev1.EventTypeWarning
+
+	switch step.Reason {
+	case controlplanev1.StorageEvacuatedReason:
+		condition.Status, eventType = metav1.ConditionTrue, corev1.EventTypeNormal
+	case controlplanev1.StorageEvacuatingReason, controlplanev1.StorageWaitingForLeaseReason:
+		eventType = corev1.EventTypeNormal
+	case controlplanev1.StorageUnknownReason:
+		condition.Status = metav1.ConditionUnknown
+	}
+
+	// Reading Longhorn takes long enough for the Machine to have changed.
+	current := &clusterv1.Machine{}
+	if err := r.Client.Get(ctx, client.ObjectKeyFromObject(machine), current); err != nil {
+		return client.IgnoreNotFound(err)
+	}
+
+	updated := current.DeepCopy()
+	if !meta.SetStatusCondition(&updated.Status.Conditions, condition) {
+		return nil
+	}
+
+	if err := r.Client.Status().Patch(ctx, updated, client.MergeFromWithOptions(current, client.MergeFromWithOptimisticLock{})); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("update status of Machine %s: %w", machine.Name, err)
+	}
+
+	if conditions.GetReason(current, condition.Type) != step.Reason {
+		ctrl.LoggerFrom(ctx).Info(step.Message, "Machine", klog.KObj(machine), "reason", step.Reason)
+		r.Recorder.Eventf(updated, nil, eventType, step.Reason, "Evacuate", "%s", prose.ShortenTo(step.Message, maxEventNote))
+	}
+
+	return nil
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation
+
+import (
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/util/workqueue"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/longhorn"
+)
+
+const controllerName = "evacuation"
+
+// SetupWithManager adds the reconciler to the manager.
+func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
+	options.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](conflictDelay, r.PollInterval)
+
+	edited := predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{})
+	byLabel := handler.EnqueueRequestsFromMapFunc(labeledCluster)
+
+	built, err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(options).
+		For(&clusterv1.Cluster{}, builder.WithPredicates(edited)).
+		Watches(&clusterv1.Machine{}, byLabel, builder.WithPredicates(predicate.Or(edited, predicate.Funcs{UpdateFunc: machineAdvanced}))).
+		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(edited)).
+		Watches(&corev1.ConfigMap{}, byLabel).
+		Watches(&bootstrapv1.TalosStorage{}, handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace), builder.WithPredicates(edited)).
+		Build(r)
+	if err != nil {
+		return fmt.Errorf("build the %s controller: %w", controllerName, err)
+	}
+
+	r.watcher = longhorn.Watcher{Name: controllerName, Clusters: r.ClusterCache, Controller: built, Requests: r.ifEvacuating}
+
+	return nil
+}
+
+func machineAdvanced(e event.UpdateEvent) bool {
+	before, _ := e.ObjectOld.(*clusterv1.Machine)
+	after, _ := e.ObjectNew.(*clusterv1.Machine)
+
+	return before.Status.NodeRef != after.Status.NodeRef || deletionStage(before) != deletionStage(after)
+}
+
+func labeledCluster(_ context.Context, object client.Object) []reconcile.Request {
+	name := object.GetLabels()[clusterv1.ClusterNameLabel]
+	if name == "" {
+		return nil
+	}
+
+	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: object.GetNamespace(), Name: name}}}
+}
+
+func (r *Reconciler) ifEvacuating(_ context.Context, cluster client.ObjectKey) []reconcile.Request {
+	if _, found := r.evacuating.Load(cluster); !found {
+		return nil
+	}
+
+	return []reconcile.Request{{NamespacedName: cluster}}
+}
+
+func (r *Reconciler) clustersInNamespace(ctx context.Context, object client.Object) []reconcile.Request {
+	clusters := &clusterv1.ClusterList{}
+	if err := r.Client.List(ctx, clusters, client.InNamespace(object.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to list the Clusters of a TalosStorage")
+	}
+
+	requests := make([]reconcile.Request, len(clusters.Items))
+	for i := range clusters.Items {
+		requests[i].NamespacedName = client.ObjectKeyFromObject(&clusters.Items[i])
+	}
+
+	return requests
+}

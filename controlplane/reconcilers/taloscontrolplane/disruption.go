@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloscontrolplane
+
+import (
+	"context"
+	"fmt"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/rollout"
+)
+
+// observeLease marks the Machines whose lease entry another controller is using.
+func (r *Reconciler) observeLease(ctx context.Context, seen *observation) (err error) {
+	if seen.cluster == nil || !seen.cluster.DeletionTimestamp.IsZero() {
+		return nil
+	}
+
+	if seen.lease, err = disruption.Read(ctx, r.Client, seen.cluster); err != nil {
+		return err
+	}
+
+	for i, m := range seen.machines {
+		switch entry, held := seen.lease.Entries[m.object.Name]; {
+		case !held:
+		case entry.Operation != disruption.Deletion:
+			seen.snapshot.Machines[i].Operation = entry.Operation
+		case m.hasStorageHook() && !m.object.DeletionTimestamp.IsZero():
+			seen.snapshot.Machines[i].Operation = "storage evacuation"
+		}
+	}
+
+	return nil
+}
+
+func (m *machine) hasStorageHook() bool {
+	return metav1.HasAnnotation(m.object.ObjectMeta, controlplanev1.StoragePreTerminateHookAnnotation)
+}
+
+// acquireLease takes the Deletion entry that an action needs. It returns a conflict if the lease changed since the plan was made.
+func (r *Reconciler) acquireLease(ctx context.Context, seen *observation, action rollout.Action) error {
+	name := rollout.Disrupts(seen.snapshot, action)
+	if name == "" || seen.lease == nil {
+		return nil
+	}
+
+	// The evacuation controller takes the entry of a Machine with storage hooks, once the storage budget allows it.
+	m, err := seen.machine(name)
+	if err != nil || m.hasStorageHook() {
+		return err
+	}
+
+	// During an operation the plan deletes only a Machine whose etcd member is dead, which needs no entry.
+	for i := range seen.snapshot.Machines {
+		if other := &seen.snapshot.Machines[i]; other.Name != name && other.Operation != "" {
+			return nil
+		}
+	}
+
+	// The plan orders concurrent deletions itself, so the one control-plane entry passes from one to the next.
+	var previous []string
+
+	for holder, entry := range seen.lease.Entries {
+		if entry.ControlPlane {
+			previous = append(previous, holder)
+		}
+	}
+
+	return seen.lease.Replace(ctx, r.Client, previous, map[string]disruption.Entry{
+		name: {Operation: disruption.Deletion, Node: m.object.Status.NodeRef.Name, ControlPlane: true},
+	})
+}
+
+// releaseUnusedEntry releases a Deletion entry whose Machine was not deleted after all.
+func (r *Reconciler) releaseUnusedEntry(ctx context.Context, seen *observation) error {
+	for _, m := range seen.machines {
+		if seen.lease == nil || seen.lease.Entries[m.object.Name].Operation != disruption.Deletion || !m.object.DeletionTimestamp.IsZero() {
+			continue
+		}
+
+		live := &clusterv1.Machine{}
+		if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(m.object), live); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("read Machine %s: %w", m.object.Name, err)
+		}
+
+		if live.DeletionTimestamp.IsZero() {
+			return seen.lease.Release(ctx, r.Client, m.object.Name)
+		}
+	}
+
+	return nil
+}
+
+// checkStorage plans again with the storage verdict if a rollout or scale-down would delete a Machine. Reading Longhorn is too expensive
+// for every reconcile.
+func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decision rollout.Decision) rollout.Decision {
+	action, deletes := decision.Action.(rollout.DeleteMachine)
+	if !deletes || decision.Reason == controlplanev1.PlanRemediatingReason {
+		return decision
+	}
+
+	for i, m := range seen.machines {
+		if m.object.Name == action.Machine && m.hasStorageHook() {
+			seen.snapshot.Machines[i].StorageBlocker = evacuation.Blocker(ctx, r.Client, r.ClusterCache, seen.cluster, m.object)
+		}
+	}
+
+	return rollout.Plan(seen.snapshot)
+}

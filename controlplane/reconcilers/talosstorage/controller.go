@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talosstorage
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/client-go/util/workqueue"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosstorages,verbs=list;watch
+// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosstorages/status,verbs=patch
+
+// coalesce merges a burst of Machine changes into one reconcile, because each reconcile lists Longhorn's objects.
+const coalesce = 5 * time.Second
+
+// Reconciler updates the status of TalosStorages.
+type Reconciler struct {
+	Client   client.Client
+	Clusters workload.Clients
+
+	// WatchFilter is the value of the watch-filter label on the TalosStorages to reconcile. Empty selects all.
+	WatchFilter string
+
+	// HealthInterval is how often Longhorn is read. A watch would cost more, because Longhorn updates status continually.
+	HealthInterval time.Duration
+}
+
+// Reconcile updates the status of one TalosStorage.
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+	object := &bootstrapv1.TalosStorage{}
+	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+
+	if annotations.HasPaused(object) || (r.WatchFilter != "" && object.Labels[clusterv1.WatchLabel] != r.WatchFilter) {
+		return ctrl.Result{}, nil
+	}
+
+	clusters, err := r.observe(ctx, object)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+
+	updated := object.DeepCopy()
+	setStatus(updated, clusters)
+
+	if !equality.Semantic.DeepEqual(object.Status, updated.Status) {
+		if err := r.Client.Status().Patch(ctx, updated, client.MergeFrom(object)); client.IgnoreNotFound(err) != nil {
+			return ctrl.Result{}, fmt.Errorf("update status of TalosStorage %s: %w", object.Name, err)
+		}
+	}
+
+	return ctrl.Result{RequeueAfter: r.HealthInterval}, nil
+}
+
+type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
+
+// SetupWithManager adds the reconciler to the manager.
+func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
+	return ctrl.NewControllerManagedBy(mgr).Named("talosstorage").WithOptions(options).
+		For(&bootstrapv1.TalosStorage{}, builder.WithPredicates(predicate.Or[client.Object](
+			predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
+		Watches(&clusterv1.Machine{}, handler.Funcs{
+			CreateFunc: func(ctx context.Context, e event.CreateEvent, q queue) { r.enqueue(ctx, e.Object, q) },
+			DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q queue) { r.enqueue(ctx, e.Object, q) },
+			UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q queue) {
+				if convergence(e.ObjectOld) != convergence(e.ObjectNew) {
+					r.enqueue(ctx, e.ObjectNew, q)
+				}
+			},
+		}).
+		Complete(r)
+}
+
+// convergence returns the parts of a Machine that Ready depends on.
+func convergence(object client.Object) [2]string {
+	machine, _ := object.(*clusterv1.Machine)
+
+	return [2]string{machine.Status.NodeRef.Name, machine.Annotations[bootstrapv1.RunningInputsAnnotation]}
+}
+
+func (r *Reconciler) enqueue(ctx context.Context, machine client.Object, q queue) {
+	storages := &bootstrapv1.TalosStorageList{}
+	if err := r.Client.List(ctx, storages, client.InNamespace(machine.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to list the TalosStorages of a Machine")
+	}
+
+	for i := range storages.Items {
+		if name := storages.Items[i].Spec.ClusterName; name == "" || name == machine.GetLabels()[clusterv1.ClusterNameLabel] {
+			q.AddAfter(reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&storages.Items[i])}, coalesce)
+		}
+	}
+}

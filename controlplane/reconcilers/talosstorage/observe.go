@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talosstorage
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/targeting"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// cluster is a targeted Cluster with the Machines that the TalosStorage governs in it.
+type cluster struct {
+	name     string
+	machines []machine
+
+	// state is nil if no governed Machine has a Node.
+	state *storage.State
+
+	// nodesErr is set if the Nodes could not be read.
+	nodesErr error
+}
+
+type machine struct {
+	*clusterv1.Machine
+
+	converged bool
+
+	// node is nil if the Machine has none.
+	node *corev1.Node
+}
+
+func (r *Reconciler) observe(ctx context.Context, object *bootstrapv1.TalosStorage) ([]cluster, error) {
+	clusters, machines, storages := &clusterv1.ClusterList{}, &clusterv1.MachineList{}, &bootstrapv1.TalosStorageList{}
+
+	for _, list := range []client.ObjectList{clusters, machines, storages} {
+		if err := r.Client.List(ctx, list, client.InNamespace(object.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+			return nil, fmt.Errorf("list %T: %w", list, err)
+		}
+	}
+
+	var observed []cluster
+
+	for i := range clusters.Items {
+		target := &clusters.Items[i]
+
+		targeted, err := targeting.Cluster(object.Spec.ClusterTargeting, object.Namespace, target)
+		if err != nil {
+			return nil, fmt.Errorf("TalosStorage %s: %w", object.Name, err)
+		}
+
+		if !targeted {
+			continue
+		}
+
+		c := cluster{name: target.Name}
+
+		for j := range machines.Items {
+			m := &machines.Items[j]
+			if m.Spec.ClusterName != target.Name {
+				continue
+			}
+
+			governing, err := storage.Select(target, storages.Items, m.Labels)
+			if err != nil {
+				return nil, err
+			}
+
+			if governing != nil && governing.Name == object.Name {
+				c.machines = append(c.machines, machine{Machine: m, converged: r.converged(ctx, m, object)})
+			}
+		}
+
+		slices.SortFunc(c.machines, func(a, b machine) int { return cmp.Compare(a.Name, b.Name) })
+		r.observeWorkload(ctx, &c, object)
+		observed = append(observed, c)
+	}
+
+	slices.SortFunc(observed, func(a, b cluster) int { return cmp.Compare(a.name, b.name) })
+
+	return observed, nil
+}
+
+// converged reports whether the node is known to run a config that contains this generation of the TalosStorage.
+func (r *Reconciler) converged(ctx context.Context, m *clusterv1.Machine, object *bootstrapv1.TalosStorage) bool {
+	var (
+		config bootstrapv1.TalosConfig
+		err    error
+	)
+
+	if running, recorded := m.Annotations[bootstrapv1.RunningInputsAnnotation]; recorded {
+		err = json.Unmarshal([]byte(running), &config.Status.Inputs)
+	} else {
+		err = r.Client.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: m.Spec.Bootstrap.ConfigRef.Name}, &config)
+	}
+
+	return err == nil && m.Status.NodeRef.IsDefined() && slices.ContainsFunc(config.Status.Inputs, func(input bootstrapv1.RenderedInput) bool {
+		return input.Kind == "TalosStorage" && cmp.Or(input.Name, m.Spec.Bootstrap.ConfigRef.Name) == object.Name &&
+			ptr.Deref(input.Generation, 0) >= object.Generation // A move resets the generation to 1.
+	})
+}
+
+func (r *Reconciler) observeWorkload(ctx context.Context, c *cluster, object *bootstrapv1.TalosStorage) {
+	if !slices.ContainsFunc(c.machines, func(m machine) bool { return m.Status.NodeRef.IsDefined() }) {
+		return
+	}
+
+	nodes := &corev1.NodeList{}
+
+	remote, err := workload.Connect(ctx, r.Client, r.Clusters, client.ObjectKey{Namespace: object.Namespace, Name: c.name})
+	if err == nil {
+		err = remote.List(ctx, nodes)
+	}
+
+	if err != nil {
+		c.state, c.nodesErr = storage.Unreadable(err), err
+
+		return
+	}
+
+	byName := make(map[string]*corev1.Node, len(nodes.Items))
+	for i := range nodes.Items {
+		byName[nodes.Items[i].Name] = &nodes.Items[i]
+	}
+
+	for i := range c.machines {
+		c.machines[i].node = byName[c.machines[i].Status.NodeRef.Name]
+	}
+
+	c.state = longhorn.Read(ctx, remote, storage.PolicyOf(object).Namespace)
+}

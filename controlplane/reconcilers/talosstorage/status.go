@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talosstorage
+
+import (
+	"fmt"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+const maxBlockingVolumes = 50
+
+// check accumulates one informational condition over all clusters. A problem takes precedence over an unknown result.
+type check struct {
+	evaluated         bool
+	problems, unknown prose.Findings
+	unknownReason     string
+}
+
+// record adds the result for an object. An empty problem means that it passed.
+func (c *check) record(object, problem string) {
+	if c.evaluated = true; problem != "" {
+		c.problems.Add(object, problem)
+	}
+}
+
+func (c *check) recordUnknown(cluster, reason, message string) {
+	c.unknownReason = reason
+	c.unknown.Add("Cluster "+cluster, message)
+}
+
+func (c *check) condition(conditionType, failedReason string) metav1.Condition {
+	condition := metav1.Condition{Type: conditionType, Status: metav1.ConditionUnknown}
+
+	switch {
+	case !c.problems.Empty():
+		condition.Status, condition.Reason, condition.Message = metav1.ConditionFalse, failedReason, c.problems.String()
+	case !c.unknown.Empty():
+		condition.Reason, condition.Message = c.unknownReason, c.unknown.String()
+	case !c.evaluated:
+		condition.Reason, condition.Message = bootstrapv1.StorageNodesNotObservedReason, "No governed Machine has a Node yet"
+	default:
+		condition.Status, condition.Reason = metav1.ConditionTrue, bootstrapv1.StorageCheckPassedReason
+	}
+
+	return condition
+}
+
+// survey evaluates the workload clusters of one TalosStorage.
+type survey struct {
+	object                              *bootstrapv1.TalosStorage
+	settings, extensions, disks, safety check
+	blocking                            []bootstrapv1.BlockingVolume
+}
+
+func setStatus(object *bootstrapv1.TalosStorage, clusters []cluster) {
+	s := survey{object: object}
+
+	for _, c := range clusters {
+		if c.state != nil {
+			s.checkPreparation(c)
+			s.checkVolumes(c)
+		}
+	}
+
+	object.Status.ObservedGeneration, object.Status.BlockingVolumes = object.Generation, s.blocking[:min(len(s.blocking), maxBlockingVolumes)]
+
+	conditions.Set(object, ready(clusters))
+	conditions.Set(object, s.settings.condition(bootstrapv1.StorageSystemConsistentCondition, bootstrapv1.StorageSettingsMismatchReason))
+	conditions.Set(object, s.extensions.condition(bootstrapv1.ExtensionsPresentCondition, bootstrapv1.StorageMissingExtensionsReason))
+	conditions.Set(object, s.disks.condition(bootstrapv1.DisksReadyCondition, bootstrapv1.StorageDisksNotReadyReason))
+	conditions.Set(object, s.safety.condition(bootstrapv1.StorageSafeCondition, bootstrapv1.StorageVolumesBlockingReason))
+}
+
+func ready(clusters []cluster) metav1.Condition {
+	var (
+		governed int
+		waiting  []string
+	)
+
+	for _, c := range clusters {
+		for _, m := range c.machines {
+			if governed++; !m.converged && m.DeletionTimestamp.IsZero() {
+				waiting = append(waiting, m.Name)
+			}
+		}
+	}
+
+	condition := metav1.Condition{Type: bootstrapv1.TalosStorageReadyCondition, Status: metav1.ConditionTrue, Reason: bootstrapv1.TalosStorageReadyReason}
+
+	switch {
+	case len(clusters) == 0:
+		condition.Reason, condition.Message = bootstrapv1.TalosStorageClusterNotFoundReason, "No Cluster matches spec.clusterName or spec.clusterSelector yet"
+	case governed == 0:
+		condition.Reason = bootstrapv1.TalosStorageNoMachinesSelectedReason
+		condition.Message = "No Machine matches spec.machineSelector yet, or a TalosStorage that sorts earlier by name governs them"
+	case len(waiting) > 0:
+		condition.Status, condition.Reason = metav1.ConditionFalse, bootstrapv1.TalosStorageMachinesNotConvergedReason
+		condition.Message = fmt.Sprintf("Waiting for Machines to run a config with this generation: %s. For Machines that have already joined, see clusterctl ichor plan", prose.Names(waiting))
+	}
+
+	return condition
+}
+
+func (s *survey) checkPreparation(c cluster) {
+	if c.nodesErr != nil {
+		s.extensions.recordUnknown(c.name, bootstrapv1.StorageNodesNotObservedReason, "Cannot read the Nodes: "+c.nodesErr.Error())
+	}
+
+	if reason, message := c.state.Unavailable(); reason != "" {
+		s.settings.recordUnknown(c.name, string(reason), message)
+		s.disks.recordUnknown(c.name, string(reason), message)
+	} else {
+		s.settings.record("Cluster "+c.name, prose.InOrder(c.state.SettingsProblems(s.object)))
+	}
+
+	for _, m := range c.machines {
+		if m.node == nil || !m.DeletionTimestamp.IsZero() {
+			continue
+		}
+
+		s.extensions.record("Node "+m.node.Name, storage.ExtensionsProblem(m.node))
+
+		if c.state.Installed() {
+			s.disks.record("Node "+m.node.Name, c.state.DiskProblem(&s.object.Spec, m.node))
+		}
+	}
+}
+
+func (s *survey) checkVolumes(c cluster) {
+	if reason, message := c.state.Unavailable(); reason != "" && reason != storage.ReasonNotInstalled {
+		s.safety.recordUnknown(c.name, string(reason), message)
+
+		return
+	}
+
+	s.safety.evaluated = true
+	listed := map[string]bool{}
+
+	for _, m := range c.machines {
+		evaluate := c.state.Reboot
+		if !m.DeletionTimestamp.IsZero() {
+			evaluate = c.state.Delete
+		}
+
+		verdict := evaluate(storage.Request{Node: m.Status.NodeRef.Name, Policy: storage.PolicyOf(s.object)}.WithAnnotations(m.Annotations))
+		if verdict.Result == storage.ResultUnknown {
+			s.safety.recordUnknown(c.name, string(storage.ReasonDataIncomplete), verdict.Message())
+
+			continue
+		}
+
+		for _, v := range verdict.Blocking() {
+			if listed[v.Name] {
+				continue
+			}
+
+			listed[v.Name] = true
+			s.safety.record("Node "+verdict.Node, v.String())
+			s.blocking = append(s.blocking, bootstrapv1.BlockingVolume{
+				Volume: v.Name, ClusterName: c.name, Node: verdict.Node, Namespace: v.Namespace, PVC: v.PVC, Reason: string(v.Reason), Detail: v.Detail,
+			})
+		}
+	}
+}

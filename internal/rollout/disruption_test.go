@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rollout_test
+
+import (
+	"testing"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/rollout"
+)
+
+func TestDeletionsAndStorage(t *testing.T) {
+	waitsForNode := func(s *rollout.Snapshot) {
+		leaving(s, 1, stages[1])
+		s.Machines[1].StorageBlocker, s.Machines[1].NeedsStorageNode = "1 volume blocks node cp02", true
+	}
+
+	decides(t, map[string]planCase{
+		"a surge Machine receives the replicas": {3, waitsForNode, decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason}},
+		"there is only one surge Machine": {
+			4, func(s *rollout.Snapshot) {
+				waitsForNode(s)
+				s.ControlPlane.Spec.Replicas = new(int32(3))
+			},
+			wait(controlplanev1.PlanMachineDeletingReason),
+		},
+		"maxSurge 0 allows none": {
+			3, func(s *rollout.Snapshot) {
+				waitsForNode(s)
+				s.ControlPlane.Spec.Rollout.Strategy.Type = controlplanev1.RollingUpdateRollout
+				s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32(0))
+			},
+			wait(controlplanev1.PlanMachineDeletingReason),
+		},
+		"an obstacle other than capacity creates no Machine": {
+			3, func(s *rollout.Snapshot) {
+				waitsForNode(s)
+				s.Machines[1].NeedsStorageNode = false
+			},
+			wait(controlplanev1.PlanMachineDeletingReason),
+		},
+		"a dead member is removed during an operation on another Machine": {
+			3, func(s *rollout.Snapshot) {
+				silent(1)(s)
+				leaving(s, 1, stages[3])
+				s.Machines[0].Operation = "reboot"
+			},
+			decision{rollout.RemoveEtcdMember{Machine: "cp02", Member: 2, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
+		},
+	})
+}

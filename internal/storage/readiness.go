@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	corev1 "k8s.io/api/core/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+)
+
+// Where the presets put Longhorn's disk.
+const (
+	longhornMount  = constants.UserVolumeMountPoint + "/" + longhornName
+	longhornDevice = "/dev/disk/by-partlabel/" + constants.RawVolumePrefix + longhornName
+)
+
+// ExtensionsProblem names the system extensions that Longhorn needs and the node lacks, or returns "". Talos publishes the installed
+// extensions as Node labels.
+func ExtensionsProblem(node *corev1.Node) string {
+	var missing []string
+
+	for _, name := range []string{"iscsi-tools", "util-linux-tools"} {
+		if _, found := node.Labels[constants.K8sExtensionPrefix+name]; !found {
+			missing = append(missing, "siderolabs/"+name)
+		}
+	}
+
+	if len(missing) == 0 {
+		return ""
+	}
+
+	return "add " + strings.Join(missing, " and ") + " to the Talos schematic"
+}
+
+// SettingsProblems returns the differences between Longhorn's configuration and what a TalosStorage expects.
+func (s *State) SettingsProblems(storage *bootstrapv1.TalosStorage) []string {
+	var problems []string
+
+	if expected := PolicyOf(storage).Namespace; s.namespace != expected {
+		problems = append(problems, fmt.Sprintf("Longhorn runs in namespace %s, not %s, so correct spec.namespace", s.namespace, expected))
+	}
+
+	// Without the setting, Longhorn ignores the disk annotation. That is harmless only if its default disk is equivalent.
+	spec := &storage.Spec
+	defaultSuffices := path.Clean(s.settings.v1["default-data-path"]) == diskPath(spec) && len(spec.DiskTags) == 0 && spec.StorageReserved == nil
+
+	if !s.settings.v1.enabled("create-default-disk-labeled-nodes", "") && !defaultSuffices {
+		problems = append(problems, "Longhorn creates disks at its default-data-path and ignores the prepared disk, so set create-default-disk-labeled-nodes to true")
+	}
+
+	if spec.Preset == bootstrapv1.StoragePresetLonghornV2 && !s.settings.v2.enabled("v2-data-engine", "") {
+		problems = append(problems, "preset longhorn-v2 needs the Longhorn setting v2-data-engine, so set it to true")
+	}
+
+	return problems
+}
+
+// DiskProblem explains why Longhorn does not use the volume that a TalosStorage prepared on a node, or returns "".
+func (s *State) DiskProblem(spec *bootstrapv1.TalosStorageSpec, node *corev1.Node) string {
+	h, want := s.host(node.Name), diskPath(spec)
+	i := slices.IndexFunc(h.disks, func(d *disk) bool { return path.Clean(d.Path) == want })
+	dedicated := spec.Volume.Type == bootstrapv1.StorageVolumePartition || spec.Volume.Type == bootstrapv1.StorageVolumeDisk
+
+	switch {
+	case h.longhorn == nil:
+		return "Longhorn has not registered the node, so check that longhorn-manager runs on it"
+	case i < 0:
+		return "Longhorn has no disk at " + want + ", so check that the Talos volume is ready, or add the disk to the Longhorn node"
+	case !h.disks[i].Conditions.ready():
+		return fmt.Sprintf("the Longhorn disk at %s is not ready (%s), so check the Talos volume", want, h.disks[i].Conditions.get("Ready").Reason)
+	case dedicated && h.disks[i].StorageMaximum == node.Status.Capacity.StorageEphemeral().Value():
+		return "the Longhorn disk at " + want + " has the size of EPHEMERAL, so check that the Talos volume is mounted and no kubelet mount hides it"
+	}
+
+	return ""
+}
+
+func diskPath(spec *bootstrapv1.TalosStorageSpec) string {
+	if spec.Preset == bootstrapv1.StoragePresetLonghornV2 {
+		return longhornDevice
+	}
+
+	return longhornMount
+}
