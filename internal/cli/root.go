@@ -53,6 +53,10 @@ func Main(args []string, version string, streams genericiooptions.IOStreams) int
 		return ExitFindings
 	}
 
+	if errors.Is(err, errUnknown) {
+		return ExitUnknown
+	}
+
 	for _, each := range apart(err) {
 		_, _ = fmt.Fprintf(streams.ErrOut, "error: %s\n", each) // nobody is left to be told of an error here
 	}
@@ -115,6 +119,8 @@ Secrets are never shown unless --show-secrets is given.`,
 		newValidateCommand(streams),
 		newPatchCommand(streams),
 		newConvertCommand(streams),
+		newStorageCommand(streams),
+		newUninstallHooksCommand(streams),
 		newVersionCommand(version, streams),
 	)
 

@@ -64,6 +64,9 @@ func Unreadable(err error) *State {
 	return &State{reason: ReasonUnreadable, detail: "Cannot read Longhorn's state; restore access to its objects in the workload cluster: " + err.Error()}
 }
 
+// Incomplete returns a state that lacks an object which verdicts need. Every verdict is unknown.
+func Incomplete(message string) *State { return &State{reason: ReasonDataIncomplete, detail: message} }
+
 // UnknownVersion returns the state of a cluster whose Longhorn API is not supported. Every verdict is unknown.
 func UnknownVersion(found string) *State {
 	return &State{reason: ReasonUnknownVersion, detail: "Longhorn uses API version " + found +
@@ -86,7 +89,7 @@ func NewState(objects *Objects) *State {
 
 	if objects.Dump {
 		if missing := s.missingFromDump(objects); missing != "" {
-			s.reason, s.detail = ReasonDataIncomplete, "The dump is incomplete: it lacks "+missing
+			return Incomplete("The dump lacks " + missing + "; dump the Nodes and all longhorn.io objects again")
 		}
 	}
 

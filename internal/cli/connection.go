@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
+	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/rest"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+// connection holds kubectl's flags for selecting a cluster.
+type connection struct{ *genericclioptions.ConfigFlags }
+
+func addConnectionFlags(command *cobra.Command) connection {
+	flags := genericclioptions.NewConfigFlags(true)
+	flags.ClusterName = nil // In Cluster API's tools, --cluster names a Cluster object.
+	flags.CacheDir = nil
+	flags.AddFlags(command.Flags())
+
+	return connection{flags}
+}
+
+// connect returns an uncached client, and the namespace from the flags or the kubeconfig.
+func (c connection) connect() (client.WithWatch, string, error) {
+	config, err := c.ToRESTConfig()
+	if err != nil {
+		return nil, "", fmt.Errorf("load the kubeconfig: %w", err)
+	}
+
+	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
+	scheme := runtime.NewScheme()
+
+	namespace, _, err := c.ToRawKubeConfigLoader().Namespace()
+	if err := errors.Join(err, clientgoscheme.AddToScheme(scheme), clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme)); err != nil {
+		return nil, "", err
+	}
+
+	result, err := client.NewWithWatch(config, client.Options{Scheme: scheme})
+
+	return result, namespace, err
+}
