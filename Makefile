@@ -165,21 +165,40 @@ verify-clean:
 
 ##@ Test
 
+# Stripped test binaries link faster, and make lint runs go vet.
+GO_TEST = go test -vet=off -ldflags='-s -w'
+# The race detector needs its own build of every dependency, so make test uses it only on these concurrent packages.
+RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./internal/disruption ./internal/talos
+# One line per tested package: its path, then the imports of its tests.
+LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
+NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
+
 .PHONY: test
-test: test-tools ## Everything, with the race detector, on a real API server, etcd and CAPI
-	CGO_ENABLED=1 go test -race -timeout 40m $(TESTFLAGS) ./...
+test: ## Run the unit, integration and race tests
+	$(MAKE) test-unit
+	$(MAKE) test-integration
+	$(MAKE) test-race
 
 .PHONY: test-unit
-test-unit: ## Tests that need no test tools, with the race detector: the inner loop
-	CGO_ENABLED=1 go test -race $(TESTFLAGS) $$(go list -f '{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}' ./... | \
-		grep -v github.com/maesh-dev/ichor/test/ | cut -d ' ' -f 1)
+test-unit: ## Run the tests that need no test tools
+	$(GO_TEST) $$($(LIST_TESTS) | grep -vE '$(NEEDS_TOOLS)' | cut -d ' ' -f 1) $(TESTFLAGS)
+
+.PHONY: test-integration
+test-integration: test-tools ## Run the suites that start servers, one at a time
+	@# Compile in parallel first: -p 1 also serializes the compiler.
+	@go list -export -test ./... >/dev/null
+	$(GO_TEST) -p 1 -timeout 15m $$($(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1) $(TESTFLAGS)
+
+.PHONY: test-race
+test-race: ## Run the tests of RACE_PACKAGES with the race detector
+	CGO_ENABLED=1 $(GO_TEST) -race $(RACE_PACKAGES) $(TESTFLAGS)
 
 .PHONY: test-long
-test-long: test-tools ## Tests that find more the longer they run: managers killed at random for TURMOIL, with SEEDS seeds; control planes with real etcd members
-	go test -count=1 -timeout 0 -v ./test/stress -turmoil $(TURMOIL) -seeds $(SEEDS)
-	go test -count=1 -timeout 0 -v ./test/integration/controlplane -long
-	go test -count=1 -timeout 0 -v ./test/framework/scenario -run Outage -long
-	go test -count=1 -timeout 0 ./controlplane/reconcilers/taloscontrolplane -run BootstrapOnce -lives $(LIVES)
+test-long: export ICHOR_TEST_LONG = 1
+test-long: test-tools ## Run all tests, including chaos, many-seed and full-fidelity tests
+	$(GO_TEST) -p 1 -count=1 -timeout 0 $$(go list ./... | grep -vE '/(test/stress|reconcilers/taloscontrolplane)$$') $(TESTFLAGS)
+	$(GO_TEST) -count=1 -timeout 0 ./controlplane/reconcilers/taloscontrolplane -lives $(LIVES) $(TESTFLAGS)
+	$(GO_TEST) -count=1 -timeout 0 ./test/stress -turmoil $(TURMOIL) -seeds $(SEEDS) $(TESTFLAGS)
 
 .PHONY: test-tools
 test-tools: ## Build the real API server, etcd and CAPI that the tests run (cached; some minutes at first)

@@ -11,6 +11,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 
 	"github.com/maesh-dev/ichor/internal/expression"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 func TestParse(t *testing.T) {
@@ -160,7 +161,7 @@ func TestHostile(t *testing.T) {
 
 		t.Logf("%s: %v, %d KiB, %.60v", name, elapsed.Round(time.Millisecond), (after.TotalAlloc-before.TotalAlloc)>>10, err)
 
-		if elapsed > limit {
+		if tier.Long() && elapsed > limit {
 			t.Errorf("%s takes %v", name, elapsed)
 		}
 

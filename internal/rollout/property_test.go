@@ -17,10 +17,11 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 var (
-	seeds   = flag.Uint64("seeds", 10_000, "how many interleavings of events to draw")
+	seeds   = flag.Uint64("seeds", tier.Pick[uint64](1000, 10_000), "how many interleavings of events to draw")
 	oneSeed = flag.Uint64("seed", 0, "draw only this one, and print what happens")
 )
 

@@ -17,6 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -98,6 +99,8 @@ func TestLeastRole(t *testing.T) {
 // TestThreeOfTenAreBlackHoles proves that nodes that accept connections and say nothing cost the others nothing, on connections that are new
 // and on such that exist.
 func TestThreeOfTenAreBlackHoles(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 
 	// A third of it is for connecting, of all to all at once.

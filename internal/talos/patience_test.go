@@ -10,12 +10,15 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // TestSilentNodesDelayNobodyTwice proves that a node that was waited for in vain is given up soon after the others have answered, and is waited for again
 // after a while: one that has come back may take longer than others.
 func TestSilentNodesDelayNobodyTwice(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 
 	// It stands still, and certificates are made while the test goes on.

@@ -23,6 +23,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"github.com/maesh-dev/ichor/internal/workload"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // Only what shows a certificate of the authority, and has its key, is proof, whatever else it says or does not say.
@@ -100,7 +101,7 @@ func TestServes(t *testing.T) {
 				t.Errorf("%v, want %q", err, test.want)
 			}
 
-			if took := time.Since(begun); took > 15*time.Second {
+			if took := time.Since(begun); tier.Long() && took > 15*time.Second {
 				t.Errorf("it took %s: a question lasts five seconds at most", took)
 			}
 		})

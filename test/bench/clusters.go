@@ -23,7 +23,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scale"
-	"github.com/maesh-dev/ichor/test/framework/scratch"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
@@ -69,14 +68,7 @@ func measureClusters(ctx context.Context, s sizes) (results []result, err error)
 	ctx, cancel := context.WithTimeout(ctx, clustersTimeout)
 	defer cancel()
 
-	dir, err := scratch.Dir("clusters")
-	if err != nil {
-		return nil, err
-	}
-
-	defer func() { err = errors.Join(err, scratch.Remove(dir)) }()
-
-	program, err := harness.BuildProvider(ctx, "controlplane", dir)
+	program, err := harness.BuildProvider(ctx, "controlplane")
 	if err != nil {
 		return nil, err
 	}

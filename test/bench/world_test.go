@@ -11,6 +11,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/test/framework/scale"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // small sizes prove that each part works, and what does not depend on the machine.
@@ -24,6 +25,8 @@ var small = sizes{
 // TestBootstrapManager goes through the parts that measure the bootstrap manager, one after the other in one management cluster. The last
 // leaves webhooks that nobody answers.
 func TestBootstrapManager(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 
 	world, err := scale.Start(t.Context(), scale.Options{Audit: true})
@@ -92,6 +95,8 @@ func checkHostile(t *testing.T, world *scale.World) {
 // TestClusters has a few clusters come up, with as few goroutines for each as is promised. How long that takes, and what is written when they
 // are at rest, depends on when a busy machine comes to rest: that is for the benchmark to judge.
 func TestClusters(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 
 	g := NewWithT(t)
@@ -119,6 +124,8 @@ func TestClusters(t *testing.T) {
 
 // TestNodes starts a few nodes of each kind. How fast that goes is for the benchmark to judge.
 func TestNodes(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 
 	g := NewWithT(t)

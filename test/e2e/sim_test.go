@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -29,6 +30,8 @@ const simProvider = "ichor-infrastructure-sim-system"
 // The machines of provider sim, which is always installed, come back with it when it has crashed, as after a power failure of the host: other
 // boots of the same machines, with what etcd had stored.
 func TestMachinesComeBackWithTheirProvider(t *testing.T) {
+	tier.OnlyLong(t)
+
 	w := newWorld(t)
 	w.create(simCluster(w)...)
 	w.initialized()

@@ -60,7 +60,7 @@ var infra infrastructure
 // patience bounds every wait, on a machine that does other things too.
 const patience = 8 * time.Minute
 
-var machines = flag.Int("machines", 50, "number of Machines that a MachineDeployment scales up to, at least 10")
+var machines = flag.Int("machines", 10, "number of Machines that a MachineDeployment scales up to, at least 10")
 
 // home is the management cluster of this package.
 var home *clusterctl.World

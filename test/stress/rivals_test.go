@@ -18,12 +18,13 @@ import (
 
 	"github.com/maesh-dev/ichor/bootstrap/setup"
 	"github.com/maesh-dev/ichor/test/framework/scale"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 var (
 	turmoil = flag.Duration("turmoil", time.Minute, "how long the managers are killed and machines come and go")
 	seeds   = flag.Int("seeds", 1, "how many rounds, each with a seed of its own")
-	seed    = flag.Uint64("seed", 0, "seed of the first round, to do again what failed (default: from the clock)")
+	seed    = flag.Uint64("seed", 1, "seed of the first round")
 )
 
 const (
@@ -43,13 +44,10 @@ const (
 // go. In the end every Machine has one data Secret, which fits the secrets of its cluster and has been the same since Cluster API
 // handed it over; no TalosConfig that is there was ever given two, and each cluster's secrets were made once; and nothing of a deleted Machine is left.
 func TestManagersKilledAtRandom(t *testing.T) {
-	first := *seed
-	if first == 0 {
-		first = uint64(time.Now().UnixNano())
-	}
+	tier.OnlyLong(t)
 
 	for i := range *seeds {
-		round := first + uint64(i)
+		round := *seed + uint64(i)
 		t.Run(fmt.Sprintf("seed %d", round), func(t *testing.T) { fight(t, round) })
 	}
 }

@@ -8,11 +8,15 @@ import (
 
 	"github.com/go-logr/logr"
 	ctrl "sigs.k8s.io/controller-runtime"
+
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // TestBootstrapOnceKilledAtEveryStep kills the manager once in each life, at one step after the other, before it and after it, and lets nothing
 // else happen. The next manager brings the control plane up all the same. Steps are left out by default; with -lives none is.
 func TestBootstrapOnceKilledAtEveryStep(t *testing.T) {
+	tier.OnlyLong(t)
+
 	ctrl.SetLogger(logr.Discard())
 
 	made := newLifeSecrets(t)

@@ -17,10 +17,11 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 var (
-	lives   = flag.Uint64("lives", 0, "how many lives of a control plane to draw; by default 100, and 15 with the race detector")
+	lives   = flag.Uint64("lives", 0, "how many lives of a control plane to draw; by default 10, and 100 with -long")
 	oneLife = flag.Uint64("life", 0, "draw only this one, and print what happens")
 
 	defaultLives  uint64 = 100
@@ -52,7 +53,7 @@ func TestBootstrapOnce(t *testing.T) {
 		return
 	}
 
-	count := cmp.Or(*lives, defaultLives)
+	count := cmp.Or(*lives, tier.Pick(10, defaultLives))
 
 	var (
 		group  sync.WaitGroup

@@ -18,6 +18,8 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // While it waits for its definitions a manager answers no probe, and must not be ended for it: it is to tell itself what is missing.
@@ -84,6 +86,9 @@ func TestAwaitDefinitionsEnds(t *testing.T) {
 
 		began := time.Now()
 		g.Expect(await(ctx, g, http.StatusOK, groups)).To(MatchError(ContainSubstring("Deployment of apps/v1 is not served; install")))
-		g.Expect(time.Since(began)).To(BeNumerically("<", definitionsTimeout/2))
+
+		if tier.Long() {
+			g.Expect(time.Since(began)).To(BeNumerically("<", definitionsTimeout/2))
+		}
 	})
 }

@@ -26,6 +26,7 @@ import (
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // patience bounds every wait, on a machine that does other things too.
@@ -79,6 +80,8 @@ func (s *subject) provided() client.MatchingLabels {
 // The real clusterctl installs both providers from the files of a release, they run as their Deployments say and their webhooks
 // answer; clusterctl upgrades them, and deletes all of each.
 func TestClusterctl(t *testing.T) {
+	tier.OnlyLong(t)
+
 	ctrllog.SetLogger(textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(t.Output()))))
 
 	g := NewWithT(t)

@@ -171,7 +171,7 @@ func (w *World) images(ctx context.Context, providers []provider, versions []str
 		for _, version := range versions {
 			image := pods.Image{}
 
-			if image.Program, err = harness.BuildProviderVersion(ctx, provider.Package, version, filepath.Join(w.dir, version)); err != nil {
+			if image.Program, err = harness.BuildProviderVersion(ctx, provider.Package, version); err != nil {
 				return nil, err
 			}
 

@@ -23,27 +23,24 @@ const providerGrace = 10 * time.Second
 // providerTimeout bounds the start of a manager on a busy machine.
 const providerTimeout = 2 * time.Minute
 
-// BuildProvider builds the manager of a provider, by its directory in the checkout, for instance "bootstrap", into a directory,
-// and returns the path of the program. With the race detector it is several times slower, and as such managers are.
-func BuildProvider(ctx context.Context, provider, dir string) (string, error) {
-	return BuildProviderVersion(ctx, provider, "", dir)
+// BuildProvider builds the manager in a directory of the checkout, such as "bootstrap", and returns its path. The path is the same for all
+// suites, so the go command links the manager again only when its source has changed.
+func BuildProvider(ctx context.Context, provider string) (string, error) {
+	return BuildProviderVersion(ctx, provider, "")
 }
 
 // BuildProviderVersion is BuildProvider for a manager that says that it is of a version.
-func BuildProviderVersion(ctx context.Context, provider, version, dir string) (string, error) {
+func BuildProviderVersion(ctx context.Context, provider, version string) (string, error) {
 	root, err := tools.RepositoryRoot()
 	if err != nil {
 		return "", err
 	}
-	path, err := filepath.Abs(filepath.Join(dir, "ichor-"+filepath.Base(provider)+"-manager"))
-	if err != nil {
-		return "", err
-	}
-	flags := ""
+	path := filepath.Join(root, "bin", "test-managers", version, "ichor-"+filepath.Base(provider)+"-manager")
+	flags := "-s -w"
 	if version != "" {
-		flags = "-X main.version=" + version
+		flags += " -X main.version=" + version
 	}
-	build := exec.CommandContext(ctx, "go", "build", "-ldflags", flags, "-o", path, "./"+provider)
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", path, "./"+provider)
 	build.Dir = root
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the %s manager: %w\n%s", provider, err, output)

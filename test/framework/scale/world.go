@@ -14,7 +14,6 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/setup"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
-	"github.com/maesh-dev/ichor/test/framework/scratch"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -35,7 +34,6 @@ type World struct {
 	// Admin reads live and may do everything.
 	Admin client.Client
 
-	dir         string
 	program     string
 	kubeconfig  string
 	components  installation.Components
@@ -59,12 +57,7 @@ func Start(ctx context.Context, options Options) (*World, error) {
 		return nil, err
 	}
 
-	dir, err := scratch.Dir("scale")
-	if err != nil {
-		return nil, err
-	}
-
-	w := &World{dir: dir}
+	w := &World{}
 	if err = w.start(ctx, root, options); err != nil {
 		return nil, errors.Join(err, w.Stop())
 	}
@@ -74,7 +67,7 @@ func Start(ctx context.Context, options Options) (*World, error) {
 
 func (w *World) start(ctx context.Context, root string, options Options) error {
 	var err error
-	if w.program, err = harness.BuildProvider(ctx, "bootstrap", w.dir); err != nil {
+	if w.program, err = harness.BuildProvider(ctx, "bootstrap"); err != nil {
 		return err
 	}
 
@@ -122,7 +115,7 @@ func (w *World) Stop() error {
 		err = w.ManagementCluster.Stop()
 	}
 
-	return errors.Join(err, scratch.Remove(w.dir))
+	return err
 }
 
 // StartManager starts a manager that serves the world's webhooks, and waits until it is ready and tells of itself. Its requests are limited by the API

@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -23,6 +24,8 @@ const patience = 4 * time.Minute
 // TestFullCluster brings up three control-plane nodes and two workers with real etcd members and API servers, from the objects that a
 // user writes.
 func TestFullCluster(t *testing.T) {
+	tier.OnlyLong(t)
+
 	s := suite.New(t)
 	t.Parallel()
 

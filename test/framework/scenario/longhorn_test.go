@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -26,6 +27,8 @@ import (
 // Longhorn's disruption budget, in the cluster's own eviction API, for as long as the replica is there. When Longhorn has moved it, the
 // drain goes on, and the Machine goes.
 func TestDrainWaitsForTheLastReplica(t *testing.T) {
+	tier.OnlyLong(t)
+
 	s := suite.New(t)
 	t.Parallel()
 

@@ -5,9 +5,11 @@ package scenario
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -56,6 +58,13 @@ func Main(m *testing.M, suite **Suite, options stage.Options) {
 }
 
 func run(m *testing.M, suite **Suite, options stage.Options) (code int, err error) {
+	// Light scenarios mostly wait. Long ones run several real API servers each.
+	flag.Parse()
+
+	if err := harness.Parallel(tier.Pick(12, runtime.GOMAXPROCS(0))); err != nil {
+		return 1, err
+	}
+
 	dir, err := scratch.Dir("scenario")
 	if err != nil {
 		return 1, err

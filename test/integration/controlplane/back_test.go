@@ -22,6 +22,8 @@ const earlier = "v1.35.4"
 //
 // contract: an upgrade that fails with its first machine is taken back.
 func TestUpgradeTakenBack(t *testing.T) {
+	t.Parallel()
+
 	tests := map[string]struct {
 		fidelity infrav1.Fidelity
 		faults   infrav1.Faults

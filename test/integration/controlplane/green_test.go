@@ -20,6 +20,8 @@ import (
 
 // What a user applies becomes a cluster in which everything is well, and clusterctl shows nothing else.
 func TestGreen(t *testing.T) {
+	t.Parallel()
+
 	tests := map[string]struct {
 		replicas int32
 		long     bool

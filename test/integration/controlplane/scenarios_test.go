@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -23,12 +24,10 @@ import (
 //
 // contract: what a move loses of status comes back, and the kubeconfig is mended.
 func TestScale(t *testing.T) {
-	onlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
-	s.Create(clusterOf(infrav1.FidelityFull, 1))
+	s.Create(clusterOf(tier.Pick(infrav1.FidelityInMemory, infrav1.FidelityFull), 1))
 	first := s.settled(1)
 	s.quiet()
 
@@ -49,16 +48,19 @@ func TestScale(t *testing.T) {
 //
 // contract: a user's deletion waits at the hook until the member has left; an unhealthy machine is remediated.
 func TestRepair(t *testing.T) {
-	onlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
-	s.Create(clusterOf(infrav1.FidelityFull, 3))
+	s.Create(clusterOf(tier.Pick(infrav1.FidelityInMemory, infrav1.FidelityFull), 3))
 
 	all := s.settled(3)
 	leader := s.leader(all)
-	s.deleteGuarded(leader, all)
+
+	if tier.Long() {
+		s.deleteGuarded(leader, all)
+	} else {
+		s.Delete(&clusterv1.Machine{}, leader) // The in-memory API has no disruption budgets.
+	}
 
 	after := s.settled(3)
 	s.Expect(names(after)).NotTo(ContainElement(leader))
@@ -79,12 +81,10 @@ func TestRepair(t *testing.T) {
 
 // A new version, and then another infrastructure template, replace the machines one by one.
 func TestRollout(t *testing.T) {
-	onlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
-	s.Create(clusterOf(infrav1.FidelityFull, 3))
+	s.Create(clusterOf(tier.Pick(infrav1.FidelityInMemory, infrav1.FidelityFull), 3))
 	before := names(s.settled(3))
 
 	s.change(func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.Version = "v1.36.2" })
@@ -191,6 +191,8 @@ func TestPropagation(t *testing.T) {
 //
 // contract: a control plane goes from any state.
 func TestDeletion(t *testing.T) {
+	t.Parallel()
+
 	tests := map[string]struct {
 		machines      infrav1.SimMachineSpec
 		noTemplate    bool

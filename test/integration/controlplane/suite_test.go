@@ -20,7 +20,7 @@ var suite *play.Suite
 func TestMain(m *testing.M) {
 	play.Main(m, &suite, stage.Options{
 		CAPIFeatureGates: map[string]bool{"MachineTaintPropagation": true, "ClusterTopology": true},
-		Machines:         machines.Options{Schematics: schematics},
+		Machines:         machines.Options{Schematics: schematics, NodeMonitorGrace: 25 * time.Second},
 	})
 }
 

@@ -57,6 +57,8 @@ const theirs = "infrastructure.cluster.x-k8s.io"
 // The real clusterctl makes a cluster of each template in templates/. The API server accepts it with all webhooks, field by field, and a control
 // plane comes up on it: of the templates for other providers, with simulated machines in the place of theirs.
 func TestTemplates(t *testing.T) {
+	t.Parallel()
+
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "templates", "cluster-template*.yaml"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 	NewWithT(t).Expect(files).To(HaveLen(len(templateVariables)))

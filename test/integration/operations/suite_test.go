@@ -21,7 +21,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
-	"github.com/maesh-dev/ichor/test/framework/scratch"
 	"github.com/maesh-dev/ichor/test/sim/standin"
 )
 
@@ -61,18 +60,11 @@ func run(m *testing.M) (code int, err error) {
 	ctx := context.Background()
 	ctrllog.SetLogger(harness.NewLogger(os.Stderr).V(1))
 
-	dir, err := scratch.Dir("operations")
-	if err != nil {
+	if program, err = harness.BuildProvider(ctx, "bootstrap"); err != nil {
 		return 1, err
 	}
 
-	defer func() { err = errors.Join(err, scratch.Remove(dir)) }()
-
-	if program, err = harness.BuildProvider(ctx, "bootstrap", dir); err != nil {
-		return 1, err
-	}
-
-	if controlPlaneProgram, err = harness.BuildProvider(ctx, "controlplane", dir); err != nil {
+	if controlPlaneProgram, err = harness.BuildProvider(ctx, "controlplane"); err != nil {
 		return 1, err
 	}
 

@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	ctrlclient "sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -69,6 +70,8 @@ func startKubernetes(t *testing.T, options talossim.Options) (*subject, ctrlclie
 }
 
 func TestFullRecovery(t *testing.T) {
+	tier.OnlyLong(t)
+
 	s, c := startKubernetes(t, talossim.Options{Full: true})
 	proxy := &appsv1.DaemonSet{}
 	s.Eventually(func() (int32, error) {

@@ -18,6 +18,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -27,6 +28,8 @@ const fullWait = 3 * time.Minute
 // TestFullCluster brings up three control-plane nodes and two workers with real etcd members and API servers, from their
 // machine configurations alone.
 func TestFullCluster(t *testing.T) {
+	tier.OnlyLong(t)
+
 	ctx, cancel := context.WithTimeout(t.Context(), 4*fullWait)
 	defer cancel()
 	world := talossim.ForTest(t, talossim.Options{Full: true, DrainTimeout: fullWait})

@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -33,6 +34,8 @@ const (
 // A light cluster with a Kubernetes in memory has Nodes that come, are lost with the power of their machines, and an API that is there for
 // those whom the cluster's authority vouches for while etcd has a quorum.
 func TestKubernetesInMemory(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), memoryTimeout)
 	defer cancel()

@@ -18,6 +18,7 @@ import (
 	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -26,6 +27,8 @@ const orphanDirectory = "ICHOR_TALOSSIM_TEST_DIRECTORY"
 
 // TestLostProcessLeavesNothing ends a test that has machines of full fidelity in ways in which nobody closes their world.
 func TestLostProcessLeavesNothing(t *testing.T) {
+	tier.OnlyLong(t)
+
 	if dir := os.Getenv(orphanDirectory); dir != "" {
 		panicWhenTold(t, dir)
 	}
