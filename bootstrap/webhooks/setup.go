@@ -38,6 +38,7 @@ func SetupWithManager(mgr ctrl.Manager) error {
 		}),
 		webhook.Register(mgr, &bootstrapv1.TalosConfigPatch{}, webhook.Validator[*bootstrapv1.TalosConfigPatch]{
 			Room: room, Look: validation.TalosConfigPatch, Spec: func(o *bootstrapv1.TalosConfigPatch) any { return o.Spec },
+			Dependent: beside.workerTaints,
 		}),
 		webhook.Register(mgr, &bootstrapv1.TalosStorage{}, webhook.Validator[*bootstrapv1.TalosStorage]{
 			Room: room, Look: validation.TalosStorage, Spec: func(o *bootstrapv1.TalosStorage) any { return o.Spec }, Change: changeOfStorage,

@@ -26,7 +26,7 @@ func TestSecretsFile(t *testing.T) {
 	g.Expect(got.out + got.errOut).NotTo(ContainSubstring(key))
 	g.Expect(got.out).To(ContainSubstring("privateKeySecretRef:\n        key: WireguardConfig.wg0.privateKey\n        name: wireguard\n"))
 	g.Expect(got.errOut).To(Equal("note: credentials are in Secret wireguard, whose manifest is in " + file +
-		": keep that file out of Git, or encrypt it, and apply it beside the patch\n"))
+		": keep that file out of Git, or encrypt it, and apply it with the patch\n"))
 
 	info, err := os.Stat(file)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -137,7 +137,7 @@ func TestNothingIsWrittenOnFailure(t *testing.T) {
 
 	without := run("", "convert", "-f", convertFiles+"/volume.yaml", "--secrets-file", file)
 	g.Expect(without.code).To(BeZero())
-	g.Expect(without.errOut).To(ContainSubstring("there are no credentials in the documents"))
+	g.Expect(without.errOut).To(ContainSubstring("no credentials were recognized in the documents"))
 	g.Expect(file).NotTo(BeAnExistingFile())
 }
 

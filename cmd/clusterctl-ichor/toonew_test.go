@@ -33,7 +33,7 @@ func TestTooNewForTheMachine(t *testing.T) {
 		},
 		"argument given twice": {
 			"v1.13", document("Config", "config", "{machine: {kubelet: {extraArgs: {feature-gates: [A=true, B=true]}}}}"),
-			"needs Talos v1.14 or newer, and the machine runs v1.13.0",
+			"needs Talos v1.13.6 or newer, and the machine runs v1.13.0",
 		},
 	} {
 		for _, command := range []string{"validate", "render"} {

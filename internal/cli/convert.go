@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -45,6 +46,10 @@ type convertOptions struct {
 	secretsFile string
 	noRender    bool
 	format      string
+	allow       []string
+
+	// layerSet and contractSet record whether the user passed these flags.
+	layerSet, contractSet bool
 }
 
 func newConvertCommand(streams genericiooptions.IOStreams) *cobra.Command {
@@ -53,23 +58,25 @@ func newConvertCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "convert -f PATCH.yaml...",
 		Short: "Turn Talos patches and configs into a TalosConfigPatch, and check that machines render with it",
-		Long: `Turn Talos patches and configs into a TalosConfigPatch, print it, and check that machines render with it.
+		Long: `Convert Talos patches or a complete machine config to a TalosConfigPatch, validate it, and print it.
 
-PATCH is a file with Talos documents in YAML or JSON, "$patch: delete" and the machine: and cluster: of older formats included; a
-directory of such files; or "-" for standard input. Files are taken in their order. In messages, documents are counted from 0.
+PATCH is a file of Talos documents in YAML or JSON, a directory of such files, or "-" for standard input. "$patch: delete" and the
+legacy machine: and cluster: sections are supported. Files are read in order. Messages count documents from 0.
 
-What a patch cannot hold is refused, with its place and what to do instead; then nothing is written. What belongs to the cluster
-and comes from its secrets bundle has to be removed. Credentials go into a Secret that the patch refers to: its manifest is
-written to --secrets-file, and nowhere else. Comments are not kept.
+A complete config (controlplane.yaml, worker.yaml) is reduced to its differences from Ichor's base config; its machine type and
+config contract are detected. Values that belong on the Cluster, such as the endpoint and subnets, are printed as notes.
+Credentials and the secrets bundle are written only to --secrets-file. Comments are not kept. If a setting cannot be converted,
+the error gives its location and an alternative, and nothing is written.
 
-The result is rendered for a new machine of the config contract, with a throwaway secrets bundle: for --machine-type, or for both
-types without it. A patch that only completes what other patches bring cannot be rendered alone: use --no-render.
+To validate the patch, it is rendered for a new machine with a throwaway secrets bundle: for --machine-type, or for both types.
+Use --no-render for a patch that depends on other patches.
 
-It has no clusterName or clusterSelector, and applies where a TalosConfig has it in spec.patchRefs until one is set.`,
+The patch has no clusterName or clusterSelector. Until you set one, it applies only through spec.patchRefs of a TalosConfig.`,
 		Example: `  clusterctl ichor convert -f patch.yaml > talosconfigpatch.yaml
   clusterctl ichor convert -f controlplane-patch.yaml --contract v1.13 --machine-type controlplane
   clusterctl ichor convert -f wireguard.yaml --layer Machine --name node-1 --secrets-file node-1-secret.yaml`,
 		RunE: func(command *cobra.Command, args []string) error {
+			o.layerSet, o.contractSet = o.layer != "", command.Flags().Changed("contract")
 			o.complete(args)
 
 			if err := o.validate(command, args); err != nil {
@@ -88,6 +95,7 @@ It has no clusterName or clusterSelector, and applies where a TalosConfig has it
 	flags.StringVar(&o.contract, "contract", version.Newest().String(), "config contract to render for")
 	flags.StringVar(&o.machineType, "machine-type", "", "machines to render for, and the role with layer Role: "+strings.Join(machineTypes, ", ")+" (default: both)")
 	flags.StringVar(&o.secretsFile, "secrets-file", "", "file for the manifest of the Secret with the credentials; written with mode 0600")
+	flags.StringSliceVar(&o.allow, "allow", nil, "IDs of validation rules whose errors become warnings; stored in an annotation on the patch")
 	flags.BoolVar(&o.noRender, "no-render", false, "check the documents alone")
 	flags.StringVarP(&o.format, "output", "o", outputYAML, "output format: yaml, json")
 
@@ -223,6 +231,19 @@ func (o *convertOptions) run() error {
 		options.Role = o.role()
 	}
 
+	if options.Allow, err = rules.ParseAllowed(strings.Join(o.allow, ",")); err != nil {
+		return usagef("--allow: %w", err)
+	}
+
+	contract, err := version.ParseContract(o.contract)
+	if err != nil {
+		return err
+	}
+
+	if o.contractSet {
+		options.Contract = contract
+	}
+
 	result, err := convert.Convert(documents, options)
 	if refused, ok := errors.AsType[*convert.Error](err); ok {
 		return o.tellFaults(refused.Faults)
@@ -232,16 +253,40 @@ func (o *convertOptions) run() error {
 		return err
 	}
 
-	if err = o.check(result); err != nil {
+	if result.Whole != nil {
+		contract = result.Whole.Contract
+
+		if err = o.adoptRole(result); err != nil {
+			return err
+		}
+	}
+
+	if err = o.check(result, contract); err != nil {
 		return err
 	}
 
 	return o.write(result)
 }
 
+// adoptRole limits the patch to the machine type of the complete config that it came from.
+func (o *convertOptions) adoptRole(result *convert.Result) error {
+	role := result.Whole.Role
+	if o.machineType != "" && o.role() != role {
+		return usagef("--machine-type is %s, but the config is for role %s: remove the flag", o.machineType, role)
+	}
+
+	o.machineType = strings.ToLower(string(role))
+
+	if !o.layerSet {
+		result.Patch.Spec.Layer, result.Patch.Spec.Role = bootstrapv1.PatchLayerRole, role
+	}
+
+	return nil
+}
+
 // read reads the files and checks that they are YAML or JSON at all.
 func (o *convertOptions) read() ([]convert.Document, error) {
-	read, err := manifest.Files{Names: o.files, Stdin: o.In}.Read()
+	read, err := manifest.Files{Names: o.files, Stdin: o.In, Note: o.printNote}.Read()
 
 	faults := []error{err}
 	documents := make([]convert.Document, 0, len(read))
@@ -281,8 +326,14 @@ func placed(place convert.Place, message string) Finding {
 }
 
 // check finds what admission and a render refuse of the patch.
-func (o *convertOptions) check(result *convert.Result) error {
+func (o *convertOptions) check(result *convert.Result, contract version.Contract) error {
 	found := &findings{set: &manifest.Set{}}
+
+	for _, warning := range result.Warnings {
+		finding := placed(warning.Place, warning.Message)
+		finding.Severity = SeverityWarning
+		found.add(finding, "")
+	}
 
 	if err := o.admit(result, found); err != nil {
 		return err
@@ -291,16 +342,16 @@ func (o *convertOptions) check(result *convert.Result) error {
 	switch {
 	case found.count(SeverityError) > 0:
 	case o.noRender:
-		for _, fault := range machineconfig.Errors(machineconfig.ParsePatch(result.Patch).Check()) {
-			found.add(ofRender(result, fault), "")
-		}
+		checkAlone(result, found)
 	default:
-		if err := o.renderAlone(result, found); err != nil {
+		if err := o.renderAlone(result, contract, found); err != nil {
 			return err
 		}
 
 		if found.count(SeverityError) == 0 {
-			defer o.tellOldForms(result)
+			defer o.tellOldForms(result, contract)
+		} else if older, ok := o.olderContract(result, contract); ok {
+			defer o.printNote(fmt.Sprintf("config contract %s is only the default: --contract %s accepts the input unchanged", contract, older))
 		} else if slices.ContainsFunc(found.all, lacksSomething) {
 			defer o.tell("note", "a patch that only completes what other patches or objects bring cannot be rendered alone: use --no-render")
 		}
@@ -318,11 +369,7 @@ func lacksSomething(finding *Finding) bool {
 }
 
 // tellOldForms tells what stands in the legacy document that the config contract has elsewhere.
-func (o *convertOptions) tellOldForms(result *convert.Result) {
-	contract, err := version.ParseContract(o.contract)
-	if err != nil {
-		return // a render has read it
-	}
+func (o *convertOptions) tellOldForms(result *convert.Result, contract version.Contract) {
 
 	for _, each := range result.OldForms(contract) {
 		finding := placed(each.Place, each.Message)
@@ -332,7 +379,11 @@ func (o *convertOptions) tellOldForms(result *convert.Result) {
 
 // admit checks the patch as the API server does.
 func (o *convertOptions) admit(result *convert.Result, found *findings) error {
-	rules, err := loadRules()
+	if result.Empty() {
+		return nil
+	}
+
+	schema, err := loadRules()
 	if err != nil {
 		return fmt.Errorf("the definitions in this program are broken: %w", err)
 	}
@@ -347,7 +398,7 @@ func (o *convertOptions) admit(result *convert.Result, found *findings) error {
 		return err
 	}
 
-	refused, err := rules.Check(content)
+	refused, err := schema.Check(content)
 	if err != nil {
 		return err
 	}

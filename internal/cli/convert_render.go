@@ -5,6 +5,7 @@ package cli
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,11 +25,7 @@ import (
 const trialCluster = "trial"
 
 // renderAlone renders new machines with the patch and nothing else.
-func (o *convertOptions) renderAlone(result *convert.Result, found *findings) error {
-	contract, err := version.ParseContract(o.contract)
-	if err != nil {
-		return err
-	}
+func (o *convertOptions) renderAlone(result *convert.Result, contract version.Contract, found *findings) error {
 
 	kubernetes, err := version.NewestKubernetes(contract.Talos())
 	if err != nil {
@@ -38,6 +35,10 @@ func (o *convertOptions) renderAlone(result *convert.Result, found *findings) er
 	// An image of the patch may be of an older one: then the patch is for machines of that version.
 	if pinned, ok := machineconfig.ParsePatch(result.Patch).Kubernetes(); ok && version.CheckKubernetes(contract.Talos(), pinned) == nil {
 		kubernetes = pinned
+	}
+
+	if result.Whole != nil {
+		kubernetes = result.Whole.Kubernetes
 	}
 
 	set := trialSet(result, contract)
@@ -79,6 +80,39 @@ func (o *convertOptions) renderAlone(result *convert.Result, found *findings) er
 	return nil
 }
 
+// olderContract returns the newest older config contract that the patch renders for, unless the contract was chosen or detected.
+func (o *convertOptions) olderContract(result *convert.Result, failed version.Contract) (version.Contract, bool) {
+	for _, contract := range slices.Backward(version.Supported()) {
+		if o.contractSet || result.Whole != nil || !contract.Less(failed) {
+			continue
+		}
+
+		found := &findings{set: &manifest.Set{}}
+		if o.renderAlone(result, contract, found) == nil && found.count(SeverityError) == 0 {
+			return contract, true
+		}
+	}
+
+	return version.Contract{}, false
+}
+
+// checkAlone validates the patch without rendering it.
+func checkAlone(result *convert.Result, found *findings) {
+	patch := machineconfig.ParsePatch(result.Patch)
+	reported := patch.UnfilledVariables() // result.Warnings has these, with line numbers
+
+	warnings, err := patch.Review()
+	for _, warning := range warnings {
+		if !slices.Contains(reported, warning) {
+			found.add(Finding{Severity: SeverityWarning, Message: warning}, "")
+		}
+	}
+
+	for _, each := range machineconfig.Errors(err) {
+		found.add(ofRender(result, each), "")
+	}
+}
+
 // trialSet is a cluster with the patch.
 func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 	patch := result.Patch.DeepCopy()
@@ -90,6 +124,20 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 			Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "endpoint.invalid", Port: 6443}},
 		}},
 		TalosConfigPatches: []*bootstrapv1.TalosConfigPatch{patch},
+	}
+
+	clusterConfig := &bootstrapv1.TalosClusterConfig{ObjectMeta: set.Clusters[0].ObjectMeta}
+	clusterConfig.Spec.ClusterName, clusterConfig.Spec.Talos.Version = trialCluster, contract.WithBackports().String()
+	set.TalosClusterConfigs = append(set.TalosClusterConfigs, clusterConfig)
+	set.Clusters[0].Spec.ClusterNetwork = result.Cluster.Spec.ClusterNetwork
+
+	if endpoint := result.Cluster.Spec.ControlPlaneEndpoint; endpoint.IsValid() {
+		set.Clusters[0].Spec.ControlPlaneEndpoint = endpoint
+	}
+
+	if configMap := result.ConfigMap.DeepCopy(); configMap != nil {
+		configMap.Namespace = trialCluster
+		set.ConfigMaps = append(set.ConfigMaps, configMap)
 	}
 
 	if result.Secret != nil {
@@ -112,7 +160,7 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 		config.Spec.ConfigContract = contract.String()
 
 		// The document completes what spec.install makes, and alone lacks what Talos requires. The legacy one stands beside it.
-		if hasPart(patch, machineconfigv1alpha1.KindUnattendedInstallConfig) || hasLegacyInstall(patch) {
+		if result.Whole == nil && (hasPart(patch, machineconfigv1alpha1.KindUnattendedInstallConfig) || hasLegacyInstall(patch)) {
 			config.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/sda", Image: "installer.invalid/installer:" + contract.Talos().String()}
 		}
 

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 
 	"github.com/maesh-dev/ichor/internal/cli/convert"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
@@ -35,42 +36,110 @@ func checkSecretsFile(name string) error {
 	}
 }
 
-// write writes the Secret, if there is one, and then the patch.
+// write writes the secrets file, the notes, and then the patch with its ConfigMap.
 func (o *convertOptions) write(result *convert.Result) error {
-	patch, err := encodeObject(o.format, result.Patch)
+	var objects []any
+
+	if result.Empty() {
+		defer o.printNote("no settings are left for a TalosConfigPatch, so none is printed")
+	} else {
+		objects = append(objects, result.Patch)
+	}
+
+	if result.ConfigMap != nil {
+		objects = append(objects, result.ConfigMap)
+	}
+
+	output, err := encodeObjects(o.format, objects)
 	if err != nil {
 		return err
 	}
 
-	if result.Secret != nil {
-		secret, err := encodeObject(o.format, result.Secret)
-		if err != nil {
-			return err
-		}
+	if err = o.writeSecrets(result); err != nil {
+		return fmt.Errorf("write the Secret: %w", err)
+	}
 
-		if err = keepOther(o.secretsFile, secret); err == nil {
-			err = writePrivate(o.secretsFile, secret)
-		}
+	for _, note := range result.Notes {
+		o.printNote(note.String())
+	}
 
-		if err != nil {
-			return fmt.Errorf("write the Secret: %w", err)
-		}
-
-		o.tell("note", fmt.Sprintf("credentials are in Secret %s, whose manifest is in %s: keep that file out of Git, or encrypt it, and apply it beside the patch",
-			result.Secret.Name, o.secretsFile))
-	} else if o.secretsFile != "" {
-		o.tell("note", "there are no credentials in the documents: "+o.secretsFile+" is not written")
+	if pinned, ok := machineconfig.ParsePatch(result.Patch).Kubernetes(); ok {
+		o.printNote(fmt.Sprintf("an image in the patch pins Kubernetes %s: set that version on the TalosControlPlane or MachineDeployment, "+
+			"and remove the image unless you need another registry or variant", pinned))
 	}
 
 	if result.Comments {
-		o.tell("note", "comments are not kept")
+		o.printNote("comments are not kept")
 	}
 
-	if _, err = o.Out.Write(patch); err != nil {
+	if _, err = o.Out.Write(output); err != nil {
 		return fmt.Errorf("write the output: %w", err)
 	}
 
 	return nil
+}
+
+func (o *convertOptions) writeSecrets(result *convert.Result) error {
+	var (
+		objects []any
+		notes   []string
+	)
+
+	if result.Secret != nil {
+		objects, notes = append(objects, result.Secret), append(notes, "credentials are in Secret "+result.Secret.Name)
+	}
+
+	if whole := result.Whole; whole != nil && whole.Bundle != nil {
+		objects = append(objects, whole.Bundle)
+		notes = append(notes, "the secrets bundle for spec.secretsRef of the TalosClusterConfig is in Secret "+whole.Bundle.Name)
+	}
+
+	if len(objects) == 0 {
+		if o.secretsFile != "" {
+			o.printNote("no credentials were recognized in the documents: " + o.secretsFile + " is not written")
+		}
+
+		return nil
+	}
+
+	data, err := encodeObjects(o.format, objects)
+	if err != nil {
+		return err
+	}
+
+	if err = keepOther(o.secretsFile, data); err != nil {
+		return err
+	}
+
+	if err = writePrivate(o.secretsFile, data); err != nil {
+		return err
+	}
+
+	for _, note := range notes {
+		o.printNote(note + ", whose manifest is in " + o.secretsFile + ": keep that file out of Git, or encrypt it, and apply it with the patch")
+	}
+
+	return nil
+}
+
+// encodeObjects encodes a stream of objects that kubectl can apply.
+func encodeObjects(format string, objects []any) ([]byte, error) {
+	var out []byte
+
+	for i, object := range objects {
+		data, err := encodeObject(format, object)
+		if err != nil {
+			return nil, err
+		}
+
+		if i > 0 && format == outputYAML {
+			out = append(out, "---\n"...)
+		}
+
+		out = append(out, data...)
+	}
+
+	return out, nil
 }
 
 func encodeObject(format string, object any) ([]byte, error) {

@@ -136,6 +136,10 @@ func (fs *findings) addProblems() {
 			finding.Severity = SeverityWarning
 		}
 
+		if problem.Object.Kind == "" {
+			finding.Object = nil
+		}
+
 		location := problem.Object.At(problem.Field)
 		finding.Location = &location
 
@@ -211,6 +215,10 @@ func fromFault(subject *inventory.Subject, fault *machineconfig.Error) Finding {
 // addPatches takes over what is wrong with each patch by itself, whether or not it selects a machine here.
 func (fs *findings) addPatches(namespace string, patches []*machineconfig.Patch) {
 	for _, patch := range patches {
+		for _, warning := range patch.UnfilledVariables() {
+			fs.add(Finding{Severity: SeverityWarning, Message: warning}, "")
+		}
+
 		for _, fault := range machineconfig.Errors(patch.Check()) {
 			fs.add(Finding{
 				Severity: SeverityError, Layer: fault.Source.Layer, Reason: fault.Reason,

@@ -77,7 +77,7 @@ func (o *inputOptions) load() (*manifest.Set, error) {
 		return nil, fmt.Errorf("the definitions in this program are broken: %w", err)
 	}
 
-	set, err := manifest.Load(manifest.Files{Names: o.files, Recursive: o.recursive, Stdin: o.In}, o.namespace, rules)
+	set, err := manifest.Load(manifest.Files{Names: o.files, Recursive: o.recursive, Stdin: o.In, Note: o.printNote}, o.namespace, rules)
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +88,8 @@ func (o *inputOptions) load() (*manifest.Set, error) {
 
 	return set, nil
 }
+
+func (o *inputOptions) printNote(message string) { o.tell("note", message) }
 
 // note tells something that only -v asks for.
 func (o *inputOptions) note(format string, args ...any) {

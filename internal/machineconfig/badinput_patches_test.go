@@ -202,19 +202,6 @@ var badPatches = map[string]badInput{
 		documents: "  - {kind: Config, config: {machine: {kubelet: {extraArgs: {node-labels: [node-role.kubernetes.io/infra=]}}}}}",
 		at:        bad + "spec.documents[0] | Config | /machine/kubelet/extraArgs/node-labels",
 	},
-	"mount over a user volume": {
-		contract: "v1.13",
-		documents: "  - {kind: UserVolumeConfig, userVolumeConfig: {name: data, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 10GiB}}}\n" +
-			"  - {kind: Config, config: {machine: {kubelet: {extraMounts: [{destination: /var/mnt/data, source: /var/data, type: bind, options: [bind, rshared, rw]}]}}}}",
-		at: bad + "spec.documents[1] | Config | /machine/kubelet/extraMounts/0",
-	},
-	"EPHEMERAL's mount beside a user volume's": {
-		contract: "v1.13",
-		documents: "  - {kind: UserVolumeConfig, userVolumeConfig: {name: longhorn, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 10GiB}}}\n" +
-			"  - {kind: Config, config: {machine: {kubelet: {extraMounts: [{destination: /var/mnt/longhorn, source: /var/mnt/longhorn, type: bind, options: [bind, rshared, rw]}, " +
-			"{destination: /var/lib/longhorn, source: /var/lib/longhorn/, type: bind, options: [bind, rshared, rw]}]}}}}",
-		at: bad + "spec.documents[1] | Config | /machine/kubelet/extraMounts/0",
-	},
 	"inline manifest that is no YAML": {
 		controlPlane: true, contract: "v1.13",
 		documents: "  - {kind: Config, config: {cluster: {inlineManifests: [{name: cni, contents: \"kind: {\\n  token: " + registryPassword + "\"}]}}}",
@@ -230,10 +217,6 @@ var badPatches = map[string]badInput{
 		documents: "  - {kind: Config, config: {cluster: {inlineManifests: [{name: cni, contents: ''}, {name: cni, contents: ''}]}}}",
 		at:        bad + "spec.documents[0] | Config | /cluster/inlineManifests/1/name",
 	},
-	"Longhorn label that Longhorn ignores": {
-		documents: "  - {kind: KubeNodeConfig, kubeNodeConfig: {labels: {node.longhorn.io/create-default-disk: 'false'}}}",
-		at:        bad + "spec.documents[0] | KubeNodeConfig | /labels/node.longhorn.io~1create-default-disk",
-	},
 	"etcd settings on a worker": {
 		documents: "  - {kind: Config, config: {cluster: {etcd: {advertisedSubnets: [10.0.0.0/8]}}}}",
 		at:        bad + "spec.documents[0] | Config | /cluster/etcd",
@@ -242,10 +225,6 @@ var badPatches = map[string]badInput{
 		controlPlane: true,
 		deletions:    "  - {kind: KubeAuthorizerConfig, name: node}",
 		at:           bad + "spec.deletions[0] | KubeAuthorizerConfig/node | ",
-	},
-	"Longhorn disks that are no list": {
-		documents: "  - {kind: KubeNodeConfig, kubeNodeConfig: {annotations: {node.longhorn.io/default-disks-config: '{\"path\":\"/var/mnt/a\"}'}}}",
-		at:        bad + "spec.documents[0] | KubeNodeConfig | /annotations/node.longhorn.io~1default-disks-config",
 	},
 	"memory rule that is no expression": {
 		documents: "  - {kind: OOMConfig, oomConfig: {triggerExpression: 'memory_full >'}}",

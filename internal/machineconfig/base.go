@@ -17,11 +17,12 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// base is the config that machinery generates from the cluster's facts alone.
-func base(in *Input) (machineryconfig.Provider, error) {
+// Base generates the lowest layer from the Cluster, Machine, Bundle and Contract of the input, without validating it.
+func Base(in *Input) (machineryconfig.Provider, error) {
 	kubernetes, err := version.ParseKubernetes(in.Machine.KubernetesVersion)
 	if err != nil {
 		return nil, machineFault(in, "spec.version", err)
@@ -87,7 +88,7 @@ func acceptCAs(in *Input, provider machineryconfig.Provider) error {
 		config.MachineConfig.MachineAcceptedCAs = append(config.MachineConfig.MachineAcceptedCAs, &x509.PEMEncodedCertificate{Crt: []byte(certificate)})
 	}
 
-	if document, ok := documentOf[*k8s.KubeAPIServerCAConfigV1Alpha1](provider.Documents()); ok {
+	if document, ok := merge.Find[*k8s.KubeAPIServerCAConfigV1Alpha1](provider.Documents()); ok {
 		document.APIAcceptedCAs = append(document.APIAcceptedCAs, accepted.kubernetes...)
 	} else {
 		for _, certificate := range accepted.kubernetes {
@@ -99,7 +100,7 @@ func acceptCAs(in *Input, provider machineryconfig.Provider) error {
 		return nil
 	}
 
-	document, ok := documentOf[*k8s.KubeAggregatorCAConfigV1Alpha1](provider.Documents())
+	document, ok := merge.Find[*k8s.KubeAggregatorCAConfigV1Alpha1](provider.Documents())
 	if !ok {
 		return &Error{
 			Reason: ReasonInvalidReference, Source: accepted.source, Field: bootstrapv1.AggregatorCAKey,
@@ -173,7 +174,7 @@ func repairEncryption(in *Input, provider machineryconfig.Provider) error {
 
 	key := in.Bundle.Secrets.AESCBCEncryptionSecret
 
-	document, ok := documentOf[*k8s.KubeEtcdEncryptionConfigV1Alpha1](provider.Documents())
+	document, ok := merge.Find[*k8s.KubeEtcdEncryptionConfigV1Alpha1](provider.Documents())
 	if !ok {
 		cluster := provider.RawV1Alpha1().ClusterConfig
 		cluster.ClusterAESCBCEncryptionSecret = key

@@ -3,12 +3,12 @@
 package machineconfig
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
 // maxNarrowing bounds the search for the field at fault: a step that sets more values than this is named as a whole.
@@ -23,13 +23,24 @@ const (
 	absent  = -2
 )
 
-// blame makes Errors of findings: each names the object that brought it. The steps are done once more, one by one; the step
-// after which a finding is there to stay is the one to blame. What the base itself brings has no step, and is the Cluster's.
-// This runs only when a render fails.
-func (r *render) blame(findings []finding) []error {
-	rest := len(findings) - maxBlamed
-	if rest > 0 {
-		findings = findings[:maxBlamed]
+// blame turns findings into Errors that name the object that caused them. Findings in the base config are attributed to the Cluster.
+func (r *render) blame(findings []rules.Finding) []error {
+	errs := make([]error, 0, maxBlamed+1)
+	for i, culprit := range r.culprits(findings[:min(len(findings), maxBlamed)]) {
+		errs = append(errs, r.attribute(findings[i], culprit))
+	}
+
+	if rest := len(findings) - maxBlamed; rest > 0 {
+		errs = append(errs, &Error{Reason: ReasonValidationFailed, Err: fmt.Errorf("and %d more faults: mend these first", rest)})
+	}
+
+	return errs
+}
+
+// culprits replays the steps and returns, for each finding, the index of the step after which it persists.
+func (r *render) culprits(findings []rules.Finding) []int {
+	if len(findings) == 0 {
+		return nil
 	}
 
 	culprits := make([]int, len(findings))
@@ -52,7 +63,7 @@ func (r *render) blame(findings []finding) []error {
 
 		present := r.findings(replay)
 		for j, f := range findings {
-			switch found := slices.ContainsFunc(present, f.same); {
+			switch found := slices.ContainsFunc(present, f.Same); {
 			case found && culprits[j] == absent:
 				culprits[j] = i
 			case !found:
@@ -61,48 +72,22 @@ func (r *render) blame(findings []finding) []error {
 		}
 	}
 
-	faults := make([]error, 0, len(findings)+1)
-	for j, f := range findings {
-		faults = append(faults, r.fault(f, culprits[j]))
-	}
-
-	if rest > 0 {
-		faults = append(faults, &Error{Reason: ReasonValidationFailed, Err: fmt.Errorf("and %d more faults: mend these first", rest)})
-	}
-
-	return faults
+	return culprits
 }
 
 // mayBring says whether the step can bring, or take away, a finding: it touches the finding's document, or the legacy one, which
 // other documents are checked against. What is said of no document may come from any.
-func (s step) mayBring(f finding) bool {
-	return f.document == (merge.ID{}) || slices.ContainsFunc(s.touches, func(id merge.ID) bool {
-		return id == f.document || id.Kind == merge.LegacyKind || f.document.Kind == merge.LegacyKind
+func (s step) mayBring(f rules.Finding) bool {
+	return f.Document == (merge.ID{}) || slices.ContainsFunc(s.touches, func(id merge.ID) bool {
+		return id == f.Document || id.Kind == merge.LegacyKind || f.Document.Kind == merge.LegacyKind
 	})
 }
 
-func (r *render) fault(f finding, culprit int) *Error {
-	if f.twin != (address{}) {
-		return r.besideFault(f)
-	}
+func (r *render) attribute(f rules.Finding, culprit int) *Error {
+	fault := newError(ReasonValidationFailed, Source{Layer: LayerBase, Kind: KindCluster, Name: r.in.Cluster.Name}, f)
 
-	fault := &Error{
-		Reason: ReasonValidationFailed,
-		Source: Source{Layer: LayerBase, Kind: KindCluster, Name: r.in.Cluster.Name},
-		Field:  f.field,
-		Err:    f.err,
-	}
-
-	if f.advice != "" {
-		fault.Err = fmt.Errorf("%w; %s", f.err, f.advice)
-	}
-
-	if f.document != (merge.ID{}) {
-		fault.Document = f.document.String()
-	}
-
-	if f.source != (Source{}) {
-		fault.Source = f.source
+	if f.Rule == rules.InstallDisk {
+		fault.Source = Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: r.in.TalosConfig.Name, Path: "spec.install"}
 
 		return fault
 	}
@@ -121,7 +106,7 @@ func (r *render) fault(f finding, culprit int) *Error {
 
 // narrow finds the field: of the values that the step set, the one without which the finding is not there, else, in a document
 // that was there before, what they have in common.
-func (r *render) narrow(culprit int, f finding, document string) (string, string) {
+func (r *render) narrow(culprit int, f rules.Finding, document string) (string, string) {
 	merged := merge.New(r.provider)
 
 	var set []address
@@ -147,7 +132,7 @@ func (r *render) narrow(culprit int, f finding, document string) (string, string
 	}
 
 	// A rule of one document may be broken by another: then what the step wrote there is at fault.
-	if within := ofDocument(set, f.document); len(within) > 0 {
+	if within := ofDocument(set, f.Document); len(within) > 0 {
 		set = within
 	}
 
@@ -186,18 +171,18 @@ func ofDocument(set []address, id merge.ID) []address {
 
 // withoutWhich finds the value without which the finding is not there: the first whose removal brings no other finding, else the first.
 // A name that Talos' words quote, or a field that must be set, takes the finding along too, and is not at fault.
-func (r *render) withoutWhich(merged *merge.Config, set []address, f finding) (address, bool) {
+func (r *render) withoutWhich(merged *merge.Config, set []address, f rules.Finding) (address, bool) {
 	var first *address
 
 	before := r.findings(merged)
 
 	for i := range set {
 		left, ok := r.without(merged, set[i])
-		if !ok || slices.ContainsFunc(left, f.same) {
+		if !ok || slices.ContainsFunc(left, f.Same) {
 			continue
 		}
 
-		if !slices.ContainsFunc(left, func(each finding) bool { return !slices.ContainsFunc(before, each.same) }) {
+		if !slices.ContainsFunc(left, func(each rules.Finding) bool { return !slices.ContainsFunc(before, each.Same) }) {
 			return set[i], true
 		}
 
@@ -214,7 +199,7 @@ func (r *render) withoutWhich(merged *merge.Config, set []address, f finding) (a
 }
 
 // without are the findings when one value is taken out. It is false when it cannot be.
-func (r *render) without(merged *merge.Config, value address) ([]finding, bool) {
+func (r *render) without(merged *merge.Config, value address) ([]rules.Finding, bool) {
 	without, err := merged.Clone()
 	if err != nil {
 		return nil, false
@@ -243,10 +228,4 @@ func commonPointer(set []address) string {
 	}
 
 	return strings.Join(common, "/")
-}
-
-func sortFindings(findings []finding) {
-	slices.SortFunc(findings, func(a, b finding) int {
-		return cmp.Or(cmp.Compare(a.document.Kind, b.document.Kind), cmp.Compare(a.document.Name, b.document.Name), cmp.Compare(a.field, b.field))
-	})
 }

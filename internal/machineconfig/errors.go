@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -105,4 +107,13 @@ func ReasonOf(err error) Reason {
 	}
 
 	return ""
+}
+
+func newError(reason Reason, source Source, found rules.Finding) *Error {
+	err := &Error{Reason: reason, Source: source, Field: found.Field, Err: found.Detail()}
+	if found.Document != (merge.ID{}) {
+		err.Document = found.Document.String()
+	}
+
+	return err
 }

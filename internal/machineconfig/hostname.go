@@ -18,13 +18,13 @@ var hostnameConfig = merge.ID{Kind: network.HostnameKind}
 
 func isHostname(document merge.PatchDocument) bool { return document.ID == hostnameConfig }
 
-// finish does what follows the patches, so that every way to set a hostname is valid for every contract.
+// settleHostname does what follows the patches, so that every way to set a hostname is valid for every contract.
 //
 // When a patch sets it in the legacy document, the HostnameConfig that was generated goes: Talos refuses both, and what a user
 // says wins. A HostnameConfig that a user wrote too stays, for Talos to refuse. When a HostnameConfig stays, the stable hostname
 // of contracts 1.2 to 1.11 goes, which Talos refuses beside it.
-func (r *render) finish(merged *merge.Config) error {
-	machine, _ := legacyOf(merged.Documents())
+func (r *render) settleHostname(merged *merge.Config) error {
+	machine, _ := merge.Legacy(merged.Documents())
 
 	if !r.userHostname && machine.MachineNetwork != nil && machine.MachineNetwork.NetworkHostname != "" {
 		if source := r.in.TalosConfig.Spec.Hostname.Source; source != "" && source != bootstrapv1.HostnameSourceAutomatic {
@@ -41,7 +41,7 @@ func (r *render) finish(merged *merge.Config) error {
 		return err
 	}
 
-	_, modern := documentOf[*network.HostnameConfigV1Alpha1](merged.Documents())
+	_, modern := merge.Find[*network.HostnameConfigV1Alpha1](merged.Documents())
 	if !modern || machine.MachineFeatures == nil || machine.MachineFeatures.StableHostname == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ const maxHostLabel = 63
 // checkHostname refuses a generated hostname that would not name the node as its machine is named. Talos takes what follows the first dot for
 // the domain, and names the Node by the rest: the machines of a pool "a.b" would all be the one Node "a".
 func (r *render) checkHostname(documents []config.Document) error {
-	hostname, ok := documentOf[*network.HostnameConfigV1Alpha1](documents)
+	hostname, ok := merge.Find[*network.HostnameConfigV1Alpha1](documents)
 	if !ok || r.userHostname {
 		return nil
 	}
@@ -85,12 +85,12 @@ func (r *render) checkHostname(documents []config.Document) error {
 
 // registersWithFQDN says whether the Node is named by host and domain.
 func registersWithFQDN(documents []config.Document) bool {
-	machine, _ := legacyOf(documents)
+	machine, _ := merge.Legacy(documents)
 	if kubelet := machine.MachineKubelet; kubelet != nil && kubelet.KubeletRegisterWithFQDN != nil {
 		return *kubelet.KubeletRegisterWithFQDN
 	}
 
-	node, ok := documentOf[*k8s.KubeNodeConfigV1Alpha1](documents)
+	node, ok := merge.Find[*k8s.KubeNodeConfigV1Alpha1](documents)
 
 	return ok && node.RegisterWithFQDN()
 }

@@ -48,6 +48,10 @@ type Input struct {
 
 	// Provenance asks for the record of what set each value. It costs time.
 	Provenance bool
+
+	// Strict also enforces rules that reject input that an earlier release accepted. The CLI sets it. Controllers must not, so that
+	// stored objects keep rendering.
+	Strict bool
 }
 
 // Machine is what a render needs to know of a CAPI Machine or MachinePool.

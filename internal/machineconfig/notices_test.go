@@ -39,7 +39,7 @@ func TestNotices(t *testing.T) {
 		"Longhorn's guide": {
 			contract: "v1.13", document: document("UserVolumeConfig", "name: longhorn, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 10GiB}") +
 				"\n---\nmachine: {kubelet: {extraMounts: [{destination: /var/mnt/longhorn, source: /var/mnt/longhorn/, type: bind, options: [bind, rshared, rw]}]}}",
-			want: "Config: /machine/kubelet/extraMounts/0: /var/mnt/longhorn: Talos mounts user volumes below /var/mnt into the kubelet itself",
+			want: "Config: /machine/kubelet/extraMounts/0: /var/mnt/longhorn: Talos already mounts user volumes below /var/mnt into the kubelet",
 		},
 		"typo in a flag": {
 			contract: "v1.14", controlPlane: true, document: document("KubeAPIServerConfig", "extraArgs: {max-request-inflight: '800'}"),
@@ -49,9 +49,9 @@ func TestNotices(t *testing.T) {
 			contract: "v1.13", document: "{machine: {kubelet: {extraArgs: {rotate-server-certificate: 'true'}}}}",
 			want: "Config: /machine/kubelet/extraArgs/rotate-server-certificate: is no flag of the program that is known (Kubernetes 1.36), and with one that it does not have it would not start: did you mean rotate-server-certificates?",
 		},
-		"flag of another release": {contract: "v1.13", controlPlane: true, document: "{cluster: {apiServer: {extraArgs: {flag-of-tomorrow: x}}}}", not: "is no flag"},
+		"flag of another release": {contract: "v1.13", controlPlane: true, document: "{cluster: {apiServer: {extraArgs: {flag-of-tomorrow: x}}}}", not: "flag-typo"},
 		"flags that are known": {
-			contract: "v1.13", controlPlane: true, not: "is no flag",
+			contract: "v1.13", controlPlane: true, not: "flag-typo",
 			document: "{cluster: {apiServer: {extraArgs: {event-ttl: 3h}}, controllerManager: {extraArgs: {bind-address: 0.0.0.0}}, scheduler: {extraArgs: {bind-address: 0.0.0.0, leader-elect: 'true'}}, proxy: {extraArgs: {ipvs-strict-arp: 'true', metrics-bind-address: '0.0.0.0:10249'}}}, machine: {kubelet: {extraArgs: {node-labels: a=b, v: '2'}}}}",
 		},
 		"flag that the next etcd has no more": {
@@ -110,7 +110,7 @@ func TestNoticesOfAPatch(t *testing.T) {
 	)
 
 	for name, tc := range map[string]struct{ contract, document, want string }{
-		"requests without a login":    {"v1.13", fmt.Sprintf(server, "true"), at + "Config: /cluster/apiServer/extraArgs/anonymous-auth: lets requests without a login in"},
+		"requests without a login":    {"v1.13", fmt.Sprintf(server, "true"), at + "Config: /cluster/apiServer/extraArgs/anonymous-auth: allows unauthenticated requests"},
 		"no requests without a login": {"v1.13", fmt.Sprintf(server, "false"), ""},
 		"key twice in a legacy manifest": {
 			"v1.13", inlineManifest("{}\n---\napiVersion: v1\nkind: Namespace\nmetadata: {name: a}\n---\napiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: a\n  name: b\n"),
@@ -196,18 +196,17 @@ func TestVirtualAddressOfAWorker(t *testing.T) {
 
 	for controlPlane, want := range map[bool]string{
 		true:  "",
-		false: bad + "spec.documents[0]: Layer2VIPConfig/10.0.0.5: control-plane machines agree by etcd on who has the address",
+		false: bad + "spec.documents[0]: Layer2VIPConfig/10.0.0.5: has no effect on a worker",
 	} {
 		in := input(t, "v1.14", controlPlane)
 		in.Patches = append(in.Patches, patch)
 
-		_, err := machineconfig.Render(in)
-		if want == "" && err != nil || want != "" && (err == nil || !strings.HasPrefix(err.Error(), want)) {
-			t.Errorf("control plane %v: got %v, want %q", controlPlane, err, want)
+		if got := renderWarnings(t, in); want == "" && got != "" || !strings.HasPrefix(got, want) {
+			t.Errorf("control plane %v: got %v, want %q", controlPlane, got, want)
 		}
 	}
 
-	if warnings := patch.Warnings(); len(warnings) != 1 || !strings.Contains(warnings[0], "the patch selects workers too") {
+	if warnings := patch.Warnings(); len(warnings) != 1 || !strings.Contains(warnings[0], "has no effect on a worker") {
 		t.Errorf("got warnings %q", warnings)
 	}
 }

@@ -3,12 +3,10 @@
 package machineconfig
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -66,35 +64,16 @@ var origins = []origin{
 // originOf says where a value of the base comes from: an object, the secrets bundle, or Talos' own defaults for the contract.
 func originOf(in *Input, id merge.ID, pointer string) Source {
 	for _, each := range origins {
-		if each.kind == id.Kind && isWithin(pointer, each.pointer) && !identifies(pointer) {
+		if each.kind == id.Kind && merge.Within(pointer, each.pointer) && !identifies(pointer) {
 			return each.source(in)
 		}
 	}
 
-	if fromSecrets(id, pointer) {
+	if !identifies(pointer) && rules.FromBundle(id, pointer) {
 		return fromBundle(in)
 	}
 
 	return Source{Layer: LayerBase, Kind: KindTalos, Name: in.Contract.String(), Path: "defaults"}
-}
-
-// fromSecrets says whether a value belongs to the secrets bundle: what is protected, and not identity.
-func fromSecrets(id merge.ID, pointer string) bool {
-	if identifies(pointer) {
-		return false
-	}
-
-	if id.Kind == merge.LegacyKind {
-		for _, leaf := range protectedLeaves {
-			if leaf.err == errClusterSecret && isWithin(pointer, leaf.pointer) { //nolint:errorlint // the table's own value
-				return true
-			}
-		}
-
-		return false
-	}
-
-	return protectedKinds[id.Kind] != nil
 }
 
 // identifies says whether a leaf only says which document it belongs to.
@@ -105,12 +84,4 @@ func identifies(pointer string) bool {
 	default:
 		return false
 	}
-}
-
-func isWithinAny(pointer string, ancestors []string) bool {
-	return slices.ContainsFunc(ancestors, func(ancestor string) bool { return isWithin(pointer, ancestor) })
-}
-
-func isWithin(pointer, ancestor string) bool {
-	return pointer == ancestor || strings.HasPrefix(pointer, ancestor+"/")
 }

@@ -3,13 +3,16 @@
 package machineconfig
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
@@ -22,6 +25,9 @@ type Patch struct {
 	waiting   []int          // the documents with references
 	objects   []ObjectKey    // what they refer to
 	secrets   []machineconfigv1alpha1.Source
+	policy    rules.Policy
+	variables bool             // whether any document contains "${"
+	emptied   map[int][]string // pointers of the empty strings in each document
 	warnings  []string
 	err       error
 }
@@ -31,6 +37,13 @@ type Patch struct {
 // and of no others. See Err.
 func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	patch := &Patch{object: object, layer: Layer(object.Spec.Layer), documents: make([]*merge.Patch, len(object.Spec.Documents))}
+
+	patch.emptied = map[int][]string{}
+
+	allowed, err := rules.ParseAllowed(object.Annotations[bootstrapv1.AllowAnnotation])
+	if patch.policy.Allowed = allowed; err != nil {
+		patch.warnings = append(patch.warnings, patch.fault("metadata.annotations["+bootstrapv1.AllowAnnotation+"]", err).Error())
+	}
 
 	var faults []error
 
@@ -47,19 +60,48 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 
 	patch.objects = sortedObjects(patch.objects)
 
-	for i, deletion := range object.Spec.Deletions {
-		id, source := merge.ID{Kind: deletion.Kind, Name: deletion.Name}, patch.source(deletionPath(i))
+	patch.err = errors.Join(append(faults, patch.checkDeletions()...)...)
 
+	return patch
+}
+
+func (p *Patch) checkDeletions() []error {
+	if len(p.object.Spec.Deletions) == 0 {
+		return nil
+	}
+
+	var errs []error
+
+	read, _ := p.withStandIns()
+	documents := talosDocuments(read.documents...)
+
+	for i, deletion := range p.object.Spec.Deletions {
+		id, source := merge.ID{Kind: deletion.Kind, Name: deletion.Name}, p.source(deletionPath(i))
 		if err := merge.CheckDeletion(id, deletion.Path); err != nil {
-			faults = append(faults, stepFault(source, err))
-		} else if err = forbiddenDeletion(id, deletion.Path); err != nil {
-			faults = append(faults, &Error{Reason: ReasonRenderFailed, Source: source, Document: id.String(), Field: deletion.Path, Err: err})
+			errs = append(errs, stepFault(source, err))
+		} else {
+			errs = append(errs, p.record(source, rules.CheckDeletion(id, deletion.Path, documents))...)
 		}
 	}
 
-	patch.err = errors.Join(faults...)
+	return errs
+}
 
-	return patch
+// record stores the warnings among the findings and returns the errors, at most one per field.
+func (p *Patch) record(source Source, findings []rules.Finding) []error {
+	var errs []error
+
+	failed := map[string]bool{}
+
+	for _, found := range findings {
+		if err := newError(ReasonRenderFailed, source, found); !p.policy.Blocks(found) {
+			p.warnings = append(p.warnings, err.Error())
+		} else if !failed[found.Field] {
+			errs, failed[found.Field] = append(errs, err), true
+		}
+	}
+
+	return errs
 }
 
 // resolve makes the documents with references ready, in a copy.
@@ -71,6 +113,7 @@ func (p *Patch) resolve(references References) *Patch {
 	resolved := *p
 	resolved.documents, resolved.warnings, resolved.waiting = slices.Clone(p.documents), slices.Clone(p.warnings), nil
 
+	resolved.emptied = maps.Clone(p.emptied)
 	faults := []error{p.err}
 	for _, i := range p.waiting {
 		faults = append(faults, resolved.read(i, references)...)
@@ -104,21 +147,10 @@ func (p *Patch) read(i int, references References) []error {
 		return []error{fault}
 	}
 
-	notices := slices.Concat(namedSecrets(p.documents[i], secrets), anonymousRequests(p.documents[i]), doubledKeys(p.documents[i]))
-	for _, notice := range notices {
-		p.warnings = append(p.warnings, source.String()+": "+notice)
-	}
+	p.emptied[i] = emptyStrings(data)
+	p.variables = p.variables || bytes.Contains(data, []byte("${"))
 
-	var faults []error
-
-	for _, found := range patchFindings(p.documents[i], secrets) {
-		faults = append(faults, &Error{
-			Reason: ReasonRenderFailed, Source: source,
-			Document: found.document.String(), Field: found.field, Err: found.err,
-		})
-	}
-
-	return faults
+	return p.record(source, rules.CheckContent(p.documents[i], secrets, p.object.Spec.Role))
 }
 
 // documentStart in front of a JSON text tells the YAML parser that its first brace begins no key. Otherwise the parser looks at the whole
@@ -149,20 +181,6 @@ func (p *Patch) Without(objects ...ObjectKey) (*Patch, []string) {
 	left.objects = slices.DeleteFunc(slices.Clone(p.objects), func(key ObjectKey) bool { return slices.Contains(objects, key) })
 
 	return &left, paths
-}
-
-// patchFindings are what is wrong with a document whatever it is merged with; of a field, only the first. Secrets are where it has values
-// that came out of Secrets.
-func patchFindings(document *merge.Patch, secrets []string) []finding {
-	findings := append(badNames(document), plainSecrets(document, secrets)...)
-
-	for _, found := range badManifests(document) {
-		if !slices.ContainsFunc(findings, func(other finding) bool { return other.document == found.document && other.field == found.field }) {
-			findings = append(findings, found)
-		}
-	}
-
-	return findings
 }
 
 // Err says why the patch cannot be merged: one Error for each fault. It is nil for a good patch.

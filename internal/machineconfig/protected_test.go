@@ -15,6 +15,7 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -57,11 +58,11 @@ func TestWhatIsProtected(t *testing.T) {
 	got := map[string]string{}
 
 	for _, field := range machineconfigv1alpha1.OwnedFields() {
-		got[fmt.Sprintf("%s %s", field.Kind, field.Pointer)] = machineconfig.Protected(merge.ID{Kind: string(field.Kind)}, field.Pointer).Error()
+		got[fmt.Sprintf("%s %s", field.Kind, field.Pointer)] = rules.Protected(merge.ID{Kind: string(field.Kind)}, field.Pointer).Error()
 	}
 
 	for _, kind := range machineconfigv1alpha1.DeniedKinds() {
-		got[kind] = machineconfig.Protected(merge.ID{Kind: kind}, "/any").Error()
+		got[kind] = rules.Protected(merge.ID{Kind: kind}, "/any").Error()
 	}
 
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -80,7 +81,7 @@ func TestKindsAreOfferedOrProtected(t *testing.T) {
 		}
 
 		_, offered := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(name)
-		if protected := machineconfig.Protected(merge.ID{Kind: kind}, "/any") != nil; offered == protected {
+		if protected := rules.Protected(merge.ID{Kind: kind}, "/any") != nil; offered == protected {
 			t.Errorf("%s: offered %v, protected %v: decide in the generator's table of kinds", kind, offered, protected)
 		}
 	}
@@ -124,7 +125,7 @@ func TestSecretsOfTheBaseAreProtected(t *testing.T) {
 
 					secrets++
 
-					if machineconfig.Protected(leaf.id, leaf.pointer) == nil {
+					if rules.Protected(leaf.id, leaf.pointer) == nil {
 						t.Errorf("%s %s is secret for Talos, and a patch could change it", leaf.id, leaf.pointer)
 					}
 				}

@@ -146,7 +146,7 @@ func referenceFaults(source Source, refused *machineconfigv1alpha1.ReferenceErro
 	for _, each := range refused.Faults {
 		fault := &Error{
 			Reason: ReasonInvalidReference, Source: source, Document: string(refused.Kind),
-			Field: fieldPointer(each.Reference.Path), Err: errors.New(each.Message),
+			Field: merge.FieldPointer(each.Reference.Path), Err: errors.New(each.Message),
 		}
 
 		if each.Missing {

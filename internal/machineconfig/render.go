@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -44,12 +44,24 @@ type step struct {
 	source  Source
 	touches []merge.ID
 	apply   func(*merge.Config, merge.Observer) error
+
+	// patch is nil for a step of the system layer.
+	patch *Patch
+	// emptied are the pointers that the step sets to an empty string.
+	emptied []string
 }
 
 // Render makes the machine config of one machine. It is a pure function: the same Input gives the same bytes. An error is,
 // or wraps, one or more Errors, unless the caller left out what it must resolve; then there is no config.
 func Render(in Input) (Config, error) {
 	config, err := renderConfig(&in)
+
+	if len(config.Warnings) > 0 && len(in.References.objects) > 0 {
+		hidden := in.References.replacer(in.Patches)
+		for i, warning := range config.Warnings {
+			config.Warnings[i] = hidden.Replace(warning)
+		}
+	}
 
 	return config, in.References.hide(err, in.Patches)
 }
@@ -104,8 +116,8 @@ type render struct {
 	patches  []*Patch
 	warnings []string
 
-	// talosWarnings are what Talos' own validation warns of.
-	talosWarnings []string
+	// machine is the context for the validation rules.
+	machine rules.Machine
 
 	// referenced are the Secrets and ConfigMaps that patches refer to.
 	referenced []Source
@@ -135,7 +147,7 @@ func prepare(in *Input) (*render, error) {
 		return nil, err
 	}
 
-	if r.provider, err = base(in); err != nil {
+	if r.provider, err = Base(in); err != nil {
 		return nil, err
 	}
 
@@ -166,7 +178,7 @@ func prepare(in *Input) (*render, error) {
 
 func (c contribution) step() (step, error) {
 	if c.remove != nil {
-		return step{c.source, []merge.ID{c.remove.id}, func(merged *merge.Config, observer merge.Observer) error {
+		return step{source: c.source, touches: []merge.ID{c.remove.id}, apply: func(merged *merge.Config, observer merge.Observer) error {
 			_, err := merged.Delete(c.remove.id, c.remove.pointer, observer)
 
 			return err
@@ -178,7 +190,7 @@ func (c contribution) step() (step, error) {
 		return step{}, &Error{Reason: ReasonRenderFailed, Source: c.source, Err: err}
 	}
 
-	return step{c.source, []merge.ID{merge.IDOf(c.document)}, func(merged *merge.Config, observer merge.Observer) error {
+	return step{source: c.source, touches: []merge.ID{merge.IDOf(c.document)}, apply: func(merged *merge.Config, observer merge.Observer) error {
 		return merged.Apply(built, observer)
 	}}, nil
 }
@@ -214,14 +226,14 @@ func (r *render) addPatches(patches []*Patch) error {
 			}
 
 			r.userHostname = r.userHostname || slices.ContainsFunc(document.Documents(), isHostname)
-			r.steps = append(r.steps, step{patch.source(documentPath(i)), touchedBy(document), func(merged *merge.Config, observer merge.Observer) error {
+			r.steps = append(r.steps, step{source: patch.source(documentPath(i)), patch: patch, emptied: patch.emptied[i], touches: touchedBy(document), apply: func(merged *merge.Config, observer merge.Observer) error {
 				return merged.Apply(document, observer)
 			}})
 		}
 
 		for i, deletion := range patch.object.Spec.Deletions {
 			id := merge.ID{Kind: deletion.Kind, Name: deletion.Name}
-			r.steps = append(r.steps, step{patch.source(deletionPath(i)), []merge.ID{id}, func(merged *merge.Config, observer merge.Observer) error {
+			r.steps = append(r.steps, step{source: patch.source(deletionPath(i)), patch: patch, touches: []merge.ID{id}, apply: func(merged *merge.Config, observer merge.Observer) error {
 				_, err := merged.Delete(id, deletion.Path, observer)
 
 				return err
@@ -253,12 +265,14 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 	}
 
 	for _, each := range r.steps {
+		r.warnOfCleared(merged, each)
+
 		if err := each.apply(merged, provenance.observer(each.source)); err != nil {
 			return nil, nil, stepFault(each.source, err)
 		}
 	}
 
-	if err := r.finish(merged); err != nil {
+	if err := errors.Join(r.completeLegacy(merged), r.settleHostname(merged)); err != nil {
 		return nil, nil, err
 	}
 
@@ -318,17 +332,4 @@ func (r *render) inputs() []Source {
 	}
 
 	return inputs
-}
-
-// documentOf finds the document of a type.
-func documentOf[T config.Document](documents []config.Document) (T, bool) {
-	for _, document := range documents {
-		if typed, ok := document.(T); ok {
-			return typed, true
-		}
-	}
-
-	var none T
-
-	return none, false
 }

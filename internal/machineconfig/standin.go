@@ -2,6 +2,10 @@
 
 package machineconfig
 
+import (
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+)
+
 // What stands for the values that a patch refers to, where only the patch is looked at: they come later, or may not be read there.
 const (
 	standIn    = "stand-in"
@@ -13,7 +17,7 @@ type filledFields map[string][]string
 
 // has tells a fault that may be the stand-in's, and not the user's. That a reference cannot be is never the stand-in's.
 func (f filledFields) has(fault *Error) bool {
-	return fault.Reason != ReasonInvalidReference && isWithinAny(fault.Field, f[fault.Source.Path])
+	return fault.Reason != ReasonInvalidReference && merge.WithinAny(fault.Field, f[fault.Source.Path])
 }
 
 // withStandIns is the patch with its documents read, whatever they refer to.
@@ -30,7 +34,7 @@ func (p *Patch) withStandIns() (*Patch, filledFields) {
 
 			filled[documentPath(i)] = append(filled[documentPath(i)], reference.Field)
 
-			if reference.Pod {
+			if reference.Pod || reference.Object {
 				objects[object].data[reference.Source.Key] = []byte(standInPod)
 			} else if objects[object].data[reference.Source.Key] == nil {
 				objects[object].data[reference.Source.Key] = []byte(standIn)

@@ -57,36 +57,35 @@ func TestTwoForms(t *testing.T) {
 				talosPatch(t, "all", bootstrapv1.PatchLayerCluster, tc.modern), talosPatch(t, "some", bootstrapv1.PatchLayerPool, tc.legacy),
 			}
 
-			_, err := machineconfig.Render(in)
+			got := renderWarnings(t, in)
 			if tc.at == "" {
-				if err != nil {
-					t.Fatalf("got %v", err)
+				if strings.Contains(got, "conflicting-forms") {
+					t.Fatalf("got %v", got)
 				}
 
 				return
 			}
 
-			faults := machineconfig.Errors(err)
-			if len(faults) != 1 {
-				t.Fatalf("got %v, want one Error", err)
+			if strings.Count(got, "[rule: conflicting-forms]") != 1 {
+				t.Fatalf("got %v, want one warning", got)
 			}
 
-			if want := "Pool layer: TalosConfigPatch some spec.documents[0]: Config: " + tc.at + ": "; !strings.HasPrefix(err.Error(), want) {
-				t.Errorf("got %v, want %q", err, want)
+			if want := "Pool layer: TalosConfigPatch some spec.documents[0]: Config: " + tc.at + ": "; !strings.HasPrefix(got, want) {
+				t.Errorf("got %v, want %q", got, want)
 			}
 
 			for _, want := range []string{tc.other, "; the other one is set in the Cluster layer: TalosConfigPatch all spec.documents[0]"} {
-				if !strings.Contains(err.Error(), want) {
-					t.Errorf("got %v, want %q in it", err, want)
+				if !strings.Contains(got, want) {
+					t.Errorf("got %v, want %q in it", got, want)
 				}
 			}
 
-			if text := strings.Replace(err.Error(), "write all of it", "write it", 1); !strings.Contains(text, "write it as "+tc.write) {
-				t.Errorf("got %v, want it to say what to write: %s", err, tc.write)
+			if text := strings.Replace(got, "write all of it", "write it", 1); !strings.Contains(text, "write it as "+tc.write) {
+				t.Errorf("got %v, want it to say what to write: %s", got, tc.write)
 			}
 
-			if strings.Contains(err.Error(), "p1") || strings.Contains(err.Error(), "p2") {
-				t.Errorf("shows a value: %v", err)
+			if strings.Contains(got, "p1") || strings.Contains(got, "p2") {
+				t.Errorf("shows a value: %v", got)
 			}
 		})
 	}
@@ -103,18 +102,18 @@ func TestTwoFormsOfOneObject(t *testing.T) {
 		talosPatch(t, "some", bootstrapv1.PatchLayerPool, "{machine: {registries: {mirrors: {docker.io: {endpoints: ['https://other.example.com']}}}}}"),
 	}
 
-	_, err := machineconfig.Render(in)
-	if want := "; the other one is set in the System layer: TalosClusterConfig c1 spec.registries[docker.io]"; err == nil || !strings.HasSuffix(err.Error(), want) {
-		t.Errorf("got %v, want %q at its end", err, want)
+	got := renderWarnings(t, in)
+	if want := "; the other one is set in the System layer: TalosClusterConfig c1 spec.registries[docker.io] [rule: conflicting-forms]"; !strings.HasSuffix(got, want) {
+		t.Errorf("got %v, want %q at its end", got, want)
 	}
 
 	in = input(t, "v1.14", false)
 	in.Patches = []*machineconfig.Patch{talosPatch(t, "some", bootstrapv1.PatchLayerPool,
 		"machine: {sysctls: {vm.swappiness: '1'}}\n---\n{apiVersion: v1alpha1, kind: SysctlConfig, params: {vm.swappiness: '2'}}")}
 
-	_, err = machineconfig.Render(in)
-	if err == nil || strings.Count(err.Error(), "TalosConfigPatch") != 1 {
-		t.Errorf("got %v, want the one object in it", err)
+	got = renderWarnings(t, in)
+	if strings.Count(got, "TalosConfigPatch") != 1 {
+		t.Errorf("got %v, want the one object in it", got)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -37,7 +38,7 @@ func TalosClusterConfig(object *bootstrapv1.TalosClusterConfig) Report {
 	report.secretReference(path.Child("secretsRef"), spec.SecretsRef)
 
 	for i, name := range spec.CertSANs {
-		if !machineconfig.IsHost(name) {
+		if !rules.IsHost(name) {
 			report.fail(path.Child("certSANs").Index(i), `must be an address or a DNS name, for example "talos.example.com"`)
 		}
 	}
@@ -127,7 +128,7 @@ func (r *Report) secretReference(path *field.Path, ref *corev1.LocalObjectRefere
 
 func (r *Report) talosAPI(path *field.Path, spec *bootstrapv1.TalosAPISpec) {
 	for i, endpoint := range spec.Endpoints {
-		if !machineconfig.IsHost(endpoint) && !isHostPort(endpoint) {
+		if !rules.IsHost(endpoint) && !isHostPort(endpoint) {
 			r.fail(path.Child("endpoints").Index(i), `must be a host or host:port, for example "lb.example.com:50000"`)
 		}
 	}
@@ -148,7 +149,7 @@ func isHostPort(text string) bool {
 
 	number, err := strconv.ParseUint(port, 10, 16)
 
-	return err == nil && number > 0 && machineconfig.IsHost(host)
+	return err == nil && number > 0 && rules.IsHost(host)
 }
 
 // NotCreatable says what of a TalosClusterConfig that exists would be refused if it were created anew; it is empty when nothing is. Rules of its

@@ -8,15 +8,16 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // TalosConfigPatch looks at a TalosConfigPatch: whom it targets, then document by document and deletion by deletion.
 func TalosConfigPatch(object *bootstrapv1.TalosConfigPatch) Report {
 	report := TalosConfigPatchTargets(object)
-	patch := machineconfig.ParsePatch(object)
+	warnings, err := machineconfig.ParsePatch(object).Review()
 
-	report.addConfigErrors(patch.Check())
-	report.Rendered = patch.Warnings()
+	report.addConfigErrors(err)
+	report.Rendered = warnings
 
 	// Ichor has names of its own for some kinds.
 	for i := range report.Faults {
@@ -27,6 +28,14 @@ func TalosConfigPatch(object *bootstrapv1.TalosConfigPatch) Report {
 	}
 
 	return report.done()
+}
+
+// TalosConfigPatchForTalos returns the errors that a new or changed patch causes in a cluster that runs the given Talos version.
+func TalosConfigPatchForTalos(object *bootstrapv1.TalosConfigPatch, talos version.Talos) []Fault {
+	report := &Report{}
+	report.addConfigErrors(machineconfig.ParsePatch(object).CheckForTalos(talos))
+
+	return report.done().Faults
 }
 
 // TalosConfigPatchTargets looks only at whom a TalosConfigPatch targets.

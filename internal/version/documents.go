@@ -30,18 +30,23 @@ type TooNewError struct {
 
 // Error names what is too new, the Talos that it needs and the Talos that the machine runs.
 func (e *TooNewError) Error() string {
+	since := e.Since.String()
+	if release, _ := backport(e.Talos, e.Kind, e.Field); !release.IsZero() {
+		since = release.String()
+	}
+
 	if e.Field == "" {
 		return fmt.Sprintf("document kind %s needs Talos %s or newer, and the machine runs %s: remove the document, or upgrade the machine first",
-			e.Kind, e.Since, e.Talos)
+			e.Kind, since, e.Talos)
 	}
 
 	if e.Value != "" {
 		return fmt.Sprintf("field %s of %s: %s needs Talos %s or newer, and the machine runs %s: set another value, or upgrade the machine first",
-			e.Field, e.Kind, e.Value, e.Since, e.Talos)
+			e.Field, e.Kind, e.Value, since, e.Talos)
 	}
 
 	return fmt.Sprintf("field %s of %s needs Talos %s or newer, and the machine runs %s: remove the field, or upgrade the machine first",
-		e.Field, e.Kind, e.Since, e.Talos)
+		e.Field, e.Kind, since, e.Talos)
 }
 
 // Kinds lists every document kind of machinery's registry, sorted. The legacy document's is "v1alpha1".
@@ -105,6 +110,10 @@ func CheckDocument(talos Talos, kind string, fields ...string) error {
 	errs := []error{}
 
 	for _, pointer := range tooNew(talos.Contract(), kind, fields) {
+		if _, included := backport(talos, kind, pointer); included {
+			continue
+		}
+
 		since, _ := FirstSupported(kind, pointer)
 		errs = append(errs, &TooNewError{Kind: kind, Field: pointer, Since: since, Talos: talos})
 	}

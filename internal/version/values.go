@@ -86,7 +86,7 @@ func CheckValues(talos Talos, kind string, valueOf func(pointer string) (string,
 	var errs []error
 
 	for _, rule := range slices.Concat(rulesOfConstants(kind), valueRules[kind]) {
-		if talos.Contract().AtLeast(rule.since) {
+		if _, included := backport(talos, kind, rule.field); included || talos.Contract().AtLeast(rule.since) {
 			continue
 		}
 

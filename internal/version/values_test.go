@@ -47,8 +47,8 @@ func TestCheckValues(t *testing.T) {
 			want: "field /filesystem/type of UserVolumeConfig: btrfs needs Talos v1.14 or newer, and the machine runs v1.13.2" + advice,
 		},
 		"bond": {
-			talos: "v1.12.3", kind: "BondConfig", values: map[string]string{"/failOverMac": "active"},
-			want: "field /failOverMac of BondConfig: a mode by its name needs Talos v1.13 or newer, and the machine runs v1.12.3" + advice,
+			talos: "v1.12.1", kind: "BondConfig", values: map[string]string{"/failOverMac": "active"},
+			want: "field /failOverMac of BondConfig: a mode by its name needs Talos v1.12.2 or newer, and the machine runs v1.12.1" + advice,
 		},
 		"unknown kind": {talos: "v1.14.1", kind: "UserVolume", want: `talos has no document kind "UserVolume"`},
 	}

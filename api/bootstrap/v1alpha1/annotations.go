@@ -65,3 +65,7 @@ const (
 	// spec.reboot.strictLocal of the TalosStorage is AllowWithAcknowledgement.
 	AcknowledgeStrictLocalAnnotation = "bootstrap.ichor.maesh.dev/acknowledge-strict-local"
 )
+
+// AllowAnnotation on a TalosConfigPatch is a comma-separated list of validation rule IDs. Errors that the patch causes under these rules
+// become warnings. Talos' own validation and the protection of secrets cannot be overridden.
+const AllowAnnotation = "bootstrap.ichor.maesh.dev/allow"

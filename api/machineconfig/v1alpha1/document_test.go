@@ -128,7 +128,7 @@ func TestTalosJSONErrors(t *testing.T) {
 		},
 		"a refused object in a list": {
 			`{"kind":"VolumeConfig","volumeConfig":{"name":"STATE","encryption":{"keys":[{},{"static":{"passphrase":"hunter2"}}]}}}`,
-			"VolumeConfig: encryption.keys[1].static: a passphrase must not stand in a document; use nodeID, kms or tpm",
+			"VolumeConfig: encryption.keys[1].static.passphrase: a credential; use passphraseSecretRef",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 // decodePod reads a Pod in YAML or JSON, strictly, and returns it as it was written, in JSON. Errors carry no value; what a
 // secret text holds is shown by its fields' names at most, and only once it is plain that it is a Pod.
 func decodePod(text string, secret bool) (json.RawMessage, error) {
-	content, err := oneDocument(text)
+	content, err := oneDocument(text, "Pod")
 	if err != nil {
 		return nil, err
 	}
@@ -63,8 +63,23 @@ func decodePod(text string, secret bool) (json.RawMessage, error) {
 	return data, nil
 }
 
+// decodeObject converts one YAML or JSON object to JSON. Errors contain nothing from the text, which may be secret.
+func decodeObject(text string) (json.RawMessage, error) {
+	content, err := oneDocument(text, "YAML or JSON object")
+	if err != nil {
+		return nil, err
+	}
+
+	data, err := yaml.YAMLToJSONStrict(content)
+	if err != nil || !bytes.HasPrefix(data, []byte("{")) {
+		return nil, errors.New("must be a valid YAML or JSON object without duplicate keys")
+	}
+
+	return data, nil
+}
+
 // oneDocument returns the one YAML document of a text.
-func oneDocument(text string) ([]byte, error) {
+func oneDocument(text, want string) ([]byte, error) {
 	reader := yamlreader.NewYAMLReader(bufio.NewReader(strings.NewReader(text)))
 
 	var content []byte
@@ -84,14 +99,14 @@ func oneDocument(text string) ([]byte, error) {
 		}
 
 		if content != nil {
-			return nil, errors.New("holds several documents; want one Pod")
+			return nil, errors.New("holds several documents; want one " + want)
 		}
 
 		content = document
 	}
 
 	if content == nil {
-		return nil, errors.New("is empty; want a Pod")
+		return nil, errors.New("is empty; want a " + want)
 	}
 
 	return content, nil

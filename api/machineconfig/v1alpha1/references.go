@@ -38,16 +38,14 @@ type ConfigMapKeyReference struct {
 	Key string `json:"key,omitempty"`
 }
 
-// ValueSource says where a value comes from: one of its fields is set.
-//
 // ---
+// ValueSource selects a key of either a Secret or a ConfigMap. The line above keeps this comment out of the size-limited CRD.
+//
 // +kubebuilder:validation:XValidation:rule="has(self.secretKeyRef)!=has(self.configMapKeyRef)",message="set exactly one of secretKeyRef and configMapKeyRef"
 type ValueSource struct {
-	// A key of a Secret.
 	// +optional
 	SecretKeyRef *SecretKeyReference `json:"secretKeyRef,omitempty"`
 
-	// A key of a ConfigMap.
 	// +optional
 	ConfigMapKeyRef *ConfigMapKeyReference `json:"configMapKeyRef,omitempty"`
 }
@@ -84,6 +82,8 @@ type Reference struct {
 	Field string
 	// Pod tells that the value is a whole pod, in YAML or JSON.
 	Pod bool
+	// Object is set if the value is any other object, in YAML or JSON.
+	Object bool
 	// Source is what is referred to.
 	Source Source
 	// Credential tells that the field is a secret by its nature, so that it cannot be written in a document at all. The values
@@ -152,6 +152,8 @@ type ReferenceFault struct {
 	Missing bool
 	// Message says what is wrong and what to do.
 	Message string
+	// Err is set if the value exists but is invalid. Unlike Message, it does not name the source.
+	Err error
 }
 
 // Error names each reference once.

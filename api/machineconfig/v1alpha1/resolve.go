@@ -4,6 +4,7 @@ package v1alpha1
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -22,6 +23,8 @@ const (
 	FormBytes ValueForm = "bytes"
 	// FormPod is the object that the text holds.
 	FormPod ValueForm = "pod"
+	// FormObject is any object, in YAML or JSON.
+	FormObject ValueForm = "object"
 )
 
 // Resolves tells of a field of a document's struct whether it says where the value of a field beside it comes from: the JSON name of
@@ -82,7 +85,7 @@ func isList(owner reflect.Value, name string) bool {
 
 func (e *talosEncoder) reference(to target, from *ValueSource, at place) (Reference, bool) {
 	source, ok := from.source()
-	ref := Reference{Path: at.path, Field: to.place.pointer, Pod: to.form == FormPod, Source: source}
+	ref := Reference{Path: at.path, Field: to.place.pointer, Pod: to.form == FormPod, Object: to.form == FormObject, Source: source}
 
 	if !ok {
 		e.fault(ref, "set exactly one of secretKeyRef and configMapKeyRef")
@@ -93,6 +96,10 @@ func (e *talosEncoder) reference(to target, from *ValueSource, at place) (Refere
 
 func (e *talosEncoder) fault(ref Reference, message string) {
 	e.faults = append(e.faults, ReferenceFault{Reference: ref, Message: message})
+}
+
+func (e *talosEncoder) invalid(ref Reference, err error) {
+	e.faults = append(e.faults, ReferenceFault{Reference: ref, Message: ref.Source.String() + " " + err.Error(), Err: err})
 }
 
 func (e *talosEncoder) single(to target, ref Reference) {
@@ -209,23 +216,30 @@ func (e *talosEncoder) take(ref Reference, to place, form ValueForm) (any, bool)
 	}
 
 	if err := CheckValue(value, most); err != nil {
-		e.fault(ref, ref.Source.String()+" "+err.Error())
+		e.invalid(ref, err)
 
 		return nil, false
 	}
 
 	switch {
 	case ref.Credential && value == "":
-		e.fault(ref, ref.Source.String()+" is empty")
+		e.invalid(ref, errors.New("is empty"))
 	case form == FormBytes:
 		return base64.StdEncoding.EncodeToString([]byte(value)), true
+	case form == FormObject:
+		object, err := decodeObject(value)
+		if err == nil {
+			return object, true
+		}
+
+		e.invalid(ref, err)
 	case form == FormPod:
 		pod, err := decodePod(value, ref.Source.Kind == SourceSecret)
 		if err == nil {
 			return pod, true
 		}
 
-		e.fault(ref, ref.Source.String()+" "+err.Error())
+		e.invalid(ref, err)
 	default:
 		return value, true
 	}

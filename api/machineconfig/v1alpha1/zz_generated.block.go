@@ -11,16 +11,14 @@ type BlockDiskSelector struct {
 }
 
 type BlockEncryptionKey struct {
-	// LUKS slot: 0, 1 and so on, each once. Never reuse one for another key; take a free one.
+	// LUKS slot: 0, 1 and so on. Must be unique; never reuse it for a new key.
 	// +optional
 	Slot *int64 `json:"slot,omitempty"`
 
-	// Refused: a passphrase must not stand in a document; use nodeID, kms or tpm.
 	// +optional
-	// +kubebuilder:validation:XValidation:rule="false",message="a passphrase must not stand in a document; use nodeID, kms or tpm",reason="FieldValueForbidden"
-	Static *RefusedObject `json:"static,omitempty" refused:"static: a passphrase must not stand in a document; use nodeID, kms or tpm"`
+	Static *BlockEncryptionKeyStatic `json:"static,omitempty"`
 
-	// Derived from the machine's UUID: no secret, only against lost disks.
+	// Derived from the machine UUID; not secret, protects lost disks only.
 	// +optional
 	NodeID *BlockEncryptionKeyNodeID `json:"nodeID,omitempty"`
 
@@ -46,6 +44,17 @@ type BlockEncryptionKeyKMS struct {
 type BlockEncryptionKeyNodeID struct {
 }
 
+type BlockEncryptionKeyStatic struct {
+	// Rejected: a credential; use passphraseSecretRef.
+	// +optional
+	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use passphraseSecretRef",reason="FieldValueForbidden"
+	Passphrase *RefusedValue `json:"passphrase,omitempty" refused:"passphrase: a credential; use passphraseSecretRef"`
+
+	// Secret key in this namespace.
+	// +optional
+	PassphraseSecretRef *SecretKeyReference `json:"passphraseSecretRef,omitempty" resolves:"passphrase"`
+}
+
 type BlockEncryptionKeyTPM struct {
 	// +optional
 	Options *BlockEncryptionKeyTPMOptions `json:"options,omitempty"`
@@ -61,11 +70,11 @@ type BlockEncryptionKeyTPMOptions struct {
 }
 
 type BlockEncryptionSpec struct {
-	// Required: luks2 is the only one.
+	// Required: must be luks2.
 	// +optional
 	Provider *BlockEncryptionProviderType `json:"provider,omitempty"`
 
-	// Required: one or more ways to unlock the volume, each in a LUKS slot of its own.
+	// Required: one or more ways to unlock the volume, one per LUKS slot.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	Keys []BlockEncryptionKey `json:"keys,omitzero"`
@@ -87,7 +96,7 @@ type BlockEncryptionSpec struct {
 	// +kubebuilder:validation:items:MaxLength=1024
 	Options []string `json:"options,omitzero"`
 
-	// Lets TRIM through to the disk. Since Talos 1.14.
+	// Passes TRIM to the disk. Since Talos 1.14.
 	// +optional
 	AllowDiscards *bool `json:"allowDiscards,omitempty"`
 }
@@ -124,7 +133,7 @@ type BlockFilesystemSpec struct {
 	// +optional
 	Type *BlockFilesystemType `json:"type,omitempty"`
 
-	// Turns project quotas on, for limits of local ephemeral storage.
+	// Enables project quotas for local ephemeral storage limits.
 	// +optional
 	ProjectQuotaSupport *bool `json:"projectQuotaSupport,omitempty"`
 
@@ -144,7 +153,7 @@ type BlockMountSpec struct {
 }
 
 type BlockProvisioningSpec struct {
-	// By disk.dev_path, serial, model, wwid, size or transport; a match with room is taken.
+	// By disk.dev_path, serial, model, wwid, size or transport; uses a match with space.
 	// +optional
 	DiskSelector *BlockDiskSelector `json:"diskSelector,omitempty"`
 
@@ -152,11 +161,11 @@ type BlockProvisioningSpec struct {
 	// +optional
 	Grow *bool `json:"grow,omitempty"`
 
-	// A disk with less room is not used. Such as 10GiB.
+	// Minimum free space on the disk, such as 10GiB.
 	// +optional
 	MinSize *BlockByteSize `json:"minSize,omitempty"`
 
-	// Such as 50GiB or 80%; left out: all there is. Negative: what is left free (Talos 1.13).
+	// 50GiB or 80%; default: all. Negative: space to leave free (Talos 1.13).
 	// +optional
 	MaxSize *BlockSize `json:"maxSize,omitempty"`
 }
@@ -210,12 +219,12 @@ type BlockVolumeSelector struct {
 }
 
 type BlockXFSSpec struct {
-	// Smallest allocation group that mkfs.xfs may make.
+	// Smallest allocation group that mkfs.xfs may create.
 	// +optional
 	MinAllocationGroupSize *BlockByteSize `json:"minAllocationGroupSize,omitempty"`
 }
 
-// Mounts a partition that exists already, at /var/mnt/<name>.
+// Mounts an existing partition, at /var/mnt/<name>.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/existingvolumeconfig
 type ExistingVolumeConfig struct {
 	// Name of the mount: /var/mnt/<name>.
@@ -271,13 +280,13 @@ type FilesystemTrimConfig struct {
 // Adds a volume without a filesystem.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/rawvolumeconfig
 type RawVolumeConfig struct {
-	// Name of the volume: a partition labelled r-<name>, without a filesystem.
+	// Name of the volume: a partition labeled r-<name>, without a filesystem.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
 	Name string `json:"name"`
 
-	// Which one disk the volume is made on, and how large.
+	// Disk and size of the volume.
 	// +optional
 	Provisioning *BlockProvisioningSpec `json:"provisioning,omitempty"`
 
@@ -288,7 +297,7 @@ type RawVolumeConfig struct {
 // Adds a volume for swap.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/swapvolumeconfig
 type SwapVolumeConfig struct {
-	// Name of the volume: a partition labelled s-<name>.
+	// Name of the volume: a partition labeled s-<name>.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
@@ -314,14 +323,14 @@ type UserVolumeConfig struct {
 	// +optional
 	VolumeType *BlockVolumeType `json:"volumeType,omitempty"`
 
-	// Which one disk the volume is made on, and how large. Not for a directory.
+	// Disk and size of the volume. Not for a directory.
 	// +optional
 	Provisioning *BlockProvisioningSpec `json:"provisioning,omitempty"`
 
 	// +optional
 	Filesystem *BlockFilesystemSpec `json:"filesystem,omitempty"`
 
-	// Encrypts the volume. A volume that exists already stays as it is.
+	// Encrypts the volume. Does not change an existing volume.
 	// +optional
 	Encryption *BlockEncryptionSpec `json:"encryption,omitempty"`
 
@@ -347,7 +356,7 @@ type VolumeConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Name string `json:"name"`
 
-	// Which one disk the volume is made on, and how large. Not for STATE.
+	// Disk and size of the volume. Not for STATE.
 	// +optional
 	Provisioning *BlockProvisioningSpec `json:"provisioning,omitempty"`
 
@@ -355,7 +364,7 @@ type VolumeConfig struct {
 	// +optional
 	Filesystem *BlockSystemVolumeFilesystemSpec `json:"filesystem,omitempty"`
 
-	// Encrypts the volume when it is made.
+	// Encrypts the volume when it is created.
 	// +optional
 	Encryption *BlockEncryptionSpec `json:"encryption,omitempty"`
 

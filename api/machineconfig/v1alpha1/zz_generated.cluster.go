@@ -4,7 +4,7 @@
 
 package v1alpha1
 
-// Sets the discovery service that cluster members find each other by (Talos 1.14).
+// Sets the discovery service for cluster members (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cluster/discoveryserviceconfig
 type DiscoveryServiceConfig struct {
 	// +required

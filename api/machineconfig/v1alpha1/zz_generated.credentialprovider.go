@@ -48,7 +48,7 @@ type CredentialProviderExecEnvVar struct {
 	// +optional
 	Value *string `json:"value,omitempty"`
 
-	// In place of value.
+	// Instead of value.
 	// +optional
 	ValueFrom *ValueSource `json:"valueFrom,omitempty" resolves:"value"`
 }

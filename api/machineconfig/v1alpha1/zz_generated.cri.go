@@ -7,7 +7,7 @@ package v1alpha1
 // Overrides the OCI runtime specification that containers start with (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/cribaseruntimespecconfig
 type CRIBaseRuntimeSpecConfig struct {
-	// Linux' part of the OCI runtime specification. Replaces what earlier layers set.
+	// Linux' part of the OCI runtime specification. Replaces earlier layers.
 	// +optional
 	Overrides *OCISpec `json:"overrides,omitempty"`
 }
@@ -26,7 +26,7 @@ type CRICustomizationConfig struct {
 	// +kubebuilder:validation:MaxLength=262144
 	Content *string `json:"content,omitempty"`
 
-	// In place of content.
+	// Instead of content.
 	// +optional
 	ContentFrom *ValueSource `json:"contentFrom,omitempty" resolves:"content"`
 }
@@ -45,7 +45,7 @@ type CRIRegistryEndpoint struct {
 	OverridePath *bool `json:"overridePath,omitempty"`
 }
 
-// Turns the image cache on the machine's disk on (Talos 1.14).
+// Enables the on-disk image cache (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/imagecacheconfig
 type ImageCacheConfig struct {
 	// +optional
@@ -65,30 +65,30 @@ type RegistryAuthConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Username *string `json:"username,omitempty"`
 
-	// Refused: a credential; use passwordSecretRef.
+	// Rejected: a credential; use passwordSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use passwordSecretRef",reason="FieldValueForbidden"
 	Password *RefusedValue `json:"password,omitempty" refused:"password: a credential; use passwordSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	PasswordSecretRef *SecretKeyReference `json:"passwordSecretRef,omitempty" resolves:"password"`
 
-	// Refused: a credential; use authSecretRef.
+	// Rejected: a credential; use authSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use authSecretRef",reason="FieldValueForbidden"
 	Auth *RefusedValue `json:"auth,omitempty" refused:"auth: a credential; use authSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	AuthSecretRef *SecretKeyReference `json:"authSecretRef,omitempty" resolves:"auth"`
 
-	// Refused: a credential; use identityTokenSecretRef.
+	// Rejected: a credential; use identityTokenSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use identityTokenSecretRef",reason="FieldValueForbidden"
 	IdentityToken *RefusedValue `json:"identityToken,omitempty" refused:"identityToken: a credential; use identityTokenSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	IdentityTokenSecretRef *SecretKeyReference `json:"identityTokenSecretRef,omitempty" resolves:"identityToken"`
 }
@@ -107,12 +107,12 @@ type RegistryMirrorConfig struct {
 	// +kubebuilder:validation:MaxItems=32
 	Endpoints []CRIRegistryEndpoint `json:"endpoints,omitzero"`
 
-	// Never asks the registry itself.
+	// Disables fallback to the registry.
 	// +optional
 	SkipFallback *bool `json:"skipFallback,omitempty"`
 }
 
-// Sets authorities and client certificate for a registry.
+// Sets the CAs and client certificate for a registry.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/registrytlsconfig
 type RegistryTLSConfig struct {
 	// Host that is contacted: a mirror's own, if there is one.

@@ -33,7 +33,7 @@ type ExtensionsConfigFile struct {
 	// +kubebuilder:validation:MaxLength=262144
 	Content *string `json:"content,omitempty"`
 
-	// In place of content.
+	// Instead of content.
 	// +optional
 	ContentFrom *ValueSource `json:"contentFrom,omitempty" resolves:"content"`
 

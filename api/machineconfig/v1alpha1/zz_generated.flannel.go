@@ -5,17 +5,17 @@
 package v1alpha1
 
 type FlannelBackend struct {
-	// Refused: use backendType.
+	// Rejected: use backendType.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="use backendType",reason="FieldValueForbidden"
 	Type *RefusedValue `json:"Type,omitempty" refused:"Type: use backendType"`
 
-	// Refused: use backendPort.
+	// Rejected: use backendPort.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="use backendPort",reason="FieldValueForbidden"
 	Port *RefusedNumber `json:"Port,omitempty" refused:"Port: use backendPort"`
 
-	// Refused: use backendMTU.
+	// Rejected: use backendMTU.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="use backendMTU",reason="FieldValueForbidden"
 	MTU *RefusedNumber `json:"MTU,omitempty" refused:"MTU: use backendMTU"`
@@ -48,12 +48,12 @@ type FlannelBackend struct {
 	// +optional
 	PersistentKeepaliveInterval *int32 `json:"PersistentKeepaliveInterval,omitempty"`
 
-	// Refused: a credential; use PSKSecretRef.
+	// Rejected: a credential; use PSKSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use PSKSecretRef",reason="FieldValueForbidden"
 	PSK *RefusedValue `json:"PSK,omitempty" refused:"PSK: a credential; use PSKSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	PSKSecretRef *SecretKeyReference `json:"PSKSecretRef,omitempty" resolves:"PSK"`
 
@@ -78,21 +78,21 @@ type FlannelBackend struct {
 	// +optional
 	SubnetRemoveCommand *string `json:"SubnetRemoveCommand,omitempty"`
 
-	// Refused: a credential; use AccessKeyIDSecretRef.
+	// Rejected: a credential; use AccessKeyIDSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use AccessKeyIDSecretRef",reason="FieldValueForbidden"
 	AccessKeyID *RefusedValue `json:"AccessKeyID,omitempty" refused:"AccessKeyID: a credential; use AccessKeyIDSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	AccessKeyIDSecretRef *SecretKeyReference `json:"AccessKeyIDSecretRef,omitempty" resolves:"AccessKeyID"`
 
-	// Refused: a credential; use AccessKeySecretSecretRef.
+	// Rejected: a credential; use AccessKeySecretSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use AccessKeySecretSecretRef",reason="FieldValueForbidden"
 	AccessKeySecret *RefusedValue `json:"AccessKeySecret,omitempty" refused:"AccessKeySecret: a credential; use AccessKeySecretSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	AccessKeySecretSecretRef *SecretKeyReference `json:"AccessKeySecretSecretRef,omitempty" resolves:"AccessKeySecret"`
 }

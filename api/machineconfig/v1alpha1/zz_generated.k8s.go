@@ -5,7 +5,7 @@
 package v1alpha1
 
 type K8sNodeIPConfig struct {
-	// Networks of the address; with ! before it, one that it is not in.
+	// Subnets to choose the address from; prefix with ! to exclude one.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -29,7 +29,7 @@ type KubeAPIServerConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Image *string `json:"image,omitempty"`
 
-	// Flags by name, without the dashes. Talos refuses those that it sets itself.
+	// Flags by name, without the dashes. Talos rejects flags that it manages.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	ExtraArgs map[string]MetaArgValue `json:"extraArgs,omitzero"`
@@ -61,7 +61,9 @@ type KubeAPIServerConfig struct {
 // Configures an admission plugin of the Kubernetes API server (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeadmissioncontrolconfig
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.configuration)||has(self.name)&&self.name in ['PodSecurity']",message="configuration: only PodSecurity can be configured here",reason="FieldValueForbidden"
+// +kubebuilder:validation:XValidation:rule="!has(self.configuration)||!has(self.configurationFrom)",message="set one of configuration and configurationFrom"
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.configuration)||has(self.name)&&self.name in ['PodSecurity']",message="configuration: only for PodSecurity; use configurationFrom",reason="FieldValueForbidden"
 type KubeAdmissionControlConfig struct {
 	// +required
 	// +kubebuilder:validation:MinLength=1
@@ -71,20 +73,24 @@ type KubeAdmissionControlConfig struct {
 	// Kubernetes' PodSecurityConfiguration, for the plugin PodSecurity.
 	// +optional
 	Configuration *AdmissionPluginConfiguration `json:"configuration,omitempty" by:"name" choices:"PodSecurity:kind=PodSecurityConfiguration,defaults,exemptions"`
+
+	// Any YAML or JSON object, instead of configuration.
+	// +optional
+	ConfigurationFrom *ValueSource `json:"configurationFrom,omitempty" resolves:"configuration" form:"object"`
 }
 
 // Sets what the Kubernetes API server writes to its audit log (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeauditpolicyconfig
 type KubeAuditPolicyConfig struct {
-	// Kubernetes' audit Policy. Replaces what earlier layers set.
+	// Kubernetes' audit Policy. Replaces earlier layers.
 	// +optional
 	Configuration *AuditPolicy `json:"configuration,omitempty"`
 }
 
-// Sets whom the Kubernetes API server takes tokens from, such as OIDC issuers (Talos 1.14).
+// Sets the authenticators of the Kubernetes API server, such as OIDC issuers (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeauthenticationconfig
 type KubeAuthenticationConfig struct {
-	// Kubernetes' AuthenticationConfiguration. Replaces what earlier layers set.
+	// Kubernetes' AuthenticationConfiguration. Replaces earlier layers.
 	// +optional
 	Configuration *APIServerAuthenticationConfiguration `json:"configuration,omitempty"`
 }
@@ -147,7 +153,7 @@ type KubeCoreDNSConfig struct {
 // Sets where the kubelet gets credentials for images from (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubecredentialproviderconfig
 type KubeCredentialProviderConfig struct {
-	// Kubernetes' CredentialProviderConfig. Replaces what earlier layers set.
+	// Kubernetes' CredentialProviderConfig. Replaces earlier layers.
 	// +optional
 	Configuration *CredentialProviderConfig `json:"configuration,omitempty"`
 }
@@ -206,7 +212,7 @@ type KubeFlannelCNIConfig struct {
 	KubeNetworkPoliciesEnabled *bool `json:"kubeNetworkPoliciesEnabled,omitempty"`
 }
 
-// Applies Kubernetes manifests that stand here (Talos 1.14).
+// Applies inline Kubernetes manifests (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeinlinemanifestconfig
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.manifest)||!has(self.manifestFrom)",message="set one of manifest and manifestFrom"
@@ -220,7 +226,7 @@ type KubeInlineManifestConfig struct {
 	// +kubebuilder:validation:MaxLength=1048576
 	Manifest *string `json:"manifest,omitempty"`
 
-	// In place of manifest.
+	// Instead of manifest.
 	// +optional
 	ManifestFrom *ValueSource `json:"manifestFrom,omitempty" resolves:"manifest"`
 }
@@ -232,12 +238,12 @@ type KubeNetworkConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	DNSDomain *string `json:"dnsDomain,omitempty"`
 
-	// Replaces what earlier layers set.
+	// Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	PodSubnets []MetaPrefix `json:"podSubnets,omitzero"`
 
-	// Replaces what earlier layers set.
+	// Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	ServiceSubnets []MetaPrefix `json:"serviceSubnets,omitzero"`
@@ -260,7 +266,7 @@ type KubeNodeConfig struct {
 	// +optional
 	RegisterWithFQDN *bool `json:"registerWithFQDN,omitempty"`
 
-	// Which of the machine's addresses the Node has.
+	// Selects the Node's IP addresses.
 	// +optional
 	NodeIP *K8sNodeIPConfig `json:"nodeIP,omitempty"`
 
@@ -283,7 +289,7 @@ type KubeNodeConfig struct {
 // Sets up the node-local load balancer for the Kubernetes API (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeprismconfig
 type KubePrismConfig struct {
-	// Port on localhost where any API server answers; 7445 is usual.
+	// Local port of the API server load balancer, usually 7445.
 	// +optional
 	Port *int64 `json:"port,omitempty"`
 
@@ -295,11 +301,11 @@ type KubePrismConfig struct {
 // Sets up kube-proxy (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeproxyconfig
 type KubeProxyConfig struct {
-	// false for a CNI that does it itself, such as Cilium.
+	// false for a CNI that replaces it, such as Cilium.
 	// +optional
 	Enabled *bool `json:"enabled,omitempty"`
 
-	// Follows from the Machine's version; leave it out.
+	// Derived from the Machine's version; omit it.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Image *string `json:"image,omitempty"`
@@ -313,7 +319,7 @@ type KubeProxyConfig struct {
 	// +optional
 	Config *KubeProxyConfiguration `json:"config,omitempty"`
 
-	// Flags by name, without the dashes. Talos refuses those that it sets itself.
+	// Flags by name, without the dashes. Talos rejects flags that it manages.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	ExtraArgs map[string]MetaArgValue `json:"extraArgs,omitzero"`
@@ -361,7 +367,7 @@ type KubeStaticPodConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Name string `json:"name"`
 
-	// Refused: whole pods are too large for the schema; use podFrom.
+	// Rejected: whole pods are too large for the schema; use podFrom.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="whole pods are too large for the schema; use podFrom",reason="FieldValueForbidden"
 	Pod *RefusedObject `json:"pod,omitempty" refused:"pod: whole pods are too large for the schema; use podFrom"`
@@ -388,7 +394,7 @@ type KubeTalosAPIAccessConfig struct {
 // Sets up the kubelet (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeletconfig
 type KubeletConfig struct {
-	// Follows from the Machine's version; leave it out.
+	// Derived from the Machine's version; omit it.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Image *string `json:"image,omitempty"`
@@ -397,18 +403,18 @@ type KubeletConfig struct {
 	// +optional
 	Config *KubeletConfiguration `json:"config,omitempty"`
 
-	// Flags by name, without the dashes. Talos refuses those that it sets itself.
+	// Flags by name, without the dashes. Talos rejects flags that it manages.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=256
 	ExtraArgs map[string]MetaArgValue `json:"extraArgs,omitzero"`
 
-	// Addresses of the cluster's DNS, if it is not the usual one.
+	// Overrides the cluster DNS addresses.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
 	ClusterDNS []string `json:"clusterDNS,omitzero"`
 
-	// Gives pods without a seccomp profile the runtime's.
+	// Defaults pods to the runtime's seccomp profile.
 	// +optional
 	DefaultRuntimeSeccompProfileEnabled *bool `json:"defaultRuntimeSeccompProfileEnabled,omitempty"`
 }

@@ -5,12 +5,12 @@
 package v1alpha1
 
 type KubeletConfiguration struct {
-	// Refused: Talos sets it; leave it out.
+	// Rejected: Talos sets it; leave it out.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it; leave it out",reason="FieldValueForbidden"
 	APIVersion *RefusedValue `json:"apiVersion,omitempty" refused:"apiVersion: Talos sets it; leave it out"`
 
-	// Refused: Talos sets it; leave it out.
+	// Rejected: Talos sets it; leave it out.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it; leave it out",reason="FieldValueForbidden"
 	Kind *RefusedValue `json:"kind,omitempty" refused:"kind: Talos sets it; leave it out"`
@@ -18,7 +18,7 @@ type KubeletConfiguration struct {
 	// +optional
 	EnableServer *bool `json:"enableServer,omitempty"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	StaticPodPath *RefusedValue `json:"staticPodPath,omitempty" refused:"staticPodPath: Talos sets it"`
@@ -35,12 +35,12 @@ type KubeletConfiguration struct {
 	// +optional
 	HTTPCheckFrequency *KubeDuration `json:"httpCheckFrequency,omitempty"`
 
-	// Refused: Talos serves static pods there; use KubeStaticPodConfig.
+	// Rejected: Talos serves static pods there; use KubeStaticPodConfig.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos serves static pods there; use KubeStaticPodConfig",reason="FieldValueForbidden"
 	StaticPodURL *RefusedValue `json:"staticPodURL,omitempty" refused:"staticPodURL: Talos serves static pods there; use KubeStaticPodConfig"`
 
-	// Refused: Talos serves static pods; use KubeStaticPodConfig.
+	// Rejected: Talos serves static pods; use KubeStaticPodConfig.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos serves static pods; use KubeStaticPodConfig",reason="FieldValueForbidden"
 	StaticPodURLHeader *RefusedObject `json:"staticPodURLHeader,omitempty" refused:"staticPodURLHeader: Talos serves static pods; use KubeStaticPodConfig"`
@@ -48,7 +48,7 @@ type KubeletConfiguration struct {
 	// +optional
 	Address *string `json:"address,omitempty"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	Port *RefusedNumber `json:"port,omitempty" refused:"port: Talos sets it"`
@@ -71,7 +71,7 @@ type KubeletConfiguration struct {
 	// +optional
 	TLSMinVersion *string `json:"tlsMinVersion,omitempty"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	RotateCertificates *RefusedFlag `json:"rotateCertificates,omitempty" refused:"rotateCertificates: Talos sets it"`
@@ -79,12 +79,12 @@ type KubeletConfiguration struct {
 	// +optional
 	ServerTLSBootstrap *bool `json:"serverTLSBootstrap,omitempty"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	Authentication *RefusedObject `json:"authentication,omitempty" refused:"authentication: Talos sets it"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	Authorization *RefusedObject `json:"authorization,omitempty" refused:"authorization: Talos sets it"`
@@ -155,17 +155,17 @@ type KubeletConfiguration struct {
 	// +optional
 	VolumeStatsAggPeriod *KubeDuration `json:"volumeStatsAggPeriod,omitempty"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	KubeletCgroups *RefusedValue `json:"kubeletCgroups,omitempty" refused:"kubeletCgroups: Talos sets it"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	SystemCgroups *RefusedValue `json:"systemCgroups,omitempty" refused:"systemCgroups: Talos sets it"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	CgroupRoot *RefusedValue `json:"cgroupRoot,omitempty" refused:"cgroupRoot: Talos sets it"`
@@ -218,7 +218,7 @@ type KubeletConfiguration struct {
 	// +optional
 	PodPidsLimit *int64 `json:"podPidsLimit,omitempty"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	ResolvConf *RefusedValue `json:"resolvConf,omitempty" refused:"resolvConf: Talos sets it"`
@@ -280,7 +280,7 @@ type KubeletConfiguration struct {
 	// +optional
 	EnableControllerAttachDetach *bool `json:"enableControllerAttachDetach,omitempty"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	ProtectKernelDefaults *RefusedFlag `json:"protectKernelDefaults,omitempty" refused:"protectKernelDefaults: Talos sets it"`
@@ -381,7 +381,7 @@ type KubeletConfiguration struct {
 	// +optional
 	EnableDebugFlagsHandler *bool `json:"enableDebugFlagsHandler,omitempty"`
 
-	// Refused: Talos sets it.
+	// Rejected: Talos sets it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="Talos sets it",reason="FieldValueForbidden"
 	SeccompDefault *RefusedFlag `json:"seccompDefault,omitempty" refused:"seccompDefault: Talos sets it"`

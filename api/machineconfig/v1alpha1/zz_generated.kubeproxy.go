@@ -55,7 +55,7 @@ type KubeProxyConfiguration struct {
 	// +optional
 	Nftables *KubeProxyNFTablesConfiguration `json:"nftables,omitempty"`
 
-	// Refused: for Windows only.
+	// Rejected: for Windows only.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="for Windows only",reason="FieldValueForbidden"
 	Winkernel *RefusedObject `json:"winkernel,omitempty" refused:"winkernel: for Windows only"`
@@ -84,7 +84,7 @@ type KubeProxyConfiguration struct {
 	// +optional
 	PortRange *string `json:"portRange,omitempty"`
 
-	// Refused: for Windows only.
+	// Rejected: for Windows only.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="for Windows only",reason="FieldValueForbidden"
 	WindowsRunAsService *RefusedFlag `json:"windowsRunAsService,omitempty" refused:"windowsRunAsService: for Windows only"`

@@ -114,12 +114,12 @@ type KubeSchedulerExtenderTLSConfig struct {
 	// +optional
 	CertData []byte `json:"certData,omitzero"`
 
-	// Refused: a credential; use keyDataSecretRef, or keyFile.
+	// Rejected: a credential; use keyDataSecretRef, or keyFile.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use keyDataSecretRef, or keyFile",reason="FieldValueForbidden"
 	KeyData *RefusedValue `json:"keyData,omitempty" refused:"keyData: a credential; use keyDataSecretRef, or keyFile"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	KeyDataSecretRef *SecretKeyReference `json:"keyDataSecretRef,omitempty" resolves:"keyData" form:"bytes"`
 
@@ -190,7 +190,7 @@ type KubeSchedulerPluginArgs struct {
 	Shape []KubeSchedulerUtilizationShapePoint `json:"shape,omitzero"`
 }
 
-// +kubebuilder:validation:XValidation:rule="!has(self.args)||has(self.name)&&self.name in ['DefaultPreemption','DynamicResources','InterPodAffinity','NodeAffinity','NodeResourcesBalancedAllocation','NodeResourcesFit','PodTopologySpread','VolumeBinding']&&[self.name].all(n,[self.args].all(c,(n in ['DefaultPreemption']||!(has(c.minCandidateNodesPercentage)||has(c.minCandidateNodesAbsolute)||has(c.kind)&&c.kind=='DefaultPreemptionArgs'))&&(n in ['DynamicResources']||!(has(c.filterTimeout)||has(c.bindingTimeout)||has(c.kind)&&c.kind=='DynamicResourcesArgs'))&&(n in ['InterPodAffinity']||!(has(c.hardPodAffinityWeight)||has(c.ignorePreferredTermsOfExistingPods)||has(c.kind)&&c.kind=='InterPodAffinityArgs'))&&(n in ['NodeAffinity']||!(has(c.addedAffinity)||has(c.kind)&&c.kind=='NodeAffinityArgs'))&&(n in ['NodeResourcesBalancedAllocation']||!(has(c.resources)||has(c.kind)&&c.kind=='NodeResourcesBalancedAllocationArgs'))&&(n in ['NodeResourcesFit']||!(has(c.ignoredResources)||has(c.ignoredResourceGroups)||has(c.scoringStrategy)||has(c.kind)&&c.kind=='NodeResourcesFitArgs'))&&(n in ['PodTopologySpread']||!(has(c.defaultConstraints)||has(c.defaultingType)||has(c.kind)&&c.kind=='PodTopologySpreadArgs'))&&(n in ['VolumeBinding']||!(has(c.bindTimeoutSeconds)||has(c.shape)||has(c.kind)&&c.kind=='VolumeBindingArgs'))))",message="args: each of the plugins in Kubernetes' tree has its own typed args; another plugin has none here",reason="FieldValueForbidden"
+// +kubebuilder:validation:XValidation:rule="!has(self.args)||has(self.name)&&self.name in ['DefaultPreemption','DynamicResources','InterPodAffinity','NodeAffinity','NodeResourcesBalancedAllocation','NodeResourcesFit','PodTopologySpread','VolumeBinding']&&[self.name].all(n,[self.args].all(c,(n in ['DefaultPreemption']||!(has(c.minCandidateNodesPercentage)||has(c.minCandidateNodesAbsolute)||has(c.kind)&&c.kind=='DefaultPreemptionArgs'))&&(n in ['DynamicResources']||!(has(c.filterTimeout)||has(c.bindingTimeout)||has(c.kind)&&c.kind=='DynamicResourcesArgs'))&&(n in ['InterPodAffinity']||!(has(c.hardPodAffinityWeight)||has(c.ignorePreferredTermsOfExistingPods)||has(c.kind)&&c.kind=='InterPodAffinityArgs'))&&(n in ['NodeAffinity']||!(has(c.addedAffinity)||has(c.kind)&&c.kind=='NodeAffinityArgs'))&&(n in ['NodeResourcesBalancedAllocation']||!(has(c.resources)||has(c.kind)&&c.kind=='NodeResourcesBalancedAllocationArgs'))&&(n in ['NodeResourcesFit']||!(has(c.ignoredResources)||has(c.ignoredResourceGroups)||has(c.scoringStrategy)||has(c.kind)&&c.kind=='NodeResourcesFitArgs'))&&(n in ['PodTopologySpread']||!(has(c.defaultConstraints)||has(c.defaultingType)||has(c.kind)&&c.kind=='PodTopologySpreadArgs'))&&(n in ['VolumeBinding']||!(has(c.bindTimeoutSeconds)||has(c.shape)||has(c.kind)&&c.kind=='VolumeBindingArgs'))))",message="args: supported for in-tree plugins only, and must match the plugin",reason="FieldValueForbidden"
 type KubeSchedulerPluginConfig struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63

@@ -9,12 +9,12 @@ type MetaCertificateAndKey struct {
 	// +kubebuilder:validation:MaxLength=65536
 	Cert *string `json:"cert,omitempty"`
 
-	// Refused: a credential; use keySecretRef.
+	// Rejected: a credential; use keySecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use keySecretRef",reason="FieldValueForbidden"
 	Key *RefusedValue `json:"key,omitempty" refused:"key: a credential; use keySecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	KeySecretRef *SecretKeyReference `json:"keySecretRef,omitempty" resolves:"key"`
 }

@@ -27,7 +27,7 @@ type BGPInstanceConfig struct {
 	// +optional
 	RouteSource *MetaAddr `json:"routeSource,omitempty"`
 
-	// Replaces what earlier layers set.
+	// Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -44,12 +44,12 @@ type BGPInstanceConfig struct {
 	// +optional
 	InstallRoutes *bool `json:"installRoutes,omitempty"`
 
-	// Replaces what earlier layers set.
+	// Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	ImportRoutes []NetworkBGPImportRoute `json:"importRoutes,omitzero"`
 
-	// Replaces what earlier layers set.
+	// Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	Neighbors []NetworkBGPNeighborConfig `json:"neighbors,omitzero"`
@@ -91,7 +91,7 @@ type BondConfig struct {
 	// +optional
 	BondMode *NethelpersBondMode `json:"bondMode,omitempty"`
 
-	// Checks the links every so many milliseconds; 0 never. 100 is usual.
+	// Link check interval in milliseconds, usually 100; 0 disables it.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=4294967295
@@ -110,7 +110,7 @@ type BondConfig struct {
 	// +optional
 	UseCarrier *bool `json:"useCarrier,omitempty"`
 
-	// What spreads traffic over the links, with balance-xor, 802.3ad and balance-tlb.
+	// Transmit hash policy for balance-xor, 802.3ad and balance-tlb.
 	// +optional
 	XmitHashPolicy *NethelpersBondXmitHashPolicy `json:"xmitHashPolicy,omitempty"`
 
@@ -133,7 +133,7 @@ type BondConfig struct {
 	// +optional
 	ARPAllTargets *NethelpersARPAllTargets `json:"arpAllTargets,omitempty"`
 
-	// How often the partner is to send: slow (30 s) or fast (1 s). 802.3ad only.
+	// LACPDU rate of the partner: slow (30 s) or fast (1 s). 802.3ad only.
 	// +optional
 	LacpRate *NethelpersLACPRate `json:"lacpRate,omitempty"`
 
@@ -266,7 +266,7 @@ type BridgeConfig struct {
 	Multicast *bool `json:"multicast,omitempty"`
 }
 
-// Asks for IPv4 addresses by DHCP on a link.
+// Requests IPv4 addresses by DHCP on a link.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/dhcpv4config
 type DHCPv4Config struct {
 	// +required
@@ -293,7 +293,7 @@ type DHCPv4Config struct {
 	DuidRaw *NethelpersHardwareAddr `json:"duidRaw,omitempty"`
 }
 
-// Asks for IPv6 addresses by DHCP on a link.
+// Requests IPv6 addresses by DHCP on a link.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/dhcpv6config
 type DHCPv6Config struct {
 	// +required
@@ -382,17 +382,17 @@ type HCloudVIPConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Link *string `json:"link,omitempty"`
 
-	// Refused: a credential; use apiTokenSecretRef.
+	// Rejected: a credential; use apiTokenSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use apiTokenSecretRef",reason="FieldValueForbidden"
 	APIToken *RefusedValue `json:"apiToken,omitempty" refused:"apiToken: a credential; use apiTokenSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	APITokenSecretRef *SecretKeyReference `json:"apiTokenSecretRef,omitempty" resolves:"apiToken"`
 }
 
-// Has the network count as up only while a URL answers (Talos 1.14).
+// Marks the network as up only while a URL answers (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/httpprobeconfig
 type HTTPProbeConfig struct {
 	// +required
@@ -416,7 +416,7 @@ type HTTPProbeConfig struct {
 // Sets the hostname, or how Talos derives one.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/hostnameconfig
 type HostnameConfig struct {
-	// Quote "off" in YAML: unquoted it is a boolean. Not together with hostname.
+	// Quote "off" in YAML: unquoted it is a boolean. Conflicts with hostname.
 	// +optional
 	Auto *NethelpersAutoHostnameKind `json:"auto,omitempty"`
 
@@ -473,10 +473,10 @@ type Layer2VIPConfig struct {
 	Link *string `json:"link,omitempty"`
 }
 
-// Gives a link that a selector finds a name of its own.
+// Assigns an alias to the link that a selector matches.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/linkaliasconfig
 type LinkAliasConfig struct {
-	// The name by which other documents call the link.
+	// Alias that other documents use for the link.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
@@ -516,7 +516,7 @@ type LinkConfig struct {
 }
 
 type NetworkAddressConfig struct {
-	// With its prefix length, such as 192.0.2.11/24.
+	// In CIDR form, such as 192.0.2.11/24.
 	// +optional
 	Address *NetipPrefix `json:"address,omitempty"`
 
@@ -590,7 +590,7 @@ type NetworkBridgeVLANConfig struct {
 // Sets what the ingress firewall does with packets that no rule matches.
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/networkdefaultactionconfig
 type NetworkDefaultActionConfig struct {
-	// block needs rules for all that must get in: Talos API 50000, kubelet, etcd.
+	// block needs rules for all required traffic: Talos API 50000, kubelet, etcd.
 	// +optional
 	Ingress *NethelpersDefaultAction `json:"ingress,omitempty"`
 }
@@ -675,11 +675,11 @@ type NetworkHostDNSConfig struct {
 }
 
 type NetworkIngressRule struct {
-	// A network that is let in.
+	// An allowed subnet.
 	// +optional
 	Subnet *NetipPrefix `json:"subnet,omitempty"`
 
-	// A part of it that is not.
+	// An excluded part of it.
 	// +optional
 	Except *MetaPrefix `json:"except,omitempty"`
 }
@@ -734,11 +734,11 @@ type NetworkPTPConfig struct {
 }
 
 type NetworkRouteConfig struct {
-	// Such as 10.0.0.0/8. Left out: the default route.
+	// A CIDR. Omit for the default route.
 	// +optional
 	Destination *MetaPrefix `json:"destination,omitempty"`
 
-	// Left out: the destination is on the link.
+	// Omit for an on-link route.
 	// +optional
 	Gateway *MetaAddr `json:"gateway,omitempty"`
 
@@ -772,14 +772,14 @@ type NetworkRuleConfig struct {
 	// +optional
 	PortSelector *NetworkRulePortSelector `json:"portSelector,omitempty"`
 
-	// Who is let in. Replaces what earlier layers set.
+	// Allowed sources. Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	Ingress []NetworkIngressRule `json:"ingress,omitzero"`
 }
 
 type NetworkRulePortSelector struct {
-	// Numbers, or ranges such as 30000-32767. Replaces what earlier layers set.
+	// Numbers, or ranges such as 30000-32767. Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	Ports []NetworkPortRange `json:"ports,omitzero"`
@@ -789,7 +789,7 @@ type NetworkRulePortSelector struct {
 }
 
 type NetworkSearchDomainsConfig struct {
-	// Replaces what earlier layers set.
+	// Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -829,12 +829,12 @@ type NetworkWireguardPeer struct {
 	// +kubebuilder:validation:MaxLength=1024
 	PublicKey *string `json:"publicKey,omitempty"`
 
-	// Refused: a credential; use presharedKeySecretRef.
+	// Rejected: a credential; use presharedKeySecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use presharedKeySecretRef",reason="FieldValueForbidden"
 	PresharedKey *RefusedValue `json:"presharedKey,omitempty" refused:"presharedKey: a credential; use presharedKeySecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	PresharedKeySecretRef *SecretKeyReference `json:"presharedKeySecretRef,omitempty" resolves:"presharedKey"`
 
@@ -844,7 +844,7 @@ type NetworkWireguardPeer struct {
 	// +optional
 	PersistentKeepaliveInterval *TimeDuration `json:"persistentKeepaliveInterval,omitempty"`
 
-	// Networks behind the peer: what it may send, and what is sent to it.
+	// Networks behind the peer: allowed sources and routed destinations.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	AllowedIPs []MetaPrefix `json:"allowedIPs,omitzero"`
@@ -918,7 +918,7 @@ type StaticHostConfig struct {
 	Hostnames []string `json:"hostnames,omitzero"`
 }
 
-// Has the network count as up only while a TCP endpoint answers (Talos 1.13).
+// Marks the network as up only while a TCP endpoint answers (Talos 1.13).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/tcpprobeconfig
 type TCPProbeConfig struct {
 	// +required
@@ -1078,12 +1078,12 @@ type WireguardConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Name string `json:"name"`
 
-	// Refused: a credential; use privateKeySecretRef.
+	// Rejected: a credential; use privateKeySecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use privateKeySecretRef",reason="FieldValueForbidden"
 	PrivateKey *RefusedValue `json:"privateKey,omitempty" refused:"privateKey: a credential; use privateKeySecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	PrivateKeySecretRef *SecretKeyReference `json:"privateKeySecretRef,omitempty" resolves:"privateKey"`
 

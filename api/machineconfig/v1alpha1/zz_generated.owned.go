@@ -6,12 +6,12 @@ package v1alpha1
 
 // deniedKinds are the kinds of Talos that no patch may hold, by Talos' name.
 var deniedKinds = map[string]DeniedKind{
-	"DiscoveryIdentityConfig":  {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "nothing, or a bundle of your own as the cluster's Secret"},
-	"KubeAPIServerCAConfig":    {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "TalosClusterConfig.spec.acceptedCAsSecretRef for further authorities"},
-	"KubeAggregatorCAConfig":   {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "TalosClusterConfig.spec.acceptedCAsSecretRef for further authorities"},
+	"DiscoveryIdentityConfig":  {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "the generated bundle, or your own in TalosClusterConfig.spec.secretsRef"},
+	"KubeAPIServerCAConfig":    {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "TalosClusterConfig.spec.acceptedCAsSecretRef for additional CAs"},
+	"KubeAggregatorCAConfig":   {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "TalosClusterConfig.spec.acceptedCAsSecretRef for additional CAs"},
 	"KubeClusterConfig":        {Owner: OwnerCluster, Reason: "name and endpoint of the cluster come from the Cluster object", Instead: "name and spec.controlPlaneEndpoint of the Cluster"},
-	"KubeEtcdEncryptionConfig": {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "nothing, or a bundle of your own as the cluster's Secret"},
-	"KubeServiceAccountConfig": {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "nothing, or a bundle of your own as the cluster's Secret"},
+	"KubeEtcdEncryptionConfig": {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "the generated bundle, or your own in TalosClusterConfig.spec.secretsRef"},
+	"KubeServiceAccountConfig": {Owner: OwnerSecretsBundle, Reason: "secret material and identity of the cluster; the secrets bundle owns it", Instead: "the generated bundle, or your own in TalosClusterConfig.spec.secretsRef"},
 	"SideroLinkConfig":         {Owner: OwnerAnotherManager, Reason: "hands the machine to another manager, and its URL carries a join token", Instead: "EventSinkConfig and KmsgLogConfig to send events and logs elsewhere"},
 }
 

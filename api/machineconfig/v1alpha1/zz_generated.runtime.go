@@ -34,7 +34,7 @@ type EtcFileConfig struct {
 	// +kubebuilder:validation:MaxLength=262144
 	Contents *string `json:"contents,omitempty"`
 
-	// In place of contents.
+	// Instead of contents.
 	// +optional
 	ContentsFrom *ValueSource `json:"contentsFrom,omitempty" resolves:"contents"`
 }
@@ -99,7 +99,7 @@ type RuntimeDiskSelectorSpec struct {
 }
 
 type RuntimeInstallerSpec struct {
-	// Follows from the Talos version; leave it out.
+	// Derived from the Talos version; omit it.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Image *string `json:"image,omitempty"`

@@ -31,7 +31,7 @@ type BlockEncryptionProviderType string
 // +kubebuilder:validation:Enum="none";"xfs";"ext4";"virtiofs";"btrfs"
 type BlockFilesystemType string
 
-// A size, or a share of the disk such as 50%. Negative: what is left free (Talos 1.13).
+// A size, or a share of the disk such as 50%. Negative: space to leave free (Talos 1.13).
 // +kubebuilder:validation:MaxLength=32
 // +kubebuilder:validation:Pattern=`^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$`
 type BlockSize string
@@ -150,7 +150,7 @@ type MetaAddr string
 // +kubebuilder:validation:Pattern=`^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$`
 type MetaAddrPort string
 
-// A list, for one value too; several repeat the flag (Talos 1.14).
+// Always a list; more items repeat the flag (Talos 1.14).
 // +kubebuilder:validation:MaxItems=128
 // +kubebuilder:validation:items:MaxLength=4096
 type MetaArgValue []string
@@ -171,7 +171,7 @@ type MetaPrefix string
 // A URL without user and password.
 // +kubebuilder:validation:MinLength=1
 // +kubebuilder:validation:MaxLength=1024
-// +kubebuilder:validation:XValidation:rule="!self.contains('@')",message="a user or password must not stand in a URL here; any other @ is written %40",reason="FieldValueForbidden"
+// +kubebuilder:validation:XValidation:rule="!self.contains('@')",message="the URL must not contain credentials; write any other @ as %40",reason="FieldValueForbidden"
 type MetaURL string
 
 // +kubebuilder:validation:Enum="off";"on"
@@ -313,7 +313,7 @@ type OCIMemoryPolicyModeType string
 
 // +kubebuilder:validation:MinLength=1
 // +kubebuilder:validation:MaxLength=1024
-// +kubebuilder:validation:XValidation:rule="!self.contains('@')",message="a user or password must not stand in a URL here; any other @ is written %40",reason="FieldValueForbidden"
+// +kubebuilder:validation:XValidation:rule="!self.contains('@')",message="the URL must not contain credentials; write any other @ as %40",reason="FieldValueForbidden"
 type PlainURL string
 
 // +kubebuilder:validation:XIntOrString
@@ -414,7 +414,7 @@ type V1alpha1DiskSize string
 // A URL without user and password.
 // +kubebuilder:validation:MinLength=1
 // +kubebuilder:validation:MaxLength=1024
-// +kubebuilder:validation:XValidation:rule="!self.contains('@')",message="a user or password must not stand in a URL here; any other @ is written %40",reason="FieldValueForbidden"
+// +kubebuilder:validation:XValidation:rule="!self.contains('@')",message="the URL must not contain credentials; write any other @ as %40",reason="FieldValueForbidden"
 type V1alpha1Endpoint string
 
 // File permissions; the octal 0644 is 420.

@@ -29,7 +29,7 @@ type LVMLogicalVolumeConfig struct {
 	Provisioning *StorageLVMLogicalVolumeProvisioningSpec `json:"provisioning,omitempty"`
 }
 
-// Makes an LVM volume group of disks (Talos 1.14).
+// Creates an LVM volume group of disks (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/storage/lvmvolumegroupconfig
 type LVMVolumeGroupConfig struct {
 	// +required
@@ -41,7 +41,7 @@ type LVMVolumeGroupConfig struct {
 	Provisioning *StorageProvisioningSpec `json:"provisioning,omitempty"`
 }
 
-// Makes a RAID array of disks (Talos 1.14).
+// Creates a RAID array of disks (Talos 1.14).
 // See https://docs.siderolabs.com/talos/v1.14/reference/configuration/storage/raidarrayconfig
 type RAIDArrayConfig struct {
 	// +required

@@ -156,19 +156,19 @@ type Document struct {
 	// +optional
 	ContainerConfig *ContainerConfig `json:"containerConfig,omitempty"`
 
-	// Asks for IPv4 addresses by DHCP on a link.
+	// Requests IPv4 addresses by DHCP on a link.
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/dhcpv4config
 	// +unionMember
 	// +optional
 	DHCPv4Config *DHCPv4Config `json:"dhcpv4Config,omitempty"`
 
-	// Asks for IPv6 addresses by DHCP on a link.
+	// Requests IPv6 addresses by DHCP on a link.
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/dhcpv6config
 	// +unionMember
 	// +optional
 	DHCPv6Config *DHCPv6Config `json:"dhcpv6Config,omitempty"`
 
-	// Sets the discovery service that cluster members find each other by (Talos 1.14).
+	// Sets the discovery service for cluster members (Talos 1.14).
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cluster/discoveryserviceconfig
 	// +unionMember
 	// +optional
@@ -204,7 +204,7 @@ type Document struct {
 	// +optional
 	EventSinkConfig *EventSinkConfig `json:"eventSinkConfig,omitempty"`
 
-	// Mounts a partition that exists already, at /var/mnt/<name>.
+	// Mounts an existing partition, at /var/mnt/<name>.
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/existingvolumeconfig
 	// +unionMember
 	// +optional
@@ -240,7 +240,7 @@ type Document struct {
 	// +optional
 	HCloudVIPConfig *HCloudVIPConfig `json:"hcloudVIPConfig,omitempty"`
 
-	// Has the network count as up only while a URL answers (Talos 1.14).
+	// Marks the network as up only while a URL answers (Talos 1.14).
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/httpprobeconfig
 	// +unionMember
 	// +optional
@@ -252,7 +252,7 @@ type Document struct {
 	// +optional
 	HostnameConfig *HostnameConfig `json:"hostnameConfig,omitempty"`
 
-	// Turns the image cache on the machine's disk on (Talos 1.14).
+	// Enables the on-disk image cache (Talos 1.14).
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/imagecacheconfig
 	// +unionMember
 	// +optional
@@ -294,7 +294,7 @@ type Document struct {
 	// +optional
 	KubeAuditPolicyConfig *KubeAuditPolicyConfig `json:"kubeAuditPolicyConfig,omitempty"`
 
-	// Sets whom the Kubernetes API server takes tokens from, such as OIDC issuers (Talos 1.14).
+	// Sets the authenticators of the Kubernetes API server, such as OIDC issuers (Talos 1.14).
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeauthenticationconfig
 	// +unionMember
 	// +optional
@@ -336,7 +336,7 @@ type Document struct {
 	// +optional
 	KubeFlannelCNIConfig *KubeFlannelCNIConfig `json:"kubeFlannelCNIConfig,omitempty"`
 
-	// Applies Kubernetes manifests that stand here (Talos 1.14).
+	// Applies inline Kubernetes manifests (Talos 1.14).
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeinlinemanifestconfig
 	// +unionMember
 	// +optional
@@ -408,7 +408,7 @@ type Document struct {
 	// +optional
 	LVMLogicalVolumeConfig *LVMLogicalVolumeConfig `json:"lvmLogicalVolumeConfig,omitempty"`
 
-	// Makes an LVM volume group of disks (Talos 1.14).
+	// Creates an LVM volume group of disks (Talos 1.14).
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/storage/lvmvolumegroupconfig
 	// +unionMember
 	// +optional
@@ -420,7 +420,7 @@ type Document struct {
 	// +optional
 	Layer2VIPConfig *Layer2VIPConfig `json:"layer2VIPConfig,omitempty"`
 
-	// Gives a link that a selector finds a name of its own.
+	// Assigns an alias to the link that a selector matches.
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/linkaliasconfig
 	// +unionMember
 	// +optional
@@ -456,7 +456,7 @@ type Document struct {
 	// +optional
 	PCIDriverRebindConfig *PCIDriverRebindConfig `json:"pciDriverRebindConfig,omitempty"`
 
-	// Makes a RAID array of disks (Talos 1.14).
+	// Creates a RAID array of disks (Talos 1.14).
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/storage/raidarrayconfig
 	// +unionMember
 	// +optional
@@ -480,7 +480,7 @@ type Document struct {
 	// +optional
 	RegistryMirrorConfig *RegistryMirrorConfig `json:"registryMirrorConfig,omitempty"`
 
-	// Sets authorities and client certificate for a registry.
+	// Sets the CAs and client certificate for a registry.
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/registrytlsconfig
 	// +unionMember
 	// +optional
@@ -528,7 +528,7 @@ type Document struct {
 	// +optional
 	SysfsConfig *SysfsConfig `json:"sysfsConfig,omitempty"`
 
-	// Has the network count as up only while a TCP endpoint answers (Talos 1.13).
+	// Marks the network as up only while a TCP endpoint answers (Talos 1.13).
 	// See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/tcpprobeconfig
 	// +unionMember
 	// +optional

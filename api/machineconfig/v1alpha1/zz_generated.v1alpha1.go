@@ -54,7 +54,7 @@ type V1alpha1APIServerConfig struct {
 	// +kubebuilder:validation:MaxItems=128
 	AdmissionControl []V1alpha1AdmissionPluginConfig `json:"admissionControl,omitzero"`
 
-	// Kubernetes' audit Policy. Replaces what earlier layers set.
+	// Kubernetes' audit Policy. Replaces earlier layers.
 	// +optional
 	AuditPolicy *AuditPolicy `json:"auditPolicy,omitempty"`
 
@@ -71,7 +71,9 @@ type V1alpha1AdminKubeconfigConfig struct {
 	CertLifetime *TimeDuration `json:"certLifetime,omitempty"`
 }
 
-// +kubebuilder:validation:XValidation:rule="!has(self.configuration)||has(self.name)&&self.name in ['PodSecurity']",message="configuration: only PodSecurity can be configured here",reason="FieldValueForbidden"
+// +kubebuilder:validation:XValidation:rule="!has(self.configuration)||!has(self.configurationFrom)",message="set one of configuration and configurationFrom"
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.configuration)||has(self.name)&&self.name in ['PodSecurity']",message="configuration: only for PodSecurity; use configurationFrom",reason="FieldValueForbidden"
 type V1alpha1AdmissionPluginConfig struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
@@ -80,6 +82,10 @@ type V1alpha1AdmissionPluginConfig struct {
 	// Kubernetes' PodSecurityConfiguration, for the plugin PodSecurity.
 	// +optional
 	Configuration *AdmissionPluginConfiguration `json:"configuration,omitempty" by:"name" choices:"PodSecurity:kind=PodSecurityConfiguration,defaults,exemptions"`
+
+	// Any YAML or JSON object, instead of configuration.
+	// +optional
+	ConfigurationFrom *ValueSource `json:"configurationFrom,omitempty" resolves:"configuration" form:"object"`
 }
 
 type V1alpha1AuthorizationConfigAuthorizerConfig struct {
@@ -264,12 +270,12 @@ type V1alpha1CNIConfig struct {
 }
 
 type V1alpha1ClusterConfig struct {
-	// Refused: identity of the cluster; it comes from the secrets bundle.
+	// Rejected: identity of the cluster; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="identity of the cluster; it comes from the secrets bundle",reason="FieldValueForbidden"
 	ID *RefusedValue `json:"id,omitempty" refused:"cluster.id: identity of the cluster; it comes from the secrets bundle"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	Secret *RefusedValue `json:"secret,omitempty" refused:"cluster.secret: cluster secret; it comes from the secrets bundle"`
@@ -277,7 +283,7 @@ type V1alpha1ClusterConfig struct {
 	// +optional
 	ControlPlane *V1alpha1ControlPlaneConfig `json:"controlPlane,omitempty"`
 
-	// Refused: follows from the Cluster object.
+	// Rejected: follows from the Cluster object.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="follows from the Cluster object",reason="FieldValueForbidden"
 	ClusterName *RefusedValue `json:"clusterName,omitempty" refused:"cluster.clusterName: follows from the Cluster object"`
@@ -285,37 +291,37 @@ type V1alpha1ClusterConfig struct {
 	// +optional
 	Network *V1alpha1ClusterNetworkConfig `json:"network,omitempty"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	Token *RefusedValue `json:"token,omitempty" refused:"cluster.token: cluster secret; it comes from the secrets bundle"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	AescbcEncryptionSecret *RefusedValue `json:"aescbcEncryptionSecret,omitempty" refused:"cluster.aescbcEncryptionSecret: cluster secret; it comes from the secrets bundle"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	SecretboxEncryptionSecret *RefusedValue `json:"secretboxEncryptionSecret,omitempty" refused:"cluster.secretboxEncryptionSecret: cluster secret; it comes from the secrets bundle"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	CA *RefusedObject `json:"ca,omitempty" refused:"cluster.ca: cluster secret; it comes from the secrets bundle"`
 
-	// Refused: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef.
+	// Rejected: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef",reason="FieldValueForbidden"
 	AcceptedCAs []RefusedObject `json:"acceptedCAs,omitzero" refused:"cluster.acceptedCAs: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	AggregatorCA *RefusedObject `json:"aggregatorCA,omitempty" refused:"cluster.aggregatorCA: cluster secret; it comes from the secrets bundle"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	ServiceAccount *RefusedObject `json:"serviceAccount,omitempty" refused:"cluster.serviceAccount: cluster secret; it comes from the secrets bundle"`
@@ -390,7 +396,7 @@ type V1alpha1ClusterInlineManifest struct {
 	// +kubebuilder:validation:MaxLength=1048576
 	Contents *string `json:"contents,omitempty"`
 
-	// In place of contents.
+	// Instead of contents.
 	// +optional
 	ContentsFrom *ValueSource `json:"contentsFrom,omitempty" resolves:"contents"`
 }
@@ -403,13 +409,13 @@ type V1alpha1ClusterNetworkConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	DNSDomain *string `json:"dnsDomain,omitempty"`
 
-	// Replaces what earlier layers set.
+	// Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
 	PodSubnets []string `json:"podSubnets,omitzero"`
 
-	// Replaces what earlier layers set.
+	// Replaces earlier layers.
 	// +optional
 	// +kubebuilder:validation:MaxItems=128
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -417,7 +423,7 @@ type V1alpha1ClusterNetworkConfig struct {
 }
 
 type V1alpha1ControlPlaneConfig struct {
-	// Refused: follows from the Cluster object.
+	// Rejected: follows from the Cluster object.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="follows from the Cluster object",reason="FieldValueForbidden"
 	Endpoint *RefusedObject `json:"endpoint,omitempty" refused:"cluster.controlPlane.endpoint: follows from the Cluster object"`
@@ -547,12 +553,12 @@ type V1alpha1DeviceVIPConfig struct {
 }
 
 type V1alpha1DeviceWireguardConfig struct {
-	// Refused: a credential; use privateKeySecretRef.
+	// Rejected: a credential; use privateKeySecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use privateKeySecretRef",reason="FieldValueForbidden"
 	PrivateKey *RefusedValue `json:"privateKey,omitempty" refused:"privateKey: a credential; use privateKeySecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	PrivateKeySecretRef *SecretKeyReference `json:"privateKeySecretRef,omitempty" resolves:"privateKey"`
 
@@ -630,10 +636,8 @@ type V1alpha1EncryptionConfig struct {
 }
 
 type V1alpha1EncryptionKey struct {
-	// Refused: a passphrase must not stand in a document; use nodeID, kms or tpm.
 	// +optional
-	// +kubebuilder:validation:XValidation:rule="false",message="a passphrase must not stand in a document; use nodeID, kms or tpm",reason="FieldValueForbidden"
-	Static *RefusedObject `json:"static,omitempty" refused:"static: a passphrase must not stand in a document; use nodeID, kms or tpm"`
+	Static *V1alpha1EncryptionKeyStatic `json:"static,omitempty"`
 
 	// +optional
 	NodeID *V1alpha1EncryptionKeyNodeID `json:"nodeID,omitempty"`
@@ -657,6 +661,17 @@ type V1alpha1EncryptionKeyKMS struct {
 type V1alpha1EncryptionKeyNodeID struct {
 }
 
+type V1alpha1EncryptionKeyStatic struct {
+	// Rejected: a credential; use passphraseSecretRef.
+	// +optional
+	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use passphraseSecretRef",reason="FieldValueForbidden"
+	Passphrase *RefusedValue `json:"passphrase,omitempty" refused:"passphrase: a credential; use passphraseSecretRef"`
+
+	// Secret key in this namespace.
+	// +optional
+	PassphraseSecretRef *SecretKeyReference `json:"passphraseSecretRef,omitempty" resolves:"passphrase"`
+}
+
 type V1alpha1EncryptionKeyTPM struct {
 	// +optional
 	CheckSecurebootStatusOnEnroll *bool `json:"checkSecurebootStatusOnEnroll,omitempty"`
@@ -667,7 +682,7 @@ type V1alpha1EtcdConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Image *string `json:"image,omitempty"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	CA *RefusedObject `json:"ca,omitempty" refused:"cluster.etcd.ca: cluster secret; it comes from the secrets bundle"`
@@ -1011,22 +1026,22 @@ type V1alpha1LoggingDestination struct {
 }
 
 type V1alpha1MachineConfig struct {
-	// Refused: follows from the Machine's role.
+	// Rejected: follows from the Machine's role.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="follows from the Machine's role",reason="FieldValueForbidden"
 	Type *RefusedValue `json:"type,omitempty" refused:"machine.type: follows from the Machine's role"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	Token *RefusedValue `json:"token,omitempty" refused:"machine.token: cluster secret; it comes from the secrets bundle"`
 
-	// Refused: cluster secret; it comes from the secrets bundle.
+	// Rejected: cluster secret; it comes from the secrets bundle.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="cluster secret; it comes from the secrets bundle",reason="FieldValueForbidden"
 	CA *RefusedObject `json:"ca,omitempty" refused:"machine.ca: cluster secret; it comes from the secrets bundle"`
 
-	// Refused: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef.
+	// Rejected: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef",reason="FieldValueForbidden"
 	AcceptedCAs []RefusedObject `json:"acceptedCAs,omitzero" refused:"machine.acceptedCAs: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef"`
@@ -1042,7 +1057,7 @@ type V1alpha1MachineConfig struct {
 	// +optional
 	Kubelet *V1alpha1KubeletConfig `json:"kubelet,omitempty"`
 
-	// Refused: whole pods are too large for the schema; use podsFrom.
+	// Rejected: whole pods are too large for the schema; use podsFrom.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="whole pods are too large for the schema; use podsFrom",reason="FieldValueForbidden"
 	Pods []RefusedObject `json:"pods,omitzero" refused:"pods: whole pods are too large for the schema; use podsFrom"`
@@ -1154,7 +1169,7 @@ type V1alpha1MachineFile struct {
 	// +kubebuilder:validation:MaxLength=262144
 	Content *string `json:"content,omitempty"`
 
-	// In place of content.
+	// Instead of content.
 	// +optional
 	ContentFrom *ValueSource `json:"contentFrom,omitempty" resolves:"content"`
 
@@ -1294,30 +1309,30 @@ type V1alpha1RegistryAuthConfig struct {
 	// +kubebuilder:validation:MaxLength=1024
 	Username *string `json:"username,omitempty"`
 
-	// Refused: a credential; use passwordSecretRef.
+	// Rejected: a credential; use passwordSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use passwordSecretRef, or TalosClusterConfig.spec.registries[].authSecretRef",reason="FieldValueForbidden"
 	Password *RefusedValue `json:"password,omitempty" refused:"password: a credential; use passwordSecretRef, or TalosClusterConfig.spec.registries[].authSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	PasswordSecretRef *SecretKeyReference `json:"passwordSecretRef,omitempty" resolves:"password"`
 
-	// Refused: a credential; use authSecretRef.
+	// Rejected: a credential; use authSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use authSecretRef, or TalosClusterConfig.spec.registries[].authSecretRef",reason="FieldValueForbidden"
 	Auth *RefusedValue `json:"auth,omitempty" refused:"auth: a credential; use authSecretRef, or TalosClusterConfig.spec.registries[].authSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	AuthSecretRef *SecretKeyReference `json:"authSecretRef,omitempty" resolves:"auth"`
 
-	// Refused: a credential; use identityTokenSecretRef.
+	// Rejected: a credential; use identityTokenSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use identityTokenSecretRef, or TalosClusterConfig.spec.registries[].authSecretRef",reason="FieldValueForbidden"
 	IdentityToken *RefusedValue `json:"identityToken,omitempty" refused:"identityToken: a credential; use identityTokenSecretRef, or TalosClusterConfig.spec.registries[].authSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	IdentityTokenSecretRef *SecretKeyReference `json:"identityTokenSecretRef,omitempty" resolves:"identityToken"`
 }
@@ -1466,23 +1481,23 @@ type V1alpha1UdevConfig struct {
 }
 
 type V1alpha1VIPEquinixMetalConfig struct {
-	// Refused: a credential; use apiTokenSecretRef.
+	// Rejected: a credential; use apiTokenSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use apiTokenSecretRef",reason="FieldValueForbidden"
 	APIToken *RefusedValue `json:"apiToken,omitempty" refused:"apiToken: a credential; use apiTokenSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	APITokenSecretRef *SecretKeyReference `json:"apiTokenSecretRef,omitempty" resolves:"apiToken"`
 }
 
 type V1alpha1VIPHCloudConfig struct {
-	// Refused: a credential; use apiTokenSecretRef.
+	// Rejected: a credential; use apiTokenSecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use apiTokenSecretRef",reason="FieldValueForbidden"
 	APIToken *RefusedValue `json:"apiToken,omitempty" refused:"apiToken: a credential; use apiTokenSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	APITokenSecretRef *SecretKeyReference `json:"apiTokenSecretRef,omitempty" resolves:"apiToken"`
 }

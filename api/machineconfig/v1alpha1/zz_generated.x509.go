@@ -9,12 +9,12 @@ type X509PEMEncodedCertificateAndKey struct {
 	// +kubebuilder:validation:MaxLength=65536
 	Crt []byte `json:"crt,omitzero"`
 
-	// Refused: a credential; use keySecretRef.
+	// Rejected: a credential; use keySecretRef.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="false",message="a credential; use keySecretRef, or TalosClusterConfig.spec.registries[].tls.clientCertificateSecretRef",reason="FieldValueForbidden"
 	Key *RefusedValue `json:"key,omitempty" refused:"key: a credential; use keySecretRef, or TalosClusterConfig.spec.registries[].tls.clientCertificateSecretRef"`
 
-	// A key of a Secret of this namespace.
+	// Secret key in this namespace.
 	// +optional
 	KeySecretRef *SecretKeyReference `json:"keySecretRef,omitempty" resolves:"key" form:"bytes"`
 }

@@ -156,3 +156,25 @@ spec:
 		return secret.Labels
 	}).Should(HaveKey(moveLabel))
 }
+
+// The allow annotation takes effect although it does not change the patch's generation.
+func TestAllowAnnotationUnblocksRendering(t *testing.T) {
+	w := newWorld(t)
+	w.bundle()
+	w.cluster()
+	w.create(clusterConfigYAML)
+	w.create(`
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata: {name: etcd}
+spec: {layer: Cluster, clusterName: c, documents: [{kind: Config, config: {cluster: {etcd: {extraArgs: {brand-new: ["1"]}}}}}]}
+`)
+	w.patchSays("etcd", "Valid", "True", "Valid")
+	w.machine("cp-1", controlPlane, "")
+	w.patchSays("etcd", "Valid", "False", bootstrapv1.TalosConfigPatchInvalidReason, ContainSubstring("[rule: etcd-config]"))
+
+	patch := &bootstrapv1.TalosConfigPatch{}
+	w.change(patch, "etcd", func() { metav1.SetMetaDataAnnotation(&patch.ObjectMeta, bootstrapv1.AllowAnnotation, "etcd-config") })
+	w.ready("cp-1")
+	w.patchSays("etcd", "Valid", "True", "Valid")
+}

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
@@ -76,7 +77,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&bootstrapv1.TalosConfig{}, r.enqueue(r.forCarrier), clustersecrets.CarrierChanged()).
 		Watches(&corev1.Secret{}, r.enqueue(r.forCarrier), clustersecrets.CarrierChanged()).
 		Watches(&bootstrapv1.TalosClusterConfig{}, r.enqueue(r.forClusterConfig), contentChanged()).
-		Watches(&bootstrapv1.TalosConfigPatch{}, r.enqueue(r.forPatch), contentChanged()).
+		Watches(&bootstrapv1.TalosConfigPatch{}, r.enqueue(r.forPatch), predicate.Or(contentChanged(), predicate.AnnotationChangedPredicate{})).
 		Watches(&bootstrapv1.TalosStorage{}, r.enqueue(r.forStorage), contentChanged()).
 		WatchesRawSource(metadata(machineconfig.KindSecret, r.forSecretMetadata)).
 		WatchesRawSource(metadata(machineconfig.KindConfigMap, r.forConfigMapMetadata)).

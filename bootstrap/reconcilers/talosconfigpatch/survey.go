@@ -47,7 +47,7 @@ func (s *survey) lasts(settle time.Duration) time.Duration {
 func (s *survey) has(patch *bootstrapv1.TalosConfigPatch) bool {
 	found, ok := s.patches[patch.Name]
 
-	return ok && found.parsed.Object().UID == patch.UID && found.parsed.Object().Generation == patch.Generation
+	return ok && inputs.PatchVersion(found.parsed.Object()) == inputs.PatchVersion(patch)
 }
 
 // findings is what is known of a patch on all machines that it applies to.

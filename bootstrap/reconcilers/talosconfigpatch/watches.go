@@ -51,7 +51,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&bootstrapv1.TalosConfigPatch{}, builder.WithPredicates(reporting.Own())).
-		Watches(&bootstrapv1.TalosConfigPatch{}, all, predicate.GenerationChangedPredicate{}).
+		Watches(&bootstrapv1.TalosConfigPatch{}, all, predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})).
 		Watches(&bootstrapv1.TalosConfig{}, all, configChanged()).
 		Watches(&bootstrapv1.TalosClusterConfig{}, all, predicate.GenerationChangedPredicate{}).
 		Watches(&bootstrapv1.TalosStorage{}, all, predicate.GenerationChangedPredicate{}).

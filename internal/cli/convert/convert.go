@@ -4,17 +4,17 @@ package convert
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
-	"strconv"
+	"strings"
 
-	"go.yaml.in/yaml/v4"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 const (
@@ -64,6 +64,10 @@ type Options struct {
 
 	// Secrets says that a Secret may be made. Without, documents with credentials are refused.
 	Secrets bool
+	// Allow lists the rules whose errors become warnings. It is stored in the patch's allow annotation.
+	Allow []rules.ID
+	// Contract is the config contract that a complete machine config is compared with. If it is zero, it is derived from the config.
+	Contract version.Contract
 }
 
 // Result is a conversion.
@@ -76,6 +80,14 @@ type Result struct {
 
 	// Comments tells that the documents had comments, which are lost.
 	Comments bool
+	// ConfigMap holds the admission plugin configurations that have no typed form. It is nil if there are none.
+	ConfigMap *corev1.ConfigMap
+	// Cluster holds the values that belong on the Cluster and were left out of the patch.
+	Cluster clusterv1.Cluster
+	// Whole is set if the input contained a complete machine config.
+	Whole *Whole
+	// Warnings are probable mistakes. Notes describe what to configure outside the patch.
+	Warnings, Notes []Fault
 
 	documents []*source
 	deletions []removal
@@ -83,7 +95,7 @@ type Result struct {
 
 // Convert turns documents into a patch, in their order. The error is an *Error, which has everything that is wrong.
 func Convert(documents []Document, options Options) (*Result, error) {
-	c := &converter{options: options, secret: newVault(options)}
+	c := &converter{options: options, secret: newVault(options), out: &Result{}}
 
 	size := 0
 	for i := range documents {
@@ -91,7 +103,7 @@ func Convert(documents []Document, options Options) (*Result, error) {
 	}
 
 	if size > maxInput {
-		return nil, &Error{[]Fault{{Message: fmt.Sprintf("the documents have more than %d MiB: no patch can be that large", maxInput>>20)}}}
+		return nil, &Error{[]Fault{{Message: fmt.Sprintf("the documents have more than %d MiB: no patch can be that large; %s", maxInput>>20, largeManifestAdvice)}}}
 	}
 
 	filled := 0
@@ -106,13 +118,15 @@ func Convert(documents []Document, options Options) (*Result, error) {
 		return nil, &Error{[]Fault{{Message: fmt.Sprintf("there are %d documents, and a TalosConfigPatch holds 128, with as many deletions: convert them in several parts", filled)}}}
 	}
 
-	for i := range documents {
-		if c.add(&documents[i]); c.values > maxValues {
-			break
-		}
+	sources := c.parse(documents)
+
+	c.reduceWholeConfig(sources)
+
+	for _, s := range sources {
+		c.add(s)
 	}
 
-	if len(c.sources) == 0 && len(c.faults) == 0 {
+	if len(sources) == 0 && len(c.faults) == 0 {
 		c.faults = append(c.faults, Fault{Message: "there is no Talos document among the files"})
 	}
 
@@ -127,6 +141,7 @@ func Convert(documents []Document, options Options) (*Result, error) {
 
 // converter is one run of Convert.
 type converter struct {
+	out       *Result
 	options   Options
 	sources   []*source
 	removals  []removal
@@ -140,87 +155,42 @@ type converter struct {
 	values int
 }
 
+// parse reads the YAML of each non-empty document.
+func (c *converter) parse(documents []Document) []*source {
+	var sources []*source
+
+	for _, document := range documents {
+		s := &source{place: Place{File: document.File, Index: document.Index, Line: 1}, data: document.Data, policy: rules.Policy{Allowed: c.options.Allow}}
+		parsed := s.parse(document.Data)
+		c.comments = c.comments || s.comments || document.Commented
+
+		if parsed && s.root == nil {
+			continue
+		}
+
+		s.done = !parsed || !c.measure(s)
+		if sources = append(sources, s); c.values > maxValues {
+			break
+		}
+	}
+
+	return sources
+}
+
 // add converts one document.
-func (c *converter) add(document *Document) {
-	s := &source{place: Place{File: document.File, Index: document.Index, Line: 1}}
-
-	if !s.parse(document.Data) {
-		c.faults = append(c.faults, s.faults...)
-
-		return
-	}
-
-	c.comments = c.comments || s.comments || document.Commented
-
-	if s.root == nil {
-		return
-	}
-
+func (c *converter) add(s *source) {
 	c.sources = append(c.sources, s)
 
-	if !c.measure(s) {
-		c.faults = append(c.faults, s.inOrder()...)
-
-		return
+	if !s.done {
+		c.takeClusterValues(s)
 	}
 
-	if s.load(document.Data) {
+	if !s.done && s.load() {
 		c.convert(s)
 	}
 
 	c.faults = append(c.faults, s.inOrder()...)
-}
-
-// measure counts the values of a document. It is false, with a fault, for what no patch can hold.
-func (c *converter) measure(s *source) bool {
-	var count func(node *yaml.Node, pointer string, line int) bool
-
-	count = func(node *yaml.Node, pointer string, line int) bool {
-		step := 1
-
-		switch node.Kind {
-		case yaml.MappingNode:
-			step = 2
-		case yaml.SequenceNode:
-		default:
-			c.values++
-
-			return true
-		}
-
-		if entries := len(node.Content) / step; entries > maxEntries {
-			s.fault(pointer, line, fmt.Sprintf("has %d entries, and no list or map of a TalosConfigPatch can have more than %d", entries, maxEntries))
-
-			return false
-		}
-
-		for i := 0; i < len(node.Content); i += step {
-			below, value := strconv.Itoa(i), node.Content[i]
-			if step == 2 {
-				below, value = merge.EscapePointer(value.Value), node.Content[i+1]
-			}
-
-			if !count(value, pointer+"/"+below, node.Content[i].Line) {
-				return false
-			}
-		}
-
-		return true
-	}
-
-	s.id = headOf(s.root)
-
-	if !count(s.root, "", 0) {
-		return false
-	}
-
-	if c.values > maxValues {
-		s.fault("", 0, fmt.Sprintf("with this document there are more than %d values, too many for one patch: convert the documents in several parts", maxValues))
-
-		return false
-	}
-
-	return true
+	c.out.Warnings = append(c.out.Warnings, s.warnings...)
 }
 
 // convert makes what the patch holds of a document that Talos takes.
@@ -243,6 +213,10 @@ func (c *converter) convert(s *source) {
 
 	s.order = len(c.sources)
 
+	for _, found := range rules.UnfilledVariables(s.document, true) {
+		s.report(found)
+	}
+
 	if made, ok := s.typed(c.secret); ok {
 		c.documents = append(c.documents, made)
 		c.written = append(c.written, s)
@@ -250,13 +224,21 @@ func (c *converter) convert(s *source) {
 }
 
 func (c *converter) result() (*Result, error) {
-	result := &Result{
-		Patch: &bootstrapv1.TalosConfigPatch{
-			TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfigPatch"},
-			ObjectMeta: metav1.ObjectMeta{Name: c.options.Name, Namespace: c.options.Namespace},
-			Spec:       bootstrapv1.TalosConfigPatchSpec{Layer: c.options.Layer, Role: c.options.Role, Documents: c.documents},
-		},
-		Secret: c.secret.object(), Comments: c.comments, documents: c.written,
+	result := c.out
+	result.Patch = &bootstrapv1.TalosConfigPatch{
+		TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfigPatch"},
+		ObjectMeta: metav1.ObjectMeta{Name: c.options.Name, Namespace: c.options.Namespace},
+		Spec:       bootstrapv1.TalosConfigPatchSpec{Layer: c.options.Layer, Role: c.options.Role, Documents: c.documents},
+	}
+	result.Secret, result.ConfigMap, result.Comments, result.documents = c.secret.object(), c.secret.configMap(), c.comments, c.written
+
+	if len(c.options.Allow) > 0 {
+		ids := make([]string, len(c.options.Allow))
+		for i, id := range c.options.Allow {
+			ids[i] = string(id)
+		}
+
+		result.Patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: strings.Join(ids, ",")}
 	}
 
 	// Said twice it is the same deletion.
@@ -270,28 +252,18 @@ func (c *converter) result() (*Result, error) {
 		}
 	}
 
-	if len(c.documents)+len(c.removals) == 0 {
+	if result.Empty() && len(result.Notes) == 0 {
 		return nil, &Error{[]Fault{{Place: c.sources[0].place, Message: "the documents set nothing and delete nothing"}}}
 	}
 
 	return result, result.checkSize()
 }
 
-func (r *Result) checkSize() error {
-	for what, object := range map[string]any{"patch": r.Patch, "Secret": r.Secret} {
-		data, err := json.Marshal(object)
-		if err != nil {
-			return &Error{[]Fault{{Message: fmt.Sprintf("the %s cannot be encoded", what)}}}
-		}
+// Empty reports whether nothing is left for the patch, because the input had only defaults and values that belong on the Cluster.
+func (r *Result) Empty() bool { return len(r.Patch.Spec.Documents)+len(r.Patch.Spec.Deletions) == 0 }
 
-		if len(data) > maxObject {
-			return &Error{[]Fault{{Message: fmt.Sprintf("the %s would have %d KiB, and %d KiB are safe for the API server: convert the documents in several parts",
-				what, len(data)>>10, maxObject>>10)}}}
-		}
-	}
-
-	return nil
-}
+const largeManifestAdvice = "a whole machine config must fit in a Secret of 1 MiB, so install large manifests from a URL " +
+	"(cluster.extraManifests, KubeExternalManifestConfig) or with a ClusterResourceSet"
 
 // checkOrder finds deletions of what a document sets afterwards: in Talos a document's deletions come before its own settings
 // and those of the documents after it, in a TalosConfigPatch after all documents.

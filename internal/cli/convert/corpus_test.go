@@ -92,7 +92,7 @@ func (s sample) convert(secrets string) (code int, out, told string) {
 func TestCorpus(t *testing.T) {
 	t.Parallel()
 
-	for sort, check := range map[string]func(*testing.T, sample){"good": checkGood, "wrong": checkWrong} {
+	for sort, check := range map[string]func(*testing.T, sample){"good": checkGood, "warned": checkWarned, "wrong": checkWrong} {
 		files := glob(t, sort)
 		if len(files) == 0 {
 			t.Errorf("there are no files in %s", sort)
@@ -209,6 +209,24 @@ func checkWrong(t *testing.T, s sample) {
 	if _, err := os.Stat(secrets); !os.IsNotExist(err) {
 		t.Error("a Secret is written")
 	}
+
+	checkMessages(t, s, told)
+}
+
+// checkWarned is for input that converts with a warning or a note.
+func checkWarned(t *testing.T, s sample) {
+	t.Helper()
+
+	code, _, told := s.convert(filepath.Join(t.TempDir(), "secret.yaml"))
+	if code != cli.ExitFine {
+		t.Errorf("got exit status %d", code)
+	}
+
+	checkMessages(t, s, told)
+}
+
+func checkMessages(t *testing.T, s sample, told string) {
+	t.Helper()
 
 	if strings.Contains(told, planted) {
 		t.Errorf("a secret is shown:\n%s", told)

@@ -11,12 +11,12 @@ var faulty = map[string]string{
 		"cluster:\n  id: a\n  clusterName: a\n  secret: hunter2\n  controlPlane: {endpoint: 'https://hunter2:6443'}\n  etcd: {ca: {crt: aHVudGVyMg==, key: aHVudGVyMg==}}\n",
 	"documents that belong to the cluster": head("KubeEtcdEncryptionConfig", "config: {a: hunter2}\n---\n") + head("KubeAPIServerCAConfig", "---\n") +
 		head("KubeClusterConfig", "endpoint: https://a\n---\n") + head("SideroLinkConfig", "apiUrl: https://a?jointoken=hunter2\n---\n") + head("DiscoveryIdentityConfig", "$patch: delete\n"),
-	"a passphrase":                  head("VolumeConfig", "name: STATE\nencryption: {provider: luks2, keys: [{slot: 0, static: {passphrase: hunter2}}]}\n"),
-	"a login in a URL":              head("RegistryMirrorConfig", "name: docker.io\nendpoints: [{url: 'https://user:hunter2@mirror.example.com'}]\n"),
-	"a masked value":                "machine:\n  registries: {}\n  sysctls: {a: '********'}\n",
-	"an empty credential":           head("WireguardConfig", "name: wg0\nprivateKey: ''\n"),
-	"without a file for secrets":    head("WireguardConfig", "name: wg0\nprivateKey: hunter2\npeers: [{presharedKey: hunter3}]\n"),
-	"many mistakes in one document": "machine:\n  kubelt: {}\n  install: {disk: [a], wipe: maybe}\n  network:\n    interfaces: [{interface: eth0, mtu: big}, {iface: eth1}]\n  token: hunter2\n",
+	"a passphrase with a line break": head("VolumeConfig", "name: STATE\nencryption: {provider: luks2, keys: [{slot: 0, static: {passphrase: \"hunter2\\n\"}}]}\n"),
+	"a login in a URL":               head("RegistryMirrorConfig", "name: docker.io\nendpoints: [{url: 'https://user:hunter2@mirror.example.com'}]\n"),
+	"a masked value":                 "machine:\n  registries: {}\n  sysctls: {a: '********'}\n",
+	"an empty credential":            head("WireguardConfig", "name: wg0\nprivateKey: ''\n"),
+	"without a file for secrets":     head("WireguardConfig", "name: wg0\nprivateKey: hunter2\npeers: [{presharedKey: hunter3}]\n"),
+	"many mistakes in one document":  "machine:\n  kubelt: {}\n  install: {disk: [a], wipe: maybe}\n  network:\n    interfaces: [{interface: eth0, mtu: big}, {iface: eth1}]\n  token: hunter2\n",
 
 	"a JSON patch":                       "- op: replace\n  path: /machine/network/hostname\n  value: hunter2\n",
 	"a JSON patch that removes":          `[{"op": "remove", "path": "/cluster/apiServer/admissionControl/0"}]`,

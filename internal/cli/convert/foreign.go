@@ -15,8 +15,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -62,6 +62,8 @@ func foreignObject(root *yaml.Node, kind, apiVersion string) string {
 	case grouped && strings.HasSuffix(group, "cluster.x-k8s.io") && strings.HasPrefix(kind, "Talos"):
 		return fmt.Sprintf("is a %s of another provider (%s): convert takes the Talos documents that are in its patches: put each entry of its strategicPatches "+
 			"into a file as a document of its own", kind, group)
+	case apiVersion == "" && slices.Contains([]string{"Cluster", "ControlPlane", "Workers", "Machine"}, kind):
+		return "is part of an Omni cluster template: convert the Talos documents under patches (each inline block or file) instead"
 	case apiVersion == "v1" && kind == "Config":
 		return "is a kubeconfig: convert takes Talos documents"
 	case grouped || apiVersion == "v1" || isManifest(root, kind):
@@ -192,8 +194,8 @@ func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
 		}
 	}
 
-	if tokens := tokensOf(detail.Pointer); len(tokens) > 0 && strings.HasPrefix(detail.Err.Error(), "unknown field") && !strings.Contains(detail.Err.Error(), "did you mean") {
-		return fieldHint(id, tokens)
+	if unknown, ok := errors.AsType[*merge.UnknownFieldError](detail.Err); ok && unknown.Suggestion == "" && detail.Pointer != "" {
+		return fieldHint(id, tokensOf(detail.Pointer))
 	}
 
 	if detail.Pointer != "" || detail.ID.Kind != "" || root.Kind != yaml.MappingNode || textOf(root, "apiVersion") != "" {
@@ -249,7 +251,7 @@ func wrapsDocuments(node *yaml.Node) bool {
 
 // fieldHint finds a field by its name one step below where it stands, or where the legacy document's field of that name went.
 func fieldHint(id merge.ID, tokens []string) string {
-	if write := machineconfig.MovedField(id.Kind, tokens); write != "" {
+	if write := rules.MovedField(id.Kind, tokens); write != "" {
 		return "; in this config format it is " + write
 	}
 

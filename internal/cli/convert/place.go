@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -82,7 +82,12 @@ func (r *Result) OldForms(contract version.Contract) []Fault {
 	for _, s := range r.documents {
 		first := len(old)
 
-		for _, form := range machineconfig.OldForms(contract, s.document) {
+		for _, form := range rules.OldForms(contract, s.document) {
+			// The patch uses the legacy form on purpose if it deletes the document.
+			if slices.ContainsFunc(r.deletions, func(d removal) bool { return d.id.Kind == form.Kind && d.made.Path == "" }) {
+				continue
+			}
+
 			old = append(old, Fault{Place: s.at(form.Pointer), Message: fmt.Sprintf("is the older form: config contract %s has it as %s", contract, form.Write)})
 		}
 

@@ -4,35 +4,33 @@ package convert
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	kjson "sigs.k8s.io/json"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
-// unknownPodField is how the decoder of pods tells a field that there is not.
-var unknownPodField = regexp.MustCompile(`unknown field "([^"]+)"`)
-
-// aboutField says of the field that a user wrote what is said of the Secret's key that its content has gone to.
+// aboutField describes an invalid reference in terms of the field that the user wrote, not the key that its value moved to.
 func aboutField(fault machineconfigv1alpha1.ReferenceFault) string {
-	message, aboutValue := strings.CutPrefix(fault.Message, fault.Reference.Source.String()+" ")
-	if !aboutValue {
-		return "cannot come from a Secret: " + message
+	if fault.Err == nil {
+		return "cannot come from a Secret: " + fault.Message
 	}
 
-	match := unknownPodField.FindStringSubmatch(message)
-	if match == nil {
+	message := fault.Err.Error()
+
+	unknown, ok := errors.AsType[kjson.FieldError](fault.Err)
+	if !ok {
 		return message
 	}
 
-	if near := podField(match[1]); near != "" {
+	if near := podField(unknown.FieldPath()); near != "" {
 		message += fmt.Sprintf("; did you mean %s?", near)
 	}
 

@@ -3,6 +3,7 @@
 package convert
 
 import (
+	"path"
 	"reflect"
 	"slices"
 	"strconv"
@@ -22,6 +23,10 @@ func (w *walker) refer(out map[string]any, reference, plain reflect.StructField,
 	name, _, _ := strings.Cut(reference.Tag.Get("json"), ",")
 	refused := machineconfigv1alpha1.Refusal(plain) != ""
 
+	if _, form, _ := machineconfigv1alpha1.Resolves(reference); form == machineconfigv1alpha1.FormObject {
+		return w.referPlugin(out, name, node, pointer)
+	}
+
 	switch t := reference.Type; {
 	case t.Kind() == reflect.Map:
 		return w.referEntries(out, name, plain, node, pointer)
@@ -35,7 +40,7 @@ func (w *walker) refer(out map[string]any, reference, plain reflect.StructField,
 		}
 
 		out[name] = items
-	case !refused && w.plain[pointer] == nil:
+	case !refused && w.plain[pointer] == nil && !w.named[pointer]:
 		return false
 	default:
 		moved, ok := w.move(node, reference, pointer)
@@ -50,6 +55,32 @@ func (w *walker) refer(out map[string]any, reference, plain reflect.StructField,
 	}
 
 	w.forget(pointer)
+
+	return true
+}
+
+// referPlugin moves the configuration of an admission plugin into the ConfigMap, or into the Secret if it contains a credential. It
+// returns false for PodSecurity, which has a typed form.
+func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, pointer string) bool {
+	if plugin := find(w.s.root, path.Join(pointer, "../name")); plugin == nil || plugin.Value == "PodSecurity" {
+		return false
+	}
+
+	data, err := yamlsyntax.Marshal(freeForm(node))
+	if err != nil {
+		w.s.fault(pointer, node.Line, "cannot be written as YAML")
+
+		return true
+	}
+
+	credentials := len(w.plain)
+
+	if w.forget(pointer); len(w.plain) == credentials {
+		key := store(w.secret.public, w.s.id, pointer, string(data))
+		out[name] = map[string]any{"configMapKeyRef": map[string]any{"name": w.secret.name, "key": key}}
+	} else if moved, ok := w.put(string(data), node.Line, pointer); ok {
+		out[name] = map[string]any{"secretKeyRef": moved}
+	}
 
 	return true
 }
@@ -123,7 +154,7 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 		}
 
 		text = decoded
-	case machineconfigv1alpha1.FormPod:
+	case machineconfigv1alpha1.FormPod, machineconfigv1alpha1.FormObject:
 		data, err := yamlsyntax.Marshal(freeForm(node))
 		if err != nil {
 			w.s.fault(pointer, node.Line, "cannot be written as YAML")
@@ -136,6 +167,12 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 
 	if !isValueSource(reference.Type) && reference.Type.Kind() == reflect.Pointer {
 		text = machineconfigv1alpha1.Credential(text)
+		if text != node.Value && path.Base(pointer) == "passphrase" {
+			w.s.fault(pointer, node.Line, "ends with a line break, which a Secret reference drops, so existing volumes would not unlock: use a passphrase without one")
+
+			return nil, false
+		}
+
 		w.credentials = append(w.credentials, pointer)
 
 		if text == "" {
@@ -155,7 +192,7 @@ func (w *walker) put(text string, line int, pointer string) (any, bool) {
 		return nil, false
 	}
 
-	key := w.secret.put(w.s.id, pointer, text)
+	key := store(w.secret.values, w.s.id, pointer, text)
 
 	return map[string]any{"name": w.secret.name, "key": key}, true
 }
@@ -163,11 +200,12 @@ func (w *walker) put(text string, line int, pointer string) (any, bool) {
 // talosJSON is the document as Talos reads it, with what the Secret holds.
 func talosJSON(made *machineconfigv1alpha1.Document, secret *vault) ([]byte, error) {
 	return made.TalosJSON(func(source machineconfigv1alpha1.Source) (string, bool) {
-		if source.Kind != machineconfigv1alpha1.SourceSecret || source.Name != secret.name {
-			return "", false
+		values := secret.values
+		if source.Kind == machineconfigv1alpha1.SourceConfigMap {
+			values = secret.public
 		}
 
-		value, ok := secret.values[source.Key]
+		value, ok := values[source.Key]
 
 		return value, ok
 	})
@@ -195,6 +233,10 @@ func (w *walker) leaves(document config.Document) map[string]string {
 
 		if slices.Contains(w.credentials, pointer) {
 			text = strings.TrimRight(text, "\r\n")
+		}
+
+		if slices.Contains(w.sizes, pointer) {
+			text = strings.ToLower(text)
 		}
 
 		out[pointer] = text

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
@@ -37,6 +39,14 @@ type source struct {
 	// order is the place in the sequence of documents.
 	order  int
 	faults []Fault
+
+	policy   rules.Policy
+	warnings []Fault
+	// pruned is set once root no longer matches the text that it was parsed from.
+	pruned bool
+	data   []byte
+	// done is set if the document failed, or has nothing left to convert.
+	done bool
 }
 
 func (s *source) fault(pointer string, line int, message string) {
@@ -109,8 +119,7 @@ func (s *source) parse(data []byte) (ok bool) {
 }
 
 // load has Talos read the document. It is false when there are faults.
-func (s *source) load(data []byte) bool {
-	s.id = headOf(s.root)
+func (s *source) load() bool {
 
 	if reason := foreign(s.root); reason != "" {
 		s.id = merge.ID{}
@@ -125,9 +134,13 @@ func (s *source) load(data []byte) bool {
 		return false
 	}
 
+	if s.findEscapedPatch() {
+		return false
+	}
+
 	s.findLeftovers(s.root, "")
 
-	patch, err := merge.Load(data)
+	patch, err := s.decode()
 	if err != nil {
 		patch = s.tellAll(err)
 	}
@@ -144,6 +157,47 @@ func (s *source) load(data []byte) bool {
 	s.removed = t.removed
 
 	return true
+}
+
+var errTemplate = errors.New("contains template braces ({{ }}): render the template first, or pass --allow " + string(rules.TemplateSyntax) +
+	" if they are meant for a program on the node")
+
+// decode loads the document as Talos would.
+func (s *source) decode() (*merge.Patch, error) {
+	if !s.pruned {
+		return merge.Load(s.data)
+	}
+
+	data, err := yaml.Marshal(s.root)
+	if err != nil {
+		return nil, err
+	}
+
+	return merge.Load(data)
+}
+
+// report records a finding as an error or a warning, depending on the policy.
+func (s *source) report(found rules.Finding) {
+	if place := s.at(found.Field); s.policy.Blocks(found) {
+		s.fault(found.Field, place.Line, found.Detail().Error())
+	} else {
+		s.warnings = append(s.warnings, Fault{Place: place, Message: found.Detail().Error()})
+	}
+}
+
+// findEscapedPatch reports each $$patch key, and returns whether there was one.
+func (s *source) findEscapedPatch() (found bool) {
+	_, pointers := clone(s.root)
+
+	for _, pointer := range slices.Sorted(maps.Values(pointers)) {
+		if strings.HasSuffix(pointer, "/$$patch") {
+			s.fault(pointer, s.at(pointer).Line, "$$patch is talhelper's spelling of $patch: write it with one $")
+
+			found = true
+		}
+	}
+
+	return found
 }
 
 // tellAll tells an error of the merge, and what is wrong beside it: the merge stops at the first fault, so what is at fault is
@@ -220,7 +274,7 @@ func (s *source) findLeftovers(node *yaml.Node, pointer string) {
 		case strings.HasPrefix(node.Value, "ENC[AES256_GCM,"):
 			s.fault(pointer, node.Line, "is encrypted with SOPS: decrypt the file first (sops --decrypt FILE), and convert what comes out")
 		case isTemplate(node.Value):
-			s.fault(pointer, node.Line, "has braces of a template ({{ }}): fill the template in first, and convert what comes out")
+			s.report(rules.Finding{Rule: rules.TemplateSyntax, Field: pointer, Err: errTemplate})
 		}
 	}
 }

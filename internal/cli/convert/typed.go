@@ -17,8 +17,8 @@ import (
 	kjson "sigs.k8s.io/json"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
 // typed makes the document of the API from one that Talos takes. Presence in the file decides what is set: an explicit zero is
@@ -33,20 +33,32 @@ func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
 		return made, false
 	}
 
-	w := &walker{s: s, secret: secret, plain: machineconfig.PlainSecrets(s.document), canonical: map[string]string{}, named: map[string]bool{}}
-	for _, pointer := range machineconfig.NamedSecrets(s.document) {
+	w := &walker{s: s, secret: secret, plain: rules.PlainSecrets(s.document), canonical: map[string]string{}, named: map[string]bool{}}
+	for _, pointer := range rules.NamedSecrets(s.document) {
 		w.named[pointer] = true
 	}
 
 	for _, leaf := range merge.LeavesOf(s.document) {
 		w.canonical[leaf.Pointer] = leaf.Value.Reveal()
+
+		if secret.allowed && rules.HasCredentialLine(leaf) {
+			w.named[leaf.Pointer] = true
+		}
+	}
+
+	allowPlain := slices.Contains(s.policy.Allowed, rules.PlaintextSecret)
+	if allowPlain && !secret.allowed {
+		clear(w.plain)
+		clear(w.named)
 	}
 
 	content := w.root(member.Type)
 
 	// What stands in a field without a place for a reference to it is all that is left here.
 	for _, pointer := range slices.Sorted(maps.Keys(w.plain)) {
-		s.fault(pointer, s.at(pointer).Line, w.plain[pointer].Error())
+		if !allowPlain {
+			s.report(rules.Finding{Rule: rules.PlaintextSecret, Field: pointer, Err: w.plain[pointer]})
+		}
 	}
 
 	if len(s.faults) > 0 {
@@ -93,6 +105,8 @@ type walker struct {
 
 	// single are the lists of one text that say the same as the text.
 	single []string
+	// sizes are the fields whose unit may have changed case.
+	sizes []string
 }
 
 // root leaves out what says which document it is.
@@ -148,6 +162,13 @@ func (w *walker) value(node *yaml.Node, t reflect.Type, pointer string) any {
 	}
 }
 
+var sizeTypes = []reflect.Type{
+	reflect.TypeFor[machineconfigv1alpha1.BlockByteSize](),
+	reflect.TypeFor[machineconfigv1alpha1.BlockSize](),
+	reflect.TypeFor[machineconfigv1alpha1.V1alpha1DiskSize](),
+	reflect.TypeFor[machineconfigv1alpha1.V1alpha1InstallDiskSizeMatcher](),
+}
+
 var unmarshaler = reflect.TypeFor[json.Unmarshaler]()
 
 // own is for types that read JSON themselves: quantities, numbers with names, arguments.
@@ -174,6 +195,13 @@ func (w *walker) own(node *yaml.Node, t reflect.Type, pointer string) any {
 func (w *walker) text(node *yaml.Node, t reflect.Type, pointer string) any {
 	if isNull(node) {
 		return ""
+	}
+
+	// Talos reads units in any case, but the schema does not.
+	if slices.Contains(sizeTypes, t) && !strings.HasSuffix(node.Value, "kB") {
+		w.sizes = append(w.sizes, pointer)
+
+		return strings.ReplaceAll(strings.ToUpper(node.Value), "I", "i")
 	}
 
 	if known := w.canonical[pointer]; t.PkgPath() != "" && strings.EqualFold(known, node.Value) {

@@ -24,14 +24,16 @@ type vault struct {
 	allowed         bool
 	name, namespace string
 	values          map[string]string
+	// public holds what goes into the ConfigMap instead.
+	public map[string]string
 }
 
 func newVault(options Options) *vault {
-	return &vault{allowed: options.Secrets, name: options.Name, namespace: options.Namespace, values: map[string]string{}}
+	return &vault{allowed: options.Secrets, name: options.Name, namespace: options.Namespace, values: map[string]string{}, public: map[string]string{}}
 }
 
-// put keeps a value and gives its key, which is made of the document and the field.
-func (v *vault) put(id merge.ID, pointer, value string) string {
+// store keeps a value and gives its key, which is made of the document and the field.
+func store(values map[string]string, id merge.ID, pointer, value string) string {
 	parts := tokensOf(pointer)
 	if id.Name != "" {
 		parts = append([]string{id.Name}, parts...)
@@ -52,8 +54,8 @@ func (v *vault) put(id merge.ID, pointer, value string) string {
 
 	key := stem
 	for i := 2; ; i++ {
-		if _, taken := v.values[key]; !taken && key != "" {
-			v.values[key] = value
+		if _, taken := values[key]; !taken && key != "" {
+			values[key] = value
 
 			return key
 		}
@@ -70,7 +72,7 @@ func (v *vault) object() *corev1.Secret {
 
 	secret := &corev1.Secret{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
-		ObjectMeta: metav1.ObjectMeta{Name: v.name, Namespace: v.namespace, Labels: map[string]string{moveLabel: ""}},
+		ObjectMeta: v.metadata(),
 		Type:       corev1.SecretTypeOpaque,
 	}
 
@@ -78,4 +80,17 @@ func (v *vault) object() *corev1.Secret {
 	secret.StringData = maps.Clone(v.values)
 
 	return secret
+}
+
+// configMap returns the ConfigMap, or nil if it would be empty.
+func (v *vault) configMap() *corev1.ConfigMap {
+	if len(v.public) == 0 {
+		return nil
+	}
+
+	return &corev1.ConfigMap{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}, ObjectMeta: v.metadata(), Data: v.public}
+}
+
+func (v *vault) metadata() metav1.ObjectMeta {
+	return metav1.ObjectMeta{Name: v.name, Namespace: v.namespace, Labels: map[string]string{moveLabel: ""}}
 }

@@ -112,6 +112,7 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 		Patches:       r.patches[subject.Ref.Namespace],
 		Credentials:   credentials,
 		Provenance:    provenance,
+		Strict:        true,
 	}
 
 	result.StandIns = append(result.StandIns, r.resolve(&input)...)

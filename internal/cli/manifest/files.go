@@ -3,7 +3,6 @@
 package manifest
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -52,6 +51,9 @@ type Files struct {
 
 	// Stdin is read when "-" is among the names.
 	Stdin io.Reader
+
+	// Note, if set, receives a message for each kustomization that is skipped.
+	Note func(message string)
 }
 
 // Read reads all files and takes them apart, in the order in which they were named; those of a directory by name. Of a
@@ -72,6 +74,10 @@ func (f Files) Read() ([]Document, error) {
 		}
 
 		for _, file := range files {
+			if f.skips(file) {
+				continue
+			}
+
 			if seen[file] {
 				faults = append(faults, unreadable("%s: is named more than once", file))
 
@@ -123,7 +129,7 @@ func Read(name string, stdin io.Reader) ([]byte, error) {
 		return nil, unreadable("%s: is larger than %d MiB: name the manifests alone", shown, maxFile>>20)
 	}
 
-	return data, nil
+	return normalize(data), nil
 }
 
 // cause is a path error without the path, which is named already.
@@ -175,18 +181,6 @@ func (f Files) expand(name string) ([]string, error) {
 	return files, nil
 }
 
-// Split takes a file apart into its documents. Documents without content are left out, and count in the index unless they
-// stand before the first "---".
-func Split(file string, data []byte) []Document {
-	data = bytes.TrimPrefix(data, []byte("\xef\xbb\xbf"))
-
-	if trimmed := bytes.TrimLeft(data, " \t\r\n"); len(trimmed) > 0 && trimmed[0] == '{' {
-		return splitJSON(file, data)
-	}
-
-	return splitYAML(file, data)
-}
-
 // chunk is a run of lines between two separators.
 type chunk struct {
 	line      int
@@ -208,8 +202,10 @@ func (c *chunk) trim() {
 	}
 }
 
-// splitYAML cuts at lines that begin with "---": YAML has no such line within a document, not even in a block of text.
-func splitYAML(file string, data []byte) []Document {
+// Split splits a file at lines that begin with "---", and between consecutive JSON objects. Empty documents are omitted, but count in the
+// index unless they precede the first "---".
+func Split(file string, data []byte) []Document {
+	data = normalize(data)
 	chunks := []chunk{{line: 1}}
 	line := 0
 
@@ -231,10 +227,18 @@ func splitYAML(file string, data []byte) []Document {
 		chunks = chunks[1:]
 	}
 
-	var documents []Document
+	var (
+		documents []Document
+		parts     []chunk
+	)
 
-	for index, each := range chunks {
-		if each.trim(); len(each.text) == 0 {
+	for _, each := range chunks {
+		each.trim()
+		parts = append(parts, splitJSON(each)...)
+	}
+
+	for index, each := range parts {
+		if len(each.text) == 0 {
 			continue
 		}
 
@@ -257,35 +261,50 @@ func separator(line string) (string, bool) {
 	return "   " + rest, true
 }
 
-// splitJSON cuts a stream of JSON values. What is no JSON is left in one piece: YAML may begin with a brace too, and the YAML
-// parser knows what is wrong with the rest.
-func splitJSON(file string, data []byte) []Document {
-	var documents []Document
+// splitJSON splits a chunk that starts with JSON objects into one chunk per object. Anything else is left for the YAML parser.
+func splitJSON(c chunk) []chunk {
+	var parts []chunk
 
-	decoder := json.NewDecoder(bytes.NewReader(data))
-
-	for index := 0; ; index++ {
-		offset := int(decoder.InputOffset())
-		offset += len(data[offset:]) - len(bytes.TrimLeft(data[offset:], " \t\r\n"))
-
+	for rest := strings.Join(c.text, ""); ; {
 		var value json.RawMessage
 
-		err := decoder.Decode(&value)
-		if errors.Is(err, io.EOF) {
-			return documents
+		decoder := json.NewDecoder(strings.NewReader(rest))
+		if !strings.HasPrefix(strings.TrimSpace(rest), "{") || decoder.Decode(&value) != nil {
+			c.text = slices.Collect(strings.Lines(rest))
+			if c.trim(); len(c.text) > 0 || len(parts) == 0 {
+				parts = append(parts, c)
+			}
+
+			return parts
 		}
 
-		if err != nil {
-			value = data[offset:]
-		}
+		end := int(decoder.InputOffset())
+		parts = append(parts, chunk{c.line + strings.Count(rest[:end-len(value)], "\n"), []string{string(jsonAsYAML(value))}, c.commented})
+		c.line, rest = c.line+strings.Count(rest[:end], "\n"), rest[end:]
+	}
+}
 
-		line := 1 + bytes.Count(data[:offset], []byte("\n"))
-		documents = append(documents, Document{
-			Location{File: file, Document: index, Line: line}, append([]byte(strings.Repeat("\n", line-1)), value...), false,
-		})
+// kustomizationNote explains how to check what a kustomization produces.
+func kustomizationNote(file string) string {
+	return fmt.Sprintf("%s: the kustomization is not applied: to include its changes, pipe 'kubectl kustomize %s' into this command with -f -", file, filepath.Dir(file))
+}
 
-		if err != nil {
-			return documents
-		}
+// skips reports whether a file configures a GitOps tool instead of containing manifests.
+func (f Files) skips(file string) bool {
+	switch filepath.Base(file) {
+	case "kustomization.yaml", "kustomization.yml", "Kustomization":
+		f.note(kustomizationNote(file))
+
+		return true
+	case ".sops.yaml", ".sops.yml":
+		return true
+	default:
+		return false
+	}
+}
+
+func (f Files) note(message string) {
+	if f.Note != nil {
+		f.Note(message)
 	}
 }

@@ -3,8 +3,11 @@
 package manifest
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"strings"
 
 	"go.yaml.in/yaml/v4"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -56,7 +59,17 @@ func (d Document) Syntax() error {
 
 func (d Document) parse() (*yaml.Node, error) {
 	root := &yaml.Node{}
-	if err := yaml.Unmarshal(d.Data, root); err != nil {
+	decoder := yaml.NewDecoder(bytes.NewReader(d.Data))
+
+	err := decoder.Decode(root)
+	if err == nil {
+		// Anything after the first document would otherwise be dropped silently.
+		if err = decoder.Decode(&yaml.Node{}); err == nil {
+			return nil, unreadable(`%s: another document follows: separate documents with a "---" line`, d.Location)
+		}
+	}
+
+	if !errors.Is(err, io.EOF) {
 		fault, at := yamlsyntax.Explain(d.Data, err), d.Location
 		if fault.Line > 0 {
 			at.Line = fault.Line
@@ -97,6 +110,11 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 	u := unstructured.Unstructured{Object: content}
 
 	gvk := u.GroupVersionKind()
+	// By default, SOPS encrypts apiVersion, kind and metadata too.
+	if isEncrypted(content) && (gvk.Kind == "" || strings.HasPrefix(gvk.Kind, "ENC[")) {
+		return []*Object{{Location: location, content: content, node: node}}, nil
+	}
+
 	if gvk.Version == "" || gvk.Kind == "" {
 		return nil, unreadable("%s: want a Kubernetes object: apiVersion and kind must be set", location)
 	}
@@ -145,4 +163,10 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 	}
 
 	return all, errors.Join(faults...)
+}
+
+func isEncrypted(content map[string]any) bool {
+	_, ok := content["sops"].(map[string]any)
+
+	return ok
 }

@@ -96,6 +96,10 @@ func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 		faults = append(faults, err)
 
 		for _, object := range objects {
+			if object.GVK.Group == "kustomize.config.k8s.io" {
+				files.note(kustomizationNote(document.File))
+			}
+
 			if err := set.add(object, rules); err != nil {
 				return nil, err
 			}
@@ -111,6 +115,14 @@ func (s *Set) problem(object *Object, field, format string, args ...any) {
 
 // add sorts an object in. An error means that the rules are broken.
 func (s *Set) add(object *Object, rules *admission.Rules) error {
+	if isEncrypted(object.content) && object.GVK.Group == "" {
+		s.Problems = append(s.Problems, Problem{
+			Object: object, Warning: true, Message: "is encrypted with SOPS and is treated as absent: decrypt it to check its content",
+		})
+
+		return nil
+	}
+
 	into, strict := s.target(object)
 	if into == nil {
 		s.other(object, rules)

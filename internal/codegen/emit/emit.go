@@ -219,13 +219,13 @@ func fieldText(f *model.Field) string {
 	}
 
 	_, why, _ := strings.Cut(f.Refusal, ": ")
-	if text := "Refused: " + why + "."; len(text) <= longestRefusal {
+	if text := "Rejected: " + why + "."; len(text) <= longestRefusal {
 		return text
 	}
 
 	why, _, _ = strings.Cut(why, ", or ")
 
-	return "Refused: " + why + "."
+	return "Rejected: " + why + "."
 }
 
 // comment makes a Go comment of text that is not empty.

@@ -52,7 +52,7 @@ func (b *builder) mergeNote(f *Field, merge, key, at string) {
 	case merge != "" && merge != "replace":
 		b.fail("%s: field %s merges by %q, which is not known", at, key, merge)
 	case merge == "replace" && f.Refusal == "":
-		f.Note = strings.TrimSpace(f.Note + " Replaces what earlier layers set.")
+		f.Note = strings.TrimSpace(f.Note + " Replaces earlier layers.")
 
 		if bound := b.rows.tables.Bounds.MaxNote; len(f.Note) > bound {
 			b.fail("%s%s: %d bytes with what is said of merging, at most %d fit the schema", inNotes, key, len(f.Note), bound)

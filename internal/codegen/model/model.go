@@ -75,7 +75,7 @@ type Field struct {
 	Refusal string
 	// Resolves is the wire name of the field whose value this one refers to, if it is a reference.
 	Resolves string
-	// Form is what such a value becomes, where it is not a text: "bytes" or "pod".
+	// Form is what such a value becomes, where it is not a text: "bytes", "pod" or "object".
 	Form string
 	// MaxLength bounds a string or the strings of a list, MaxItems a list or map, Minimum and Maximum an integer.
 	MaxLength, MaxItems int

@@ -20,6 +20,8 @@ const (
 	// Pod is a whole pod, or a list of them: too large for the schema, so the field itself is refused, and podFrom or podsFrom
 	// beside it names keys.
 	Pod
+	// Configuration is an object whose schema covers only some uses. The field stays, and <field>From names a key that holds any object.
+	Configuration
 )
 
 // ReferenceRow says that the value of a field comes, or can come, from a Secret or ConfigMap.
@@ -99,7 +101,7 @@ func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 	case Credential:
 		out.JSON = f.JSON + secretSuffix
 		out.Type = Type{Shape: SecretKey}
-		out.Note = "A key of a Secret of this namespace."
+		out.Note = "Secret key in this namespace."
 
 		if basic, ok := v.Type().Underlying().(*types.Basic); isBytes(v.Type()) {
 			out.Form = "bytes"
@@ -108,7 +110,7 @@ func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 		}
 	case Content:
 		out.JSON = f.JSON + fromSuffix
-		out.Note = "In place of " + f.JSON + "."
+		out.Note = "Instead of " + f.JSON + "."
 
 		switch {
 		case f.Type.Shape == Text:
@@ -120,6 +122,9 @@ func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 		default:
 			b.fail("%s: field %s is no text, and no list or map of texts; its value cannot come by reference", at, key)
 		}
+	case Configuration:
+		out.JSON, out.Type, out.Form = f.JSON+fromSuffix, from, "object"
+		out.Note = "Any YAML or JSON object, instead of " + f.JSON + "."
 	case Pod:
 		out.JSON = f.JSON + fromSuffix
 		out.Type = from

@@ -103,7 +103,7 @@ func (b *builder) decide(f *Field) (Decision, string) {
 	known := b.rows.secret(f.source)
 
 	switch {
-	case referenced && row.As == Content:
+	case referenced && (row.As == Content || row.As == Configuration):
 		return EitherWay, row.Reason
 	case referenced:
 		return Referenced, row.Reason

@@ -88,7 +88,7 @@ func variablesOf(env *cel.Env) []variable {
 func celWord(t *types.Type) string {
 	switch t.Kind() {
 	case types.UintKind:
-		return "unsigned number, compared with such as 100u"
+		return "unsigned number, such as 100u"
 	case types.IntKind:
 		return "number"
 	case types.BoolKind:

@@ -95,9 +95,9 @@ var groups = []struct {
 	packages    []string
 }{
 	{"Network", "Links, addresses, routes, names and the firewall.", []string{"network"}},
-	{"Storage", "Disks, volumes, swap and what keeps filesystems healthy.", []string{"block", "storage"}},
-	{"Kubernetes", "What Talos runs of Kubernetes. Most of it is a part of the legacy document, `Config`, up to Talos 1.13.", []string{"k8s"}},
-	{"The legacy document", "One document with all that has no kind of its own in the node's Talos. Which part that is depends on the config contract.", []string{"v1alpha1"}},
+	{"Storage", "Disks, volumes, swap and filesystem maintenance.", []string{"block", "storage"}},
+	{"Kubernetes", "Kubernetes components. Most settings are part of the legacy document, `Config`, up to Talos 1.13.", []string{"k8s"}},
+	{"The legacy document", "All settings without a dedicated kind in the node's Talos version. Which settings these are depends on the config contract.", []string{"v1alpha1"}},
 	{"Machine", "The system itself: kernel, images, registries, installation, time, security, logs.", nil},
 }
 

@@ -87,8 +87,8 @@ func TestPageOfAKind(t *testing.T) {
 		"| `only` | list of strings, at most 3 items | 1.12 | replaces |  |\n" +
 		"| `labels` | map of strings, at most 4 keys | 1.12 | merges by key |  |\n" +
 		"| `mode` | one of `off`, `on` | 1.12 | overwrites | `on` since Talos 1.14. |\n" +
-		"| `token` | refused | 1.12 |  | **Refused:** a credential; use tokenSecretRef. |\n" +
-		"| `tokenSecretRef` | reference to a key of a Secret: `name`, `key` | 1.12 | as the field that it stands for |  |\n" +
+		"| `token` | refused | 1.12 |  | **Rejected:** a credential; use tokenSecretRef. |\n" +
+		"| `tokenSecretRef` | reference to a key of a Secret: `name`, `key` | 1.12 | like the field that it fills |  |\n" +
 		"| `config` | object: [KubeletConfiguration](type-KubeletConfiguration.md) | 1.12 | merges by field |  |\n"
 	if diff := cmp.Diff(want, fields); diff != "" {
 		t.Errorf("fields (-want +got):\n%s", diff)
@@ -100,7 +100,7 @@ func TestPageOfAKind(t *testing.T) {
 			"  documents:\n    - kind: VolumeConfig\n      volumeConfig: {name: a}\n", "<https://example.com/volume>",
 		},
 		"type-KubeletConfiguration.md": {"| `hosts` | list of strings, at most 5 items | appends |  |\n"},
-		"forms.md":                     {"## BlockSize\n\nA size such as 5GiB. Or less.\n", "- Pattern: `^a|b$`\n- At most 9 characters\n- Examples: `5GiB`\n", "### Disks\n", "| `disk.transport` | text |\n", "| `disk.size` | unsigned number, compared with such as 100u |\n", "| `system_disk` | true or false |\n"},
+		"forms.md":                     {"## BlockSize\n\nA size such as 5GiB. Or less.\n", "- Pattern: `^a|b$`\n- At most 9 characters\n- Examples: `5GiB`\n", "### Disks\n", "| `disk.transport` | text |\n", "| `disk.size` | unsigned number, such as 100u |\n", "| `system_disk` | true or false |\n"},
 		"README.md": {
 			"| use a disk | [VolumeConfig](VolumeConfig.md) | [VolumeConfig](VolumeConfig.md), [Config](Config.md): `machine.disks` |\n",
 			"| [VolumeConfig](VolumeConfig.md) | Adds &lt;a&gt; volume. Control plane only. | 1.12 | by name |\n",

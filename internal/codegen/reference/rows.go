@@ -96,7 +96,7 @@ func (r *rower) text(f *model.Field, pointer string) string {
 	if f.Refusal != "" {
 		_, why, _ := strings.Cut(f.Refusal, ": ")
 
-		return "**Refused:** " + why + "."
+		return "**Rejected:** " + why + "."
 	}
 
 	sentences := []string{}

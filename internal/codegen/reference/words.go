@@ -202,7 +202,7 @@ func merges(f *model.Field, known history.Field, withItem bool) (words string, b
 	case model.StructRef:
 		return mergeByField, true
 	case model.ValueSource, model.SecretKey:
-		return "as the field that it stands for", true
+		return "like the field that it fills", true
 	default:
 		return mergeOverwrite, true
 	}

@@ -11,7 +11,7 @@ import (
 // references are the fields whose values come from Secrets and ConfigMaps of the patch's namespace, so that patches can be kept
 // in Git.
 func references() []model.ReferenceRow {
-	return slices.Concat(credentials(), contents(), pods(), upstreamReferences())
+	return slices.Concat(credentials(), contents(), pods(), admissionPlugins(), upstreamReferences())
 }
 
 // credentials are secrets of users by their nature: Talos' own redaction covers all of them.
@@ -29,6 +29,8 @@ func credentials() []model.ReferenceRow {
 		{Go: cri + "RegistryAuthConfigV1Alpha1.RegistryPassword"},
 		{Go: "config/types/meta.CertificateAndKey.Key"},
 		{Go: "github.com/siderolabs/crypto/x509.PEMEncodedCertificateAndKey.Key", Instead: registries + ".tls.clientCertificateSecretRef"},
+		{Go: "config/types/block.EncryptionKeyStatic.KeyData"},
+		{Go: legacy + "EncryptionKeyStatic.KeyData"},
 		{Go: network + "HCloudVIPConfigV1Alpha1.APIToken"},
 		{Go: network + "WireguardConfigV1Alpha1.WireguardPrivateKey"},
 		{Go: network + "WireguardPeer.WireguardPresharedKey"},
@@ -102,5 +104,15 @@ func objects() []model.ObjectRow {
 			Wire:   map[string]string{"Crt": "crt", "Key": "key"},
 			Reason: "its fields have no names on the wire but in its own encoder",
 		},
+	}
+}
+
+// admissionPlugins lets any admission plugin take its configuration by reference. Only PodSecurity also has a typed form.
+func admissionPlugins() []model.ReferenceRow {
+	const reason = "each plugin has its own schema"
+
+	return []model.ReferenceRow{
+		{Go: modernK8s + "KubeAdmissionControlConfigV1Alpha1.PluginConfig", As: model.Configuration, Reason: reason},
+		{Go: legacy + "AdmissionPluginConfig.PluginConfiguration", As: model.Configuration, Reason: reason},
 	}
 }

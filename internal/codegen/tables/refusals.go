@@ -18,7 +18,6 @@ func clusterSecrets() []model.Refusal {
 	const (
 		secret = ": cluster secret; it comes from the secrets bundle"
 		trust  = ": trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef"
-		static = "static: a passphrase must not stand in a document; use nodeID, kms or tpm"
 	)
 
 	owned := []model.Refusal{
@@ -41,11 +40,7 @@ func clusterSecrets() []model.Refusal {
 		owned[i].Owner = model.Bundle
 	}
 
-	// No config has one but by a patch, so that there is nothing to compare it with.
-	return append(owned,
-		model.Refusal{Go: legacy + "EncryptionKey.KeyStatic", Message: static},
-		model.Refusal{Go: "config/types/block.EncryptionKey.KeyStatic", Message: static},
-	)
+	return owned
 }
 
 // identityFields say which cluster and what part of it a machine is.

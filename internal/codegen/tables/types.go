@@ -36,12 +36,12 @@ func everywhere() []model.ScalarRow {
 		},
 		{
 			Go: "config/types/block.Size", Pattern: `^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$`, MaxLength: 32,
-			Doc:      "A size, or a share of the disk such as 50%. Negative: what is left free (Talos 1.13).",
+			Doc:      "A size, or a share of the disk such as 50%. Negative: space to leave free (Talos 1.13).",
 			Examples: []string{"50%", "10GiB", "-5GiB"}, Reason: textual,
 		},
 		{
 			Go: "config/types/meta.ArgValue", Base: model.Arguments, MaxLength: 4096,
-			Doc: "A list, for one value too; several repeat the flag (Talos 1.14).", Examples: []string{`["4"]`},
+			Doc: "Always a list; more items repeat the flag (Talos 1.14).", Examples: []string{`["4"]`},
 			Reason: "a string or a list of strings, which no schema can say; always a list here",
 		},
 	}
@@ -164,7 +164,7 @@ func enums() []model.ScalarRow {
 // A URL may have user and password without a scheme too, so no @ is let through.
 const (
 	noUserInfo      = `!self.contains('@')`
-	userInfoMessage = "a user or password must not stand in a URL here; any other @ is written %40"
+	userInfoMessage = "the URL must not contain credentials; write any other @ as %40"
 )
 
 const (

@@ -108,7 +108,7 @@ func schedulerPlugins() []string {
 func merged() []model.MergedRow {
 	scheduler := model.MergedRow{
 		Name: "KubeSchedulerPluginArgs", As: "KubeScheduler", By: "name",
-		Message: "args: each of the plugins in Kubernetes' tree has its own typed args; another plugin has none here",
+		Message: "args: supported for in-tree plugins only, and must match the plugin",
 	}
 
 	for _, plugin := range schedulerPlugins() {
@@ -120,7 +120,7 @@ func merged() []model.MergedRow {
 		{
 			Name: "AdmissionPluginConfiguration", As: "APIServer", By: "name",
 			Of:      []model.MergedType{{Go: podSecurity + ".PodSecurityConfiguration", For: []string{"PodSecurity"}}},
-			Message: "configuration: only PodSecurity can be configured here",
+			Message: "configuration: only for PodSecurity; use configurationFrom",
 		},
 	}
 }

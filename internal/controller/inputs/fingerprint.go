@@ -31,6 +31,9 @@ type Version struct {
 
 	// ResourceVersion is that of an object without a generation.
 	ResourceVersion string `json:",omitempty"`
+
+	// Allow is the allow annotation of a TalosConfigPatch, which can change without a new generation.
+	Allow string `json:",omitempty"`
 }
 
 // ContentVersion is the version of a Secret, of which any change counts. Nil is the version of one that does not exist.
@@ -112,7 +115,7 @@ func (r *Reader) facts(ctx context.Context, seen Observed) (facts, error) {
 	}
 
 	for _, patch := range patches {
-		known.Patches = append(known.Patches, specVersion(patch.Object()))
+		known.Patches = append(known.Patches, PatchVersion(patch.Object()))
 	}
 
 	objects := machineconfig.ReferencedObjects(in)

@@ -3,7 +3,6 @@
 package inputs
 
 import (
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/lru"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -16,17 +15,16 @@ const maxParsedPatches = 4096
 // patchCache keeps TalosConfigPatches ready to be merged: each is parsed once per generation, whatever the number of machines.
 type patchCache struct{ parsed *lru.Cache }
 
-// patchVersion is one state of a patch: what it says, and the labels and annotations do not count, changes only with it.
-type patchVersion struct {
-	uid        types.UID
-	generation int64
+// PatchVersion identifies one state of a patch: its spec and its allow annotation. Other metadata does not affect rendering.
+func PatchVersion(patch *bootstrapv1.TalosConfigPatch) Version {
+	return Version{UID: patch.UID, Generation: patch.Generation, Allow: patch.Annotations[bootstrapv1.AllowAnnotation]}
 }
 
 func newPatchCache() *patchCache { return &patchCache{lru.New(maxParsedPatches)} }
 
 // get returns the patch ready to be merged. Two callers may parse the same patch at once; either result will do.
 func (c *patchCache) get(object *bootstrapv1.TalosConfigPatch) *machineconfig.Patch {
-	version := patchVersion{object.UID, object.Generation}
+	version := PatchVersion(object)
 
 	if cached, ok := c.parsed.Get(version); ok {
 		if patch, ok := cached.(*machineconfig.Patch); ok {

@@ -40,6 +40,9 @@ type Validator[T client.Object] struct {
 	// long, and says nothing when it cannot tell.
 	Around func(ctx context.Context, before, after T) []string
 
+	// Dependent finds errors that depend on other objects. It may be nil, and must return nothing if it cannot read them.
+	Dependent func(ctx context.Context, object T) []validation.Fault
+
 	kind schema.GroupKind
 }
 
@@ -83,11 +86,24 @@ func (v *Validator[T]) ValidateCreate(ctx context.Context, object T) (admission.
 		return nil, v.invalid(object, field.ErrorList{tooLarge})
 	}
 
-	report := v.Look(object)
+	report := v.check(ctx, object)
 
 	var nothing T
 
 	return append(warningsOf(report), v.around(ctx, nothing, object)...), v.invalid(object, errorsOf(report.Faults))
+}
+
+func (v *Validator[T]) check(ctx context.Context, object T) validation.Report {
+	report := v.Look(object)
+
+	if v.Dependent != nil {
+		ctx, cancel := context.WithTimeout(ctx, lookBound)
+		defer cancel()
+
+		report.Faults = append(report.Faults, v.Dependent(ctx, object)...)
+	}
+
+	return report
 }
 
 func (v *Validator[T]) around(ctx context.Context, before, after T) admission.Warnings {
@@ -115,12 +131,12 @@ func (v *Validator[T]) ValidateUpdate(ctx context.Context, before, after T) (adm
 		return nil, v.invalid(after, field.ErrorList{tooLarge})
 	}
 
-	report := v.Look(after)
+	report := v.check(ctx, after)
 	warnings := warningsOf(report)
 	faults := report.Faults
 
 	if len(faults) > 0 {
-		if faults, err = broughtBy(before, after, v.Look(before).Faults, faults); err != nil {
+		if faults, err = broughtBy(before, after, v.check(ctx, before).Faults, faults); err != nil {
 			return nil, err
 		}
 	}

@@ -4,6 +4,7 @@ package merge
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,4 +149,24 @@ func splitPointer(pointer string) ([]string, error) {
 	}
 
 	return tokens, nil
+}
+
+// UnknownFieldError reports a field that the document kind does not have.
+type UnknownFieldError struct {
+	// Suggestion is the field that was probably meant, if any.
+	Suggestion string
+	// Valid lists the valid fields if there is no suggestion and the list is short.
+	Valid []string
+}
+
+// Error includes the suggestion or the valid fields.
+func (e *UnknownFieldError) Error() string {
+	switch {
+	case e.Suggestion != "":
+		return fmt.Sprintf("unknown field; did you mean %q?", e.Suggestion)
+	case len(e.Valid) > 0:
+		return "unknown field; the fields here are " + strings.Join(e.Valid, ", ")
+	default:
+		return "unknown field"
+	}
 }

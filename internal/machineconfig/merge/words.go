@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"go.yaml.in/yaml/v4"
@@ -70,21 +69,21 @@ func unknownField(p *plan, name string) error {
 	}
 
 	if near := suggest.Nearest(name, names); near != "" {
-		return fmt.Errorf("unknown field; did you mean %q?", near)
+		return &UnknownFieldError{Suggestion: near}
 	}
 
 	if near := suggest.Longer(name, names); near != "" {
-		return fmt.Errorf("unknown field; did you mean %q?", near)
+		return &UnknownFieldError{Suggestion: near}
 	}
 
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "apiVersion" || name == "kind" })
 	slices.Sort(names)
 
 	if len(names) > 12 {
-		return errors.New("unknown field")
+		return &UnknownFieldError{}
 	}
 
-	return fmt.Errorf("unknown field; the fields here are %s", strings.Join(names, ", "))
+	return &UnknownFieldError{Valid: names}
 }
 
 // unknownKind names the kind that may have been meant.

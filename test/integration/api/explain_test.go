@@ -25,13 +25,13 @@ func TestExplain(t *testing.T) {
 			"Adds a volume, mounted at /var/mnt/<name>.", "configuration/block/uservolumeconfig", "Name of the volume", "Which one disk the volume is made on", "Encrypts the volume",
 		},
 		"userVolumeConfig.provisioning.diskSelector": {"CEL over disk and system_disk"},
-		"userVolumeConfig.encryption":                {"Required: luks2 is the only one.", "Required: one or more ways to unlock the volume"},
-		"userVolumeConfig.encryption.keys":           {"LUKS slot: 0, 1 and so on", "static", "Refused: a passphrase must not stand in a document; use nodeID, kms or tpm."},
-		"registryAuthConfig":                         {"Refused: a credential; use passwordSecretRef.", "A key of a Secret of this namespace."},
-		"wireguardConfig.privateKey":                 {"Refused: a credential; use privateKeySecretRef."},
-		"config.machine.token":                       {"Refused: cluster secret; it comes from the secrets bundle."},
-		"config.machine.acceptedCAs":                 {"Refused: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef."},
-		"kubeStaticPodConfig.pod":                    {"Refused: whole pods are too large for the schema; use podFrom."},
+		"userVolumeConfig.encryption":                {"Required: must be luks2.", "Required: one or more ways to unlock the volume"},
+		"userVolumeConfig.encryption.keys":           {"LUKS slot: 0, 1 and so on", "static"},
+		"registryAuthConfig":                         {"Rejected: a credential; use passwordSecretRef.", "Secret key in this namespace."},
+		"wireguardConfig.privateKey":                 {"Rejected: a credential; use privateKeySecretRef."},
+		"config.machine.token":                       {"Rejected: cluster secret; it comes from the secrets bundle."},
+		"config.machine.acceptedCAs":                 {"Rejected: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef."},
+		"kubeStaticPodConfig.pod":                    {"Rejected: whole pods are too large for the schema; use podFrom."},
 	} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()

@@ -181,7 +181,7 @@ func TestRefusedFieldsAreRefused(t *testing.T) {
 
 	for _, place := range places {
 		// Who asks kubectl explain is told before the field is set.
-		if !strings.HasPrefix(place.schema.Description, "Refused: ") {
+		if !strings.HasPrefix(place.schema.Description, "Rejected: ") {
 			t.Errorf("%s: the text is %q, want one that says why it is refused", strings.Join(place.path, "."), place.schema.Description)
 		}
 

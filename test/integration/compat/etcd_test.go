@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -40,7 +40,7 @@ func TestFlagsOfEtcd(t *testing.T) {
 		t.Fatalf("etcd tells of %d flags:\n%s", len(flags), help)
 	}
 
-	known := machineconfig.EtcdFlags()
+	known := rules.EtcdFlags()
 
 	for _, flag := range flags {
 		if !slices.Contains(known, flag) {
@@ -70,7 +70,7 @@ func TestValuesOfEtcdFlags(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for flag, refuses := range machineconfig.EtcdRefuses("%") {
+	for flag, refuses := range rules.EtcdRefuses("%") {
 		out, _ := exec.CommandContext(t.Context(), etcd, "--"+flag+"=%", "--version").CombinedOutput()
 
 		// What is looked at later than the flags themselves is not seen here.
@@ -98,7 +98,7 @@ func TestOriginsOfEtcd(t *testing.T) {
 		out, _ := exec.CommandContext(t.Context(), etcd, "--cors="+origins, "--version").CombinedOutput()
 		refuses := regexp.MustCompile(`invalid value "[^"]*" for flag -cors:`).Match(out)
 
-		if refuses != machineconfig.EtcdRefuses(origins)["cors"] {
+		if refuses != rules.EtcdRefuses(origins)["cors"] {
 			t.Errorf("%q: etcd refuses it: %t:\n%.200s", origins, refuses, out)
 		}
 
@@ -116,7 +116,7 @@ func TestOriginsOfEtcd(t *testing.T) {
 func TestFlagsOfKubernetes(t *testing.T) {
 	t.Parallel()
 
-	apiServer, controllerManager := machineconfig.KubernetesFlags()
+	apiServer, controllerManager := rules.KubernetesFlags()
 
 	for name, known := range map[string][]string{tools.KubeAPIServer: apiServer, tools.KubeControllerManager: controllerManager} {
 		program, err := tools.Path(t.Context(), name)

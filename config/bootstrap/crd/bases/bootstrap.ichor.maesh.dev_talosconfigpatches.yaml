@@ -174,14 +174,14 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/bgpinstanceconfig
                       properties:
                         advertise:
-                          description: Replaces what earlier layers set.
+                          description: Replaces earlier layers.
                           items:
                             maxLength: 1024
                             type: string
                           maxItems: 128
                           type: array
                         importRoutes:
-                          description: Replaces what earlier layers set.
+                          description: Replaces earlier layers.
                           items:
                             properties:
                               bgpInstance:
@@ -217,7 +217,7 @@ spec:
                           minLength: 1
                           type: string
                         neighbors:
-                          description: Replaces what earlier layers set.
+                          description: Replaces earlier layers.
                           items:
                             properties:
                               address:
@@ -329,7 +329,7 @@ spec:
                           items:
                             properties:
                               address:
-                                description: With its prefix length, such as 192.0.2.11/24.
+                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
@@ -403,8 +403,8 @@ spec:
                           pattern: ^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$
                           type: string
                         lacpRate:
-                          description: 'How often the partner is to send: slow (30
-                            s) or fast (1 s). 802.3ad only.'
+                          description: 'LACPDU rate of the partner: slow (30 s) or
+                            fast (1 s). 802.3ad only.'
                           enum:
                           - slow
                           - fast
@@ -423,8 +423,8 @@ spec:
                           minimum: 0
                           type: integer
                         miimon:
-                          description: Checks the links every so many milliseconds;
-                            0 never. 100 is usual.
+                          description: Link check interval in milliseconds, usually
+                            100; 0 disables it.
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -489,14 +489,12 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: 'Such as 10.0.0.0/8. Left out: the default
-                                  route.'
+                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
                               gateway:
-                                description: 'Left out: the destination is on the
-                                  link.'
+                                description: Omit for an on-link route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
                                 type: string
@@ -541,8 +539,8 @@ spec:
                         useCarrier:
                           type: boolean
                         xmitHashPolicy:
-                          description: What spreads traffic over the links, with balance-xor,
-                            802.3ad and balance-tlb.
+                          description: Transmit hash policy for balance-xor, 802.3ad
+                            and balance-tlb.
                           enum:
                           - layer2
                           - layer3+4
@@ -562,7 +560,7 @@ spec:
                           items:
                             properties:
                               address:
-                                description: With its prefix length, such as 192.0.2.11/24.
+                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
@@ -600,14 +598,12 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: 'Such as 10.0.0.0/8. Left out: the default
-                                  route.'
+                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
                               gateway:
-                                description: 'Left out: the destination is on the
-                                  link.'
+                                description: Omit for an on-link route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
                                 type: string
@@ -660,7 +656,7 @@ spec:
                         cluster:
                           properties:
                             acceptedCAs:
-                              description: 'Refused: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef.'
+                              description: 'Rejected: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef.'
                               items:
                                 type: object
                                 x-kubernetes-preserve-unknown-fields: true
@@ -678,7 +674,7 @@ spec:
                                   type: string
                               type: object
                             aescbcEncryptionSecret:
-                              description: 'Refused: cluster secret; it comes from
+                              description: 'Rejected: cluster secret; it comes from
                                 the secrets bundle.'
                               type: string
                               x-kubernetes-validations:
@@ -687,7 +683,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             aggregatorCA:
-                              description: 'Refused: cluster secret; it comes from
+                              description: 'Rejected: cluster secret; it comes from
                                 the secrets bundle.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -750,13 +746,56 @@ spec:
                                             - PodSecurityConfiguration
                                             type: string
                                         type: object
+                                      configurationFrom:
+                                        description: Any YAML or JSON object, instead
+                                          of configuration.
+                                        properties:
+                                          configMapKeyRef:
+                                            description: |
+                                              ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
+                                            properties:
+                                              key:
+                                                maxLength: 253
+                                                pattern: ^[-._a-zA-Z0-9]+$
+                                                type: string
+                                              name:
+                                                maxLength: 253
+                                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                                type: string
+                                            required:
+                                            - key
+                                            - name
+                                            type: object
+                                          secretKeyRef:
+                                            description: |
+                                              SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
+                                            properties:
+                                              key:
+                                                maxLength: 253
+                                                pattern: ^[-._a-zA-Z0-9]+$
+                                                type: string
+                                              name:
+                                                maxLength: 253
+                                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                                type: string
+                                            required:
+                                            - key
+                                            - name
+                                            type: object
+                                        type: object
+                                        x-kubernetes-validations:
+                                        - message: set exactly one of secretKeyRef
+                                            and configMapKeyRef
+                                          rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
                                       name:
                                         maxLength: 63
                                         type: string
                                     type: object
                                     x-kubernetes-validations:
-                                    - message: 'configuration: only PodSecurity can
-                                        be configured here'
+                                    - message: set one of configuration and configurationFrom
+                                      rule: '!has(self.configuration)||!has(self.configurationFrom)'
+                                    - message: 'configuration: only for PodSecurity;
+                                        use configurationFrom'
                                       reason: FieldValueForbidden
                                       rule: '!has(self.configuration)||has(self.name)&&self.name
                                         in [''PodSecurity'']'
@@ -764,7 +803,7 @@ spec:
                                   type: array
                                 auditPolicy:
                                   description: Kubernetes' audit Policy. Replaces
-                                    what earlier layers set.
+                                    earlier layers.
                                   properties:
                                     apiVersion:
                                       enum:
@@ -775,8 +814,8 @@ spec:
                                       - Policy
                                       type: string
                                     metadata:
-                                      description: 'Refused: has no effect in an audit
-                                        policy; leave it out.'
+                                      description: 'Rejected: has no effect in an
+                                        audit policy; leave it out.'
                                       type: object
                                       x-kubernetes-preserve-unknown-fields: true
                                       x-kubernetes-validations:
@@ -926,11 +965,10 @@ spec:
                                   type: object
                                 envFrom:
                                   additionalProperties:
-                                    description: |
-                                      ValueSource says where a value comes from: one of its fields is set.
                                     properties:
                                       configMapKeyRef:
-                                        description: A key of a ConfigMap.
+                                        description: |
+                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -945,7 +983,8 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: A key of a Secret.
+                                        description: |
+                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -969,8 +1008,8 @@ spec:
                                   type: object
                                 extraArgs:
                                   additionalProperties:
-                                    description: A list, for one value too; several
-                                      repeat the flag (Talos 1.14).
+                                    description: Always a list; more items repeat
+                                      the flag (Talos 1.14).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1018,7 +1057,7 @@ spec:
                                   type: object
                               type: object
                             ca:
-                              description: 'Refused: cluster secret; it comes from
+                              description: 'Rejected: cluster secret; it comes from
                                 the secrets bundle.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -1028,7 +1067,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             clusterName:
-                              description: 'Refused: follows from the Cluster object.'
+                              description: 'Rejected: follows from the Cluster object.'
                               type: string
                               x-kubernetes-validations:
                               - message: follows from the Cluster object
@@ -1037,7 +1076,7 @@ spec:
                             controlPlane:
                               properties:
                                 endpoint:
-                                  description: 'Refused: follows from the Cluster
+                                  description: 'Rejected: follows from the Cluster
                                     object.'
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
@@ -1058,11 +1097,10 @@ spec:
                                   type: object
                                 envFrom:
                                   additionalProperties:
-                                    description: |
-                                      ValueSource says where a value comes from: one of its fields is set.
                                     properties:
                                       configMapKeyRef:
-                                        description: A key of a ConfigMap.
+                                        description: |
+                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -1077,7 +1115,8 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: A key of a Secret.
+                                        description: |
+                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -1101,8 +1140,8 @@ spec:
                                   type: object
                                 extraArgs:
                                   additionalProperties:
-                                    description: A list, for one value too; several
-                                      repeat the flag (Talos 1.14).
+                                    description: Always a list; more items repeat
+                                      the flag (Talos 1.14).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1187,7 +1226,7 @@ spec:
                                   maxItems: 128
                                   type: array
                                 ca:
-                                  description: 'Refused: cluster secret; it comes
+                                  description: 'Rejected: cluster secret; it comes
                                     from the secrets bundle.'
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
@@ -1198,8 +1237,8 @@ spec:
                                     rule: "false"
                                 extraArgs:
                                   additionalProperties:
-                                    description: A list, for one value too; several
-                                      repeat the flag (Talos 1.14).
+                                    description: Always a list; more items repeat
+                                      the flag (Talos 1.14).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1238,11 +1277,10 @@ spec:
                               type: object
                             extraManifestHeadersFrom:
                               additionalProperties:
-                                description: |
-                                  ValueSource says where a value comes from: one of its fields is set.
                                 properties:
                                   configMapKeyRef:
-                                    description: A key of a ConfigMap.
+                                    description: |
+                                      ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -1257,7 +1295,8 @@ spec:
                                     - name
                                     type: object
                                   secretKeyRef:
-                                    description: A key of a Secret.
+                                    description: |
+                                      SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -1285,8 +1324,8 @@ spec:
                               maxItems: 128
                               type: array
                             id:
-                              description: 'Refused: identity of the cluster; it comes
-                                from the secrets bundle.'
+                              description: 'Rejected: identity of the cluster; it
+                                comes from the secrets bundle.'
                               type: string
                               x-kubernetes-validations:
                               - message: identity of the cluster; it comes from the
@@ -1300,10 +1339,11 @@ spec:
                                     maxLength: 1048576
                                     type: string
                                   contentsFrom:
-                                    description: In place of contents.
+                                    description: Instead of contents.
                                     properties:
                                       configMapKeyRef:
-                                        description: A key of a ConfigMap.
+                                        description: |
+                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -1318,7 +1358,8 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: A key of a Secret.
+                                        description: |
+                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -1376,14 +1417,14 @@ spec:
                                   maxLength: 1024
                                   type: string
                                 podSubnets:
-                                  description: Replaces what earlier layers set.
+                                  description: Replaces earlier layers.
                                   items:
                                     maxLength: 1024
                                     type: string
                                   maxItems: 128
                                   type: array
                                 serviceSubnets:
-                                  description: Replaces what earlier layers set.
+                                  description: Replaces earlier layers.
                                   items:
                                     maxLength: 1024
                                     type: string
@@ -1396,8 +1437,8 @@ spec:
                                   type: boolean
                                 extraArgs:
                                   additionalProperties:
-                                    description: A list, for one value too; several
-                                      repeat the flag (Talos 1.14).
+                                    description: Always a list; more items repeat
+                                      the flag (Talos 1.14).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1493,7 +1534,7 @@ spec:
                                               insecure:
                                                 type: boolean
                                               keyData:
-                                                description: 'Refused: a credential;
+                                                description: 'Rejected: a credential;
                                                   use keyDataSecretRef, or keyFile.'
                                                 type: string
                                                 x-kubernetes-validations:
@@ -1502,8 +1543,7 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               keyDataSecretRef:
-                                                description: A key of a Secret of
-                                                  this namespace.
+                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -1527,9 +1567,8 @@ spec:
                                             minLength: 1
                                             type: string
                                             x-kubernetes-validations:
-                                            - message: a user or password must not
-                                                stand in a URL here; any other @ is
-                                                written %40
+                                            - message: the URL must not contain credentials;
+                                                write any other @ as %40
                                               reason: FieldValueForbidden
                                               rule: '!self.contains(''@'')'
                                           weight:
@@ -1857,10 +1896,9 @@ spec:
                                                   type: string
                                               type: object
                                               x-kubernetes-validations:
-                                              - message: 'args: each of the plugins
-                                                  in Kubernetes'' tree has its own
-                                                  typed args; another plugin has none
-                                                  here'
+                                              - message: 'args: supported for in-tree
+                                                  plugins only, and must match the
+                                                  plugin'
                                                 reason: FieldValueForbidden
                                                 rule: '!has(self.args)||has(self.name)&&self.name
                                                   in [''DefaultPreemption'',''DynamicResources'',''InterPodAffinity'',''NodeAffinity'',''NodeResourcesBalancedAllocation'',''NodeResourcesFit'',''PodTopologySpread'',''VolumeBinding'']&&[self.name].all(n,[self.args].all(c,(n
@@ -2235,11 +2273,10 @@ spec:
                                   type: object
                                 envFrom:
                                   additionalProperties:
-                                    description: |
-                                      ValueSource says where a value comes from: one of its fields is set.
                                     properties:
                                       configMapKeyRef:
-                                        description: A key of a ConfigMap.
+                                        description: |
+                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -2254,7 +2291,8 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: A key of a Secret.
+                                        description: |
+                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -2278,8 +2316,8 @@ spec:
                                   type: object
                                 extraArgs:
                                   additionalProperties:
-                                    description: A list, for one value too; several
-                                      repeat the flag (Talos 1.14).
+                                    description: Always a list; more items repeat
+                                      the flag (Talos 1.14).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -2327,7 +2365,7 @@ spec:
                                   type: object
                               type: object
                             secret:
-                              description: 'Refused: cluster secret; it comes from
+                              description: 'Rejected: cluster secret; it comes from
                                 the secrets bundle.'
                               type: string
                               x-kubernetes-validations:
@@ -2336,7 +2374,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             secretboxEncryptionSecret:
-                              description: 'Refused: cluster secret; it comes from
+                              description: 'Rejected: cluster secret; it comes from
                                 the secrets bundle.'
                               type: string
                               x-kubernetes-validations:
@@ -2345,7 +2383,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             serviceAccount:
-                              description: 'Refused: cluster secret; it comes from
+                              description: 'Rejected: cluster secret; it comes from
                                 the secrets bundle.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -2355,7 +2393,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             token:
-                              description: 'Refused: cluster secret; it comes from
+                              description: 'Rejected: cluster secret; it comes from
                                 the secrets bundle.'
                               type: string
                               x-kubernetes-validations:
@@ -2369,7 +2407,7 @@ spec:
                         machine:
                           properties:
                             acceptedCAs:
-                              description: 'Refused: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef.'
+                              description: 'Rejected: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef.'
                               items:
                                 type: object
                                 x-kubernetes-preserve-unknown-fields: true
@@ -2388,7 +2426,7 @@ spec:
                                 domainname:
                                   type: string
                                 freebsd:
-                                  description: 'Refused: Talos runs Linux containers.'
+                                  description: 'Rejected: Talos runs Linux containers.'
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
                                   x-kubernetes-validations:
@@ -3148,7 +3186,7 @@ spec:
                                           type: array
                                       type: object
                                     commandLine:
-                                      description: 'Refused: for Windows only.'
+                                      description: 'Rejected: for Windows only.'
                                       type: string
                                       x-kubernetes-validations:
                                       - message: for Windows only
@@ -3296,7 +3334,7 @@ spec:
                                           minimum: 0
                                           type: integer
                                         username:
-                                          description: 'Refused: for Windows only.'
+                                          description: 'Rejected: for Windows only.'
                                           type: string
                                           x-kubernetes-validations:
                                           - message: for Windows only
@@ -3312,7 +3350,7 @@ spec:
                                       type: boolean
                                   type: object
                                 solaris:
-                                  description: 'Refused: Talos runs Linux containers.'
+                                  description: 'Rejected: Talos runs Linux containers.'
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
                                   x-kubernetes-validations:
@@ -3320,7 +3358,7 @@ spec:
                                     reason: FieldValueForbidden
                                     rule: "false"
                                 vm:
-                                  description: 'Refused: Talos runs Linux containers.'
+                                  description: 'Rejected: Talos runs Linux containers.'
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
                                   x-kubernetes-validations:
@@ -3328,7 +3366,7 @@ spec:
                                     reason: FieldValueForbidden
                                     rule: "false"
                                 windows:
-                                  description: 'Refused: Talos runs Linux containers.'
+                                  description: 'Rejected: Talos runs Linux containers.'
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
                                   x-kubernetes-validations:
@@ -3336,7 +3374,7 @@ spec:
                                     reason: FieldValueForbidden
                                     rule: "false"
                                 zos:
-                                  description: 'Refused: Talos runs Linux containers.'
+                                  description: 'Rejected: Talos runs Linux containers.'
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
                                   x-kubernetes-validations:
@@ -3345,7 +3383,7 @@ spec:
                                     rule: "false"
                               type: object
                             ca:
-                              description: 'Refused: cluster secret; it comes from
+                              description: 'Rejected: cluster secret; it comes from
                                 the secrets bundle.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -3403,11 +3441,10 @@ spec:
                               type: object
                             envFrom:
                               additionalProperties:
-                                description: |
-                                  ValueSource says where a value comes from: one of its fields is set.
                                 properties:
                                   configMapKeyRef:
-                                    description: A key of a ConfigMap.
+                                    description: |
+                                      ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -3422,7 +3459,8 @@ spec:
                                     - name
                                     type: object
                                   secretKeyRef:
-                                    description: A key of a Secret.
+                                    description: |
+                                      SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -3503,10 +3541,11 @@ spec:
                                     maxLength: 262144
                                     type: string
                                   contentFrom:
-                                    description: In place of content.
+                                    description: Instead of content.
                                     properties:
                                       configMapKeyRef:
-                                        description: A key of a ConfigMap.
+                                        description: |
+                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -3521,7 +3560,8 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: A key of a Secret.
+                                        description: |
+                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -3687,10 +3727,11 @@ spec:
                                                 value:
                                                   type: string
                                                 valueFrom:
-                                                  description: In place of value.
+                                                  description: Instead of value.
                                                   properties:
                                                     configMapKeyRef:
-                                                      description: A key of a ConfigMap.
+                                                      description: |
+                                                        ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                                       properties:
                                                         key:
                                                           maxLength: 253
@@ -3705,7 +3746,8 @@ spec:
                                                       - name
                                                       type: object
                                                     secretKeyRef:
-                                                      description: A key of a Secret.
+                                                      description: |
+                                                        SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                                       properties:
                                                         key:
                                                           maxLength: 253
@@ -3767,8 +3809,8 @@ spec:
                                   type: boolean
                                 extraArgs:
                                   additionalProperties:
-                                    description: A list, for one value too; several
-                                      repeat the flag (Talos 1.14).
+                                    description: Always a list; more items repeat
+                                      the flag (Talos 1.14).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -3786,7 +3828,7 @@ spec:
                                         type: string
                                       type: array
                                     apiVersion:
-                                      description: 'Refused: Talos sets it; leave
+                                      description: 'Rejected: Talos sets it; leave
                                         it out.'
                                       type: string
                                       x-kubernetes-validations:
@@ -3794,7 +3836,7 @@ spec:
                                         reason: FieldValueForbidden
                                         rule: "false"
                                     authentication:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: object
                                       x-kubernetes-preserve-unknown-fields: true
                                       x-kubernetes-validations:
@@ -3802,7 +3844,7 @@ spec:
                                         reason: FieldValueForbidden
                                         rule: "false"
                                     authorization:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: object
                                       x-kubernetes-preserve-unknown-fields: true
                                       x-kubernetes-validations:
@@ -3812,7 +3854,7 @@ spec:
                                     cgroupDriver:
                                       type: string
                                     cgroupRoot:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: string
                                       x-kubernetes-validations:
                                       - message: Talos sets it
@@ -3975,7 +4017,7 @@ spec:
                                     kernelMemcgNotification:
                                       type: boolean
                                     kind:
-                                      description: 'Refused: Talos sets it; leave
+                                      description: 'Rejected: Talos sets it; leave
                                         it out.'
                                       type: string
                                       x-kubernetes-validations:
@@ -3995,7 +4037,7 @@ spec:
                                     kubeReservedCgroup:
                                       type: string
                                     kubeletCgroups:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: string
                                       x-kubernetes-validations:
                                       - message: Talos sets it
@@ -4118,7 +4160,7 @@ spec:
                                       format: int32
                                       type: integer
                                     port:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: integer
                                       x-kubernetes-validations:
                                       - message: Talos sets it
@@ -4129,7 +4171,7 @@ spec:
                                         type: string
                                       type: array
                                     protectKernelDefaults:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: boolean
                                       x-kubernetes-validations:
                                       - message: Talos sets it
@@ -4158,7 +4200,7 @@ spec:
                                           key:
                                             type: string
                                           timeAdded:
-                                            description: 'Refused: Kubernetes sets
+                                            description: 'Rejected: Kubernetes sets
                                               it.'
                                             type: object
                                             x-kubernetes-preserve-unknown-fields: true
@@ -4195,14 +4237,14 @@ spec:
                                     reservedSystemCPUs:
                                       type: string
                                     resolvConf:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: string
                                       x-kubernetes-validations:
                                       - message: Talos sets it
                                         reason: FieldValueForbidden
                                         rule: "false"
                                     rotateCertificates:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: boolean
                                       x-kubernetes-validations:
                                       - message: Talos sets it
@@ -4215,7 +4257,7 @@ spec:
                                       pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
                                       type: string
                                     seccompDefault:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: boolean
                                       x-kubernetes-validations:
                                       - message: Talos sets it
@@ -4249,15 +4291,15 @@ spec:
                                     singleProcessOOMKill:
                                       type: boolean
                                     staticPodPath:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: string
                                       x-kubernetes-validations:
                                       - message: Talos sets it
                                         reason: FieldValueForbidden
                                         rule: "false"
                                     staticPodURL:
-                                      description: 'Refused: Talos serves static pods
-                                        there; use KubeStaticPodConfig.'
+                                      description: 'Rejected: Talos serves static
+                                        pods there; use KubeStaticPodConfig.'
                                       type: string
                                       x-kubernetes-validations:
                                       - message: Talos serves static pods there; use
@@ -4265,8 +4307,8 @@ spec:
                                         reason: FieldValueForbidden
                                         rule: "false"
                                     staticPodURLHeader:
-                                      description: 'Refused: Talos serves static pods;
-                                        use KubeStaticPodConfig.'
+                                      description: 'Rejected: Talos serves static
+                                        pods; use KubeStaticPodConfig.'
                                       type: object
                                       x-kubernetes-preserve-unknown-fields: true
                                       x-kubernetes-validations:
@@ -4282,7 +4324,7 @@ spec:
                                       pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
                                       type: string
                                     systemCgroups:
-                                      description: 'Refused: Talos sets it.'
+                                      description: 'Rejected: Talos sets it.'
                                       type: string
                                       x-kubernetes-validations:
                                       - message: Talos sets it
@@ -4429,9 +4471,8 @@ spec:
                                         minLength: 1
                                         type: string
                                         x-kubernetes-validations:
-                                        - message: a user or password must not stand
-                                            in a URL here; any other @ is written
-                                            %40
+                                        - message: the URL must not contain credentials;
+                                            write any other @ as %40
                                           reason: FieldValueForbidden
                                           rule: '!self.contains(''@'')'
                                       extraTags:
@@ -4722,7 +4763,7 @@ spec:
                                           equinixMetal:
                                             properties:
                                               apiToken:
-                                                description: 'Refused: a credential;
+                                                description: 'Rejected: a credential;
                                                   use apiTokenSecretRef.'
                                                 type: string
                                                 x-kubernetes-validations:
@@ -4730,8 +4771,7 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               apiTokenSecretRef:
-                                                description: A key of a Secret of
-                                                  this namespace.
+                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -4749,7 +4789,7 @@ spec:
                                           hcloud:
                                             properties:
                                               apiToken:
-                                                description: 'Refused: a credential;
+                                                description: 'Rejected: a credential;
                                                   use apiTokenSecretRef.'
                                                 type: string
                                                 x-kubernetes-validations:
@@ -4757,8 +4797,7 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               apiTokenSecretRef:
-                                                description: A key of a Secret of
-                                                  this namespace.
+                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -4841,7 +4880,7 @@ spec:
                                                 equinixMetal:
                                                   properties:
                                                     apiToken:
-                                                      description: 'Refused: a credential;
+                                                      description: 'Rejected: a credential;
                                                         use apiTokenSecretRef.'
                                                       type: string
                                                       x-kubernetes-validations:
@@ -4850,8 +4889,8 @@ spec:
                                                         reason: FieldValueForbidden
                                                         rule: "false"
                                                     apiTokenSecretRef:
-                                                      description: A key of a Secret
-                                                        of this namespace.
+                                                      description: Secret key in this
+                                                        namespace.
                                                       properties:
                                                         key:
                                                           maxLength: 253
@@ -4869,7 +4908,7 @@ spec:
                                                 hcloud:
                                                   properties:
                                                     apiToken:
-                                                      description: 'Refused: a credential;
+                                                      description: 'Rejected: a credential;
                                                         use apiTokenSecretRef.'
                                                       type: string
                                                       x-kubernetes-validations:
@@ -4878,8 +4917,8 @@ spec:
                                                         reason: FieldValueForbidden
                                                         rule: "false"
                                                     apiTokenSecretRef:
-                                                      description: A key of a Secret
-                                                        of this namespace.
+                                                      description: Secret key in this
+                                                        namespace.
                                                       properties:
                                                         key:
                                                           maxLength: 253
@@ -4939,16 +4978,15 @@ spec:
                                             maxItems: 128
                                             type: array
                                           privateKey:
-                                            description: 'Refused: a credential; use
-                                              privateKeySecretRef.'
+                                            description: 'Rejected: a credential;
+                                              use privateKeySecretRef.'
                                             type: string
                                             x-kubernetes-validations:
                                             - message: a credential; use privateKeySecretRef
                                               reason: FieldValueForbidden
                                               rule: "false"
                                           privateKeySecretRef:
-                                            description: A key of a Secret of this
-                                              namespace.
+                                            description: Secret key in this namespace.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -5027,7 +5065,7 @@ spec:
                               maxProperties: 256
                               type: object
                             pods:
-                              description: 'Refused: whole pods are too large for
+                              description: 'Rejected: whole pods are too large for
                                 the schema; use podsFrom.'
                               items:
                                 type: object
@@ -5042,11 +5080,10 @@ spec:
                               description: Pods in YAML or JSON, in keys of Secrets
                                 or ConfigMaps of this namespace.
                               items:
-                                description: |
-                                  ValueSource says where a value comes from: one of its fields is set.
                                 properties:
                                   configMapKeyRef:
-                                    description: A key of a ConfigMap.
+                                    description: |
+                                      ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -5061,7 +5098,8 @@ spec:
                                     - name
                                     type: object
                                   secretKeyRef:
-                                    description: A key of a Secret.
+                                    description: |
+                                      SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -5089,8 +5127,8 @@ spec:
                                       auth:
                                         properties:
                                           auth:
-                                            description: 'Refused: a credential; use
-                                              authSecretRef.'
+                                            description: 'Rejected: a credential;
+                                              use authSecretRef.'
                                             type: string
                                             x-kubernetes-validations:
                                             - message: a credential; use authSecretRef,
@@ -5098,8 +5136,7 @@ spec:
                                               reason: FieldValueForbidden
                                               rule: "false"
                                           authSecretRef:
-                                            description: A key of a Secret of this
-                                              namespace.
+                                            description: Secret key in this namespace.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -5114,8 +5151,8 @@ spec:
                                             - name
                                             type: object
                                           identityToken:
-                                            description: 'Refused: a credential; use
-                                              identityTokenSecretRef.'
+                                            description: 'Rejected: a credential;
+                                              use identityTokenSecretRef.'
                                             type: string
                                             x-kubernetes-validations:
                                             - message: a credential; use identityTokenSecretRef,
@@ -5123,8 +5160,7 @@ spec:
                                               reason: FieldValueForbidden
                                               rule: "false"
                                           identityTokenSecretRef:
-                                            description: A key of a Secret of this
-                                              namespace.
+                                            description: Secret key in this namespace.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -5139,8 +5175,8 @@ spec:
                                             - name
                                             type: object
                                           password:
-                                            description: 'Refused: a credential; use
-                                              passwordSecretRef.'
+                                            description: 'Rejected: a credential;
+                                              use passwordSecretRef.'
                                             type: string
                                             x-kubernetes-validations:
                                             - message: a credential; use passwordSecretRef,
@@ -5148,8 +5184,7 @@ spec:
                                               reason: FieldValueForbidden
                                               rule: "false"
                                           passwordSecretRef:
-                                            description: A key of a Secret of this
-                                              namespace.
+                                            description: Secret key in this namespace.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -5180,7 +5215,7 @@ spec:
                                                 maxLength: 65536
                                                 type: string
                                               key:
-                                                description: 'Refused: a credential;
+                                                description: 'Rejected: a credential;
                                                   use keySecretRef.'
                                                 type: string
                                                 x-kubernetes-validations:
@@ -5189,8 +5224,7 @@ spec:
                                                   reason: FieldValueForbidden
                                                   rule: "false"
                                               keySecretRef:
-                                                description: A key of a Secret of
-                                                  this namespace.
+                                                description: Secret key in this namespace.
                                                 properties:
                                                   key:
                                                     maxLength: 253
@@ -5399,17 +5433,31 @@ spec:
                                             format: int64
                                             type: integer
                                           static:
-                                            description: 'Refused: a passphrase must
-                                              not stand in a document; use nodeID,
-                                              kms or tpm.'
+                                            properties:
+                                              passphrase:
+                                                description: 'Rejected: a credential;
+                                                  use passphraseSecretRef.'
+                                                type: string
+                                                x-kubernetes-validations:
+                                                - message: a credential; use passphraseSecretRef
+                                                  reason: FieldValueForbidden
+                                                  rule: "false"
+                                              passphraseSecretRef:
+                                                description: Secret key in this namespace.
+                                                properties:
+                                                  key:
+                                                    maxLength: 253
+                                                    pattern: ^[-._a-zA-Z0-9]+$
+                                                    type: string
+                                                  name:
+                                                    maxLength: 253
+                                                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                                    type: string
+                                                required:
+                                                - key
+                                                - name
+                                                type: object
                                             type: object
-                                            x-kubernetes-preserve-unknown-fields: true
-                                            x-kubernetes-validations:
-                                            - message: a passphrase must not stand
-                                                in a document; use nodeID, kms or
-                                                tpm
-                                              reason: FieldValueForbidden
-                                              rule: "false"
                                           tpm:
                                             properties:
                                               checkSecurebootStatusOnEnroll:
@@ -5456,17 +5504,31 @@ spec:
                                             format: int64
                                             type: integer
                                           static:
-                                            description: 'Refused: a passphrase must
-                                              not stand in a document; use nodeID,
-                                              kms or tpm.'
+                                            properties:
+                                              passphrase:
+                                                description: 'Rejected: a credential;
+                                                  use passphraseSecretRef.'
+                                                type: string
+                                                x-kubernetes-validations:
+                                                - message: a credential; use passphraseSecretRef
+                                                  reason: FieldValueForbidden
+                                                  rule: "false"
+                                              passphraseSecretRef:
+                                                description: Secret key in this namespace.
+                                                properties:
+                                                  key:
+                                                    maxLength: 253
+                                                    pattern: ^[-._a-zA-Z0-9]+$
+                                                    type: string
+                                                  name:
+                                                    maxLength: 253
+                                                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                                    type: string
+                                                required:
+                                                - key
+                                                - name
+                                                type: object
                                             type: object
-                                            x-kubernetes-preserve-unknown-fields: true
-                                            x-kubernetes-validations:
-                                            - message: a passphrase must not stand
-                                                in a document; use nodeID, kms or
-                                                tpm
-                                              reason: FieldValueForbidden
-                                              rule: "false"
                                           tpm:
                                             properties:
                                               checkSecurebootStatusOnEnroll:
@@ -5503,7 +5565,7 @@ spec:
                                   type: array
                               type: object
                             token:
-                              description: 'Refused: cluster secret; it comes from
+                              description: 'Rejected: cluster secret; it comes from
                                 the secrets bundle.'
                               type: string
                               x-kubernetes-validations:
@@ -5512,7 +5574,8 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             type:
-                              description: 'Refused: follows from the Machine''s role.'
+                              description: 'Rejected: follows from the Machine''s
+                                role.'
                               type: string
                               x-kubernetes-validations:
                               - message: follows from the Machine's role
@@ -5579,11 +5642,10 @@ spec:
                           type: array
                         environmentFrom:
                           additionalProperties:
-                            description: |
-                              ValueSource says where a value comes from: one of its fields is set.
                             properties:
                               configMapKeyRef:
-                                description: A key of a ConfigMap.
+                                description: |
+                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -5598,7 +5660,8 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: A key of a Secret.
+                                description: |
+                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -5744,7 +5807,7 @@ spec:
                       properties:
                         overrides:
                           description: Linux' part of the OCI runtime specification.
-                            Replaces what earlier layers set.
+                            Replaces earlier layers.
                           properties:
                             annotations:
                               additionalProperties:
@@ -5753,7 +5816,7 @@ spec:
                             domainname:
                               type: string
                             freebsd:
-                              description: 'Refused: Talos runs Linux containers.'
+                              description: 'Rejected: Talos runs Linux containers.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                               x-kubernetes-validations:
@@ -6513,7 +6576,7 @@ spec:
                                       type: array
                                   type: object
                                 commandLine:
-                                  description: 'Refused: for Windows only.'
+                                  description: 'Rejected: for Windows only.'
                                   type: string
                                   x-kubernetes-validations:
                                   - message: for Windows only
@@ -6661,7 +6724,7 @@ spec:
                                       minimum: 0
                                       type: integer
                                     username:
-                                      description: 'Refused: for Windows only.'
+                                      description: 'Rejected: for Windows only.'
                                       type: string
                                       x-kubernetes-validations:
                                       - message: for Windows only
@@ -6677,7 +6740,7 @@ spec:
                                   type: boolean
                               type: object
                             solaris:
-                              description: 'Refused: Talos runs Linux containers.'
+                              description: 'Rejected: Talos runs Linux containers.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                               x-kubernetes-validations:
@@ -6685,7 +6748,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             vm:
-                              description: 'Refused: Talos runs Linux containers.'
+                              description: 'Rejected: Talos runs Linux containers.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                               x-kubernetes-validations:
@@ -6693,7 +6756,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             windows:
-                              description: 'Refused: Talos runs Linux containers.'
+                              description: 'Rejected: Talos runs Linux containers.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                               x-kubernetes-validations:
@@ -6701,7 +6764,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             zos:
-                              description: 'Refused: Talos runs Linux containers.'
+                              description: 'Rejected: Talos runs Linux containers.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                               x-kubernetes-validations:
@@ -6719,10 +6782,11 @@ spec:
                           maxLength: 262144
                           type: string
                         contentFrom:
-                          description: In place of content.
+                          description: Instead of content.
                           properties:
                             configMapKeyRef:
-                              description: A key of a ConfigMap.
+                              description: |
+                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -6737,7 +6801,8 @@ spec:
                               - name
                               type: object
                             secretKeyRef:
-                              description: A key of a Secret.
+                              description: |
+                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -6767,7 +6832,7 @@ spec:
                         rule: '!has(self.content)||!has(self.contentFrom)'
                     dhcpv4Config:
                       description: |-
-                        Asks for IPv4 addresses by DHCP on a link.
+                        Requests IPv4 addresses by DHCP on a link.
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/dhcpv4config
                       properties:
                         clientIdentifier:
@@ -6800,7 +6865,7 @@ spec:
                       type: object
                     dhcpv6Config:
                       description: |-
-                        Asks for IPv6 addresses by DHCP on a link.
+                        Requests IPv6 addresses by DHCP on a link.
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/dhcpv6config
                       properties:
                         clientIdentifier:
@@ -6830,7 +6895,7 @@ spec:
                       type: object
                     discoveryServiceConfig:
                       description: |-
-                        Sets the discovery service that cluster members find each other by (Talos 1.14).
+                        Sets the discovery service for cluster members (Talos 1.14).
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cluster/discoveryserviceconfig
                       properties:
                         endpoint:
@@ -6839,8 +6904,8 @@ spec:
                           minLength: 1
                           type: string
                           x-kubernetes-validations:
-                          - message: a user or password must not stand in a URL here;
-                              any other @ is written %40
+                          - message: the URL must not contain credentials; write any
+                              other @ as %40
                             reason: FieldValueForbidden
                             rule: '!self.contains(''@'')'
                         name:
@@ -6859,7 +6924,7 @@ spec:
                           items:
                             properties:
                               address:
-                                description: With its prefix length, such as 192.0.2.11/24.
+                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
@@ -6891,14 +6956,12 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: 'Such as 10.0.0.0/8. Left out: the default
-                                  route.'
+                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
                               gateway:
-                                description: 'Left out: the destination is on the
-                                  link.'
+                                description: Omit for an on-link route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
                                 type: string
@@ -6945,11 +7008,10 @@ spec:
                           type: object
                         variablesFrom:
                           additionalProperties:
-                            description: |
-                              ValueSource says where a value comes from: one of its fields is set.
                             properties:
                               configMapKeyRef:
-                                description: A key of a ConfigMap.
+                                description: |
+                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -6964,7 +7026,8 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: A key of a Secret.
+                                description: |
+                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -6995,10 +7058,11 @@ spec:
                           maxLength: 262144
                           type: string
                         contentsFrom:
-                          description: In place of contents.
+                          description: Instead of contents.
                           properties:
                             configMapKeyRef:
-                              description: A key of a ConfigMap.
+                              description: |
+                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -7013,7 +7077,8 @@ spec:
                               - name
                               type: object
                             secretKeyRef:
-                              description: A key of a Secret.
+                              description: |
+                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -7155,7 +7220,7 @@ spec:
                       type: object
                     existingVolumeConfig:
                       description: |-
-                        Mounts a partition that exists already, at /var/mnt/<name>.
+                        Mounts an existing partition, at /var/mnt/<name>.
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/existingvolumeconfig
                       properties:
                         discovery:
@@ -7223,10 +7288,11 @@ spec:
                                 maxLength: 262144
                                 type: string
                               contentFrom:
-                                description: In place of content.
+                                description: Instead of content.
                                 properties:
                                   configMapKeyRef:
-                                    description: A key of a ConfigMap.
+                                    description: |
+                                      ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -7241,7 +7307,8 @@ spec:
                                     - name
                                     type: object
                                   secretKeyRef:
-                                    description: A key of a Secret.
+                                    description: |
+                                      SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -7276,11 +7343,10 @@ spec:
                           type: array
                         environmentFrom:
                           additionalProperties:
-                            description: |
-                              ValueSource says where a value comes from: one of its fields is set.
                             properties:
                               configMapKeyRef:
-                                description: A key of a ConfigMap.
+                                description: |
+                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7295,7 +7361,8 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: A key of a Secret.
+                                description: |
+                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7386,14 +7453,14 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/hcloudvipconfig
                       properties:
                         apiToken:
-                          description: 'Refused: a credential; use apiTokenSecretRef.'
+                          description: 'Rejected: a credential; use apiTokenSecretRef.'
                           type: string
                           x-kubernetes-validations:
                           - message: a credential; use apiTokenSecretRef
                             reason: FieldValueForbidden
                             rule: "false"
                         apiTokenSecretRef:
-                          description: A key of a Secret of this namespace.
+                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -7424,7 +7491,7 @@ spec:
                       properties:
                         auto:
                           description: 'Quote "off" in YAML: unquoted it is a boolean.
-                            Not together with hostname.'
+                            Conflicts with hostname.'
                           enum:
                           - "off"
                           - talos-addr
@@ -7438,7 +7505,7 @@ spec:
                       type: object
                     httpProbeConfig:
                       description: |-
-                        Has the network count as up only while a URL answers (Talos 1.14).
+                        Marks the network as up only while a URL answers (Talos 1.14).
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/httpprobeconfig
                       properties:
                         failureThreshold:
@@ -7464,8 +7531,8 @@ spec:
                           minLength: 1
                           type: string
                           x-kubernetes-validations:
-                          - message: a user or password must not stand in a URL here;
-                              any other @ is written %40
+                          - message: the URL must not contain credentials; write any
+                              other @ as %40
                             reason: FieldValueForbidden
                             rule: '!self.contains(''@'')'
                       required:
@@ -7473,7 +7540,7 @@ spec:
                       type: object
                     imageCacheConfig:
                       description: |-
-                        Turns the image cache on the machine's disk on (Talos 1.14).
+                        Enables the on-disk image cache (Talos 1.14).
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/imagecacheconfig
                       properties:
                         local:
@@ -7643,8 +7710,8 @@ spec:
                           minLength: 1
                           type: string
                           x-kubernetes-validations:
-                          - message: a user or password must not stand in a URL here;
-                              any other @ is written %40
+                          - message: the URL must not contain credentials; write any
+                              other @ as %40
                             reason: FieldValueForbidden
                             rule: '!self.contains(''@'')'
                       required:
@@ -7671,11 +7738,10 @@ spec:
                           type: object
                         envFrom:
                           additionalProperties:
-                            description: |
-                              ValueSource says where a value comes from: one of its fields is set.
                             properties:
                               configMapKeyRef:
-                                description: A key of a ConfigMap.
+                                description: |
+                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7690,7 +7756,8 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: A key of a Secret.
+                                description: |
+                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7713,15 +7780,15 @@ spec:
                           type: object
                         extraArgs:
                           additionalProperties:
-                            description: A list, for one value too; several repeat
-                              the flag (Talos 1.14).
+                            description: Always a list; more items repeat the flag
+                              (Talos 1.14).
                             items:
                               maxLength: 4096
                               type: string
                             maxItems: 128
                             type: array
-                          description: Flags by name, without the dashes. Talos refuses
-                            those that it sets itself.
+                          description: Flags by name, without the dashes. Talos rejects
+                            flags that it manages.
                           maxProperties: 256
                           type: object
                         image:
@@ -7801,6 +7868,45 @@ spec:
                               - PodSecurityConfiguration
                               type: string
                           type: object
+                        configurationFrom:
+                          description: Any YAML or JSON object, instead of configuration.
+                          properties:
+                            configMapKeyRef:
+                              description: |
+                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
+                              properties:
+                                key:
+                                  maxLength: 253
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  maxLength: 253
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - key
+                              - name
+                              type: object
+                            secretKeyRef:
+                              description: |
+                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
+                              properties:
+                                key:
+                                  maxLength: 253
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  maxLength: 253
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - key
+                              - name
+                              type: object
+                          type: object
+                          x-kubernetes-validations:
+                          - message: set exactly one of secretKeyRef and configMapKeyRef
+                            rule: has(self.secretKeyRef)!=has(self.configMapKeyRef)
                         name:
                           maxLength: 63
                           minLength: 1
@@ -7809,8 +7915,9 @@ spec:
                       - name
                       type: object
                       x-kubernetes-validations:
-                      - message: 'configuration: only PodSecurity can be configured
-                          here'
+                      - message: set one of configuration and configurationFrom
+                        rule: '!has(self.configuration)||!has(self.configurationFrom)'
+                      - message: 'configuration: only for PodSecurity; use configurationFrom'
                         reason: FieldValueForbidden
                         rule: '!has(self.configuration)||has(self.name)&&self.name
                           in [''PodSecurity'']'
@@ -7820,8 +7927,8 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeauditpolicyconfig
                       properties:
                         configuration:
-                          description: Kubernetes' audit Policy. Replaces what earlier
-                            layers set.
+                          description: Kubernetes' audit Policy. Replaces earlier
+                            layers.
                           properties:
                             apiVersion:
                               enum:
@@ -7832,7 +7939,7 @@ spec:
                               - Policy
                               type: string
                             metadata:
-                              description: 'Refused: has no effect in an audit policy;
+                              description: 'Rejected: has no effect in an audit policy;
                                 leave it out.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -7917,12 +8024,12 @@ spec:
                       type: object
                     kubeAuthenticationConfig:
                       description: |-
-                        Sets whom the Kubernetes API server takes tokens from, such as OIDC issuers (Talos 1.14).
+                        Sets the authenticators of the Kubernetes API server, such as OIDC issuers (Talos 1.14).
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeauthenticationconfig
                       properties:
                         configuration:
                           description: Kubernetes' AuthenticationConfiguration. Replaces
-                            what earlier layers set.
+                            earlier layers.
                           properties:
                             anonymous:
                               properties:
@@ -8111,11 +8218,10 @@ spec:
                           type: object
                         envFrom:
                           additionalProperties:
-                            description: |
-                              ValueSource says where a value comes from: one of its fields is set.
                             properties:
                               configMapKeyRef:
-                                description: A key of a ConfigMap.
+                                description: |
+                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -8130,7 +8236,8 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: A key of a Secret.
+                                description: |
+                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -8153,8 +8260,8 @@ spec:
                           type: object
                         extraArgs:
                           additionalProperties:
-                            description: A list, for one value too; several repeat
-                              the flag (Talos 1.14).
+                            description: Always a list; more items repeat the flag
+                              (Talos 1.14).
                             items:
                               maxLength: 4096
                               type: string
@@ -8205,7 +8312,7 @@ spec:
                       properties:
                         configuration:
                           description: Kubernetes' CredentialProviderConfig. Replaces
-                            what earlier layers set.
+                            earlier layers.
                           properties:
                             apiVersion:
                               enum:
@@ -8236,10 +8343,11 @@ spec:
                                         value:
                                           type: string
                                         valueFrom:
-                                          description: In place of value.
+                                          description: Instead of value.
                                           properties:
                                             configMapKeyRef:
-                                              description: A key of a ConfigMap.
+                                              description: |
+                                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                               properties:
                                                 key:
                                                   maxLength: 253
@@ -8254,7 +8362,8 @@ spec:
                                               - name
                                               type: object
                                             secretKeyRef:
-                                              description: A key of a Secret.
+                                              description: |
+                                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                               properties:
                                                 key:
                                                   maxLength: 253
@@ -8323,11 +8432,10 @@ spec:
                           type: object
                         headersFrom:
                           additionalProperties:
-                            description: |
-                              ValueSource says where a value comes from: one of its fields is set.
                             properties:
                               configMapKeyRef:
-                                description: A key of a ConfigMap.
+                                description: |
+                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -8342,7 +8450,8 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: A key of a Secret.
+                                description: |
+                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -8373,8 +8482,8 @@ spec:
                           minLength: 1
                           type: string
                           x-kubernetes-validations:
-                          - message: a user or password must not stand in a URL here;
-                              any other @ is written %40
+                          - message: the URL must not contain credentials; write any
+                              other @ as %40
                             reason: FieldValueForbidden
                             rule: '!self.contains(''@'')'
                       required:
@@ -8390,14 +8499,14 @@ spec:
                             names.
                           properties:
                             AccessKeyID:
-                              description: 'Refused: a credential; use AccessKeyIDSecretRef.'
+                              description: 'Rejected: a credential; use AccessKeyIDSecretRef.'
                               type: string
                               x-kubernetes-validations:
                               - message: a credential; use AccessKeyIDSecretRef
                                 reason: FieldValueForbidden
                                 rule: "false"
                             AccessKeyIDSecretRef:
-                              description: A key of a Secret of this namespace.
+                              description: Secret key in this namespace.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8412,14 +8521,14 @@ spec:
                               - name
                               type: object
                             AccessKeySecret:
-                              description: 'Refused: a credential; use AccessKeySecretSecretRef.'
+                              description: 'Rejected: a credential; use AccessKeySecretSecretRef.'
                               type: string
                               x-kubernetes-validations:
                               - message: a credential; use AccessKeySecretSecretRef
                                 reason: FieldValueForbidden
                                 rule: "false"
                             AccessKeySecretSecretRef:
-                              description: A key of a Secret of this namespace.
+                              description: Secret key in this namespace.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8452,7 +8561,7 @@ spec:
                               minimum: 0
                               type: integer
                             MTU:
-                              description: 'Refused: use backendMTU.'
+                              description: 'Rejected: use backendMTU.'
                               type: integer
                               x-kubernetes-validations:
                               - message: use backendMTU
@@ -8466,14 +8575,14 @@ spec:
                               - ipv6
                               type: string
                             PSK:
-                              description: 'Refused: a credential; use PSKSecretRef.'
+                              description: 'Rejected: a credential; use PSKSecretRef.'
                               type: string
                               x-kubernetes-validations:
                               - message: a credential; use PSKSecretRef
                                 reason: FieldValueForbidden
                                 rule: "false"
                             PSKSecretRef:
-                              description: A key of a Secret of this namespace.
+                              description: Secret key in this namespace.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8491,7 +8600,7 @@ spec:
                               format: int32
                               type: integer
                             Port:
-                              description: 'Refused: use backendPort.'
+                              description: 'Rejected: use backendPort.'
                               type: integer
                               x-kubernetes-validations:
                               - message: use backendPort
@@ -8508,7 +8617,7 @@ spec:
                             SubnetRemoveCommand:
                               type: string
                             Type:
-                              description: 'Refused: use backendType.'
+                              description: 'Rejected: use backendType.'
                               type: string
                               x-kubernetes-validations:
                               - message: use backendType
@@ -8565,17 +8674,18 @@ spec:
                       type: object
                     kubeInlineManifestConfig:
                       description: |-
-                        Applies Kubernetes manifests that stand here (Talos 1.14).
+                        Applies inline Kubernetes manifests (Talos 1.14).
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeinlinemanifestconfig
                       properties:
                         manifest:
                           maxLength: 1048576
                           type: string
                         manifestFrom:
-                          description: In place of manifest.
+                          description: Instead of manifest.
                           properties:
                             configMapKeyRef:
-                              description: A key of a ConfigMap.
+                              description: |
+                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8590,7 +8700,8 @@ spec:
                               - name
                               type: object
                             secretKeyRef:
-                              description: A key of a Secret.
+                              description: |
+                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8633,7 +8744,7 @@ spec:
                           format: int64
                           type: integer
                         podSubnets:
-                          description: Replaces what earlier layers set.
+                          description: Replaces earlier layers.
                           items:
                             description: A network such as 10.0.0.0/8.
                             maxLength: 64
@@ -8642,7 +8753,7 @@ spec:
                           maxItems: 128
                           type: array
                         serviceSubnets:
-                          description: Replaces what earlier layers set.
+                          description: Replaces earlier layers.
                           items:
                             description: A network such as 10.0.0.0/8.
                             maxLength: 64
@@ -8669,11 +8780,11 @@ spec:
                           maxProperties: 256
                           type: object
                         nodeIP:
-                          description: Which of the machine's addresses the Node has.
+                          description: Selects the Node's IP addresses.
                           properties:
                             validSubnets:
-                              description: Networks of the address; with ! before
-                                it, one that it is not in.
+                              description: Subnets to choose the address from; prefix
+                                with ! to exclude one.
                               items:
                                 maxLength: 1024
                                 type: string
@@ -8701,8 +8812,8 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeprismconfig
                       properties:
                         port:
-                          description: Port on localhost where any API server answers;
-                            7445 is usual.
+                          description: Local port of the API server load balancer,
+                            usually 7445.
                           format: int64
                           type: integer
                         tlsServerName:
@@ -8935,14 +9046,14 @@ spec:
                             showHiddenMetricsForVersion:
                               type: string
                             windowsRunAsService:
-                              description: 'Refused: for Windows only.'
+                              description: 'Rejected: for Windows only.'
                               type: boolean
                               x-kubernetes-validations:
                               - message: for Windows only
                                 reason: FieldValueForbidden
                                 rule: "false"
                             winkernel:
-                              description: 'Refused: for Windows only.'
+                              description: 'Rejected: for Windows only.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                               x-kubernetes-validations:
@@ -8951,25 +9062,23 @@ spec:
                                 rule: "false"
                           type: object
                         enabled:
-                          description: false for a CNI that does it itself, such as
-                            Cilium.
+                          description: false for a CNI that replaces it, such as Cilium.
                           type: boolean
                         extraArgs:
                           additionalProperties:
-                            description: A list, for one value too; several repeat
-                              the flag (Talos 1.14).
+                            description: Always a list; more items repeat the flag
+                              (Talos 1.14).
                             items:
                               maxLength: 4096
                               type: string
                             maxItems: 128
                             type: array
-                          description: Flags by name, without the dashes. Talos refuses
-                            those that it sets itself.
+                          description: Flags by name, without the dashes. Talos rejects
+                            flags that it manages.
                           maxProperties: 256
                           type: object
                         image:
-                          description: Follows from the Machine's version; leave it
-                            out.
+                          description: Derived from the Machine's version; omit it.
                           maxLength: 1024
                           type: string
                         mode:
@@ -9080,8 +9189,8 @@ spec:
                                       insecure:
                                         type: boolean
                                       keyData:
-                                        description: 'Refused: a credential; use keyDataSecretRef,
-                                          or keyFile.'
+                                        description: 'Rejected: a credential; use
+                                          keyDataSecretRef, or keyFile.'
                                         type: string
                                         x-kubernetes-validations:
                                         - message: a credential; use keyDataSecretRef,
@@ -9089,7 +9198,7 @@ spec:
                                           reason: FieldValueForbidden
                                           rule: "false"
                                       keyDataSecretRef:
-                                        description: A key of a Secret of this namespace.
+                                        description: Secret key in this namespace.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -9113,8 +9222,8 @@ spec:
                                     minLength: 1
                                     type: string
                                     x-kubernetes-validations:
-                                    - message: a user or password must not stand in
-                                        a URL here; any other @ is written %40
+                                    - message: the URL must not contain credentials;
+                                        write any other @ as %40
                                       reason: FieldValueForbidden
                                       rule: '!self.contains(''@'')'
                                   weight:
@@ -9442,9 +9551,8 @@ spec:
                                           type: string
                                       type: object
                                       x-kubernetes-validations:
-                                      - message: 'args: each of the plugins in Kubernetes''
-                                          tree has its own typed args; another plugin
-                                          has none here'
+                                      - message: 'args: supported for in-tree plugins
+                                          only, and must match the plugin'
                                         reason: FieldValueForbidden
                                         rule: '!has(self.args)||has(self.name)&&self.name
                                           in [''DefaultPreemption'',''DynamicResources'',''InterPodAffinity'',''NodeAffinity'',''NodeResourcesBalancedAllocation'',''NodeResourcesFit'',''PodTopologySpread'',''VolumeBinding'']&&[self.name].all(n,[self.args].all(c,(n
@@ -9821,11 +9929,10 @@ spec:
                           type: object
                         envFrom:
                           additionalProperties:
-                            description: |
-                              ValueSource says where a value comes from: one of its fields is set.
                             properties:
                               configMapKeyRef:
-                                description: A key of a ConfigMap.
+                                description: |
+                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -9840,7 +9947,8 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: A key of a Secret.
+                                description: |
+                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -9863,8 +9971,8 @@ spec:
                           type: object
                         extraArgs:
                           additionalProperties:
-                            description: A list, for one value too; several repeat
-                              the flag (Talos 1.14).
+                            description: Always a list; more items repeat the flag
+                              (Talos 1.14).
                             items:
                               maxLength: 4096
                               type: string
@@ -9957,7 +10065,7 @@ spec:
                           minLength: 1
                           type: string
                         pod:
-                          description: 'Refused: whole pods are too large for the
+                          description: 'Rejected: whole pods are too large for the
                             schema; use podFrom.'
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
@@ -9971,7 +10079,8 @@ spec:
                             or ConfigMap of this namespace.
                           properties:
                             configMapKeyRef:
-                              description: A key of a ConfigMap.
+                              description: |
+                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -9986,7 +10095,8 @@ spec:
                               - name
                               type: object
                             secretKeyRef:
-                              description: A key of a Secret.
+                              description: |
+                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -10031,8 +10141,7 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/k8s/kubeletconfig
                       properties:
                         clusterDNS:
-                          description: Addresses of the cluster's DNS, if it is not
-                            the usual one.
+                          description: Overrides the cluster DNS addresses.
                           items:
                             maxLength: 1024
                             type: string
@@ -10048,14 +10157,14 @@ spec:
                                 type: string
                               type: array
                             apiVersion:
-                              description: 'Refused: Talos sets it; leave it out.'
+                              description: 'Rejected: Talos sets it; leave it out.'
                               type: string
                               x-kubernetes-validations:
                               - message: Talos sets it; leave it out
                                 reason: FieldValueForbidden
                                 rule: "false"
                             authentication:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                               x-kubernetes-validations:
@@ -10063,7 +10172,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             authorization:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                               x-kubernetes-validations:
@@ -10073,7 +10182,7 @@ spec:
                             cgroupDriver:
                               type: string
                             cgroupRoot:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: string
                               x-kubernetes-validations:
                               - message: Talos sets it
@@ -10236,7 +10345,7 @@ spec:
                             kernelMemcgNotification:
                               type: boolean
                             kind:
-                              description: 'Refused: Talos sets it; leave it out.'
+                              description: 'Rejected: Talos sets it; leave it out.'
                               type: string
                               x-kubernetes-validations:
                               - message: Talos sets it; leave it out
@@ -10255,7 +10364,7 @@ spec:
                             kubeReservedCgroup:
                               type: string
                             kubeletCgroups:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: string
                               x-kubernetes-validations:
                               - message: Talos sets it
@@ -10377,7 +10486,7 @@ spec:
                               format: int32
                               type: integer
                             port:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: integer
                               x-kubernetes-validations:
                               - message: Talos sets it
@@ -10388,7 +10497,7 @@ spec:
                                 type: string
                               type: array
                             protectKernelDefaults:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: boolean
                               x-kubernetes-validations:
                               - message: Talos sets it
@@ -10417,7 +10526,7 @@ spec:
                                   key:
                                     type: string
                                   timeAdded:
-                                    description: 'Refused: Kubernetes sets it.'
+                                    description: 'Rejected: Kubernetes sets it.'
                                     type: object
                                     x-kubernetes-preserve-unknown-fields: true
                                     x-kubernetes-validations:
@@ -10453,14 +10562,14 @@ spec:
                             reservedSystemCPUs:
                               type: string
                             resolvConf:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: string
                               x-kubernetes-validations:
                               - message: Talos sets it
                                 reason: FieldValueForbidden
                                 rule: "false"
                             rotateCertificates:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: boolean
                               x-kubernetes-validations:
                               - message: Talos sets it
@@ -10473,7 +10582,7 @@ spec:
                               pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
                               type: string
                             seccompDefault:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: boolean
                               x-kubernetes-validations:
                               - message: Talos sets it
@@ -10507,14 +10616,14 @@ spec:
                             singleProcessOOMKill:
                               type: boolean
                             staticPodPath:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: string
                               x-kubernetes-validations:
                               - message: Talos sets it
                                 reason: FieldValueForbidden
                                 rule: "false"
                             staticPodURL:
-                              description: 'Refused: Talos serves static pods there;
+                              description: 'Rejected: Talos serves static pods there;
                                 use KubeStaticPodConfig.'
                               type: string
                               x-kubernetes-validations:
@@ -10522,7 +10631,7 @@ spec:
                                 reason: FieldValueForbidden
                                 rule: "false"
                             staticPodURLHeader:
-                              description: 'Refused: Talos serves static pods; use
+                              description: 'Rejected: Talos serves static pods; use
                                 KubeStaticPodConfig.'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -10539,7 +10648,7 @@ spec:
                               pattern: ^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$
                               type: string
                             systemCgroups:
-                              description: 'Refused: Talos sets it.'
+                              description: 'Rejected: Talos sets it.'
                               type: string
                               x-kubernetes-validations:
                               - message: Talos sets it
@@ -10596,24 +10705,23 @@ spec:
                               type: string
                           type: object
                         defaultRuntimeSeccompProfileEnabled:
-                          description: Gives pods without a seccomp profile the runtime's.
+                          description: Defaults pods to the runtime's seccomp profile.
                           type: boolean
                         extraArgs:
                           additionalProperties:
-                            description: A list, for one value too; several repeat
-                              the flag (Talos 1.14).
+                            description: Always a list; more items repeat the flag
+                              (Talos 1.14).
                             items:
                               maxLength: 4096
                               type: string
                             maxItems: 128
                             type: array
-                          description: Flags by name, without the dashes. Talos refuses
-                            those that it sets itself.
+                          description: Flags by name, without the dashes. Talos rejects
+                            flags that it manages.
                           maxProperties: 256
                           type: object
                         image:
-                          description: Follows from the Machine's version; leave it
-                            out.
+                          description: Derived from the Machine's version; omit it.
                           maxLength: 1024
                           type: string
                       type: object
@@ -10636,12 +10744,11 @@ spec:
                       type: object
                     linkAliasConfig:
                       description: |-
-                        Gives a link that a selector finds a name of its own.
+                        Assigns an alias to the link that a selector matches.
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/linkaliasconfig
                       properties:
                         name:
-                          description: The name by which other documents call the
-                            link.
+                          description: Alias that other documents use for the link.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -10666,7 +10773,7 @@ spec:
                           items:
                             properties:
                               address:
-                                description: With its prefix length, such as 192.0.2.11/24.
+                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
@@ -10695,14 +10802,12 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: 'Such as 10.0.0.0/8. Left out: the default
-                                  route.'
+                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
                               gateway:
-                                description: 'Left out: the destination is on the
-                                  link.'
+                                description: Omit for an on-link route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
                                 type: string
@@ -10755,7 +10860,7 @@ spec:
                           properties:
                             maxSize:
                               description: 'A size, or a share of the disk such as
-                                50%. Negative: what is left free (Talos 1.13).'
+                                50%. Negative: space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
@@ -10785,7 +10890,7 @@ spec:
                       type: object
                     lvmVolumeGroupConfig:
                       description: |-
-                        Makes an LVM volume group of disks (Talos 1.14).
+                        Creates an LVM volume group of disks (Talos 1.14).
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/storage/lvmvolumegroupconfig
                       properties:
                         name:
@@ -10812,7 +10917,7 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/networkdefaultactionconfig
                       properties:
                         ingress:
-                          description: 'block needs rules for all that must get in:
+                          description: 'block needs rules for all required traffic:
                             Talos API 50000, kubelet, etcd.'
                           enum:
                           - accept
@@ -10825,17 +10930,16 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/networkruleconfig
                       properties:
                         ingress:
-                          description: Who is let in. Replaces what earlier layers
-                            set.
+                          description: Allowed sources. Replaces earlier layers.
                           items:
                             properties:
                               except:
-                                description: A part of it that is not.
+                                description: An excluded part of it.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
                               subnet:
-                                description: A network that is let in.
+                                description: An allowed subnet.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
@@ -10852,7 +10956,7 @@ spec:
                           properties:
                             ports:
                               description: Numbers, or ranges such as 30000-32767.
-                                Replaces what earlier layers set.
+                                Replaces earlier layers.
                               items:
                                 anyOf:
                                 - type: integer
@@ -10914,7 +11018,7 @@ spec:
                       type: object
                     raidArrayConfig:
                       description: |-
-                        Makes a RAID array of disks (Talos 1.14).
+                        Creates a RAID array of disks (Talos 1.14).
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/storage/raidarrayconfig
                       properties:
                         level:
@@ -10952,8 +11056,7 @@ spec:
                         encryption:
                           properties:
                             allowDiscards:
-                              description: Lets TRIM through to the disk. Since Talos
-                                1.14.
+                              description: Passes TRIM to the disk. Since Talos 1.14.
                               type: boolean
                             blockSize:
                               format: int64
@@ -10968,7 +11071,7 @@ spec:
                               type: integer
                             keys:
                               description: 'Required: one or more ways to unlock the
-                                volume, each in a LUKS slot of its own.'
+                                volume, one per LUKS slot.'
                               items:
                                 properties:
                                   kms:
@@ -10983,25 +11086,40 @@ spec:
                                       of this installation.
                                     type: boolean
                                   nodeID:
-                                    description: 'Derived from the machine''s UUID:
-                                      no secret, only against lost disks.'
+                                    description: Derived from the machine UUID; not
+                                      secret, protects lost disks only.
                                     type: object
                                   slot:
-                                    description: 'LUKS slot: 0, 1 and so on, each
-                                      once. Never reuse one for another key; take
-                                      a free one.'
+                                    description: 'LUKS slot: 0, 1 and so on. Must
+                                      be unique; never reuse it for a new key.'
                                     format: int64
                                     type: integer
                                   static:
-                                    description: 'Refused: a passphrase must not stand
-                                      in a document; use nodeID, kms or tpm.'
+                                    properties:
+                                      passphrase:
+                                        description: 'Rejected: a credential; use
+                                          passphraseSecretRef.'
+                                        type: string
+                                        x-kubernetes-validations:
+                                        - message: a credential; use passphraseSecretRef
+                                          reason: FieldValueForbidden
+                                          rule: "false"
+                                      passphraseSecretRef:
+                                        description: Secret key in this namespace.
+                                        properties:
+                                          key:
+                                            maxLength: 253
+                                            pattern: ^[-._a-zA-Z0-9]+$
+                                            type: string
+                                          name:
+                                            maxLength: 253
+                                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                            type: string
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
                                     type: object
-                                    x-kubernetes-preserve-unknown-fields: true
-                                    x-kubernetes-validations:
-                                    - message: a passphrase must not stand in a document;
-                                        use nodeID, kms or tpm
-                                      reason: FieldValueForbidden
-                                      rule: "false"
                                   tpm:
                                     description: Sealed by the machine's TPM.
                                     properties:
@@ -11027,24 +11145,23 @@ spec:
                               maxItems: 128
                               type: array
                             provider:
-                              description: 'Required: luks2 is the only one.'
+                              description: 'Required: must be luks2.'
                               enum:
                               - luks2
                               type: string
                           type: object
                         name:
-                          description: 'Name of the volume: a partition labelled r-<name>,
+                          description: 'Name of the volume: a partition labeled r-<name>,
                             without a filesystem.'
                           maxLength: 1024
                           minLength: 1
                           type: string
                         provisioning:
-                          description: Which one disk the volume is made on, and how
-                            large.
+                          description: Disk and size of the volume.
                           properties:
                             diskSelector:
                               description: By disk.dev_path, serial, model, wwid,
-                                size or transport; a match with room is taken.
+                                size or transport; uses a match with space.
                               properties:
                                 match:
                                   description: CEL over disk and system_disk, such
@@ -11058,14 +11175,14 @@ spec:
                                 maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: 'Such as 50GiB or 80%; left out: all there
-                                is. Negative: what is left free (Talos 1.13).'
+                              description: '50GiB or 80%; default: all. Negative:
+                                space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
                             minSize:
-                              description: A disk with less room is not used. Such
-                                as 10GiB.
+                              description: Minimum free space on the disk, such as
+                                10GiB.
                               maxLength: 32
                               pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                               type: string
@@ -11079,14 +11196,14 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/registryauthconfig
                       properties:
                         auth:
-                          description: 'Refused: a credential; use authSecretRef.'
+                          description: 'Rejected: a credential; use authSecretRef.'
                           type: string
                           x-kubernetes-validations:
                           - message: a credential; use authSecretRef
                             reason: FieldValueForbidden
                             rule: "false"
                         authSecretRef:
-                          description: A key of a Secret of this namespace.
+                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -11101,14 +11218,14 @@ spec:
                           - name
                           type: object
                         identityToken:
-                          description: 'Refused: a credential; use identityTokenSecretRef.'
+                          description: 'Rejected: a credential; use identityTokenSecretRef.'
                           type: string
                           x-kubernetes-validations:
                           - message: a credential; use identityTokenSecretRef
                             reason: FieldValueForbidden
                             rule: "false"
                         identityTokenSecretRef:
-                          description: A key of a Secret of this namespace.
+                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -11129,14 +11246,14 @@ spec:
                           minLength: 1
                           type: string
                         password:
-                          description: 'Refused: a credential; use passwordSecretRef.'
+                          description: 'Rejected: a credential; use passwordSecretRef.'
                           type: string
                           x-kubernetes-validations:
                           - message: a credential; use passwordSecretRef
                             reason: FieldValueForbidden
                             rule: "false"
                         passwordSecretRef:
-                          description: A key of a Secret of this namespace.
+                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -11175,8 +11292,8 @@ spec:
                                 minLength: 1
                                 type: string
                                 x-kubernetes-validations:
-                                - message: a user or password must not stand in a
-                                    URL here; any other @ is written %40
+                                - message: the URL must not contain credentials; write
+                                    any other @ as %40
                                   reason: FieldValueForbidden
                                   rule: '!self.contains(''@'')'
                             type: object
@@ -11189,14 +11306,14 @@ spec:
                           minLength: 1
                           type: string
                         skipFallback:
-                          description: Never asks the registry itself.
+                          description: Disables fallback to the registry.
                           type: boolean
                       required:
                       - name
                       type: object
                     registryTLSConfig:
                       description: |-
-                        Sets authorities and client certificate for a registry.
+                        Sets the CAs and client certificate for a registry.
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/cri/registrytlsconfig
                       properties:
                         ca:
@@ -11208,14 +11325,14 @@ spec:
                               maxLength: 65536
                               type: string
                             key:
-                              description: 'Refused: a credential; use keySecretRef.'
+                              description: 'Rejected: a credential; use keySecretRef.'
                               type: string
                               x-kubernetes-validations:
                               - message: a credential; use keySecretRef
                                 reason: FieldValueForbidden
                                 rule: "false"
                             keySecretRef:
-                              description: A key of a Secret of this namespace.
+                              description: Secret key in this namespace.
                               properties:
                                 key:
                                   maxLength: 253
@@ -11284,7 +11401,7 @@ spec:
                             disableDefault:
                               type: boolean
                             domains:
-                              description: Replaces what earlier layers set.
+                              description: Replaces earlier layers.
                               items:
                                 maxLength: 1024
                                 type: string
@@ -11379,8 +11496,7 @@ spec:
                         encryption:
                           properties:
                             allowDiscards:
-                              description: Lets TRIM through to the disk. Since Talos
-                                1.14.
+                              description: Passes TRIM to the disk. Since Talos 1.14.
                               type: boolean
                             blockSize:
                               format: int64
@@ -11395,7 +11511,7 @@ spec:
                               type: integer
                             keys:
                               description: 'Required: one or more ways to unlock the
-                                volume, each in a LUKS slot of its own.'
+                                volume, one per LUKS slot.'
                               items:
                                 properties:
                                   kms:
@@ -11410,25 +11526,40 @@ spec:
                                       of this installation.
                                     type: boolean
                                   nodeID:
-                                    description: 'Derived from the machine''s UUID:
-                                      no secret, only against lost disks.'
+                                    description: Derived from the machine UUID; not
+                                      secret, protects lost disks only.
                                     type: object
                                   slot:
-                                    description: 'LUKS slot: 0, 1 and so on, each
-                                      once. Never reuse one for another key; take
-                                      a free one.'
+                                    description: 'LUKS slot: 0, 1 and so on. Must
+                                      be unique; never reuse it for a new key.'
                                     format: int64
                                     type: integer
                                   static:
-                                    description: 'Refused: a passphrase must not stand
-                                      in a document; use nodeID, kms or tpm.'
+                                    properties:
+                                      passphrase:
+                                        description: 'Rejected: a credential; use
+                                          passphraseSecretRef.'
+                                        type: string
+                                        x-kubernetes-validations:
+                                        - message: a credential; use passphraseSecretRef
+                                          reason: FieldValueForbidden
+                                          rule: "false"
+                                      passphraseSecretRef:
+                                        description: Secret key in this namespace.
+                                        properties:
+                                          key:
+                                            maxLength: 253
+                                            pattern: ^[-._a-zA-Z0-9]+$
+                                            type: string
+                                          name:
+                                            maxLength: 253
+                                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                            type: string
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
                                     type: object
-                                    x-kubernetes-preserve-unknown-fields: true
-                                    x-kubernetes-validations:
-                                    - message: a passphrase must not stand in a document;
-                                        use nodeID, kms or tpm
-                                      reason: FieldValueForbidden
-                                      rule: "false"
                                   tpm:
                                     description: Sealed by the machine's TPM.
                                     properties:
@@ -11454,13 +11585,13 @@ spec:
                               maxItems: 128
                               type: array
                             provider:
-                              description: 'Required: luks2 is the only one.'
+                              description: 'Required: must be luks2.'
                               enum:
                               - luks2
                               type: string
                           type: object
                         name:
-                          description: 'Name of the volume: a partition labelled s-<name>.'
+                          description: 'Name of the volume: a partition labeled s-<name>.'
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -11468,7 +11599,7 @@ spec:
                           properties:
                             diskSelector:
                               description: By disk.dev_path, serial, model, wwid,
-                                size or transport; a match with room is taken.
+                                size or transport; uses a match with space.
                               properties:
                                 match:
                                   description: CEL over disk and system_disk, such
@@ -11482,14 +11613,14 @@ spec:
                                 maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: 'Such as 50GiB or 80%; left out: all there
-                                is. Negative: what is left free (Talos 1.13).'
+                              description: '50GiB or 80%; default: all. Negative:
+                                space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
                             minSize:
-                              description: A disk with less room is not used. Such
-                                as 10GiB.
+                              description: Minimum free space on the disk, such as
+                                10GiB.
                               maxLength: 32
                               pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                               type: string
@@ -11523,7 +11654,7 @@ spec:
                       type: object
                     tcpProbeConfig:
                       description: |-
-                        Has the network count as up only while a TCP endpoint answers (Talos 1.13).
+                        Marks the network as up only while a TCP endpoint answers (Talos 1.13).
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/network/tcpprobeconfig
                       properties:
                         endpoint:
@@ -11618,8 +11749,7 @@ spec:
                         installer:
                           properties:
                             image:
-                              description: Follows from the Talos version; leave it
-                                out.
+                              description: Derived from the Talos version; omit it.
                               maxLength: 1024
                               type: string
                           type: object
@@ -11647,12 +11777,11 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/uservolumeconfig
                       properties:
                         encryption:
-                          description: Encrypts the volume. A volume that exists already
-                            stays as it is.
+                          description: Encrypts the volume. Does not change an existing
+                            volume.
                           properties:
                             allowDiscards:
-                              description: Lets TRIM through to the disk. Since Talos
-                                1.14.
+                              description: Passes TRIM to the disk. Since Talos 1.14.
                               type: boolean
                             blockSize:
                               format: int64
@@ -11667,7 +11796,7 @@ spec:
                               type: integer
                             keys:
                               description: 'Required: one or more ways to unlock the
-                                volume, each in a LUKS slot of its own.'
+                                volume, one per LUKS slot.'
                               items:
                                 properties:
                                   kms:
@@ -11682,25 +11811,40 @@ spec:
                                       of this installation.
                                     type: boolean
                                   nodeID:
-                                    description: 'Derived from the machine''s UUID:
-                                      no secret, only against lost disks.'
+                                    description: Derived from the machine UUID; not
+                                      secret, protects lost disks only.
                                     type: object
                                   slot:
-                                    description: 'LUKS slot: 0, 1 and so on, each
-                                      once. Never reuse one for another key; take
-                                      a free one.'
+                                    description: 'LUKS slot: 0, 1 and so on. Must
+                                      be unique; never reuse it for a new key.'
                                     format: int64
                                     type: integer
                                   static:
-                                    description: 'Refused: a passphrase must not stand
-                                      in a document; use nodeID, kms or tpm.'
+                                    properties:
+                                      passphrase:
+                                        description: 'Rejected: a credential; use
+                                          passphraseSecretRef.'
+                                        type: string
+                                        x-kubernetes-validations:
+                                        - message: a credential; use passphraseSecretRef
+                                          reason: FieldValueForbidden
+                                          rule: "false"
+                                      passphraseSecretRef:
+                                        description: Secret key in this namespace.
+                                        properties:
+                                          key:
+                                            maxLength: 253
+                                            pattern: ^[-._a-zA-Z0-9]+$
+                                            type: string
+                                          name:
+                                            maxLength: 253
+                                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                            type: string
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
                                     type: object
-                                    x-kubernetes-preserve-unknown-fields: true
-                                    x-kubernetes-validations:
-                                    - message: a passphrase must not stand in a document;
-                                        use nodeID, kms or tpm
-                                      reason: FieldValueForbidden
-                                      rule: "false"
                                   tpm:
                                     description: Sealed by the machine's TPM.
                                     properties:
@@ -11726,7 +11870,7 @@ spec:
                               maxItems: 128
                               type: array
                             provider:
-                              description: 'Required: luks2 is the only one.'
+                              description: 'Required: must be luks2.'
                               enum:
                               - luks2
                               type: string
@@ -11734,8 +11878,8 @@ spec:
                         filesystem:
                           properties:
                             projectQuotaSupport:
-                              description: Turns project quotas on, for limits of
-                                local ephemeral storage.
+                              description: Enables project quotas for local ephemeral
+                                storage limits.
                               type: boolean
                             type:
                               description: xfs is the default.
@@ -11751,7 +11895,7 @@ spec:
                               properties:
                                 minAllocationGroupSize:
                                   description: Smallest allocation group that mkfs.xfs
-                                    may make.
+                                    may create.
                                   maxLength: 32
                                   pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                                   type: string
@@ -11773,12 +11917,11 @@ spec:
                           minLength: 1
                           type: string
                         provisioning:
-                          description: Which one disk the volume is made on, and how
-                            large. Not for a directory.
+                          description: Disk and size of the volume. Not for a directory.
                           properties:
                             diskSelector:
                               description: By disk.dev_path, serial, model, wwid,
-                                size or transport; a match with room is taken.
+                                size or transport; uses a match with space.
                               properties:
                                 match:
                                   description: CEL over disk and system_disk, such
@@ -11792,14 +11935,14 @@ spec:
                                 maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: 'Such as 50GiB or 80%; left out: all there
-                                is. Negative: what is left free (Talos 1.13).'
+                              description: '50GiB or 80%; default: all. Negative:
+                                space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
                             minSize:
-                              description: A disk with less room is not used. Such
-                                as 10GiB.
+                              description: Minimum free space on the disk, such as
+                                10GiB.
                               maxLength: 32
                               pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                               type: string
@@ -11848,7 +11991,7 @@ spec:
                           items:
                             properties:
                               address:
-                                description: With its prefix length, such as 192.0.2.11/24.
+                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
@@ -11877,7 +12020,7 @@ spec:
                               items:
                                 properties:
                                   address:
-                                    description: With its prefix length, such as 192.0.2.11/24.
+                                    description: In CIDR form, such as 192.0.2.11/24.
                                     maxLength: 64
                                     pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                     type: string
@@ -11903,14 +12046,12 @@ spec:
                               items:
                                 properties:
                                   destination:
-                                    description: 'Such as 10.0.0.0/8. Left out: the
-                                      default route.'
+                                    description: A CIDR. Omit for the default route.
                                     maxLength: 64
                                     pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                     type: string
                                   gateway:
-                                    description: 'Left out: the destination is on
-                                      the link.'
+                                    description: Omit for an on-link route.
                                     maxLength: 64
                                     pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
                                     type: string
@@ -11947,14 +12088,12 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: 'Such as 10.0.0.0/8. Left out: the default
-                                  route.'
+                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
                               gateway:
-                                description: 'Left out: the destination is on the
-                                  link.'
+                                description: Omit for an on-link route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
                                 type: string
@@ -11998,7 +12137,7 @@ spec:
                           items:
                             properties:
                               address:
-                                description: With its prefix length, such as 192.0.2.11/24.
+                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
@@ -12030,14 +12169,12 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: 'Such as 10.0.0.0/8. Left out: the default
-                                  route.'
+                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
                               gateway:
-                                description: 'Left out: the destination is on the
-                                  link.'
+                                description: Omit for an on-link route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
                                 type: string
@@ -12091,11 +12228,10 @@ spec:
                         See https://docs.siderolabs.com/talos/v1.14/reference/configuration/block/volumeconfig
                       properties:
                         encryption:
-                          description: Encrypts the volume when it is made.
+                          description: Encrypts the volume when it is created.
                           properties:
                             allowDiscards:
-                              description: Lets TRIM through to the disk. Since Talos
-                                1.14.
+                              description: Passes TRIM to the disk. Since Talos 1.14.
                               type: boolean
                             blockSize:
                               format: int64
@@ -12110,7 +12246,7 @@ spec:
                               type: integer
                             keys:
                               description: 'Required: one or more ways to unlock the
-                                volume, each in a LUKS slot of its own.'
+                                volume, one per LUKS slot.'
                               items:
                                 properties:
                                   kms:
@@ -12125,25 +12261,40 @@ spec:
                                       of this installation.
                                     type: boolean
                                   nodeID:
-                                    description: 'Derived from the machine''s UUID:
-                                      no secret, only against lost disks.'
+                                    description: Derived from the machine UUID; not
+                                      secret, protects lost disks only.
                                     type: object
                                   slot:
-                                    description: 'LUKS slot: 0, 1 and so on, each
-                                      once. Never reuse one for another key; take
-                                      a free one.'
+                                    description: 'LUKS slot: 0, 1 and so on. Must
+                                      be unique; never reuse it for a new key.'
                                     format: int64
                                     type: integer
                                   static:
-                                    description: 'Refused: a passphrase must not stand
-                                      in a document; use nodeID, kms or tpm.'
+                                    properties:
+                                      passphrase:
+                                        description: 'Rejected: a credential; use
+                                          passphraseSecretRef.'
+                                        type: string
+                                        x-kubernetes-validations:
+                                        - message: a credential; use passphraseSecretRef
+                                          reason: FieldValueForbidden
+                                          rule: "false"
+                                      passphraseSecretRef:
+                                        description: Secret key in this namespace.
+                                        properties:
+                                          key:
+                                            maxLength: 253
+                                            pattern: ^[-._a-zA-Z0-9]+$
+                                            type: string
+                                          name:
+                                            maxLength: 253
+                                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                            type: string
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
                                     type: object
-                                    x-kubernetes-preserve-unknown-fields: true
-                                    x-kubernetes-validations:
-                                    - message: a passphrase must not stand in a document;
-                                        use nodeID, kms or tpm
-                                      reason: FieldValueForbidden
-                                      rule: "false"
                                   tpm:
                                     description: Sealed by the machine's TPM.
                                     properties:
@@ -12169,7 +12320,7 @@ spec:
                               maxItems: 128
                               type: array
                             provider:
-                              description: 'Required: luks2 is the only one.'
+                              description: 'Required: must be luks2.'
                               enum:
                               - luks2
                               type: string
@@ -12181,7 +12332,7 @@ spec:
                               properties:
                                 minAllocationGroupSize:
                                   description: Smallest allocation group that mkfs.xfs
-                                    may make.
+                                    may create.
                                   maxLength: 32
                                   pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                                   type: string
@@ -12204,12 +12355,11 @@ spec:
                           minLength: 1
                           type: string
                         provisioning:
-                          description: Which one disk the volume is made on, and how
-                            large. Not for STATE.
+                          description: Disk and size of the volume. Not for STATE.
                           properties:
                             diskSelector:
                               description: By disk.dev_path, serial, model, wwid,
-                                size or transport; a match with room is taken.
+                                size or transport; uses a match with space.
                               properties:
                                 match:
                                   description: CEL over disk and system_disk, such
@@ -12223,14 +12373,14 @@ spec:
                                 maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: 'Such as 50GiB or 80%; left out: all there
-                                is. Negative: what is left free (Talos 1.13).'
+                              description: '50GiB or 80%; default: all. Negative:
+                                space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                               type: string
                             minSize:
-                              description: A disk with less room is not used. Such
-                                as 10GiB.
+                              description: Minimum free space on the disk, such as
+                                10GiB.
                               maxLength: 32
                               pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                               type: string
@@ -12271,7 +12421,7 @@ spec:
                           items:
                             properties:
                               address:
-                                description: With its prefix length, such as 192.0.2.11/24.
+                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
@@ -12309,14 +12459,12 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: 'Such as 10.0.0.0/8. Left out: the default
-                                  route.'
+                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
                               gateway:
-                                description: 'Left out: the destination is on the
-                                  link.'
+                                description: Omit for an on-link route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
                                 type: string
@@ -12381,7 +12529,7 @@ spec:
                           items:
                             properties:
                               address:
-                                description: With its prefix length, such as 192.0.2.11/24.
+                                description: In CIDR form, such as 192.0.2.11/24.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
@@ -12414,8 +12562,8 @@ spec:
                           items:
                             properties:
                               allowedIPs:
-                                description: 'Networks behind the peer: what it may
-                                  send, and what is sent to it.'
+                                description: 'Networks behind the peer: allowed sources
+                                  and routed destinations.'
                                 items:
                                   description: A network such as 10.0.0.0/8.
                                   maxLength: 64
@@ -12434,14 +12582,14 @@ spec:
                                 pattern: ^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$
                                 type: string
                               presharedKey:
-                                description: 'Refused: a credential; use presharedKeySecretRef.'
+                                description: 'Rejected: a credential; use presharedKeySecretRef.'
                                 type: string
                                 x-kubernetes-validations:
                                 - message: a credential; use presharedKeySecretRef
                                   reason: FieldValueForbidden
                                   rule: "false"
                               presharedKeySecretRef:
-                                description: A key of a Secret of this namespace.
+                                description: Secret key in this namespace.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -12462,14 +12610,14 @@ spec:
                           maxItems: 128
                           type: array
                         privateKey:
-                          description: 'Refused: a credential; use privateKeySecretRef.'
+                          description: 'Rejected: a credential; use privateKeySecretRef.'
                           type: string
                           x-kubernetes-validations:
                           - message: a credential; use privateKeySecretRef
                             reason: FieldValueForbidden
                             rule: "false"
                         privateKeySecretRef:
-                          description: A key of a Secret of this namespace.
+                          description: Secret key in this namespace.
                           properties:
                             key:
                               maxLength: 253
@@ -12487,14 +12635,12 @@ spec:
                           items:
                             properties:
                               destination:
-                                description: 'Such as 10.0.0.0/8. Left out: the default
-                                  route.'
+                                description: A CIDR. Omit for the default route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                                 type: string
                               gateway:
-                                description: 'Left out: the destination is on the
-                                  link.'
+                                description: Omit for an on-link route.
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$
                                 type: string

@@ -7,5 +7,3 @@ machine:
     hardware.example.com/ssd: "true"
   nodeAnnotations:
     example.com/serial: 4CE0460D0G
-  nodeTaints:
-    example.com/arm: "true:PreferNoSchedule"

@@ -1,7 +1,7 @@
 # A path that leaves /var by dots.
 # contract: v1.13
 # machine-type: worker
-# want: /machine/files/0/path: "/var/../system/state/config.yaml" is not a whole path
+# want: /machine/files/0/path: "/var/../system/state/config.yaml" is reserved for Talos
 machine:
   files:
     - path: /var/../system/state/config.yaml

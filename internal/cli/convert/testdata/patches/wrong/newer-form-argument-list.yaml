@@ -1,5 +1,5 @@
-# Arguments given twice: a list, which 1.13 does not read.
-# contract: v1.13
+# Arguments given twice: a list, which 1.12 does not read.
+# contract: v1.12
 # machine-type: controlplane
 # want: service-account-issuer
 # want: v1.14

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package convert
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+	"go.yaml.in/yaml/v4"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+)
+
+// clusterValue is a Talos setting that Ichor takes from the Cluster.
+type clusterValue struct {
+	// legacy is the pointer in the legacy document. Its last token is also the field's name in documents of the given kind.
+	legacy, kind string
+	// field is the path in the Cluster.
+	field string
+	// target returns where to decode the value to.
+	target func(*clusterv1.Cluster) any
+}
+
+var clusterValues = []clusterValue{
+	{"/cluster/clusterName", k8s.KubeClusterConfig, "metadata.name", func(c *clusterv1.Cluster) any { return &c.Name }},
+	{"/cluster/controlPlane/endpoint", k8s.KubeClusterConfig, "spec.controlPlaneEndpoint", func(c *clusterv1.Cluster) any {
+		return (*endpoint)(&c.Spec.ControlPlaneEndpoint)
+	}},
+	{"/cluster/network/dnsDomain", k8s.KubeNetworkConfig, "spec.clusterNetwork.serviceDomain", func(c *clusterv1.Cluster) any {
+		return &c.Spec.ClusterNetwork.ServiceDomain
+	}},
+	{"/cluster/network/podSubnets", k8s.KubeNetworkConfig, "spec.clusterNetwork.pods.cidrBlocks", func(c *clusterv1.Cluster) any {
+		return &c.Spec.ClusterNetwork.Pods.CIDRBlocks
+	}},
+	{"/cluster/network/serviceSubnets", k8s.KubeNetworkConfig, "spec.clusterNetwork.services.cidrBlocks", func(c *clusterv1.Cluster) any {
+		return &c.Spec.ClusterNetwork.Services.CIDRBlocks
+	}},
+}
+
+// pointer returns the location of the value in a document, or "" if its kind has no such value.
+func (v clusterValue) pointer(id merge.ID) string {
+	switch id.Kind {
+	case merge.LegacyKind:
+		return v.legacy
+	case v.kind:
+		return "/" + path.Base(v.legacy)
+	default:
+		return ""
+	}
+}
+
+// endpoint decodes a control-plane URL.
+type endpoint clusterv1.APIEndpoint
+
+// UnmarshalText accepts https://host[:port].
+func (e *endpoint) UnmarshalText(text []byte) error {
+	parsed, err := url.Parse(string(text))
+	if err != nil || "https://"+parsed.Host != strings.TrimSuffix(string(text), "/") {
+		return errors.New("must have the form https://host:port")
+	}
+
+	port, err := strconv.ParseUint(cmp.Or(parsed.Port(), "443"), 10, 16)
+	e.Host, e.Port = parsed.Hostname(), int32(port)
+
+	return err
+}
+
+// takeClusterValues moves the values that belong on the Cluster out of a document, with a note for each. Malformed values stay, so that
+// they are reported as errors.
+func (c *converter) takeClusterValues(s *source) {
+	for _, value := range clusterValues {
+		pointer := value.pointer(s.id)
+		if pointer == "" || value.kind == k8s.KubeNetworkConfig && slices.Contains(c.options.Allow, rules.ClusterNetwork) {
+			continue
+		}
+
+		node, into := find(s.root, pointer), value.target(&c.out.Cluster)
+		if node == nil || isNull(node) || node.Kind == yaml.MappingNode || node.Decode(into) != nil {
+			continue
+		}
+
+		encoded, _ := json.Marshal(into) // strings and numbers always encode
+		c.note(s.at(pointer), "left out of the patch: set %s of the Cluster to %s", value.field, encoded)
+
+		for prune(s.root, pointer) {
+			if pointer = path.Dir(pointer); pointer == "/" || len(find(s.root, pointer).Content) > 0 {
+				break
+			}
+		}
+
+		s.pruned, s.done = true, !hasSettings(s.root)
+	}
+}
+
+func (c *converter) note(place Place, format string, args ...any) {
+	c.out.Notes = append(c.out.Notes, Fault{Place: place, Message: fmt.Sprintf(format, args...)})
+}
+
+// identityKeys identify a document rather than configure anything.
+var identityKeys = []string{"apiVersion", "kind", "name", "version"}
+
+func hasSettings(root *yaml.Node) bool {
+	for pair := range slices.Chunk(root.Content, 2) {
+		if !slices.Contains(identityKeys, pair[0].Value) {
+			return true
+		}
+	}
+
+	return false
+}

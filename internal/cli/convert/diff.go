@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package convert
+
+import (
+	"cmp"
+	"path"
+	"reflect"
+	"slices"
+	"strconv"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
+	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+)
+
+// differ reduces a document to the patch that produces it from the corresponding base document, and collects the necessary deletions.
+type differ struct {
+	taker
+
+	document config.Document
+}
+
+func (d *differ) reduce(s *source) error {
+	data, err := encoder.NewEncoder(d.document, encoder.WithComments(encoder.CommentsDisabled)).Encode()
+	if err != nil {
+		return err
+	}
+
+	base := &source{id: d.id}
+	if !base.parse(data) {
+		return &Error{base.faults}
+	}
+
+	// The source has already lost these values.
+	(&converter{out: &Result{}}).takeClusterValues(base)
+
+	d.place = s.place
+	s.pruned, s.done = true, !d.fields(base.root, s.root, nil, identityKeys...)
+
+	return nil
+}
+
+// node removes from want what base already has, and reports whether the patch still needs it.
+func (d *differ) node(base, want *yaml.Node, tokens []string) bool {
+	switch {
+	case sameValue(base, want):
+		return false
+	case base.Kind != want.Kind || want.Kind == yaml.ScalarNode || merge.Replaces(d.document, tokens):
+		return true
+	case want.Kind == yaml.MappingNode:
+		return d.fields(base, want, tokens)
+	case tokens[len(tokens)-1] == "admissionControl": // the only list in a base config that merges by key
+		d.namedItems(base, want, tokens)
+	default:
+		d.items(base, want, tokens)
+	}
+
+	return len(want.Content) > 0
+}
+
+// fields reduces a map. The keys in keep identify it and always stay.
+func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) (needed bool) {
+	for pair := range slices.Chunk(base.Content, 2) {
+		if _, value := child(want, pair[0].Value); (value == nil || isNull(value) && !sameValue(pair[1], emptyString)) && !slices.Contains(keep, pair[0].Value) {
+			d.remove(want, pair[1], below(tokens, pair[0].Value))
+		}
+	}
+
+	var kept []*yaml.Node
+
+	for pair := range slices.Chunk(want.Content, 2) {
+		switch _, value := child(base, pair[0].Value); {
+		case slices.Contains(keep, pair[0].Value):
+			kept = append(kept, pair...)
+		case value == nil || d.node(value, pair[1], below(tokens, pair[0].Value)):
+			kept, needed = append(kept, pair...), true
+		}
+	}
+
+	want.Content = kept
+
+	return needed
+}
+
+// remove deletes a base value that the config does not have. Secrets stay, and so do component images, which follow the Machine's version.
+func (d *differ) remove(at, value *yaml.Node, tokens []string) {
+	_, pointers := clone(value)
+
+	for _, pointer := range pointers {
+		if pointer = (removal{tokens: tokens}).pointer() + pointer; rules.Protected(d.id, pointer) != nil || path.Base(pointer) == "image" {
+			if value.Kind == yaml.MappingNode {
+				d.fields(value, &yaml.Node{Kind: yaml.MappingNode, Line: at.Line}, tokens)
+			}
+
+			return
+		}
+	}
+
+	if value.Kind != yaml.SequenceNode || len(value.Content) > 0 {
+		d.add(at, tokens, "", "")
+	}
+}
+
+// items reduces a list that patches append to: it deletes the base items that want does not start with, and keeps the rest of want.
+func (d *differ) items(base, want *yaml.Node, tokens []string) {
+	kept := 0
+
+	for _, item := range base.Content {
+		if len(want.Content) > 0 && sameValue(item, want.Content[0]) {
+			want.Content, kept = want.Content[1:], kept+1
+		} else {
+			d.add(want, below(tokens, cmp.Or(item.Value, strconv.Itoa(kept))), "", "")
+		}
+	}
+}
+
+// namedItems reduces a list whose items merge by name.
+func (d *differ) namedItems(base, want *yaml.Node, tokens []string) {
+	for _, item := range base.Content {
+		name := textOf(item, "name")
+
+		if i := slices.IndexFunc(want.Content, func(each *yaml.Node) bool { return textOf(each, "name") == name }); i < 0 {
+			d.add(want, below(tokens, name), "", "")
+		} else if !d.fields(item, want.Content[i], below(tokens, name), "name") {
+			want.Content = slices.Delete(want.Content, i, i+1)
+		}
+	}
+}
+
+// emptyString is what Talos reads for a null in a map of strings.
+var emptyString = &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str"}
+
+func sameValue(a, b *yaml.Node) bool { return reflect.DeepEqual(freeForm(a), freeForm(b)) }
+
+func below(tokens []string, token string) []string { return append(slices.Clone(tokens), token) }

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// ID identifies one of Ichor's rules. IDs are stable, because users store them in annotations. Talos' own validation has the empty ID.
+type ID string
+
+// The rules. docs/validation.md describes each one, and a test keeps that page complete.
+const (
+	AnonymousAuth     ID = "anonymous-auth"
+	ClearedValue      ID = "cleared-value"
+	ClusterNetwork    ID = "cluster-network"
+	ClusterSecret     ID = "cluster-secret"
+	ComponentConfig   ID = "component-config"
+	ComponentFlag     ID = "component-flag"
+	ConflictingForms  ID = "conflicting-forms"
+	ControlPlaneOnly  ID = "control-plane-only"
+	DiskEncryption    ID = "disk-encryption"
+	DuplicateName     ID = "duplicate-name"
+	EmptySelector     ID = "empty-selector"
+	EtcdConfig        ID = "etcd-config"
+	EtcdUpgrade       ID = "etcd-upgrade"
+	Firewall          ID = "firewall"
+	FirstBootTaint    ID = "first-boot-taint"
+	FlagTypo          ID = "flag-typo"
+	HostAddress       ID = "host-address"
+	IneffectiveValue  ID = "ineffective-value"
+	InlineManifest    ID = "inline-manifest"
+	InstallDisk       ID = "install-disk"
+	InvalidValue      ID = "invalid-value"
+	KubeletMount      ID = "kubelet-mount"
+	KubernetesVersion ID = "kubernetes-version"
+	LonghornSetting   ID = "longhorn-setting"
+	MachineFile       ID = "machine-file"
+	NetworkLink       ID = "network-link"
+	PlaintextSecret   ID = "plaintext-secret"
+	PortConflict      ID = "port-conflict"
+	PossibleSecret    ID = "possible-secret"
+	RequiredDocument  ID = "required-document"
+	RestrictedLabel   ID = "restricted-label"
+	RiskyFlag         ID = "risky-flag"
+	StaticPod         ID = "static-pod"
+	TalosVersion      ID = "talos-version"
+	TemplateSyntax    ID = "template-syntax"
+	UnfilledVariable  ID = "unfilled-variable"
+	UnusableVolume    ID = "unusable-volume"
+	VolumeSize        ID = "volume-size"
+	WorkerTaint       ID = "worker-taint"
+)
+
+// Severity determines whether a finding blocks a config.
+type Severity int
+
+const (
+	// SeverityProtected is an error that cannot be overridden.
+	SeverityProtected Severity = iota
+	// SeverityError is an error that the allow annotation turns into a warning.
+	SeverityError
+	// SeverityNewError is an error for new input and a warning for stored objects, which an earlier release accepted.
+	SeverityNewError
+	// SeverityWarning never blocks a config.
+	SeverityWarning
+)
+
+var severities = map[ID]Severity{
+	ClusterSecret: SeverityProtected,
+
+	ClusterNetwork:    SeverityError,
+	ComponentConfig:   SeverityError,
+	ComponentFlag:     SeverityError,
+	DiskEncryption:    SeverityError,
+	DuplicateName:     SeverityError,
+	EmptySelector:     SeverityError,
+	EtcdConfig:        SeverityError,
+	HostAddress:       SeverityError,
+	InlineManifest:    SeverityError,
+	InstallDisk:       SeverityError,
+	InvalidValue:      SeverityError,
+	KubernetesVersion: SeverityError,
+	MachineFile:       SeverityError,
+	NetworkLink:       SeverityError,
+	PlaintextSecret:   SeverityError,
+	PortConflict:      SeverityError,
+	RequiredDocument:  SeverityError,
+	RestrictedLabel:   SeverityError,
+	StaticPod:         SeverityError,
+	TalosVersion:      SeverityError,
+	TemplateSyntax:    SeverityError,
+	VolumeSize:        SeverityError,
+
+	WorkerTaint: SeverityNewError,
+
+	AnonymousAuth:    SeverityWarning,
+	ClearedValue:     SeverityWarning,
+	ConflictingForms: SeverityWarning,
+	ControlPlaneOnly: SeverityWarning,
+	EtcdUpgrade:      SeverityWarning,
+	Firewall:         SeverityWarning,
+	FirstBootTaint:   SeverityWarning,
+	FlagTypo:         SeverityWarning,
+	IneffectiveValue: SeverityWarning,
+	KubeletMount:     SeverityWarning,
+	LonghornSetting:  SeverityWarning,
+	PossibleSecret:   SeverityWarning,
+	RiskyFlag:        SeverityWarning,
+	UnfilledVariable: SeverityWarning,
+	UnusableVolume:   SeverityWarning,
+}
+
+// All returns the ID of every rule, sorted.
+func All() []ID { return slices.Sorted(maps.Keys(severities)) }
+
+// Severity returns the rule's severity. Talos' own validation is protected.
+func (id ID) Severity() Severity { return severities[id] }
+
+// Policy decides which findings are errors.
+type Policy struct {
+	// Allowed are the rules that the user has turned into warnings.
+	Allowed []ID
+	// Strict is set for input that is not stored yet.
+	Strict bool
+}
+
+// Blocks reports whether the finding is an error rather than a warning.
+func (p Policy) Blocks(found Finding) bool {
+	severity := found.Rule.Severity()
+	if severity == SeverityError || severity == SeverityNewError && p.Strict {
+		return !slices.Contains(p.Allowed, found.Rule)
+	}
+
+	return severity == SeverityProtected
+}
+
+// ParseAllowed parses a comma-separated list of rule IDs. It returns the usable IDs, and an error if any is unknown or protected.
+func ParseAllowed(list string) ([]ID, error) {
+	var (
+		allowed []ID
+		invalid []string
+	)
+
+	for name := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+		if id := ID(name); id.Severity() != SeverityProtected {
+			allowed = append(allowed, id)
+		} else {
+			invalid = append(invalid, strconv.Quote(name))
+		}
+	}
+
+	if len(invalid) > 0 {
+		return allowed, fmt.Errorf("cannot override %s: use a rule ID from an error message, other than %s", strings.Join(invalid, ", "), ClusterSecret)
+	}
+
+	return allowed, nil
+}

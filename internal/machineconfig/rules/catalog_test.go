@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"testing"
+)
+
+func TestEveryRuleIsDocumented(t *testing.T) {
+	t.Parallel()
+
+	page, err := os.ReadFile("../../../docs/validation.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	names := map[Severity]string{SeverityProtected: "protected", SeverityError: "error", SeverityNewError: "new error", SeverityWarning: "warning"}
+
+	for _, id := range All() {
+		if row := fmt.Sprintf("| `%s` | %s |", id, names[id.Severity()]); !bytes.Contains(page, []byte(row)) {
+			t.Errorf("docs/validation.md lacks the row %s", row)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"slices"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// Machine describes the machine whose config is validated.
+type Machine struct {
+	Talos             version.Talos
+	Contract          version.Contract
+	KubernetesVersion string
+	ControlPlane      bool
+	Platform          bootstrapv1.Platform
+	// Base is the generated config, before any layer is applied.
+	Base []config.Document
+	// Policy must include every override that could apply to the machine.
+	Policy Policy
+}
+
+// Check returns all findings for a merged config, whatever their severity, and the warnings of Talos' own validation.
+func (m *Machine) Check(merged *merge.Config) (findings []Finding, talosWarnings []string) {
+	findings = slices.Concat(tag(ClusterSecret, m.protected(merged)), undecodable(merged), tag(TalosVersion, m.unknownToTalos(merged)))
+	duplicates := doubleNames(merged.Documents())
+
+	provider, err := merged.Provider()
+
+	switch {
+	case err != nil && len(duplicates) > 0:
+		// Talos itself rejects the config, so these findings get no rule ID.
+		return append(findings, duplicates...), nil
+	case err != nil:
+		return append(findings, Finding{Err: err}), nil
+	}
+
+	findings = slices.Concat(findings, tag(DuplicateName, duplicates), tag(InstallDisk, m.nowhereToInstall(merged)), controlPlaneOnly(m.ControlPlane, merged))
+
+	// Talos would repeat the errors so far with less detail. Its validation is skipped only if the config is certain to be rejected.
+	if !slices.ContainsFunc(findings, m.Policy.Blocks) {
+		rejected := misplaced(m.Contract, provider.Documents())
+		if len(rejected) == 0 {
+			rejected, talosWarnings = rejectedByTalos(provider, mode(m.Platform))
+		}
+
+		findings = append(findings, rejected...)
+	}
+
+	inContainer := mode(m.Platform).InContainer()
+
+	return slices.Concat(findings, m.nodeRules(merged), valueRules(merged, inContainer, !inContainer), m.configRules(merged.Documents())), talosWarnings
+}
+
+// nodeRules check the labels, annotations and taints of the Node.
+func (m *Machine) nodeRules(merged *merge.Config) []Finding {
+	var findings []Finding
+
+	for _, settings := range nodeSettingsOf(merged) {
+		if !m.ControlPlane {
+			findings = slices.Concat(findings, tag(RestrictedLabel, forbiddenLabels(settings)), workerTaints(settings, m.Talos))
+		}
+
+		findings = append(findings, tag(LonghornSetting, longhornFindings(settings), unknownDiskFields(settings))...)
+	}
+
+	return findings
+}
+
+// valueRules check individual values, so they apply to a single patch as well as to a merged config.
+func valueRules(merged *merge.Config, inContainer, onTalos bool) []Finding {
+	documents := merged.Documents()
+
+	return slices.Concat(
+		tag(HostAddress, badHostname(merged)),
+		tag(MachineFile, badFiles(merged)),
+		tag(ComponentFlag, ownArgs(merged, inContainer)),
+		tag(RestrictedLabel, labelFlags(documents)),
+		tag(ClusterSecret, ownMounts(documents)),
+		tag(InvalidValue, illFormed(documents, onTalos)),
+	)
+}
+
+// configRules need the whole config, because another patch may complete or correct a setting.
+func (m *Machine) configRules(documents []config.Document) []Finding {
+	return slices.Concat(
+		tag(ConflictingForms, doubleManifests(documents), inTwoForms(documents)),
+		tag(NetworkLink, badHardwareAddresses(documents), badLinks(documents), bondChecks(documents)),
+		tag(UnusableVolume, missingVolumes(documents)),
+		tag(StaticPod, badResources(documents), foreignPods(documents)),
+		tag(PortConflict, m.portUses(documents)),
+		tag(InvalidValue, m.fromCluster(documents)),
+		tag(EtcdConfig, etcdTimes(documents), m.etcdArgs(documents)),
+		tag(ComponentFlag, m.serverArgs(documents)),
+		tag(VolumeSize, tinyVolumes(documents)),
+		tag(EmptySelector, emptyChoices(documents), deadSelectors(documents)),
+		tag(ComponentConfig, m.wrongEmbedded(documents)),
+		tag(RequiredDocument, m.missingDocuments(documents)),
+		tag(KubeletMount, harmfulMounts(documents)),
+		tag(Firewall, m.closedPorts(documents)),
+		tag(FlagTypo, flagTypos(documents)),
+		tag(EtcdUpgrade, m.etcdNotices(documents)),
+	)
+}

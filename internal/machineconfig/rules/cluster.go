@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
+	"k8s.io/utils/ptr"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// fromCluster finds networks and versions that patches set in another way than the Cluster and the Machine say. Cluster API and its users go
+// by what the objects say: a kubelet of another version would be upgraded by nobody, and a machine with other networks reaches no pod.
+func (m *Machine) fromCluster(documents []config.Document) []Finding {
+	var findings []Finding
+
+	was := map[string]string{}
+	for _, each := range networksIn(m.Base) {
+		was[each.from] = fmt.Sprint(each.value)
+	}
+
+	for _, each := range networksIn(documents) {
+		if was[each.from] != fmt.Sprint(each.value) {
+			findings = append(findings, Finding{
+				Document: each.id, Field: each.pointer, Err: fromClusterError(each.from),
+			})
+		}
+	}
+
+	for _, each := range imagesIn(documents) {
+		if err := m.otherVersion(each); err != nil {
+			findings = append(findings, Finding{Document: each.id, Field: each.pointer, Err: err})
+		}
+	}
+
+	return findings
+}
+
+func fromClusterError(field string) error {
+	return as(ClusterNetwork, fmt.Errorf("comes from %s of the Cluster: set it there, and leave it out here", field))
+}
+
+// networkSetting is what the Cluster says of its networks, as a document has it.
+type networkSetting struct {
+	address
+	value any
+	from  string
+}
+
+func networksIn(documents []config.Document) []networkSetting {
+	var all []networkSetting
+
+	if modern, ok := merge.Find[*k8s.KubeNetworkConfigV1Alpha1](documents); ok {
+		id := merge.IDOf(modern)
+		all = append(all,
+			networkSetting{address{id, "/podSubnets"}, modern.NetworkPodSubnets, podNetworks},
+			networkSetting{address{id, "/serviceSubnets"}, modern.NetworkServiceSubnets, serviceNetworks},
+			networkSetting{address{id, "/dnsDomain"}, modern.NetworkDNSDomain, serviceDomain},
+		)
+	}
+
+	if _, cluster := merge.Legacy(documents); cluster.ClusterNetwork != nil {
+		id := legacyID
+		all = append(all,
+			networkSetting{address{id, "/cluster/network/podSubnets"}, cluster.ClusterNetwork.PodSubnet, podNetworks},
+			networkSetting{address{id, "/cluster/network/serviceSubnets"}, cluster.ClusterNetwork.ServiceSubnet, serviceNetworks},
+			networkSetting{address{id, "/cluster/network/dnsDomain"}, cluster.ClusterNetwork.DNSDomain, serviceDomain},
+		)
+	}
+
+	return all
+}
+
+// programImage is the image of a program. That of one of Kubernetes has the machine's version.
+type programImage struct {
+	address
+	image      string
+	kubernetes bool
+}
+
+func imagesIn(documents []config.Document) []programImage {
+	all := legacyImages(documents)
+
+	for _, document := range documents {
+		id := merge.IDOf(document)
+
+		switch typed := document.(type) {
+		case *k8s.KubeletConfigV1Alpha1:
+			all = append(all, programImage{address{id, "/image"}, typed.KubeletImage, true})
+		case *k8s.KubeAPIServerConfigV1Alpha1:
+			all = append(all, programImage{address{id, "/image"}, typed.PodImage, true})
+		case *k8s.KubeControllerManagerConfigV1Alpha1:
+			all = append(all, programImage{address{id, "/image"}, typed.PodImage, typed.Enabled()})
+		case *k8s.KubeSchedulerConfigV1Alpha1:
+			all = append(all, programImage{address{id, "/image"}, typed.PodImage, typed.Enabled()})
+		case *k8s.KubeProxyConfigV1Alpha1:
+			all = append(all, programImage{address{id, "/image"}, typed.ProxyImage, typed.Enabled()})
+		case *k8s.KubeCoreDNSConfigV1Alpha1:
+			all = append(all, programImage{address{id, "/image"}, typed.PodImage, false})
+		case *runtime.UnattendedInstallConfigV1Alpha1:
+			all = append(all, programImage{address{id, "/installer/image"}, typed.Installer.Image, false})
+		}
+	}
+
+	return all
+}
+
+func legacyImages(documents []config.Document) []programImage {
+	id := legacyID
+	machine, cluster := merge.Legacy(documents)
+	legacy := &v1alpha1.Config{MachineConfig: machine, ClusterConfig: cluster}
+
+	var all []programImage
+
+	add := func(pointer, image string, kubernetes bool) {
+		all = append(all, programImage{address{id, pointer}, image, kubernetes})
+	}
+
+	if machine.MachineKubelet != nil {
+		add("/machine/kubelet/image", machine.MachineKubelet.KubeletImage, true)
+	}
+
+	if machine.MachineInstall != nil {
+		add("/machine/install/image", machine.MachineInstall.InstallImage, false)
+	}
+
+	if cluster.APIServerConfig != nil {
+		add("/cluster/apiServer/image", cluster.APIServerConfig.ContainerImage, true)
+	}
+
+	if cluster.ControllerManagerConfig != nil {
+		add("/cluster/controllerManager/image", cluster.ControllerManagerConfig.ContainerImage, legacy.K8sControllerManagerConfig().Enabled())
+	}
+
+	if cluster.SchedulerConfig != nil {
+		add("/cluster/scheduler/image", cluster.SchedulerConfig.ContainerImage, legacy.K8sSchedulerConfig().Enabled())
+	}
+
+	if cluster.ProxyConfig != nil {
+		add("/cluster/proxy/image", cluster.ProxyConfig.ContainerImage, !ptr.Deref(cluster.ProxyConfig.Disabled, false))
+	}
+
+	if cluster.CoreDNSConfig != nil {
+		add("/cluster/coreDNS/image", cluster.CoreDNSConfig.CoreDNSImage, false)
+	}
+
+	if cluster.EtcdConfig != nil {
+		add("/cluster/etcd/image", cluster.EtcdConfig.ContainerImage, false)
+	}
+
+	return all
+}
+
+var errImage = errors.New("is no name of an image, and the program would not start: write it as registry.example.com/folder/name:tag")
+
+// otherVersion tells an image that is none, or of another Kubernetes than the Machine's. A tag that is no version is its owner's business.
+func (m *Machine) otherVersion(each programImage) error {
+	if each.image == "" {
+		return nil
+	}
+
+	if _, err := name.ParseReference(each.image); err != nil {
+		return errImage
+	}
+
+	pinned, ok := each.pinned()
+	if want, err := version.ParseKubernetes(m.KubernetesVersion); !ok || err != nil || pinned.String() == want.String() {
+		return nil //nolint:nilerr // the machine's own version is checked before
+	}
+
+	return as(KubernetesVersion, fmt.Errorf("is of Kubernetes %s, and the Machine says %s (spec.version): leave image out, or use the tag of that version",
+		pinned, m.KubernetesVersion))
+}
+
+// pinned is the Kubernetes version in the tag of an image.
+func (i programImage) pinned() (version.Kubernetes, bool) {
+	reference, err := name.ParseReference(i.image)
+	tag, tagged := reference.(name.Tag)
+
+	if err != nil || !tagged || !i.kubernetes {
+		return version.Kubernetes{}, false
+	}
+
+	// The suffixes name variants of the official kubelet image.
+	pinned, err := version.ParseKubernetes(strings.TrimSuffix(strings.TrimSuffix(tag.TagStr(), "-fat"), "-slim"))
+
+	return pinned, err == nil
+}
+
+// PinnedKubernetes returns the Kubernetes version in the first image tag of an enabled component.
+func PinnedKubernetes(documents []config.Document) (version.Kubernetes, bool) {
+	for _, image := range imagesIn(documents) {
+		if pinned, ok := image.pinned(); ok {
+			return pinned, true
+		}
+	}
+
+	return version.Kubernetes{}, false
+}

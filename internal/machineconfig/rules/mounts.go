@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/block"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+)
+
+// longhornDirectory is Longhorn's default for its data, which is on the EPHEMERAL volume of a Talos machine.
+const longhornDirectory = "/var/lib/longhorn"
+
+// extraMounts visits the mounts that the config adds to the kubelet. Only the legacy document has them.
+func extraMounts(documents []config.Document, visit func(pointer, source, destination string)) {
+	machine, _ := merge.Legacy(documents)
+	if machine.MachineKubelet == nil {
+		return
+	}
+
+	for i, mount := range machine.MachineKubelet.KubeletExtraMounts {
+		visit(fmt.Sprintf("/machine/kubelet/extraMounts/%d", i), path.Clean(mount.Source), path.Clean(mount.Destination))
+	}
+}
+
+// hiddenVolumes finds mounts of the kubelet that would lie over a volume of the same config: pods would write to another disk. Longhorn's own
+// guide binds the volume to its own path, which does no such thing, unless Longhorn's directory on EPHEMERAL is bound too: then EPHEMERAL
+// comes to lie over the volume on the whole machine.
+func hiddenVolumes(documents []config.Document) []Finding {
+	volumes := map[string]string{}
+
+	for _, document := range documents {
+		switch document.Kind() {
+		case block.UserVolumeConfigKind, block.ExistingVolumeConfigKind, block.ExternalVolumeConfigKind:
+			id := merge.IDOf(document)
+			volumes[id.Name] = id.String()
+		}
+	}
+
+	ephemeral := false
+
+	extraMounts(documents, func(_, source, destination string) {
+		ephemeral = ephemeral || source == destination && merge.Within(destination, longhornDirectory)
+	})
+
+	var findings []Finding
+
+	extraMounts(documents, func(pointer, source, destination string) {
+		if source == destination && !ephemeral {
+			return
+		}
+
+		below, ok := strings.CutPrefix(destination, constants.UserVolumeMountPoint+"/")
+		if !ok {
+			return
+		}
+
+		name, _, _ := strings.Cut(below, "/")
+		if volume, ok := volumes[name]; ok {
+			findings = append(findings, Finding{
+				Document: legacyID, Field: pointer,
+				Err: fmt.Errorf("mounts %s, where Talos mounts %s into the kubelet itself, and hides the volume: move any data written through the mount, then remove it", destination, volume),
+			})
+		}
+	})
+
+	return findings
+}
+
+// harmfulMounts finds kubelet mounts below /var/mnt, where Talos mounts user volumes itself. A mount of Longhorn's default directory is
+// reported only together with one of those: on its own it is correct, and Longhorn's data depends on it.
+func harmfulMounts(documents []config.Document) []Finding {
+	var findings, longhorn []Finding
+
+	hidden := hiddenVolumes(documents)
+
+	extraMounts(documents, func(pointer, source, destination string) {
+		switch {
+		case slices.ContainsFunc(hidden, func(found Finding) bool { return found.Field == pointer }):
+		case merge.Within(destination, constants.UserVolumeMountPoint):
+			findings = append(findings, findingf(legacyID, pointer, "%s: Talos already mounts user volumes below %s into the kubelet, and an extra mount "+
+				"can hide a volume or be duplicated at each kubelet restart: remove it once the data is on a user volume", destination, constants.UserVolumeMountPoint))
+		case merge.Within(source, longhornDirectory):
+			longhorn = append(longhorn, findingf(legacyID, pointer, "%s: together with a mount below %s, this can put EPHEMERAL over a user volume: "+
+				"move any Longhorn data out of this directory before you remove the mount", destination, constants.UserVolumeMountPoint))
+		}
+	})
+
+	if len(hidden)+len(findings) == 0 {
+		return nil
+	}
+
+	return slices.Concat(hidden, findings, longhorn)
+}

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+	kubeletapis "k8s.io/kubelet/pkg/apis"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// longhornAnnotations are the annotations that Longhorn ignores as a whole, without a word, when anything in them is wrong.
+var longhornAnnotations = map[string]func(string) error{
+	storage.LonghornDisksConfigAnnotation: storage.CheckDisksConfig,
+	storage.LonghornNodeTagsAnnotation:    storage.CheckNodeTags,
+}
+
+// nodeSettings are what the config says of the Node object, in whichever document.
+type nodeSettings struct {
+	id                          merge.ID
+	labels, annotations, taints map[string]string
+	base                        string
+}
+
+func nodeSettingsOf(merged *merge.Config) []nodeSettings {
+	machine, _ := merge.Legacy(merged.Documents())
+	settings := []nodeSettings{{
+		id:     legacyID,
+		labels: machine.MachineNodeLabels, annotations: machine.MachineNodeAnnotations, taints: machine.MachineNodeTaints,
+		base: "/machine/node",
+	}}
+
+	if document, ok := merge.Find[*k8s.KubeNodeConfigV1Alpha1](merged.Documents()); ok {
+		settings = append(settings, nodeSettings{
+			id:     merge.IDOf(document),
+			labels: document.LabelsConfig, annotations: document.AnnotationsConfig, taints: document.TaintsConfig,
+			base: "/",
+		})
+	}
+
+	return settings
+}
+
+// pointer is where the settings of one sort stand: "/machine/nodeLabels" in the legacy document, "/labels" in the modern one.
+func (n nodeSettings) pointer(sort, key string) string {
+	if n.id.Kind == merge.LegacyKind {
+		sort = strings.ToUpper(sort[:1]) + sort[1:]
+	}
+
+	return n.base + sort + "/" + merge.EscapePointer(key)
+}
+
+var errForbiddenLabel = errors.New("a worker's kubelet may not set this label, and Talos then sets none: put it on the Machine if Cluster API syncs it (node-role.kubernetes.io, node-restriction.kubernetes.io), or use another prefix")
+
+// forbiddenLabels finds labels that the API server's NodeRestriction plugin refuses to a worker's kubelet. Talos then applies none.
+func forbiddenLabels(settings nodeSettings) []Finding {
+
+	var findings []Finding
+
+	for _, key := range slices.Sorted(maps.Keys(settings.labels)) {
+		if !forbiddenToKubelet(key) {
+			continue
+		}
+
+		findings = append(findings, Finding{
+			Document: settings.id, Field: settings.pointer("labels", key),
+			Err: errForbiddenLabel,
+		})
+	}
+
+	return findings
+}
+
+func forbiddenToKubelet(key string) bool {
+	prefix, _, hasPrefix := strings.Cut(key, "/")
+	if !hasPrefix {
+		return false
+	}
+
+	within := func(domain string) bool { return prefix == domain || strings.HasSuffix(prefix, "."+domain) }
+
+	return within("node-restriction.kubernetes.io") || (within("kubernetes.io") || within("k8s.io")) && !kubeletapis.IsKubeletLabel(key)
+}
+
+// maxEntries is how many entries at fault are found in one map. Nobody mends more than that before trying again.
+const maxEntries = 100
+
+// badEntries asks machinery about each entry by itself, so that the one at fault is known.
+func badEntries(settings nodeSettings, sort string, entries map[string]string, check func(map[string]string) error) []Finding {
+	if check(entries) == nil {
+		return nil
+	}
+
+	var findings []Finding
+
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
+		if len(findings) >= maxEntries {
+			break
+		}
+
+		for _, err := range flatten(check(map[string]string{key: entries[key]})) {
+			findings = append(findings, Finding{Document: settings.id, Field: settings.pointer(sort, key), Err: err})
+		}
+	}
+
+	return findings
+}
+
+// longhornFindings finds labels and annotations that Longhorn ignores as a whole.
+func longhornFindings(settings nodeSettings) []Finding {
+	var findings []Finding
+
+	if value, ok := settings.labels[storage.LonghornCreateDiskLabel]; ok && value != "true" && value != "config" {
+		findings = append(findings, Finding{
+			Document: settings.id, Field: settings.pointer("labels", storage.LonghornCreateDiskLabel),
+			Err: fmt.Errorf("is %q, which Longhorn ignores: set true or config, or remove the label", value),
+		})
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(longhornAnnotations)) {
+		if value, ok := settings.annotations[key]; ok {
+			if err := longhornAnnotations[key](value); err != nil {
+				findings = append(findings, Finding{Document: settings.id, Field: settings.pointer("annotations", key), Err: err})
+			}
+		}
+	}
+
+	return findings
+}
+
+// workerTaints checks the taints of a worker. Since 1.14, Talos registers the Node with them. Earlier versions update the Node afterwards,
+// which the NodeRestriction admission plugin forbids.
+func workerTaints(settings nodeSettings, talos version.Talos) []Finding {
+	rule, message := FirstBootTaint, "a worker registers this taint at its first boot only; change it later through spec.taints of the Machine"
+	if !talos.Contract().AtLeast(14) {
+		rule, message = WorkerTaint, "before Talos 1.14 the API server rejects this taint on a worker, and node labels can be lost with it: "+
+			"use spec.taints of the Machine, or registerWithTaints in machine.kubelet.extraConfig"
+	}
+
+	findings := make([]Finding, 0, len(settings.taints))
+	for _, key := range slices.Sorted(maps.Keys(settings.taints)) {
+		findings = append(findings, Finding{Rule: rule, Document: settings.id, Field: settings.pointer("taints", key), Err: errors.New(message)})
+	}
+
+	return findings
+}
+
+func unknownDiskFields(settings nodeSettings) []Finding {
+	var findings []Finding
+
+	for _, unknown := range storage.UnknownDiskFields(settings.annotations[storage.LonghornDisksConfigAnnotation]) {
+		findings = append(findings, findingf(settings.id, settings.pointer("annotations", storage.LonghornDisksConfigAnnotation), "%s", unknown))
+	}
+
+	return findings
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+)
+
+// namedPairs finds variables in lists of name and value whose names say that they hold a secret: of credential providers and of containers.
+// Neither has a place for a reference in the list itself.
+func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
+	texts := make(map[string]string, len(leaves))
+	for _, leaf := range leaves {
+		texts[leaf.Pointer] = leaf.Value.Reveal()
+	}
+
+	var findings []Finding
+
+	for _, leaf := range leaves {
+		item, found := strings.CutSuffix(leaf.Pointer, "/value")
+		if parent, index := lastTokens(item); !found || !isIndex(index) || !slices.Contains(environments, parent) {
+			continue
+		}
+
+		name := texts[item+"/name"]
+		if !saysSecret(name) || texts[leaf.Pointer] == "" || merge.WithinAny(leaf.Pointer, secrets) {
+			continue
+		}
+
+		remedy := "have the program read it from a file, whose content comes from a Secret (contentFrom, contentsFrom: secretKeyRef)"
+		if strings.Contains(leaf.Pointer, "/spec/") {
+			remedy = "keep the whole pod in a Secret and refer to its key (podFrom, podsFrom: secretKeyRef)"
+		}
+
+		findings = append(findings, findingf(id, leaf.Pointer,
+			"the name of the variable %s says that it holds a secret, which can be read by all who may read the patch or what it refers to: %s",
+			name, remedy))
+	}
+
+	return findings
+}
+
+// assignmentLine matches "NAME=value" and "name: value", unless the value is empty, a path or a variable.
+var assignmentLine = regexp.MustCompile(`(?m)^[ \t]*(?:export +)?"?([\w.-]+)"?[ \t]*[=:][ \t]*["']?[^\s"'$/{\[]`)
+
+// HasCredentialLine reports whether a leaf is the content of a file that assigns a value to a name that suggests a secret.
+func HasCredentialLine(leaf merge.Leaf) bool {
+	if _, field := lastTokens(leaf.Pointer); field != "content" && leaf.Pointer != "/contents" {
+		return false
+	}
+
+	return slices.ContainsFunc(assignmentLine.FindAllStringSubmatch(leaf.Value.Reveal(), -1), func(match []string) bool {
+		return match[1] != "key" && saysSecret(match[1])
+	})
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"slices"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+)
+
+// required lists the documents that a node needs, each with the legacy section that Talos falls back to.
+var required = map[string]struct{ legacy, effect string }{
+	k8s.KubeAuthenticationConfig:    {"/cluster/apiServer", "the API server does not start without it"},
+	k8s.KubeAuthorizerConfig:        {"/cluster/apiServer", "the API server would no longer use this authorizer"},
+	k8s.KubeAPIServerConfig:         {"/cluster/apiServer", "the API server would lose its version and settings"},
+	k8s.KubeControllerManagerConfig: {"/cluster/controllerManager", "the controller manager would lose its version and settings"},
+	k8s.KubeSchedulerConfig:         {"/cluster/scheduler", "the scheduler would lose its version and settings"},
+	k8s.KubeletConfig:               {"/machine/kubelet", "the kubelet would lose its version and settings"},
+	k8s.KubeNetworkConfig:           {"/cluster/network", "the cluster's networks would not be known"},
+}
+
+// deletedDocument reports the deletion of a required document, unless one of the remaining documents has its legacy section.
+func deletedDocument(id merge.ID, remaining []config.Document) []Finding {
+	row, ok := required[id.Kind]
+	if !ok || id.Kind == k8s.KubeAuthorizerConfig && id.Name != "node" && id.Name != "rbac" {
+		return nil
+	}
+
+	if slices.ContainsFunc(remaining, func(document config.Document) bool { return len(legacySections(document, row.legacy)) > 0 }) {
+		return nil
+	}
+
+	return []Finding{findingf(id, "", "%s: change it instead of removing it, or set %s %s in the same patch", row.effect, legacyID, row.legacy)}
+}
+
+// missingDocuments finds required documents of the base config that were deleted.
+func (m *Machine) missingDocuments(documents []config.Document) []Finding {
+	present := make(map[merge.ID]bool, len(documents))
+	for _, document := range documents {
+		present[merge.IDOf(document)] = true
+	}
+
+	var findings []Finding
+
+	for _, document := range m.Base {
+		if id := merge.IDOf(document); !present[id] {
+			findings = append(findings, deletedDocument(id, documents)...)
+		}
+	}
+
+	return findings
+}
+
+// legacySections returns those of the pointers that are set, if the document is the legacy one.
+func legacySections(document config.Document, pointers ...string) []string {
+	if merge.IDOf(document) != legacyID {
+		return nil
+	}
+
+	settings, err := tree(document)
+	if err != nil {
+		return nil
+	}
+
+	return slices.DeleteFunc(slices.Clone(pointers), func(pointer string) bool { return !isSet(settings, pointer) })
+}

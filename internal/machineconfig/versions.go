@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig
+
+import (
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// checkVersions checks what can be known before anything is rendered: that versions go together.
+func (r *render) checkVersions() error {
+	talos, err := r.talos()
+	if err != nil {
+		return err
+	}
+
+	kubernetes, err := version.ParseKubernetes(r.in.Machine.KubernetesVersion)
+	if err != nil {
+		return machineFault(r.in, "spec.version", err)
+	}
+
+	if err = version.CheckKubernetes(talos, kubernetes); err != nil {
+		return machineFault(r.in, "spec.version", err)
+	}
+
+	if r.talosVersion() == "" {
+		return nil
+	}
+
+	if err = version.CheckContract(r.in.Contract, talos); err != nil {
+		return &Error{Reason: ReasonRenderFailed, Source: r.settings.source, Field: "version", Err: err}
+	}
+
+	return nil
+}
+
+// talos is the version that the machine runs as far as it is known: what the cluster or pool says, else the first of the
+// contract's minor.
+func (r *render) talos() (version.Talos, error) {
+	if r.talosVersion() == "" {
+		return r.in.Contract.Talos(), nil
+	}
+
+	talos, err := version.ParseTalos(r.talosVersion())
+	if err != nil {
+		return version.Talos{}, &Error{Reason: ReasonRenderFailed, Source: r.settings.source, Field: "version", Err: err}
+	}
+
+	return talos, nil
+}
