@@ -63,7 +63,7 @@ func TestSecretsFileIsKept(t *testing.T) {
 	refused := run("", args...)
 	g.Expect(refused.code).To(Equal(cli.ExitUsage), refused.String())
 	g.Expect(refused.out).To(BeEmpty())
-	g.Expect(refused.errOut).To(ContainSubstring(file + " is there already, with other content: remove it if nobody needs it, or name another file"))
+	g.Expect(refused.errOut).To(ContainSubstring(file + " already exists with different content: delete it if it is no longer needed, or choose another file"))
 	g.Expect(os.ReadFile(file)).To(Equal([]byte("from before")))
 
 	g.Expect(os.Remove(file)).To(Succeed())
@@ -87,8 +87,8 @@ func TestOldFormIsTold(t *testing.T) {
 
 	newest := run(document, "convert", "-f", "-", "--name", "a", "--contract", "v1.14")
 	g.Expect(newest.code).To(BeZero(), newest.String())
-	g.Expect(newest.errOut).To(Equal("note: -:2: document 0: Config: /machine/sysctls: is the older form: config contract v1.14 has it as SysctlConfig (params)\n" +
-		"note: -:5: document 0: Config: /machine/registries/mirrors: is the older form: config contract v1.14 has it as " +
+	g.Expect(newest.errOut).To(Equal("note: -:2: document 0: Config: /machine/sysctls: is a legacy setting: config contract v1.14 replaces it with SysctlConfig (params)\n" +
+		"note: -:5: document 0: Config: /machine/registries/mirrors: is a legacy setting: config contract v1.14 replaces it with " +
 		"spec.registries of the TalosClusterConfig, or a RegistryMirrorConfig for each registry\n"))
 
 	older := run(document, "convert", "-f", "-", "--name", "a", "--contract", "v1.13")

@@ -284,7 +284,7 @@ func TestReferencesInFiles(t *testing.T) {
 
 	validated := run(files, "validate", "-f", "-")
 	g.Expect(validated.code).To(BeZero(), validated.out)
-	g.Expect(validated.out).To(ContainSubstring(`spec.documents[0]: refers to Secret "wg", which is not among the files: the document is not checked`))
+	g.Expect(validated.out).To(ContainSubstring(`spec.documents[0]: refers to Secret "wg", which is not in the input: the document is not checked`))
 
 	other := run(files+strings.Replace(secret, "private", "public", 1), "validate", "-f", "-")
 	g.Expect(other.code).NotTo(BeZero())

@@ -72,21 +72,21 @@ func (fs *findings) checkUse(subjects []*inventory.Subject) {
 	for _, config := range fs.set.TalosClusterConfigs {
 		if !fs.targetsCluster(config.Spec.ClusterTargeting, config.Namespace) {
 			fs.warn(manifest.Ref{Kind: machineconfig.KindTalosClusterConfig, Namespace: config.Namespace, Name: config.Name}, "spec", "",
-				"targets no Cluster among the files%s", fs.meant(config.Spec.ClusterTargeting, config.Namespace))
+				"targets no Cluster in the input%s", fs.meant(config.Spec.ClusterTargeting, config.Namespace))
 		}
 	}
 
 	for _, controlPlane := range fs.set.TalosControlPlanes {
 		if inventory.ClusterOf(fs.set, controlPlane) == nil {
 			fs.warn(manifest.Ref{Kind: inventory.KindTalosControlPlane, Namespace: controlPlane.Namespace, Name: controlPlane.Name}, "", "",
-				"no Cluster among the files has it in spec.controlPlaneRef")
+				"no Cluster in the input has it in spec.controlPlaneRef")
 		}
 	}
 
 	for _, storage := range fs.set.TalosStorages {
 		if !selects(subjects, storage.Namespace, storage.Spec.ClusterTargeting, storage.Spec.MachineTargeting, "") {
 			fs.warn(manifest.Ref{Kind: machineconfig.KindTalosStorage, Namespace: storage.Namespace, Name: storage.Name}, "spec", "",
-				"selects no machine among the files%s", fs.meant(storage.Spec.ClusterTargeting, storage.Namespace))
+				"selects no machine in the input%s", fs.meant(storage.Spec.ClusterTargeting, storage.Namespace))
 		}
 	}
 
@@ -97,7 +97,7 @@ func (fs *findings) checkUse(subjects []*inventory.Subject) {
 	for _, config := range fs.set.TalosConfigs {
 		if !slices.ContainsFunc(subjects, func(s *inventory.Subject) bool { return s.TalosConfig == config }) {
 			fs.warn(manifest.Ref{Kind: machineconfig.KindTalosConfig, Namespace: config.Namespace, Name: config.Name}, "", "",
-				"no Machine among the files refers to it")
+				"no Machine in the input refers to it")
 		}
 	}
 
@@ -106,7 +106,7 @@ func (fs *findings) checkUse(subjects []*inventory.Subject) {
 			return s.Template == template.Name && s.Ref.Namespace == template.Namespace
 		}) {
 			fs.warn(manifest.Ref{Kind: inventory.KindTalosConfigTemplate, Namespace: template.Namespace, Name: template.Name}, "", "",
-				"no MachineDeployment or MachineSet among the files refers to it")
+				"no MachineDeployment or MachineSet in the input refers to it")
 		}
 	}
 }
@@ -119,13 +119,13 @@ func (fs *findings) checkPatchUse(subjects []*inventory.Subject, patch *bootstra
 	}
 
 	if patch.Spec.ClusterName == "" && patch.Spec.ClusterSelector == nil {
-		fs.warn(ref, "spec", "", "has neither clusterName nor clusterSelector, and no TalosConfig among the files has it in spec.patchRefs: it applies to no machine")
+		fs.warn(ref, "spec", "", "has neither clusterName nor clusterSelector, and no TalosConfig in the input has it in spec.patchRefs: it applies to no machine")
 
 		return
 	}
 
 	if !selects(subjects, patch.Namespace, patch.Spec.ClusterTargeting, patch.Spec.MachineTargeting, patch.Spec.Role) {
-		fs.warn(ref, "spec", "", "selects no machine among the files%s", fs.meant(patch.Spec.ClusterTargeting, patch.Namespace))
+		fs.warn(ref, "spec", "", "selects no machine in the input%s", fs.meant(patch.Spec.ClusterTargeting, patch.Namespace))
 	}
 }
 

@@ -57,7 +57,7 @@ func newConvertCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 	command := &cobra.Command{
 		Use:   "convert -f PATCH.yaml...",
-		Short: "Turn Talos patches and configs into a TalosConfigPatch, and check that machines render with it",
+		Short: "Convert Talos patches or a machine config to a TalosConfigPatch",
 		Long: `Convert Talos patches or a complete machine config to a TalosConfigPatch, validate it, and print it.
 
 PATCH is a file of Talos documents in YAML or JSON, a directory of such files, or "-" for standard input. "$patch: delete" and the
@@ -89,14 +89,14 @@ The patch has no clusterName or clusterSelector. Until you set one, it applies o
 
 	flags := command.Flags()
 	flags.StringArrayVarP(&o.files, "file", "f", nil, `Talos documents to convert, or "-" for standard input; may be repeated`)
-	flags.StringVar(&o.name, "name", "", "name of the TalosConfigPatch, and of its Secret (default: that of the first file)")
-	flags.StringVarP(&o.namespace, "namespace", "n", "", "namespace to write into them (default: none)")
+	flags.StringVar(&o.name, "name", "", "name of the TalosConfigPatch, and of its Secret (default: derived from the first file name)")
+	flags.StringVarP(&o.namespace, "namespace", "n", "", "namespace of the generated objects (default: none)")
 	flags.StringVar(&o.layer, "layer", "", "layer of the patch: "+strings.Join(patchLayers, ", ")+" (default: Role with --machine-type, else Cluster)")
 	flags.StringVar(&o.contract, "contract", version.Newest().String(), "config contract to render for")
 	flags.StringVar(&o.machineType, "machine-type", "", "machines to render for, and the role with layer Role: "+strings.Join(machineTypes, ", ")+" (default: both)")
-	flags.StringVar(&o.secretsFile, "secrets-file", "", "file for the manifest of the Secret with the credentials; written with mode 0600")
+	flags.StringVar(&o.secretsFile, "secrets-file", "", "output file for Secrets with credentials and the secrets bundle; written with mode 0600")
 	flags.StringSliceVar(&o.allow, "allow", nil, "IDs of validation rules whose errors become warnings; stored in an annotation on the patch")
-	flags.BoolVar(&o.noRender, "no-render", false, "check the documents alone")
+	flags.BoolVar(&o.noRender, "no-render", false, "validate the documents without rendering a machine config")
 	flags.StringVarP(&o.format, "output", "o", outputYAML, "output format: yaml, json")
 
 	for flag, values := range map[string][]string{"layer": patchLayers, "machine-type": machineTypes, "output": {outputYAML, outputJSON}} {
@@ -156,7 +156,7 @@ func (o *convertOptions) validate(command *cobra.Command, args []string) error {
 			return noArguments(command, args)
 		}
 
-		return usagef("-f is missing: name the Talos documents to convert (see '%s --help')", command.CommandPath())
+		return usagef("-f is required: specify the Talos documents to convert (see '%s --help')", command.CommandPath())
 	}
 
 	for _, name := range o.files {
@@ -166,7 +166,7 @@ func (o *convertOptions) validate(command *cobra.Command, args []string) error {
 	}
 
 	if o.name == "" {
-		return usagef("--name is missing: name the TalosConfigPatch")
+		return usagef("--name is required: specify the TalosConfigPatch")
 	}
 
 	if errs := validation.IsDNS1123Subdomain(o.name); len(errs) > 0 {
@@ -195,7 +195,7 @@ func (o *convertOptions) validateChoices() error {
 	}
 
 	if o.layer == string(bootstrapv1.PatchLayerRole) && o.machineType == "" {
-		return usagef("--machine-type is missing: it says which role a patch of layer Role is for")
+		return usagef("--machine-type is required with layer Role")
 	}
 
 	contract, err := version.ParseContract(o.contract)
@@ -353,7 +353,7 @@ func (o *convertOptions) check(result *convert.Result, contract version.Contract
 		} else if older, ok := o.olderContract(result, contract); ok {
 			defer o.printNote(fmt.Sprintf("config contract %s is only the default: --contract %s accepts the input unchanged", contract, older))
 		} else if slices.ContainsFunc(found.all, lacksSomething) {
-			defer o.tell("note", "a patch that only completes what other patches or objects bring cannot be rendered alone: use --no-render")
+			defer o.tell("note", "a patch that depends on other patches or objects cannot be rendered alone: use --no-render")
 		}
 	}
 
@@ -385,7 +385,7 @@ func (o *convertOptions) admit(result *convert.Result, found *findings) error {
 
 	schema, err := loadRules()
 	if err != nil {
-		return fmt.Errorf("the definitions in this program are broken: %w", err)
+		return fmt.Errorf("load embedded CRDs: %w", err)
 	}
 
 	patch := result.Patch.DeepCopy()

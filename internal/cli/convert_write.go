@@ -30,7 +30,7 @@ func checkSecretsFile(name string) error {
 	case err != nil:
 		return usagef("--secrets-file: %w", err)
 	case !info.Mode().IsRegular():
-		return usagef("--secrets-file is %s: want the name of a file", name)
+		return usagef("--secrets-file is %s: must be a regular file", name)
 	default:
 		return nil
 	}
@@ -168,7 +168,7 @@ func keepOther(name string, data []byte) error {
 	case err != nil:
 		return err
 	case !bytes.Equal(present, data):
-		return fmt.Errorf("%s is there already, with other content: remove it if nobody needs it, or name another file", name)
+		return fmt.Errorf("%s already exists with different content: delete it if it is no longer needed, or choose another file", name)
 	default:
 		return nil
 	}

@@ -96,23 +96,23 @@ func newExplainCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 	command := &cobra.Command{
 		Use:   "explain -f FILE... --machine NAME [PATH]",
-		Short: "Tell which layer and object set each value of a machine's config, and what it covered",
-		Long: `Tell which layer and object set each value of a machine's config, and what it covered.
+		Short: "Show which layer and object set each value of a machine's config, and what it overrode",
+		Long: `Show which layer and object set each value of a machine's config, and what it overrode.
 
 ` + filesHelp + `
 
-PATH limits the output to one Talos document, or to what is at or below a place in one:
+PATH limits the output to one Talos document, or to a field and everything below it:
   UserVolumeConfig                                   every document of a kind
   UserVolumeConfig/longhorn                          one document
-  UserVolumeConfig/longhorn:/provisioning/maxSize    a place in it, as a JSON Pointer
-  Config:/machine/sysctls                            a place in the legacy document
-  /machine/sysctls                                   the same place in every document that has it
+  UserVolumeConfig/longhorn:/provisioning/maxSize    a field in it, as a JSON Pointer
+  Config:/machine/sysctls                            a field in the legacy document
+  /machine/sysctls                                   that field in every document that has it
 
-The text format leaves out the values that only say which document they are in; the others have them.`,
+The text format omits apiVersion, kind and name; the other formats include them.`,
 		Example: `  clusterctl ichor explain -f cluster/ --machine worker-1 UserVolumeConfig/longhorn`,
 		Args: func(command *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return usagef("%q is not expected: want one PATH at most; name a directory with -f instead of many files (see '%s --help')",
+				return usagef("%q is not expected: specify at most one PATH, and pass a directory with -f instead of many files (see '%s --help')",
 					args[1], command.CommandPath())
 			}
 
@@ -145,7 +145,7 @@ func (o *explainOptions) validate(command *cobra.Command) error {
 	}
 
 	if o.machine == "" {
-		return usagef("--machine is missing: name the machine to explain")
+		return usagef("--machine is required: specify the machine to explain")
 	}
 
 	if _, err := parsePlace(o.path); err != nil {

@@ -18,10 +18,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 )
 
-const filesHelp = `FILE is a manifest with one or more YAML or JSON documents, a directory of them, or "-" for standard input. Of the objects,
-these count: Cluster, Machine, MachinePool, MachineDeployment and MachineSet of Cluster API; TalosConfig, TalosConfigTemplate,
+const filesHelp = `FILE is a manifest with one or more YAML or JSON documents, a directory of them, or "-" for standard input. These kinds
+are read: Cluster, Machine, MachinePool, MachineDeployment and MachineSet of Cluster API; TalosConfig, TalosConfigTemplate,
 TalosClusterConfig, TalosConfigPatch, TalosStorage and TalosControlPlane; Secret and ConfigMap. A TalosControlPlane, MachineDeployment or
-MachineSet stands for the machine that it would make, named NAME-template; a TalosControlPlaneTemplate is checked by itself. In messages,
+MachineSet represents the machine that it would create, named NAME-template; a TalosControlPlaneTemplate is checked by itself. In messages,
 documents are counted from 0.`
 
 // inputOptions are the flags of commands that read manifests.
@@ -37,9 +37,9 @@ type inputOptions struct {
 func (o *inputOptions) addTo(command *cobra.Command) {
 	flags := command.Flags()
 	flags.StringArrayVarP(&o.files, "file", "f", nil, `manifest, directory, or "-" for standard input; may be repeated`)
-	flags.BoolVarP(&o.recursive, "recursive", "R", false, "read directories below directories too")
-	flags.StringVarP(&o.namespace, "namespace", "n", "default", "namespace of objects that name none")
-	flags.BoolVarP(&o.verbose, "verbose", "v", false, "tell what was ignored, and why")
+	flags.BoolVarP(&o.recursive, "recursive", "R", false, "read subdirectories too")
+	flags.StringVarP(&o.namespace, "namespace", "n", "default", "default namespace for objects")
+	flags.BoolVarP(&o.verbose, "verbose", "v", false, "report ignored objects")
 }
 
 // complete adds the arguments to the files: a shell makes them of -f *.yaml.
@@ -55,7 +55,7 @@ func (o *inputOptions) validate(command *cobra.Command, args []string) error {
 			return noArguments(command, args)
 		}
 
-		return usagef("-f is missing: name the manifests to read (see '%s --help')", command.CommandPath())
+		return usagef("-f is required: specify the manifests to read (see '%s --help')", command.CommandPath())
 	}
 
 	if errs := validation.IsDNS1123Label(o.namespace); len(errs) > 0 {
@@ -74,7 +74,7 @@ var loadRules = sync.OnceValues(func() (*admission.Rules, error) {
 func (o *inputOptions) load() (*manifest.Set, error) {
 	rules, err := loadRules()
 	if err != nil {
-		return nil, fmt.Errorf("the definitions in this program are broken: %w", err)
+		return nil, fmt.Errorf("load embedded CRDs: %w", err)
 	}
 
 	set, err := manifest.Load(manifest.Files{Names: o.files, Recursive: o.recursive, Stdin: o.In, Note: o.printNote}, o.namespace, rules)
@@ -83,7 +83,7 @@ func (o *inputOptions) load() (*manifest.Set, error) {
 	}
 
 	for _, object := range set.Ignored {
-		o.note("%s: %s %s plays no part in machine configs and is ignored", object.Location, object.GVK.GroupVersion(), object.Ref)
+		o.note("%s: %s %s does not affect machine configs and is ignored", object.Location, object.GVK.GroupVersion(), object.Ref)
 	}
 
 	return set, nil
@@ -109,7 +109,7 @@ func (o *inputOptions) subjects(set *manifest.Set, findings *findings) []*invent
 	findings.addMissing(err)
 
 	for _, other := range others {
-		o.note("%s has no configRef to a kind of Ichor and is ignored", other)
+		o.note("%s has no configRef to an Ichor kind and is ignored", other)
 	}
 
 	return subjects
@@ -146,10 +146,10 @@ func choose(subjects []*inventory.Subject, name string) (*inventory.Subject, err
 	case len(chosen) == 1:
 		return subject, nil
 	case len(chosen) > 1:
-		return nil, usagef("--machine %q means more than one: %s; write KIND/NAME or NAMESPACE/NAME", name, strings.Join(chosen, ", "))
+		return nil, usagef("--machine %q is ambiguous: %s; write KIND/NAME or NAMESPACE/NAME", name, strings.Join(chosen, ", "))
 	case len(known) == 0:
-		return nil, usagef("--machine %q: there is no machine of Ichor among the files", name)
+		return nil, usagef("--machine %q: the input has no machine that Ichor manages", name)
 	default:
-		return nil, usagef("--machine %q is not among the files; there are %s", name, strings.Join(known, ", "))
+		return nil, usagef("--machine %q is not in the input; available: %s", name, strings.Join(known, ", "))
 	}
 }

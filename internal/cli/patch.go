@@ -31,13 +31,13 @@ func newPatchCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 	command := &cobra.Command{
 		Use:   "patch -f BASE.yaml -p PATCH.yaml...",
-		Short: "Merge Talos documents into a Talos config, without losing what a patch does not mention",
+		Short: "Merge Talos documents into a Talos config, keeping fields that the patches omit",
 		Long: `Merge Talos documents into a Talos config, as Ichor does, and print the result.
 
 BASE is a machine config or any part of one; each PATCH is a file with Talos documents, "$patch: delete" included.
 Patches apply in their order. "-" is standard input, for one of them.
 
-What a patch does not mention is kept, and what it mentions is set, zero values included. "talosctl machineconfig patch" loses
+Omitted fields are kept, and specified fields are set, even to zero values. "talosctl machineconfig patch" loses
 disk selectors, sizes and explicit zeros in such merges. Comments of the files are not kept.
 
 Nothing is masked: this is a filter on your own files.`,
@@ -69,11 +69,11 @@ func (o *patchOptions) complete() {
 
 func (o *patchOptions) validate() error {
 	if o.base == "" {
-		return usagef("-f is missing: name the config to patch")
+		return usagef("-f is required: specify the config to patch")
 	}
 
 	if len(o.patches) == 0 {
-		return usagef("-p is missing: name at least one patch")
+		return usagef("-p is required: specify at least one patch")
 	}
 
 	stdin := 0
@@ -89,7 +89,7 @@ func (o *patchOptions) validate() error {
 	}
 
 	if stdin > 1 {
-		return usagef("standard input was named more than once")
+		return usagef("standard input was specified more than once")
 	}
 
 	return nil
@@ -118,7 +118,7 @@ func (o *patchOptions) run() error {
 	}
 
 	if _, err = merged.Provider(); err != nil {
-		return &findingError{fmt.Errorf("the result is no config that Talos takes: %w", err)}
+		return &findingError{fmt.Errorf("the result is not a valid Talos config: %w", err)}
 	}
 
 	encoded, err := encodePartial(merged)
@@ -159,7 +159,7 @@ func (o *patchOptions) readBase() (*merge.Config, error) {
 
 		if first, twice := seen[document.ID]; twice {
 			return nil, inFile(o.base, &merge.Error{
-				Index: document.Index, ID: document.ID, Err: fmt.Errorf("document %d is the same one: a config has it once", first),
+				Index: document.Index, ID: document.ID, Err: fmt.Errorf("document %d has the same kind and name: remove one", first),
 			})
 		}
 
@@ -209,7 +209,7 @@ func inFile(name string, err error) error {
 // noArguments refuses arguments in words that help: a forgotten -f is the usual cause.
 func noArguments(command *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return usagef("%q is not expected: files are named with -f (see '%s --help')", args[0], command.CommandPath())
+		return usagef("%q is not expected: specify files with -f (see '%s --help')", args[0], command.CommandPath())
 	}
 
 	return nil

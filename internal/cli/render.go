@@ -87,7 +87,7 @@ func newRenderCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 ` + filesHelp + `
 
-Without the cluster's secrets bundle (Secret CLUSTER-talos) among the files, a throwaway one is made, and said so.`,
+Without the cluster's secrets bundle (Secret CLUSTER-talos) in the input, a throwaway bundle is generated and a note is printed.`,
 		Example: `  clusterctl ichor render -f cluster/ --machine worker-1
   kubectl get cluster-api -o yaml | clusterctl ichor render -f - -f secrets.yaml`,
 		RunE: func(command *cobra.Command, args []string) error {
@@ -177,7 +177,7 @@ func (o *renderOptions) chosen(set *manifest.Set, found *findings) ([]*inventory
 
 	subjects := o.subjects(set, found)
 	if len(subjects) == 0 && found.count(SeverityError) == 0 {
-		return nil, usagef("there is no machine of Ichor among the files: add a Machine, MachinePool, MachineDeployment or MachineSet, or a TalosControlPlane and the Cluster that has it in spec.controlPlaneRef")
+		return nil, usagef("the input has no machine that Ichor manages: add a Machine, MachinePool, MachineDeployment or MachineSet, or a TalosControlPlane and the Cluster that has it in spec.controlPlaneRef")
 	}
 
 	return subjects, nil
@@ -275,6 +275,6 @@ func (t *throwaways) tell(subject *inventory.Subject, rendered inventory.Result)
 	}
 
 	t.told[cluster] = true
-	t.options.tell("note", fmt.Sprintf("%s: Secret %s is not among the files: a throwaway secrets bundle was made, and no node has its secrets",
+	t.options.tell("note", fmt.Sprintf("%s: Secret %s is not in the input: a throwaway secrets bundle was generated, so the output cannot be applied to a node",
 		cluster, secrets.BundleName(subject.Cluster.Name)))
 }

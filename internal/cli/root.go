@@ -92,10 +92,10 @@ func apart(err error) []error {
 func NewCommand(program, version string, streams genericiooptions.IOStreams) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "clusterctl-ichor",
-		Short: "See and check the Talos machine configs that Ichor makes",
-		Long: `See and check the Talos machine configs that Ichor makes, from manifests in files and without a cluster.
+		Short: "Inspect and validate the Talos machine configs that Ichor generates",
+		Long: `Inspect and validate the Talos machine configs that Ichor generates, from manifests in files and without a cluster.
 
-Exit status: 0 fine, 1 something was found to be wrong, 2 wrong usage or input that cannot be read.
+Exit status: 0 success, 1 problems found, 2 usage error or unreadable input.
 Secrets are never shown unless --show-secrets is given.`,
 		Annotations:       map[string]string{cobra.CommandDisplayNameAnnotation: displayName(program)},
 		SilenceErrors:     true,

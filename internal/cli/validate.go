@@ -43,14 +43,14 @@ func newValidateCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 	command := &cobra.Command{
 		Use:   "validate -f FILE...",
-		Short: "Find what admission of Ichor's kinds and rendering would refuse, and what is probably not meant",
-		Long: `Find what admission of Ichor's kinds and rendering would refuse, and what is probably not meant. For pipelines.
+		Short: "Check manifests for admission errors, rendering errors and likely mistakes",
+		Long: `Check manifests for admission errors, rendering errors and likely mistakes. Suitable for CI.
 
 ` + filesHelp + `
 
 Objects of Ichor's kinds are checked by the same schemas and rules as in the API server, then the config of each machine is
-rendered and checked. Cluster API's own objects are only read: its webhooks may refuse more. Secrets that are not among the files, and a control-plane endpoint that is not set yet, are warnings: they
-often come later.`,
+rendered and checked. Cluster API's own objects are only read: its webhooks may reject more. Secrets that are not in the input, and a control-plane endpoint that is not set yet, are warnings: they
+are often added later.`,
 		Example: `  clusterctl ichor validate -f cluster/ -o json`,
 		RunE: func(command *cobra.Command, args []string) error {
 			o.complete(args)
@@ -94,7 +94,7 @@ func (o *validateOptions) run() error {
 	if found.count(SeverityError) == 0 {
 		result.Machines = o.renderAll(set, found)
 	} else if n := len(set.Machines) + len(set.MachinePools) + len(set.MachineSets) + len(set.MachineDeployments) + len(set.TalosControlPlanes); n > 0 {
-		o.tell("note", "machine configs are not checked before these errors are mended")
+		o.tell("note", "machine configs are not checked until these errors are fixed")
 	}
 
 	found.sort()
@@ -120,7 +120,7 @@ func (o *validateOptions) renderAll(set *manifest.Set, found *findings) []string
 	complete := found.count(SeverityError) == 0
 
 	if complete && len(subjects) == 0 {
-		o.tell("note", "there is no machine among the files, so no config is checked as a whole: add the files of the Cluster and its machines with -f")
+		o.tell("note", "the input has no machines, so no complete config is checked: add the files of the Cluster and its machines with -f")
 	}
 
 	renderer := inventory.NewRenderer(set)
@@ -151,7 +151,7 @@ func (o *validateOptions) renderAll(set *manifest.Set, found *findings) []string
 		for _, source := range rendered.Provenance.Ineffective {
 			if source.Kind == machineconfig.KindTalosConfigPatch {
 				ref, path := subject.Object(source)
-				found.warn(ref, path, subject.Machine.Name, "changes nothing: what it sets is so already, or what it removes is not there")
+				found.warn(ref, path, subject.Machine.Name, "changes nothing: the values are already set, or the deleted fields do not exist")
 			}
 		}
 	}

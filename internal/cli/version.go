@@ -48,7 +48,7 @@ func newVersionCommand(version string, streams genericiooptions.IOStreams) *cobr
 
 	command := &cobra.Command{
 		Use:   "version",
-		Short: "Print the versions of this program, of Talos machinery, and of the formats that it knows",
+		Short: "Print the CLI version, the Talos machinery version and the supported contracts",
 		Args:  noArguments,
 		RunE: func(*cobra.Command, []string) error {
 			o.complete()

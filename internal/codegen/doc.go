@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command codegen writes what follows from the source of Talos machinery: api/machineconfig/v1alpha1, the types of Talos'
-// documents, mirrored from machinery's Go types, the tables of package version that say since when Talos knows what, and the API
-// reference in docs/reference.
+// Command codegen generates the typed Talos documents in api/machineconfig/v1alpha1, the version tables in internal/version, and the API
+// reference in docs/reference from the source of Talos machinery. Run it from anywhere in the repository:
 //
 //	go run ./internal/codegen
 //
-// It runs from anywhere within the repository. The steps are packages: load reads machinery's source, history that of the older
-// minors too, model applies the decisions of package tables, emit renders Go source. The output is deterministic and never edited;
-// DeepCopy functions are made from it by controller-gen. After an upgrade of machinery, a new kind, a new special type or a field
-// that changed its form stops it with an error that says what to decide.
+// Each step is a package: load reads machinery, history reads its older minor versions, model applies the decisions in tables, and emit
+// renders Go source. The output is deterministic and is never edited; controller-gen adds the DeepCopy methods. After a machinery
+// upgrade, a new kind, special type or field format stops the generator with an error that names the decision to make.
 package main

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package expression reads the CEL expressions of Talos configs in bounded time and memory. Talos reads them without bounds: a few hundred
-// letters can take a minute of its type checker, which is no matter on a node and one in a controller that reads what users write.
+// Package expression parses the CEL expressions of Talos configs in bounded time and memory. Talos sets no bounds, and a few hundred
+// characters can keep its type checker busy for a minute. A controller that reads user input cannot afford that.
 //
-// It is PURE. The renderer, storage and validation import it; it imports cel-go and machinery's expressions.
+// The package is pure. The renderer, storage and validation import it.
 package expression

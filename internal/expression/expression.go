@@ -40,7 +40,7 @@ func ParseSelector(text string, env *cel.Env) (talos.Expression, error) {
 
 	switch {
 	case err != nil && bareWord.MatchString(text):
-		return talos.Expression{}, fmt.Errorf(`%q is a value and no condition: compare a field with it, such as disk.transport == "nvme" or link.driver == "igb" (%w)`, text, err)
+		return talos.Expression{}, fmt.Errorf(`%q is a value, not a condition: compare a field with it, such as disk.transport == "nvme" or link.driver == "igb" (%w)`, text, err)
 	case err == nil && (neverTrue(text, env) || contradictory(text, env)):
 		return talos.Expression{}, ErrNeverTrue
 	default:
@@ -52,7 +52,7 @@ func ParseSelector(text string, env *cel.Env) (talos.Expression, error) {
 var bareWord = regexp.MustCompile(`^(?:["'][^"']*["']|[A-Za-z0-9/_:-]+)$`)
 
 // ErrNeverTrue is of a selector that selects nothing, and that Talos takes.
-var ErrNeverTrue = errors.New(`is false whatever is looked at, and selects nothing: compare a field without quotes and with one value, such as disk.transport == "nvme", or remove the document`)
+var ErrNeverTrue = errors.New(`is always false and selects nothing: compare an unquoted field with a single value, such as disk.transport == "nvme", or remove the document`)
 
 // maxCost bounds how long is looked for whether an expression can be true.
 const maxCost = 10000
@@ -115,7 +115,7 @@ func ParseDouble(text string, env *cel.Env) (talos.Expression, error) {
 
 func parse(text string, env *cel.Env, typed func(string, *cel.Env) (talos.Expression, error)) (talos.Expression, error) {
 	if length := utf8.RuneCountInString(text); length > MaxLength {
-		return talos.Expression{}, fmt.Errorf("the expression has %d letters, at most %d are allowed", length, MaxLength)
+		return talos.Expression{}, fmt.Errorf("the expression has %d characters, at most %d are allowed", length, MaxLength)
 	}
 
 	// Each comprehension has a parenthesis. Most expressions have so few that they need not be parsed twice.
@@ -127,7 +127,7 @@ func parse(text string, env *cel.Env, typed func(string, *cel.Env) (talos.Expres
 		}
 
 		if nesting(parsed.NativeRep().Expr()) > maxNesting {
-			return talos.Expression{}, fmt.Errorf("more than %d of all, exists, filter and map stand inside each other: write it more simply", maxNesting)
+			return talos.Expression{}, fmt.Errorf("more than %d of all, exists, filter and map are nested: simplify the expression", maxNesting)
 		}
 	}
 

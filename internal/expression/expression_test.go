@@ -21,7 +21,7 @@ func TestParse(t *testing.T) {
 		"a disk":                               {`disk.transport == "nvme" && !system_disk && disk.size > 100u * GB`, ""},
 		"one over a list":                      {`disk.symlinks.exists(s, s.startsWith("/dev/disk/by-id/"))`, ""},
 		"four inside each other":               {nested(4, "true"), ""},
-		"five inside each other":               {nested(5, "true"), "more than 4 of all, exists, filter and map stand inside each other: write it more simply"},
+		"five inside each other":               {nested(5, "true"), "more than 4 of all, exists, filter and map are nested: simplify the expression"},
 		"five in a list in a map":              {"{1: [" + nested(5, "true") + "]}.size() > 0", "more than 4 of all"},
 		"one after the other":                  {strings.TrimSuffix(strings.Repeat("[1].all(x, true)&&", 100), "&&"), ""},
 		"an unknown field":                     {"disk.sise > 1u", "undefined field 'sise'"},
@@ -29,7 +29,7 @@ func TestParse(t *testing.T) {
 		"half an expression":                   {"disk.size >", "Syntax error"},
 		"nothing":                              {"", "Syntax error"},
 		"as long as allowed":                   {"true" + strings.Repeat(" ", expression.MaxLength-4), ""},
-		"a letter too many":                    {"true" + strings.Repeat(" ", expression.MaxLength-3), "the expression has 2049 letters, at most 2048 are allowed"},
+		"a letter too many":                    {"true" + strings.Repeat(" ", expression.MaxLength-3), "the expression has 2049 characters, at most 2048 are allowed"},
 		"nothing but wrong letters":            {strings.Repeat("@", 2000), "..."},
 		"letters are counted, in any alphabet": {`"` + strings.Repeat("ü", 2000) + `" == ""`, ""},
 	}
@@ -58,7 +58,7 @@ func TestParse(t *testing.T) {
 func TestParseSelector(t *testing.T) {
 	t.Parallel()
 
-	const never = "is false whatever is looked at"
+	const never = "is always false"
 
 	for text, want := range map[string]string{
 		`false`:                                                never,
@@ -85,9 +85,9 @@ func TestParseSelector(t *testing.T) {
 		`disk.transport in ["nvme", "sata"] && disk.transport == "sata"`:               "",
 		`"/dev/disk/by-id/a" in disk.symlinks && "/dev/disk/by-id/b" in disk.symlinks`: "",
 		`disk.serial.startsWith("a") && disk.serial.startsWith("b")`:                   "",
-		`"nvme"`:                            `"\"nvme\"" is a value and no condition`,
-		`/dev/sda`:                          `"/dev/sda" is a value and no condition`,
-		`nvme`:                              `"nvme" is a value and no condition`,
+		`"nvme"`:                            `"\"nvme\"" is a value, not a condition`,
+		`/dev/sda`:                          `"/dev/sda" is a value, not a condition`,
+		`nvme`:                              `"nvme" is a value, not a condition`,
 		`disk.sise > 1u`:                    "undefined field 'sise'",
 		`true`:                              "",
 		`system_disk`:                       "",

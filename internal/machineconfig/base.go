@@ -25,12 +25,12 @@ import (
 func Base(in *Input) (machineryconfig.Provider, error) {
 	kubernetes, err := version.ParseKubernetes(in.Machine.KubernetesVersion)
 	if err != nil {
-		return nil, machineFault(in, "spec.version", err)
+		return nil, machineError(in, "spec.version", err)
 	}
 
 	endpoint := in.Cluster.Spec.ControlPlaneEndpoint
 	if endpoint.Host == "" || endpoint.Port == 0 {
-		return nil, clusterFault(in, "spec.controlPlaneEndpoint", errors.New("host and port must be set before a machine config can be rendered"))
+		return nil, clusterError(in, "spec.controlPlaneEndpoint", errors.New("host and port must be set before a machine config can be rendered"))
 	}
 
 	network := in.Cluster.Spec.ClusterNetwork
@@ -51,7 +51,7 @@ func Base(in *Input) (machineryconfig.Provider, error) {
 		options...,
 	)
 	if err != nil {
-		return nil, clusterFault(in, "", fmt.Errorf("generate the base config: %w", err))
+		return nil, clusterError(in, "", fmt.Errorf("generate the base config: %w", err))
 	}
 
 	if err = setSubnets(in, "pods", network.Pods.CIDRBlocks, &generator.PodNet); err != nil {
@@ -69,7 +69,7 @@ func Base(in *Input) (machineryconfig.Provider, error) {
 
 	provider, err := generator.Config(machineType)
 	if err != nil {
-		return nil, clusterFault(in, "", fmt.Errorf("generate the base config: %w", err))
+		return nil, clusterError(in, "", fmt.Errorf("generate the base config: %w", err))
 	}
 
 	if err = acceptCAs(in, provider); err != nil {
@@ -104,7 +104,7 @@ func acceptCAs(in *Input, provider machineryconfig.Provider) error {
 	if !ok {
 		return &Error{
 			Reason: ReasonInvalidReference, Source: accepted.source, Field: bootstrapv1.AggregatorCAKey,
-			Err: fmt.Errorf("config contract %s has no place for it: remove the key from the Secret", in.Contract),
+			Err: fmt.Errorf("config contract %s does not support it: remove the key from the Secret", in.Contract),
 		}
 	}
 
@@ -125,7 +125,7 @@ func setSubnets(in *Input, name string, blocks []string, target *[]string) error
 
 	path := fmt.Sprintf("spec.clusterNetwork.%s.cidrBlocks", name)
 	if len(blocks) > maxSubnets {
-		return clusterFault(in, path, fmt.Errorf("has %d blocks: at most one of each address family is allowed", len(blocks)))
+		return clusterError(in, path, fmt.Errorf("has %d blocks: at most one of each address family is allowed", len(blocks)))
 	}
 
 	var families [maxSubnets]bool
@@ -135,19 +135,19 @@ func setSubnets(in *Input, name string, blocks []string, target *[]string) error
 
 		prefix, err := netip.ParsePrefix(block)
 		if err != nil {
-			return clusterFault(in, at, fmt.Errorf("%q is not a CIDR block, for example 10.244.0.0/16", block))
+			return clusterError(in, at, fmt.Errorf("%q is not a CIDR block, for example 10.244.0.0/16", block))
 		}
 
 		if prefix != prefix.Masked() {
-			return clusterFault(in, at, fmt.Errorf("%s has bits set behind its length: write %s", block, prefix.Masked()))
+			return clusterError(in, at, fmt.Errorf("%s has host bits set: write %s", block, prefix.Masked()))
 		}
 
 		if prefix.Bits() == 0 || prefix.IsSingleIP() {
-			return clusterFault(in, at, fmt.Errorf("%s cannot be a cluster's network: its length must be between 1 and %d", block, prefix.Addr().BitLen()-1))
+			return clusterError(in, at, fmt.Errorf("%s cannot be a cluster's network: its length must be between 1 and %d", block, prefix.Addr().BitLen()-1))
 		}
 
 		if families[i] = prefix.Addr().Is6(); i > 0 && families[i] == families[i-1] {
-			return clusterFault(in, at, fmt.Errorf("%s and %s are of one address family: at most one of each is allowed", blocks[i-1], block))
+			return clusterError(in, at, fmt.Errorf("%s and %s have the same address family: at most one of each is allowed", blocks[i-1], block))
 		}
 	}
 
@@ -156,11 +156,11 @@ func setSubnets(in *Input, name string, blocks []string, target *[]string) error
 	return nil
 }
 
-func clusterFault(in *Input, path string, err error) *Error {
+func clusterError(in *Input, path string, err error) *Error {
 	return &Error{Reason: ReasonRenderFailed, Source: Source{Layer: LayerBase, Kind: KindCluster, Name: in.Cluster.Name, Path: path}, Err: err}
 }
 
-func machineFault(in *Input, path string, err error) *Error {
+func machineError(in *Input, path string, err error) *Error {
 	return &Error{Reason: ReasonRenderFailed, Source: Source{Layer: LayerBase, Kind: in.Machine.Kind, Name: in.Machine.Name, Path: path}, Err: err}
 }
 
@@ -201,12 +201,12 @@ func repairEncryption(in *Input, provider machineryconfig.Provider) error {
 
 	resources, ok := document.Config.Object["resources"].([]any)
 	if !ok || len(resources) != 1 {
-		return clusterFault(in, "", errors.New("the generated KubeEtcdEncryptionConfig does not have the one list of resources that Ichor knows"))
+		return clusterError(in, "", errors.New("the generated KubeEtcdEncryptionConfig does not have exactly one resources entry"))
 	}
 
 	resource, ok := resources[0].(map[string]any)
 	if !ok {
-		return clusterFault(in, "", errors.New("the generated KubeEtcdEncryptionConfig does not have the form that Ichor knows"))
+		return clusterError(in, "", errors.New("the generated KubeEtcdEncryptionConfig has an unexpected format"))
 	}
 
 	resource["providers"] = providers

@@ -14,13 +14,13 @@ import (
 // maxNarrowing bounds the search for the field at fault: a step that sets more values than this is named as a whole.
 const maxNarrowing = 64
 
-// maxBlamed is how many faults are traced to their source; nobody mends more at once.
+// maxBlamed limits how many errors are attributed and reported at once.
 const maxBlamed = 16
 
-// What may be to blame besides a step.
+// Culprits that are not steps.
 const (
-	theBase = -1
-	absent  = -2
+	inBase = -1
+	absent = -2
 )
 
 // blame turns findings into Errors that name the object that caused them. Findings in the base config are attributed to the Cluster.
@@ -31,7 +31,7 @@ func (r *render) blame(findings []rules.Finding) []error {
 	}
 
 	if rest := len(findings) - maxBlamed; rest > 0 {
-		errs = append(errs, &Error{Reason: ReasonValidationFailed, Err: fmt.Errorf("and %d more faults: mend these first", rest)})
+		errs = append(errs, &Error{Reason: ReasonValidationFailed, Err: fmt.Errorf("and %d more errors: fix these first", rest)})
 	}
 
 	return errs
@@ -50,14 +50,14 @@ func (r *render) culprits(findings []rules.Finding) []int {
 
 	replay := merge.New(r.provider)
 
-	for i := theBase; i < len(r.steps); i++ {
-		if i != theBase {
+	for i := inBase; i < len(r.steps); i++ {
+		if i != inBase {
 			if err := r.steps[i].apply(replay, nil); err != nil {
 				break
 			}
 		}
 
-		if i != theBase && !slices.ContainsFunc(findings, r.steps[i].mayBring) {
+		if i != inBase && !slices.ContainsFunc(findings, r.steps[i].mayAffect) {
 			continue
 		}
 
@@ -75,9 +75,9 @@ func (r *render) culprits(findings []rules.Finding) []int {
 	return culprits
 }
 
-// mayBring says whether the step can bring, or take away, a finding: it touches the finding's document, or the legacy one, which
-// other documents are checked against. What is said of no document may come from any.
-func (s step) mayBring(f rules.Finding) bool {
+// mayAffect reports whether the step can cause or resolve a finding. That requires touching the finding's document, or the legacy document
+// that others are checked against. Any step can affect a finding without a document.
+func (s step) mayAffect(f rules.Finding) bool {
 	return f.Document == (merge.ID{}) || slices.ContainsFunc(s.touches, func(id merge.ID) bool {
 		return id == f.Document || id.Kind == merge.LegacyKind || f.Document.Kind == merge.LegacyKind
 	})
@@ -92,7 +92,7 @@ func (r *render) attribute(f rules.Finding, culprit int) *Error {
 		return fault
 	}
 
-	if culprit == theBase || culprit == absent {
+	if culprit == inBase || culprit == absent {
 		return fault
 	}
 
@@ -104,8 +104,8 @@ func (r *render) attribute(f rules.Finding, culprit int) *Error {
 	return fault
 }
 
-// narrow finds the field: of the values that the step set, the one without which the finding is not there, else, in a document
-// that was there before, what they have in common.
+// narrow identifies the field that causes a finding, by removing the step's values one at a time. If that fails and the document existed
+// before the step, it returns the common parent of those values.
 func (r *render) narrow(culprit int, f rules.Finding, document string) (string, string) {
 	merged := merge.New(r.provider)
 
@@ -140,11 +140,11 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 		return document, ""
 	}
 
-	if culprit, ok := r.withoutWhich(merged, set, f); ok {
+	if culprit, ok := r.causingValue(merged, set, f); ok {
 		return culprit.id.String(), culprit.pointer
 	}
 
-	// In a document that the step brought, anything may be at fault, what it lacks too.
+	// In a document that the step created, the cause may be any field, including a missing one.
 	id := set[0].id
 	if created[id] {
 		return id.String(), ""
@@ -169,9 +169,9 @@ func ofDocument(set []address, id merge.ID) []address {
 	return within
 }
 
-// withoutWhich finds the value without which the finding is not there: the first whose removal brings no other finding, else the first.
-// A name that Talos' words quote, or a field that must be set, takes the finding along too, and is not at fault.
-func (r *render) withoutWhich(merged *merge.Config, set []address, f rules.Finding) (address, bool) {
+// causingValue returns the value whose removal resolves the finding. It prefers one whose removal causes no new finding, because removing
+// a name or a required field also makes the original message disappear.
+func (r *render) causingValue(merged *merge.Config, set []address, f rules.Finding) (address, bool) {
 	var first *address
 
 	before := r.findings(merged)
@@ -198,7 +198,7 @@ func (r *render) withoutWhich(merged *merge.Config, set []address, f rules.Findi
 	return *first, true
 }
 
-// without are the findings when one value is taken out. It is false when it cannot be.
+// without returns the findings after removing one value, or false if the value cannot be removed.
 func (r *render) without(merged *merge.Config, value address) ([]rules.Finding, bool) {
 	without, err := merged.Clone()
 	if err != nil {
@@ -212,7 +212,7 @@ func (r *render) without(merged *merge.Config, value address) ([]rules.Finding, 
 	return r.findings(without), true
 }
 
-// commonPointer is the deepest pointer that is above all the others, or one that is given alone.
+// commonPointer returns the deepest common ancestor of the pointers.
 func commonPointer(set []address) string {
 	common := strings.Split(set[0].pointer, "/")
 

@@ -16,8 +16,8 @@ import (
 // expression, and no kernel arguments.
 const firstUnattended = 14
 
-// CheckClusterConfig says what is wrong with a TalosClusterConfig whatever machine it is for, one Error for each fault, and what is
-// probably not meant. Of the Secrets that it refers to only the names are looked at. No error has a value of a URL.
+// CheckClusterConfig returns the machine-independent warnings and Errors of a TalosClusterConfig. It checks only the names of referenced
+// Secrets. Errors never contain a URL.
 func CheckClusterConfig(object *bootstrapv1.TalosClusterConfig) (warnings []string, err error) {
 	layer := &system{in: &Input{Contract: version.Newest(), Machine: Machine{ControlPlane: true}}}
 	err = errors.Join(layer.registries(object), layer.cni(object), reservedUses(object))
@@ -25,30 +25,30 @@ func CheckClusterConfig(object *bootstrapv1.TalosClusterConfig) (warnings []stri
 	return layer.warnings, err
 }
 
-// CheckInstall says what is wrong with a TalosConfig's install settings: an expression that is none, and what the config contract has
-// no place for. The contract may be unset, if it is not known; source is the object and path of the settings.
+// CheckInstall validates the disk selector and, if the contract is known, that it supports the install settings. The source locates the
+// settings.
 func CheckInstall(source Source, install bootstrapv1.InstallSpec, contract version.Contract) error {
 	fault := func(field string, err error) error {
 		return &Error{Reason: ReasonRenderFailed, Source: source, Field: field, Err: err}
 	}
 
-	var faults []error
+	var errs []error
 
 	if install.DiskSelector != "" {
 		if _, err := expression.ParseSelector(install.DiskSelector, celenv.DiskLocator()); err != nil {
-			faults = append(faults, fault("diskSelector", notExpression(err)))
+			errs = append(errs, fault("diskSelector", notExpression(err)))
 		}
 	}
 
 	if !contract.IsZero() {
 		if install.DiskSelector != "" && !contract.AtLeast(firstUnattended) {
-			faults = append(faults, fault("diskSelector", noExpressions(contract)))
+			errs = append(errs, fault("diskSelector", noExpressions(contract)))
 		}
 
 		if len(install.ExtraKernelArgs) > 0 && contract.AtLeast(firstUnattended) {
-			faults = append(faults, fault("extraKernelArgs", noKernelArgs(contract)))
+			errs = append(errs, fault("extraKernelArgs", noKernelArgs(contract)))
 		}
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }

@@ -32,7 +32,7 @@ func (p *Patch) Warnings() []string {
 
 // Review returns the results of Warnings and Check in one pass.
 func (p *Patch) Review() (warnings []string, err error) {
-	read, filled := p.withStandIns()
+	read, filled := p.withPlaceholders()
 	warnings = slices.Concat(read.warnings, read.goneFlags(), read.UnfilledVariables())
 	budget := rules.ExpressionBudget
 
@@ -80,7 +80,7 @@ func (p *Patch) CheckForTalos(talos version.Talos) error {
 
 	var errs []error
 
-	read, _ := p.withStandIns()
+	read, _ := p.withPlaceholders()
 	policy := rules.Policy{Allowed: p.policy.Allowed, Strict: true}
 
 	read.visit(func(document config.Document) []rules.Finding { return rules.CheckWorkerTaints(document, talos) }, func(found rules.Finding, each *Error) {
@@ -94,7 +94,7 @@ func (p *Patch) CheckForTalos(talos version.Talos) error {
 
 // UnfilledVariables returns a warning for each single-line value that contains ${NAME}.
 func (p *Patch) UnfilledVariables() []string {
-	read, _ := p.withStandIns()
+	read, _ := p.withPlaceholders()
 
 	if !read.variables {
 		return nil
@@ -105,7 +105,7 @@ func (p *Patch) UnfilledVariables() []string {
 
 // GoneFlags returns a warning for each etcd flag that works before Talos 1.14 and stops etcd from starting on 1.14.
 func (p *Patch) GoneFlags() []string {
-	read, _ := p.withStandIns()
+	read, _ := p.withPlaceholders()
 
 	return read.goneFlags()
 }
@@ -120,7 +120,7 @@ func (p *Patch) goneFlags() []string {
 
 // Kubernetes returns the version that an image in the patch pins. Such a patch renders only for machines of that version.
 func (p *Patch) Kubernetes() (version.Kubernetes, bool) {
-	read, _ := p.withStandIns()
+	read, _ := p.withPlaceholders()
 
 	for _, document := range talosDocuments(read.documents...) {
 		if pinned, ok := rules.PinnedKubernetes([]config.Document{document}); ok {

@@ -101,7 +101,7 @@ func reservedUses(config *bootstrapv1.TalosClusterConfig) error {
 
 	for _, use := range secretUses(config) {
 		if slices.Contains(reserved, use.name) {
-			faults = append(faults, use.fault(refusedSecret(use.name)))
+			faults = append(faults, use.fault(reservedSecretError(use.name)))
 		}
 	}
 
@@ -159,20 +159,20 @@ func ResolveCredentials(config *bootstrapv1.TalosClusterConfig, secrets map[stri
 	return credentials, errors.Join(faults...)
 }
 
-type referenceFault struct {
+type referenceError struct {
 	field string
 	err   error
 }
 
-func resolveRegistry(registry *bootstrapv1.Registry, secrets map[string]Object) (registryCredentials, []referenceFault) {
+func resolveRegistry(registry *bootstrapv1.Registry, secrets map[string]Object) (registryCredentials, []referenceError) {
 	var (
 		resolved registryCredentials
-		faults   []referenceFault
+		faults   []referenceError
 	)
 
 	if ref := registry.AuthSecretRef; ref != nil {
 		if err := resolved.setAuth(registry.Username, ref.Name, secrets); err != nil {
-			faults = append(faults, referenceFault{"authSecretRef", err})
+			faults = append(faults, referenceError{"authSecretRef", err})
 		}
 	}
 
@@ -183,7 +183,7 @@ func resolveRegistry(registry *bootstrapv1.Registry, secrets map[string]Object) 
 		}
 
 		if err != nil {
-			faults = append(faults, referenceFault{"tls.caSecretRef", err})
+			faults = append(faults, referenceError{"tls.caSecretRef", err})
 		}
 
 		resolved.ca = values[bootstrapv1.CACertificateKey]
@@ -196,7 +196,7 @@ func resolveRegistry(registry *bootstrapv1.Registry, secrets map[string]Object) 
 		}
 
 		if err != nil {
-			faults = append(faults, referenceFault{"tls.clientCertificateSecretRef", err})
+			faults = append(faults, referenceError{"tls.clientCertificateSecretRef", err})
 		}
 
 		resolved.clientCert, resolved.clientKey = values[corev1.TLSCertKey], values[corev1.TLSPrivateKeyKey]
@@ -237,9 +237,9 @@ func (c *registryCredentials) setAuth(username, name string, secrets map[string]
 
 	switch {
 	case key == bootstrapv1.RegistryPasswordKey && username == "":
-		return fmt.Errorf("secret %q has the key %q, which goes with a username: set username beside authSecretRef", name, key)
+		return fmt.Errorf("secret %q has the key %q, which requires a username: set username next to authSecretRef", name, key)
 	case key != bootstrapv1.RegistryPasswordKey && username != "":
-		return fmt.Errorf("username is set, but secret %q has the key %q: a username goes only with the key %q", name, key, bootstrapv1.RegistryPasswordKey)
+		return fmt.Errorf("username is set, but secret %q has the key %q: a username can be used only with the key %q", name, key, bootstrapv1.RegistryPasswordKey)
 	}
 
 	switch key {

@@ -75,11 +75,11 @@ func TestResolveCredentials(t *testing.T) {
 		},
 		"password without a username": {
 			registry: bootstrapv1.Registry{AuthSecretRef: ref("creds")}, secret: password,
-			want: `authSecretRef: secret "creds" has the key "password", which goes with a username: set username beside authSecretRef`,
+			want: `authSecretRef: secret "creds" has the key "password", which requires a username: set username next to authSecretRef`,
 		},
 		"username with a token": {
 			registry: bootstrapv1.Registry{Username: "u", AuthSecretRef: ref("creds")}, secret: map[string][]byte{"identityToken": []byte(registryPassword)},
-			want: `authSecretRef: username is set, but secret "creds" has the key "identityToken": a username goes only with the key "password"`,
+			want: `authSecretRef: username is set, but secret "creds" has the key "identityToken": a username can be used only with the key "password"`,
 		},
 		"certificate authority under another key": {
 			registry: bootstrapv1.Registry{TLS: bootstrapv1.RegistryTLS{CASecretRef: ref("creds")}}, secret: map[string][]byte{"tls.crt": []byte("x")},

@@ -65,7 +65,7 @@ func dataOf(secrets map[string]Object, name string) (map[string][]byte, error) {
 
 	switch {
 	case object.refused:
-		return nil, refusedSecret(name)
+		return nil, reservedSecretError(name)
 	case !ok:
 		return nil, &AbsentError{KindSecret, name}
 	default:

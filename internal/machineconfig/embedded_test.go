@@ -133,7 +133,7 @@ var wrongKubelet = map[string]struct{ config, field, says string }{
 	"enforcement":            {"{enforceNodeAllocatable: [system-reserved]}", "/enforceNodeAllocatable/0", "needs systemReservedCgroup"},
 	"unknown enforcement":    {"{enforceNodeAllocatable: [pods, system]}", "/enforceNodeAllocatable/1", "set one of"},
 	"shutdown":               {"{shutdownGracePeriod: 30s, shutdownGracePeriodCriticalPods: 60s}", "/shutdownGracePeriodCriticalPods", "must not be longer"},
-	"short shutdown":         {"{shutdownGracePeriod: 30ms}", "/shutdownGracePeriod", "1s and more"},
+	"short shutdown":         {"{shutdownGracePeriod: 30ms}", "/shutdownGracePeriod", "at least 1s"},
 	"shutdown of Talos":      {"{shutdownGracePeriod: 5s}", "/shutdownGracePeriod", "which is 10s, must not be longer than shutdownGracePeriod, which is 5s"},
 	"critical pods alone":    {"{shutdownGracePeriodCriticalPods: 45s}", "/shutdownGracePeriodCriticalPods", "which is 45s, must not be longer than shutdownGracePeriod, which is 30s"},
 	"shutdown by priority":   {"{shutdownGracePeriodByPodPriority: [{priority: 0, shutdownGracePeriodSeconds: 20}]}", "/shutdownGracePeriodByPodPriority", "set both to 0s"},
@@ -141,13 +141,13 @@ var wrongKubelet = map[string]struct{ config, field, says string }{
 	"restart period":         {"{crashLoopBackOff: {maxContainerRestartPeriod: 10m}}", "/crashLoopBackOff/maxContainerRestartPeriod", "from 1s to 5m0s"},
 	"negative age":           {"{imageMinimumGCAge: -5m}", "/imageMinimumGCAge", "must not be negative"},
 	"throttling":             {"{memoryThrottlingFactor: 1.5}", "/memoryThrottlingFactor", "1 at most"},
-	"name server":            {"{clusterDNS: [dns.example.com]}", "/clusterDNS/0", "is no IP address"},
-	"address":                {"{address: eth0}", "/address", "is no IP address"},
+	"name server":            {"{clusterDNS: [dns.example.com]}", "/clusterDNS/0", "is not an IP address"},
+	"address":                {"{address: eth0}", "/address", "is not an IP address"},
 	"pod logs":               {"{podLogsDir: var/log/pods}", "/podLogsDir", "whole path"},
-	"cipher":                 {"{tlsCipherSuites: [TLS_FOO]}", "/tlsCipherSuites/0", "no program knows"},
-	"parameter of the node":  {"{allowedUnsafeSysctls: [net.core.somaxconn, 'vm.*']}", "/allowedUnsafeSysctls/1", "no pod has for itself"},
-	"star in the middle":     {"{allowedUnsafeSysctls: ['net.*.forwarding']}", "/allowedUnsafeSysctls/0", "no pod has for itself"},
-	"static without CPU":     {"{cpuManagerPolicy: static, systemReserved: {memory: 1Gi}}", "/cpuManagerPolicy", "needs CPU that is reserved"},
+	"cipher":                 {"{tlsCipherSuites: [TLS_FOO]}", "/tlsCipherSuites/0", "not a known cipher suite"},
+	"parameter of the node":  {"{allowedUnsafeSysctls: [net.core.somaxconn, 'vm.*']}", "/allowedUnsafeSysctls/1", "not namespaced"},
+	"star in the middle":     {"{allowedUnsafeSysctls: ['net.*.forwarding']}", "/allowedUnsafeSysctls/0", "not namespaced"},
+	"static without CPU":     {"{cpuManagerPolicy: static, systemReserved: {memory: 1Gi}}", "/cpuManagerPolicy", "requires reserved CPU"},
 	"options of none":        {"{cpuManagerPolicyOptions: {full-pcpus-only: 'true'}}", "/cpuManagerPolicyOptions", "needs cpuManagerPolicy static"},
 	"static memory":          {"{memoryManagerPolicy: Static}", "/memoryManagerPolicy", "needs reservedMemory"},
 	"sum of memory": {
@@ -158,11 +158,11 @@ var wrongKubelet = map[string]struct{ config, field, says string }{
 			"reservedMemory: [{numaNode: 0, limits: {memory: 512Mi}}]}", "/reservedMemory", "has 512Mi of memory, and must have 612Mi",
 	},
 	"reserved CPU of a node": {"{reservedMemory: [{numaNode: 0, limits: {cpu: '1'}}]}", "/reservedMemory/0/limits/cpu", "cannot be reserved"},
-	"no cgroups":             {"{cgroupsPerQOS: false}", "/cgroupsPerQOS", "[none] alone"},
+	"no cgroups":             {"{cgroupsPerQOS: false}", "/cgroupsPerQOS", "only with enforceNodeAllocatable"},
 	"both enforcements":      {"{enforceNodeAllocatable: [kube-reserved, kube-reserved-compressible], kubeReservedCgroup: /kube}", "/enforceNodeAllocatable", "remove one"},
 	"log query":              {"{enableSystemLogQuery: true, enableSystemLogHandler: false}", "/enableSystemLogQuery", "needs enableSystemLogHandler"},
 	"taint effect":           {"{registerWithTaints: [{key: dedicated, effect: NoStart}]}", "/registerWithTaints/0/effect", "NoSchedule"},
-	"taint key":              {"{registerWithTaints: [{key: 'a b', effect: NoSchedule}]}", "/registerWithTaints/0/key", "no key of a taint"},
+	"taint key":              {"{registerWithTaints: [{key: 'a b', effect: NoSchedule}]}", "/registerWithTaints/0/key", "not a valid taint key"},
 	"run once":               {"{runOnce: true}", "/runOnce", "remove it"},
 }
 
@@ -305,15 +305,15 @@ func TestDoubles(t *testing.T) {
 	for name, tc := range map[string]struct{ contract, document, want string }{
 		"beside Talos' own": {
 			"v1.14", "{apiVersion: v1alpha1, kind: KubeAuthorizerConfig, name: roles, type: RBAC}",
-			"KubeAuthorizerConfig/roles: /type: an authorizer of type RBAC is there already, named rbac",
+			"KubeAuthorizerConfig/roles: /type: an authorizer of type RBAC already exists, named rbac",
 		},
 		"twice in a list": {
 			"v1.13", "{cluster: {apiServer: {authorizationConfig: [{name: a, type: Node}, {name: b, type: Node}]}}}",
-			"Config: /cluster/apiServer/authorizationConfig/1/type: an authorizer of type Node is there already, named a",
+			"Config: /cluster/apiServer/authorizationConfig/1/type: an authorizer of type Node already exists, named a",
 		},
 		"a name that is none": {
 			"v1.14", "{apiVersion: v1alpha1, kind: KubeAuthorizerConfig, name: My_Hook, type: Webhook, webhook: {" + webhook + ", " + byFile + "}}",
-			"KubeAuthorizerConfig/My_Hook: /name: the API server takes only names of lower case",
+			"KubeAuthorizerConfig/My_Hook: /name: the name may contain only lowercase",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

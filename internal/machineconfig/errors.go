@@ -12,12 +12,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// Reason says what sort of thing is wrong with the inputs of a config. It is the reason of the ConfigRendered condition.
+// Reason classifies an error in the inputs of a config. It is the reason of the ConfigRendered condition.
 type Reason string
 
 // The reasons, in the order in which a render meets them.
 const (
-	// ReasonContractUnknown means that nothing says which config contract the machine needs.
+	// ReasonContractUnknown means that no object specifies the machine's config contract.
 	ReasonContractUnknown Reason = bootstrapv1.TalosConfigContractUnknownReason
 
 	// ReasonAmbiguousClusterConfig means that more than one TalosClusterConfig targets the Cluster.
@@ -33,10 +33,10 @@ const (
 	ReasonValidationFailed Reason = bootstrapv1.TalosConfigValidationFailedReason
 )
 
-// Error is a fault in the inputs of a config, which only a user can mend. It names the layer, the object, the Talos
-// document and the field as far as they are known. It never carries the value of a secret.
+// Error is a problem in the inputs of a config that only the user can fix. It names the layer, object, Talos document and field where
+// known, and never contains a secret value.
 type Error struct {
-	// Reason says what sort of fault it is.
+	// Reason classifies the error.
 	Reason Reason
 
 	// Source is the object that is at fault, and its layer. Its zero value means that no single object is.
@@ -48,7 +48,7 @@ type Error struct {
 	// Field is a JSON Pointer within the document; without a document it is a field of the source. Empty when none is meant.
 	Field string
 
-	// Err says what is wrong and what to do.
+	// Err describes the problem and the remedy.
 	Err error
 }
 
@@ -102,8 +102,8 @@ func Errors(err error) []*Error {
 
 // ReasonOf returns the reason of the first Error in err, and "" when there is none.
 func ReasonOf(err error) Reason {
-	if faults := Errors(err); len(faults) > 0 {
-		return faults[0].Reason
+	if errs := Errors(err); len(errs) > 0 {
+		return errs[0].Reason
 	}
 
 	return ""

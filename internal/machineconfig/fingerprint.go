@@ -25,11 +25,9 @@ import (
 // differ: what is added to an input must leave the encoding of those that do not have it as it is.
 const fingerprintForm = "ichor: inputs of a machine config, form 1"
 
-// Fingerprint stands for what the config is rendered from, in hex: it is the same for the same content, whichever build asks, after a restart
-// and in another management cluster, and another one as soon as anything changes that may go in. UIDs and versions of objects do not count.
-//
-// It may be shown. The content holds secrets, some of which could be guessed; therefore it is hashed with a key that is derived from the
-// private key of the cluster's Talos authority, without which no guess can be tried. An error is one that Render gives too.
+// Fingerprint returns a hex digest of the content that the config is rendered from. It is stable across builds, restarts and management
+// clusters, and ignores UIDs and resource versions. It is safe to display: the HMAC key derives from the private key of the cluster's
+// Talos CA, which prevents guessing secrets. Render returns any error that Fingerprint does.
 func Fingerprint(in Input) (string, error) {
 	if in.Bundle == nil || in.Bundle.Certs == nil || in.Bundle.Certs.OS == nil {
 		return "", errors.New("the secrets bundle is missing")
@@ -124,7 +122,7 @@ func inputFactsOf(in *Input) (inputFacts, error) {
 
 	governing, err := storage.Select(in.Cluster, in.Storages, in.Machine.Labels)
 	if err != nil {
-		return facts, storageFault(err)
+		return facts, storageError(err)
 	}
 
 	if governing != nil {

@@ -18,11 +18,9 @@ var hostnameConfig = merge.ID{Kind: network.HostnameKind}
 
 func isHostname(document merge.PatchDocument) bool { return document.ID == hostnameConfig }
 
-// settleHostname does what follows the patches, so that every way to set a hostname is valid for every contract.
-//
-// When a patch sets it in the legacy document, the HostnameConfig that was generated goes: Talos refuses both, and what a user
-// says wins. A HostnameConfig that a user wrote too stays, for Talos to refuse. When a HostnameConfig stays, the stable hostname
-// of contracts 1.2 to 1.11 goes, which Talos refuses beside it.
+// settleHostname resolves conflicts between the ways to set a hostname, which Talos rejects in combination. A legacy hostname from a
+// patch removes the generated HostnameConfig, but not one that the user wrote. A remaining HostnameConfig removes the stableHostname
+// feature of contracts 1.2 to 1.11.
 func (r *render) settleHostname(merged *merge.Config) error {
 	machine, _ := merge.Legacy(merged.Documents())
 
@@ -54,8 +52,8 @@ func (r *render) settleHostname(merged *merge.Config) error {
 // maxHostLabel is how long what is before the first dot of a hostname may be.
 const maxHostLabel = 63
 
-// checkHostname refuses a generated hostname that would not name the node as its machine is named. Talos takes what follows the first dot for
-// the domain, and names the Node by the rest: the machines of a pool "a.b" would all be the one Node "a".
+// checkHostname rejects a generated hostname that would give the Node a different name than the machine. Talos treats everything after
+// the first dot as the domain, so all machines of a pool "a.b" would register as Node "a".
 func (r *render) checkHostname(documents []config.Document) error {
 	hostname, ok := merge.Find[*network.HostnameConfigV1Alpha1](documents)
 	if !ok || r.userHostname {
@@ -67,10 +65,10 @@ func (r *render) checkHostname(documents []config.Document) error {
 
 	switch {
 	case len(host) > maxHostLabel:
-		fault = fmt.Sprintf("has %d characters before the first dot, and a hostname at most %d: use %s, or give the machine a shorter name",
+		fault = fmt.Sprintf("has %d characters before the first dot, but the limit is %d: use %s, or give the machine a shorter name",
 			len(host), maxHostLabel, bootstrapv1.HostnameSourceAutomatic)
 	case dotted && !registersWithFQDN(documents):
-		fault = fmt.Sprintf("has a dot, and Talos names the Node by what is before it, so that machines could be one Node: use %s, "+
+		fault = fmt.Sprintf("contains a dot, and Talos names the Node after the part before it, so several machines could share one Node: use %s, "+
 			"give the machine a name without a dot, or set registerWithFQDN with a patch", bootstrapv1.HostnameSourceAutomatic)
 	default:
 		return nil
@@ -83,7 +81,7 @@ func (r *render) checkHostname(documents []config.Document) error {
 	}
 }
 
-// registersWithFQDN says whether the Node is named by host and domain.
+// registersWithFQDN reports whether the Node is named by host and domain.
 func registersWithFQDN(documents []config.Document) bool {
 	machine, _ := merge.Legacy(documents)
 	if kubelet := machine.MachineKubelet; kubelet != nil && kubelet.KubeletRegisterWithFQDN != nil {

@@ -12,11 +12,11 @@ import (
 var wrongAlone = map[string]struct{ contract, document, want string }{
 	"state for the API server": {
 		"v1.13", "{cluster: {apiServer: {extraVolumes: [{hostPath: /system/secrets/etcd, mountPath: /etcd}]}}}",
-		`Config: /cluster/apiServer/extraVolumes/0/hostPath: "/system/secrets/etcd" gives the program /system, which is Talos' own`,
+		`Config: /cluster/apiServer/extraVolumes/0/hostPath: "/system/secrets/etcd" gives the component access to /system, which is reserved for Talos`,
 	},
 	"all of the machine for the scheduler": {
 		"v1.12", "{cluster: {scheduler: {extraVolumes: [{hostPath: /, mountPath: /host}]}}}",
-		`Config: /cluster/scheduler/extraVolumes/0/hostPath: "/" gives the program /system`,
+		`Config: /cluster/scheduler/extraVolumes/0/hostPath: "/" gives the component access to /system`,
 	},
 	"over the API server's secrets": {
 		"v1.13", "{cluster: {apiServer: {extraVolumes: [{hostPath: /var/auth, mountPath: /system/secrets/kubernetes/kube-apiserver/}]}}}",
@@ -28,7 +28,7 @@ var wrongAlone = map[string]struct{ contract, document, want string }{
 	},
 	"over the kubelet's certificates": {
 		"v1.13", "{machine: {kubelet: {extraMounts: [{source: /var/x, destination: /var/lib/kubelet, type: bind}]}}}",
-		`Config: /machine/kubelet/extraMounts/0/destination: "/var/lib/kubelet" lies over /var/lib/kubelet/pki`,
+		`Config: /machine/kubelet/extraMounts/0/destination: "/var/lib/kubelet" would hide /var/lib/kubelet/pki`,
 	},
 	"etcd's data for the kubelet": {
 		"v1.12", "{machine: {kubelet: {extraMounts: [{source: /var/lib/../lib/etcd, destination: /var/x, type: bind}]}}}",
@@ -44,28 +44,28 @@ var wrongAlone = map[string]struct{ contract, document, want string }{
 	},
 	"anonymous requests to the kubelet": {
 		"v1.12", "{machine: {kubelet: {extraArgs: {anonymous-auth: 'true'}}}}",
-		"Config: /machine/kubelet/extraArgs/anonymous-auth: set by Talos itself",
+		"Config: /machine/kubelet/extraArgs/anonymous-auth: is managed by Talos",
 	},
 	"a kubelet that asks nobody": {
 		"v1.14", "{apiVersion: v1alpha1, kind: KubeletConfig, extraArgs: {authorization-mode: [Webhook, AlwaysAllow]}}",
-		"KubeletConfig: /extraArgs/authorization-mode: set by Talos itself",
+		"KubeletConfig: /extraArgs/authorization-mode: is managed by Talos",
 	},
 	"no authorization": {
 		"v1.13", "{cluster: {apiServer: {extraArgs: {authorization-mode: 'Node, AlwaysAllow'}}}}",
-		"Config: /cluster/apiServer/extraArgs/authorization-mode: has the mode AlwaysAllow, which asks nobody",
+		"Config: /cluster/apiServer/extraArgs/authorization-mode: has the mode AlwaysAllow, which bypasses authorization checks",
 	},
-	"header with a colon":        {"v1.14", "{apiVersion: v1alpha1, kind: KubeExternalManifestConfig, name: a, url: 'https://example.com/a.yaml', headers: {'X-A:': b}}", "KubeExternalManifestConfig/a: /headers/X-A:: is no name of an HTTP header"},
-	"legacy header of two lines": {"v1.13", "{cluster: {extraManifests: ['https://example.com/a.yaml'], extraManifestHeaders: {X-A: \"hunter2\\nX-B: c\"}}}", "Config: /cluster/extraManifestHeaders/X-A: has a value that no HTTP header can have"},
+	"header with a colon":        {"v1.14", "{apiVersion: v1alpha1, kind: KubeExternalManifestConfig, name: a, url: 'https://example.com/a.yaml', headers: {'X-A:': b}}", "KubeExternalManifestConfig/a: /headers/X-A:: is not a valid HTTP header name"},
+	"legacy header of two lines": {"v1.13", "{cluster: {extraManifests: ['https://example.com/a.yaml'], extraManifestHeaders: {X-A: \"hunter2\\nX-B: c\"}}}", "Config: /cluster/extraManifestHeaders/X-A: is not a valid HTTP header value"},
 	"broken TOML": {
 		"v1.14", "{apiVersion: v1alpha1, kind: CRICustomizationConfig, name: a, content: \"[plugins]\\n  key = hunter2\\n\"}",
-		"CRICustomizationConfig/a: /content: is not TOML (line 2, column 9), and containerd would not start",
+		"CRICustomizationConfig/a: /content: is not valid TOML (line 2, column 9), and containerd would not start",
 	},
 	"TOML with a table twice": {
-		"v1.14", "{apiVersion: v1alpha1, kind: CRICustomizationConfig, name: a, content: \"[plugins]\\n[plugins]\\n\"}", "CRICustomizationConfig/a: /content: is not TOML",
+		"v1.14", "{apiVersion: v1alpha1, kind: CRICustomizationConfig, name: a, content: \"[plugins]\\n[plugins]\\n\"}", "CRICustomizationConfig/a: /content: is not valid TOML",
 	},
 	"broken TOML in a file": {
 		"v1.12", "{machine: {files: [{path: /etc/cri/conf.d/20-customization.part, op: create, content: 'hunter2', permissions: 0644}]}}",
-		"Config: /machine/files/0/content: is not TOML",
+		"Config: /machine/files/0/content: is not valid TOML",
 	},
 }
 

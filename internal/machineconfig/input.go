@@ -10,8 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Input is everything that a config is rendered from. It is one required argument, so that a caller that forgets to
-// resolve something does not compile. Render changes nothing in it, so parts of it may be shared between renders.
+// Input holds everything that a config is rendered from. Render does not modify it, so renders may share its parts.
 type Input struct {
 	// Cluster that the machine belongs to. Its control-plane endpoint must be set.
 	Cluster *clusterv1.Cluster
@@ -40,13 +39,13 @@ type Input struct {
 	// Patches are the TalosConfigPatches of the namespace; those that target the machine are selected.
 	Patches []*Patch
 
-	// Credentials are what the Secrets hold that ClusterConfig refers to; see ResolveCredentials.
+	// Credentials are the values of the Secrets that ClusterConfig references; see ResolveCredentials.
 	Credentials Credentials
 
-	// References are what the Secrets and ConfigMaps hold that the patches of the machine refer to; see ReferencedObjects.
+	// References are the values of the Secrets and ConfigMaps that the patches reference; see ReferencedObjects.
 	References References
 
-	// Provenance asks for the record of what set each value. It costs time.
+	// Provenance enables recording what set each value, which slows rendering down.
 	Provenance bool
 
 	// Strict also enforces rules that reject input that an earlier release accepted. The CLI sets it. Controllers must not, so that
@@ -74,11 +73,11 @@ type Machine struct {
 	// Taints are spec.taints: those for the initialization of a worker's Node are registered with it.
 	Taints []clusterv1.MachineTaint
 
-	// ControlPlane says whether the machine carries the control-plane label.
+	// ControlPlane reports whether the machine carries the control-plane label.
 	ControlPlane bool
 }
 
-// NewMachine takes what a render needs from a Machine.
+// NewMachine extracts the render inputs from a Machine.
 func NewMachine(machine *clusterv1.Machine) Machine {
 	_, controlPlane := machine.Labels[clusterv1.MachineControlPlaneLabel]
 
@@ -93,7 +92,7 @@ func NewMachine(machine *clusterv1.Machine) Machine {
 	}
 }
 
-// NewMachinePool takes what a render needs from a MachinePool: one config serves every instance, now and later.
+// NewMachinePool extracts the render inputs from a MachinePool. All current and future instances share one config.
 func NewMachinePool(pool *clusterv1.MachinePool) Machine {
 	template := pool.Spec.Template
 

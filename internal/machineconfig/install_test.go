@@ -222,11 +222,11 @@ func TestHostnameThatIsCut(t *testing.T) {
 		"longer":                              {contract: "v1.14", machine: long + "m", want: "64 characters before the first dot"},
 		"longer, and a patch names it":        {contract: "v1.14", machine: long + "m", document: "{kind: HostnameConfig, hostnameConfig: {hostname: mine}}"},
 		"longer, and a legacy patch names it": {contract: "v1.13", machine: long + "m", document: "{kind: Config, config: {machine: {network: {hostname: mine}}}}"},
-		"dotted":                              {contract: "v1.14", machine: "pool.a-x7f2k", want: "has a dot"},
-		"dotted, contract 1.13":               {contract: "v1.13", machine: "pool.a-x7f2k", want: "has a dot"},
+		"dotted":                              {contract: "v1.14", machine: "pool.a-x7f2k", want: "contains a dot"},
+		"dotted, contract 1.13":               {contract: "v1.13", machine: "pool.a-x7f2k", want: "contains a dot"},
 		"dotted, and the Node has all of it":  {contract: "v1.14", machine: "w1.example.com", document: modern},
 		"the same, contract 1.13":             {contract: "v1.13", machine: "w1.example.com", document: legacy},
-		"the same, switched off":              {contract: "v1.13", machine: "w1.example.com", document: strings.Replace(legacy, "true", "false", 1), want: "has a dot"},
+		"the same, switched off":              {contract: "v1.13", machine: "w1.example.com", document: strings.Replace(legacy, "true", "false", 1), want: "contains a dot"},
 		"dotted and longer":                   {contract: "v1.14", machine: long + "m.example.com", document: modern, want: "64 characters"},
 	}
 

@@ -30,11 +30,11 @@ func TestNotices(t *testing.T) {
 		document     string
 		want, not    string
 	}{
-		"closed worker":        {contract: "v1.14", document: blocks, want: "blocks, and no NetworkRuleConfig opens the TCP port 50000 (the Talos API, without which the machine can neither be upgraded nor repaired), 10250 (the kubelet)"},
+		"closed worker":        {contract: "v1.14", document: blocks, want: "blocks traffic, and no NetworkRuleConfig opens TCP port 50000 (the Talos API, without which the machine can neither be upgraded nor repaired), 10250 (the kubelet)"},
 		"open worker":          {contract: "v1.14", document: blocks + opens("a", "50000, 10240-10260"), not: "blocks"},
-		"half open worker":     {contract: "v1.13", document: blocks + opens("a", "10250"), want: "opens the TCP port 50000 (the Talos API"},
-		"open by UDP alone":    {contract: "v1.14", document: blocks + strings.ReplaceAll(opens("a", "50000, 10250"), "tcp", "udp"), want: "opens the TCP port 50000"},
-		"closed control plane": {contract: "v1.14", controlPlane: true, document: blocks + opens("a", "50000, 10250, 6443, 50001"), want: "opens the TCP port 2379 (etcd), 2380 (etcd's other members)"},
+		"half open worker":     {contract: "v1.13", document: blocks + opens("a", "10250"), want: "opens TCP port 50000 (the Talos API"},
+		"open by UDP alone":    {contract: "v1.14", document: blocks + strings.ReplaceAll(opens("a", "50000, 10250"), "tcp", "udp"), want: "opens TCP port 50000"},
+		"closed control plane": {contract: "v1.14", controlPlane: true, document: blocks + opens("a", "50000, 10250, 6443, 50001"), want: "opens TCP port 2379 (etcd), 2380 (etcd peers)"},
 		"open control plane":   {contract: "v1.14", controlPlane: true, document: blocks + opens("a", "50000-50001, 10250, 6443, 2379-2380"), not: "blocks"},
 		"Longhorn's guide": {
 			contract: "v1.13", document: document("UserVolumeConfig", "name: longhorn, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 10GiB}") +
@@ -43,11 +43,11 @@ func TestNotices(t *testing.T) {
 		},
 		"typo in a flag": {
 			contract: "v1.14", controlPlane: true, document: document("KubeAPIServerConfig", "extraArgs: {max-request-inflight: '800'}"),
-			want: "KubeAPIServerConfig: /extraArgs/max-request-inflight: is no flag of the program that is known (Kubernetes 1.36), and with one that it does not have it would not start: did you mean max-requests-inflight?",
+			want: "KubeAPIServerConfig: /extraArgs/max-request-inflight: is not a known flag in Kubernetes 1.36, and an unknown flag stops the component from starting: did you mean max-requests-inflight?",
 		},
 		"legacy typo in a flag": {
 			contract: "v1.13", document: "{machine: {kubelet: {extraArgs: {rotate-server-certificate: 'true'}}}}",
-			want: "Config: /machine/kubelet/extraArgs/rotate-server-certificate: is no flag of the program that is known (Kubernetes 1.36), and with one that it does not have it would not start: did you mean rotate-server-certificates?",
+			want: "Config: /machine/kubelet/extraArgs/rotate-server-certificate: is not a known flag in Kubernetes 1.36, and an unknown flag stops the component from starting: did you mean rotate-server-certificates?",
 		},
 		"flag of another release": {contract: "v1.13", controlPlane: true, document: "{cluster: {apiServer: {extraArgs: {flag-of-tomorrow: x}}}}", not: "flag-typo"},
 		"flags that are known": {
@@ -56,15 +56,15 @@ func TestNotices(t *testing.T) {
 		},
 		"flag that the next etcd has no more": {
 			contract: "v1.13", controlPlane: true, document: "{cluster: {etcd: {extraArgs: {experimental-corrupt-check-time: 4h}}}}",
-			want: "Config: /cluster/etcd/extraArgs/experimental-corrupt-check-time: is no flag of etcd 3.7, which Talos 1.14 runs and which does not start with it: write corrupt-check-time, which etcd 3.6 and 3.7 both know",
+			want: "Config: /cluster/etcd/extraArgs/experimental-corrupt-check-time: was removed in etcd 3.7, so etcd would not start on Talos 1.14: write corrupt-check-time, which etcd 3.6 and 3.7 both support",
 		},
 		"gate that the next Talos sets": {
 			contract: "v1.13", controlPlane: true, document: "{cluster: {etcd: {extraArgs: {experimental-enable-lease-checkpoint: 'true'}}}}",
-			want: "Config: /cluster/etcd/extraArgs/experimental-enable-lease-checkpoint: is no flag of etcd 3.7, which Talos 1.14 runs and which does not start with it: remove it, since from Talos 1.14 on the feature gates of etcd are for Talos alone to set",
+			want: "Config: /cluster/etcd/extraArgs/experimental-enable-lease-checkpoint: was removed in etcd 3.7, so etcd would not start on Talos 1.14: remove it, because Talos manages etcd's feature gates since 1.14",
 		},
 		"flag that the next Talos sets": {
 			contract: "v1.12", controlPlane: true, document: "{cluster: {etcd: {extraArgs: {feature-gates: 'SetMemberLocalAddr=true'}}}}",
-			want: "Config: /cluster/etcd/extraArgs/feature-gates: set by Talos itself from 1.14 on, and etcd will not start with it in the config: remove it before the upgrade",
+			want: "Config: /cluster/etcd/extraArgs/feature-gates: is managed by Talos since 1.14, and etcd will not start with it in the config: remove it before the upgrade",
 		},
 		"flag that both have":    {contract: "v1.13", controlPlane: true, document: "{cluster: {etcd: {extraArgs: {corrupt-check-time: 4h}}}}", not: "etcd"},
 		"what Talos warns of":    {contract: "v1.14", document: document("ImageVerificationConfig", "rules: [{image: library/nginx, deny: true}]"), want: "Talos warns: rule 0: imagePattern \"library/nginx\" cannot match any image"},
@@ -114,11 +114,11 @@ func TestNoticesOfAPatch(t *testing.T) {
 		"no requests without a login": {"v1.13", fmt.Sprintf(server, "false"), ""},
 		"key twice in a legacy manifest": {
 			"v1.13", inlineManifest("{}\n---\napiVersion: v1\nkind: Namespace\nmetadata: {name: a}\n---\napiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: a\n  name: b\n"),
-			at + "Config: /cluster/inlineManifests/0/contents: has a key twice in line 11, and Talos takes the last",
+			at + "Config: /cluster/inlineManifests/0/contents: has a duplicate key on line 11, and Talos uses the last one",
 		},
 		"key twice in a manifest": {
 			"v1.14", `{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: a, manifest: "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\nkind: Namespace\n"}}`,
-			at + "KubeInlineManifestConfig/a: /manifest: has a key twice in line 4, and Talos takes the last",
+			at + "KubeInlineManifestConfig/a: /manifest: has a duplicate key on line 4, and Talos uses the last one",
 		},
 		"manifests in order": {"v1.13", inlineManifest("---\n{}\n---\n# nothing\n---\napiVersion: v1\nkind: Namespace\nmetadata: {name: a}\n"), ""},
 	} {
@@ -148,7 +148,7 @@ func TestGoneFlags(t *testing.T) {
 
 	const (
 		flags = "{kind: Config, config: {cluster: {etcd: {%sextraArgs: {experimental-corrupt-check-time: ['4h'], corrupt-check-time: ['4h'], experimental-memory-mlock: ['true']}}}}}"
-		place = "TalosConfigPatch p spec.documents[%d]: Config: /cluster/etcd/extraArgs/%s: is no flag of etcd 3.7"
+		place = "TalosConfigPatch p spec.documents[%d]: Config: /cluster/etcd/extraArgs/%s: was removed in etcd 3.7"
 	)
 
 	other := "{kind: Config, config: {machine: {sysctls: {vm.max_map_count: '262144'}}}}"

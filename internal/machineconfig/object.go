@@ -21,7 +21,7 @@ type Object struct {
 }
 
 // SecretObject takes what a Secret holds. Of a cluster's own Secrets, and of machines' bootstrap data, nothing is taken: what refers to
-// them is refused.
+// them is rejected.
 func SecretObject(secret *corev1.Secret) Object {
 	if secrets.IsOwn(secret) {
 		return Object{refused: true}
@@ -63,7 +63,7 @@ func reservedNames(cluster string, config *bootstrapv1.TalosClusterConfig) []str
 	return names
 }
 
-func refusedSecret(name string) error {
-	return fmt.Errorf("secret %q holds secrets of a cluster or a machine's bootstrap data, which nothing may be taken from: "+
-		"put the value into a Secret of its own and refer to that", name)
+func reservedSecretError(name string) error {
+	return fmt.Errorf("secret %q holds cluster secrets or bootstrap data and cannot be referenced: "+
+		"copy the value to a separate Secret and reference that", name)
 }

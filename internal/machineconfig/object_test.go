@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-const takenFromNowhere = "holds secrets of a cluster or a machine's bootstrap data, which nothing may be taken from: " +
-	"put the value into a Secret of its own and refer to that"
+const takenFromNowhere = "holds cluster secrets or bootstrap data and cannot be referenced: " +
+	"copy the value to a separate Secret and reference that"
 
 // TestSecretsOfClusters refers to Secrets that are not for patches and registries, and to some that look like them.
 func TestSecretsOfClusters(t *testing.T) {

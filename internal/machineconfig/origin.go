@@ -61,7 +61,7 @@ var origins = []origin{
 	{k8s.KubeServiceAccountConfig, "/issuer/url", fromCluster("spec.controlPlaneEndpoint")},
 }
 
-// originOf says where a value of the base comes from: an object, the secrets bundle, or Talos' own defaults for the contract.
+// originOf returns the source of a base value: an object, the secrets bundle, or the Talos defaults for the contract.
 func originOf(in *Input, id merge.ID, pointer string) Source {
 	for _, each := range origins {
 		if each.kind == id.Kind && merge.Within(pointer, each.pointer) && !identifies(pointer) {
@@ -76,7 +76,7 @@ func originOf(in *Input, id merge.ID, pointer string) Source {
 	return Source{Layer: LayerBase, Kind: KindTalos, Name: in.Contract.String(), Path: "defaults"}
 }
 
-// identifies says whether a leaf only says which document it belongs to.
+// identifies reports whether a pointer refers to a field that only identifies its document.
 func identifies(pointer string) bool {
 	switch pointer {
 	case "/apiVersion", "/kind", "/name", "/version":

@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// Patch is a TalosConfigPatch made ready to be merged. It is made once for a generation of the object and may then be
-// used by many renders at once. Documents with references are made ready by each render: their values are kept nowhere.
+// Patch is a parsed TalosConfigPatch, safe for concurrent renders. Documents with references are parsed during each render, so that the
+// referenced values are never cached.
 type Patch struct {
 	object    *bootstrapv1.TalosConfigPatch
 	layer     Layer
@@ -32,9 +32,8 @@ type Patch struct {
 	err       error
 }
 
-// ParsePatch makes a TalosConfigPatch ready to be merged. It always succeeds: a patch that Talos cannot decode, with a secret
-// in a field that is none, or with a deletion that can never find anything, fails the render of the machines that it applies to,
-// and of no others. See Err.
+// ParsePatch prepares a TalosConfigPatch for merging. It always returns a Patch: an invalid one fails only the renders of the machines
+// that it applies to. See Err.
 func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	patch := &Patch{object: object, layer: Layer(object.Spec.Layer), documents: make([]*merge.Patch, len(object.Spec.Documents))}
 
@@ -45,7 +44,7 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 		patch.warnings = append(patch.warnings, patch.fault("metadata.annotations["+bootstrapv1.AllowAnnotation+"]", err).Error())
 	}
 
-	var faults []error
+	var errs []error
 
 	for i := range object.Spec.Documents {
 		if objects := objectsOf(&object.Spec.Documents[i]); len(objects) > 0 {
@@ -55,12 +54,12 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 			continue
 		}
 
-		faults = append(faults, patch.read(i, References{})...)
+		errs = append(errs, patch.read(i, References{})...)
 	}
 
 	patch.objects = sortedObjects(patch.objects)
 
-	patch.err = errors.Join(append(faults, patch.checkDeletions()...)...)
+	patch.err = errors.Join(append(errs, patch.checkDeletions()...)...)
 
 	return patch
 }
@@ -72,13 +71,13 @@ func (p *Patch) checkDeletions() []error {
 
 	var errs []error
 
-	read, _ := p.withStandIns()
+	read, _ := p.withPlaceholders()
 	documents := talosDocuments(read.documents...)
 
 	for i, deletion := range p.object.Spec.Deletions {
 		id, source := merge.ID{Kind: deletion.Kind, Name: deletion.Name}, p.source(deletionPath(i))
 		if err := merge.CheckDeletion(id, deletion.Path); err != nil {
-			errs = append(errs, stepFault(source, err))
+			errs = append(errs, stepError(source, err))
 		} else {
 			errs = append(errs, p.record(source, rules.CheckDeletion(id, deletion.Path, documents))...)
 		}
@@ -104,7 +103,7 @@ func (p *Patch) record(source Source, findings []rules.Finding) []error {
 	return errs
 }
 
-// resolve makes the documents with references ready, in a copy.
+// resolve returns a copy in which the documents with references are parsed too.
 func (p *Patch) resolve(references References) *Patch {
 	if len(p.waiting) == 0 {
 		return p
@@ -114,23 +113,23 @@ func (p *Patch) resolve(references References) *Patch {
 	resolved.documents, resolved.warnings, resolved.waiting = slices.Clone(p.documents), slices.Clone(p.warnings), nil
 
 	resolved.emptied = maps.Clone(p.emptied)
-	faults := []error{p.err}
+	errs := []error{p.err}
 	for _, i := range p.waiting {
-		faults = append(faults, resolved.read(i, references)...)
+		errs = append(errs, resolved.read(i, references)...)
 	}
 
-	resolved.err = errors.Join(faults...)
+	resolved.err = errors.Join(errs...)
 
 	return &resolved
 }
 
-// read makes one document ready.
+// read parses and checks one document.
 func (p *Patch) read(i int, references References) []error {
 	document, source := &p.object.Spec.Documents[i], p.source(documentPath(i))
 
 	data, err := document.TalosJSON(references.value)
 	if unusable, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err); ok {
-		return referenceFaults(source, unusable, references)
+		return referenceErrors(source, unusable, references)
 	}
 
 	secrets := document.ResolvedSecrets()
@@ -139,7 +138,7 @@ func (p *Patch) read(i int, references References) []error {
 	}
 
 	if err != nil {
-		fault := stepFault(source, err)
+		fault := stepError(source, err)
 		if fault.Document == "" {
 			fault.Document = string(document.Kind)
 		}
@@ -153,15 +152,15 @@ func (p *Patch) read(i int, references References) []error {
 	return p.record(source, rules.CheckContent(p.documents[i], secrets, p.object.Spec.Role))
 }
 
-// documentStart in front of a JSON text tells the YAML parser that its first brace begins no key. Otherwise the parser looks at the whole
-// text before it is sure of that, and its time grows with the square of the number of values.
+// documentStart recognizes the YAML parser that the opening brace of a JSON text does not start a key. Without it, parsing takes quadratic
+// time.
 const documentStart = "--- "
 
 // Objects are the Secrets and ConfigMaps that the patch refers to, sorted by kind and name.
 func (p *Patch) Objects() []ObjectKey { return p.objects }
 
-// Without is the patch without the documents that refer to any of the objects, and where in the patch these are. It is for checks
-// without the objects: what is rendered with it is no machine's config.
+// Without returns a copy that omits the documents referencing any of the objects, and the paths of those documents. Use it only for
+// validation: the rendered config is incomplete.
 func (p *Patch) Without(objects ...ObjectKey) (*Patch, []string) {
 	var (
 		left  = *p
@@ -183,7 +182,7 @@ func (p *Patch) Without(objects ...ObjectKey) (*Patch, []string) {
 	return &left, paths
 }
 
-// Err says why the patch cannot be merged: one Error for each fault. It is nil for a good patch.
+// Err returns an Error for each problem that prevents merging the patch, or nil.
 func (p *Patch) Err() error { return p.err }
 
 // Object is the TalosConfigPatch. It must not be changed.
@@ -197,7 +196,7 @@ func (p *Patch) priority() int32 {
 	return *p.object.Spec.Priority
 }
 
-// inLayer is the same patch in another layer: one that is referred to applies in the Pool layer, whatever its own is.
+// inLayer returns a copy in another layer. A referenced patch always applies in the Pool layer.
 func (p *Patch) inLayer(layer Layer) *Patch {
 	moved := *p
 	moved.layer = layer
@@ -213,14 +212,14 @@ func (p *Patch) fault(path string, err error) *Error {
 	return &Error{Reason: ReasonRenderFailed, Source: p.source(path), Err: err}
 }
 
-// targets says whether the patch selects the machine. A patch without a cluster selects none: it applies by reference.
+// targets reports whether the patch selects the machine. A patch without a cluster target applies only by reference.
 func (p *Patch) targets(in *Input) (bool, error) {
 	spec := &p.object.Spec
 	if spec.ClusterName == "" && spec.ClusterSelector == nil {
 		return false, nil
 	}
 
-	// What cannot concern the machine is not looked into: a selector at fault stops the machines that it may be meant for.
+	// Check the role first, so that an invalid selector blocks only the machines that it could apply to.
 	if spec.Role != "" && spec.Role != in.Machine.Role() {
 		return false, nil
 	}

@@ -176,8 +176,8 @@ func TestSecretsInPlainFieldsFailTheRender(t *testing.T) {
 
 	_, err := machineconfig.Render(in)
 
-	want := "Cluster layer: TalosConfigPatch p spec.documents[0]: EventSinkConfig: /endpoint: has a user or password in a URL, which would " +
-		"stand in the patch for all to read: remove it; for registries use TalosClusterConfig.spec.registries[].authSecretRef [rule: plaintext-secret]"
+	want := "Cluster layer: TalosConfigPatch p spec.documents[0]: EventSinkConfig: /endpoint: has a user or password in a URL, which " +
+		"anyone who can read the patch would see: remove it; for registries use TalosClusterConfig.spec.registries[].authSecretRef [rule: plaintext-secret]"
 	if diff := cmp.Diff(want, fmt.Sprint(err)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
@@ -197,7 +197,7 @@ func TestVariablesNamedSecret(t *testing.T) {
 	}
 
 	want := []string{
-		"Cluster layer: TalosConfigPatch p spec.documents[0]: Config: /machine/env/API_TOKEN: the name of the variable API_TOKEN says that it holds a secret, which can be read in the patch " +
+		"Cluster layer: TalosConfigPatch p spec.documents[0]: Config: /machine/env/API_TOKEN: the variable API_TOKEN appears to hold a secret, which can be read in the patch " +
 			"and on the machine: keep the value in a Secret and refer to its key (envFrom, environmentFrom, variablesFrom: secretKeyRef) [rule: possible-secret]",
 	}
 	if diff := cmp.Diff(want, config.Warnings); diff != "" {

@@ -8,12 +8,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// Provenance says, for each value of a config, which object set it and what it covered.
+// Provenance records which object set each value of a config, and which values it overrode.
 type Provenance struct {
 	// Leaves are the values of the config, in the order of its documents.
 	Leaves []Leaf `json:"leaves"`
 
-	// Ineffective are the sources that changed nothing: what they say was there already, or what they remove was not.
+	// Ineffective are the sources that changed nothing.
 	Ineffective []Source `json:"ineffective,omitempty"`
 
 	in        *Input

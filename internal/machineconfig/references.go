@@ -109,7 +109,7 @@ func (r References) isReserved(source machineconfigv1alpha1.Source) bool {
 func (r References) missing(source machineconfigv1alpha1.Source) error {
 	object, ok := r.objects[ObjectKey{source.Kind, source.Name}]
 	if object.refused || r.isReserved(source) {
-		return refusedSecret(source.Name)
+		return reservedSecretError(source.Name)
 	}
 
 	if !ok {
@@ -139,9 +139,9 @@ func kindWord(kind string) string {
 	return kind
 }
 
-// referenceFaults makes an Error of each reference of a document that cannot be used.
-func referenceFaults(source Source, refused *machineconfigv1alpha1.ReferenceError, references References) []error {
-	faults := make([]error, 0, len(refused.Faults))
+// referenceErrors makes an Error of each reference of a document that cannot be used.
+func referenceErrors(source Source, refused *machineconfigv1alpha1.ReferenceError, references References) []error {
+	errs := make([]error, 0, len(refused.Faults))
 
 	for _, each := range refused.Faults {
 		fault := &Error{
@@ -153,10 +153,10 @@ func referenceFaults(source Source, refused *machineconfigv1alpha1.ReferenceErro
 			fault.Err = references.missing(each.Reference.Source)
 		}
 
-		faults = append(faults, fault)
+		errs = append(errs, fault)
 	}
 
-	return faults
+	return errs
 }
 
 const (
@@ -166,8 +166,7 @@ const (
 	shortestLine   = 12
 )
 
-// hide takes the values of Secrets that patches refer to out of the errors of a render. No check of Ichor's own quotes one, but Talos' and
-// Kubernetes' may.
+// hide masks referenced Secret values in a render error, because validation messages may quote them.
 func (r References) hide(err error, patches []*Patch) error {
 	if err == nil || len(r.objects) == 0 {
 		return err

@@ -211,7 +211,7 @@ func TestReferencedContent(t *testing.T) {
 		"manifest that is none": {
 			document: "{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: m, manifestFrom: {secretKeyRef: {name: o, key: k}}}}",
 			kind:     machineconfig.KindSecret, value: "correct-horse: [", hidden: "correct-horse", fails: true,
-			want: at + "KubeInlineManifestConfig/m: /manifest: is not YAML",
+			want: at + "KubeInlineManifestConfig/m: /manifest: is not valid YAML",
 		},
 		"login to a server of manifests": {
 			document: "{kind: KubeExternalManifestConfig, kubeExternalManifestConfig: {name: m, url: 'https://example.com/m.yaml', headersFrom: {Authorization: {secretKeyRef: {name: o, key: k}}}}}",

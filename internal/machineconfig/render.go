@@ -16,9 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Config is a rendered machine config, proved to be one that Talos accepts and can run.
+// Config is a rendered and validated machine config.
 type Config struct {
-	// Bytes are the config as a node gets it: YAML documents without comments. They carry the cluster's secrets.
+	// Bytes are the YAML documents that the node receives, without comments. They contain the cluster's secrets.
 	Bytes []byte
 
 	// Hash is the SHA-256 of Bytes, in hex.
@@ -27,19 +27,19 @@ type Config struct {
 	// Contract is the config format.
 	Contract version.Contract
 
-	// Inputs are the objects that contributed, in the order in which they did.
+	// Inputs are the objects that contributed, in order.
 	Inputs []Source
 
-	// Warnings are what is allowed and probably not meant. They name object and field, and carry no secret.
+	// Warnings describe what is allowed but probably unintended. They name the object and field, and contain no secrets.
 	Warnings []string
 
-	// Provenance says what set each value. It is nil unless it was asked for.
+	// Provenance records what set each value. It is nil unless Input.Provenance is set.
 	Provenance *Provenance
 
 	merged *merge.Config
 }
 
-// step is one thing that one object does to the config.
+// step is one change that an object makes to the config.
 type step struct {
 	source  Source
 	touches []merge.ID
@@ -51,8 +51,8 @@ type step struct {
 	emptied []string
 }
 
-// Render makes the machine config of one machine. It is a pure function: the same Input gives the same bytes. An error is,
-// or wraps, one or more Errors, unless the caller left out what it must resolve; then there is no config.
+// Render builds and validates the config of one machine. The same Input always produces the same bytes. On failure, the error wraps one
+// or more Errors, unless the caller omitted a required input.
 func Render(in Input) (Config, error) {
 	config, err := renderConfig(&in)
 
@@ -104,10 +104,10 @@ func renderConfig(in *Input) (Config, error) {
 	}, nil
 }
 
-// Masked is the config with every secret replaced, to be shown.
+// Masked returns the config with every secret masked, for display.
 func (c Config) Masked() ([]byte, error) { return c.merged.EncodeMasked() }
 
-// render is one run of Render.
+// render holds the state of one Render call.
 type render struct {
 	in       *Input
 	settings talosSettings
@@ -122,11 +122,11 @@ type render struct {
 	// referenced are the Secrets and ConfigMaps that patches refer to.
 	referenced []Source
 
-	// userHostname says that a patch brings a HostnameConfig.
+	// userHostname is set if a patch contains a HostnameConfig.
 	userHostname bool
 }
 
-// prepare makes the base config and the list of steps that turn it into the machine's.
+// prepare generates the base config and collects the steps to apply to it.
 func prepare(in *Input) (*render, error) {
 	if in.Bundle == nil {
 		return nil, errors.New("the secrets bundle is missing")
@@ -196,7 +196,7 @@ func (c contribution) step() (step, error) {
 }
 
 func (r *render) addPatches(patches []*Patch) error {
-	var faults []error
+	var errs []error
 
 	references := r.in.References
 	references.reserved = reservedNames(r.in.Cluster.Name, r.in.ClusterConfig)
@@ -209,7 +209,7 @@ func (r *render) addPatches(patches []*Patch) error {
 		patch = patch.resolve(references)
 
 		if patch.err != nil {
-			faults = append(faults, patch.err)
+			errs = append(errs, patch.err)
 
 			continue
 		}
@@ -241,7 +241,7 @@ func (r *render) addPatches(patches []*Patch) error {
 		}
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 func touchedBy(patch *merge.Patch) []merge.ID {
@@ -268,7 +268,7 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 		r.warnOfCleared(merged, each)
 
 		if err := each.apply(merged, provenance.observer(each.source)); err != nil {
-			return nil, nil, stepFault(each.source, err)
+			return nil, nil, stepError(each.source, err)
 		}
 	}
 
@@ -283,8 +283,8 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 	return merged, provenance, nil
 }
 
-// stepFault names the step; the error of the merge names document and field.
-func stepFault(source Source, err error) *Error {
+// stepError attributes a merge error, which names the document and field, to the step's source.
+func stepError(source Source, err error) *Error {
 	fault := &Error{Reason: ReasonRenderFailed, Source: source, Err: err}
 
 	if detail, ok := errors.AsType[*merge.Error](err); ok {
@@ -294,7 +294,7 @@ func stepFault(source Source, err error) *Error {
 	return fault
 }
 
-// inputs are the objects behind the steps, each once.
+// inputs returns the objects behind the steps, without duplicates.
 func (r *render) inputs() []Source {
 	kind := r.in.Machine.Kind
 	inputs := []Source{

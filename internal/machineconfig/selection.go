@@ -23,7 +23,7 @@ import (
 func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.TalosClusterConfig) (*bootstrapv1.TalosClusterConfig, error) {
 	var (
 		selected []*bootstrapv1.TalosClusterConfig
-		faults   []error
+		errs     []error
 	)
 
 	for i := range configs {
@@ -34,7 +34,7 @@ func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.Talos
 
 		ok, err := targeting.Cluster(config.Spec.ClusterTargeting, config.Namespace, cluster)
 		if err != nil {
-			faults = append(faults, &Error{
+			errs = append(errs, &Error{
 				Reason: ReasonRenderFailed,
 				Source: Source{Layer: LayerSystem, Kind: KindTalosClusterConfig, Name: config.Name, Path: "spec"},
 				Err:    err,
@@ -46,7 +46,7 @@ func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.Talos
 		}
 	}
 
-	if err := errors.Join(faults...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
 
@@ -81,8 +81,8 @@ type Pins struct {
 	Cluster string
 }
 
-// MachinePin is the contract of Pins that a machine is pinned to. A Machine's is that of its first render, for life. A MachinePool goes on to
-// get new instances, so what its TalosConfig says now is a request for those; when it says nothing, they get what the others have.
+// MachinePin returns the value for Pins.Machine. A Machine keeps the contract of its first render. A MachinePool keeps creating
+// instances, so a contract in its TalosConfig takes precedence.
 func MachinePin(talosConfig *bootstrapv1.TalosConfig, machine Machine) string {
 	if machine.Kind == KindMachinePool && talosConfig.Spec.ConfigContract != "" {
 		return ""
@@ -91,9 +91,8 @@ func MachinePin(talosConfig *bootstrapv1.TalosConfig, machine Machine) string {
 	return talosConfig.Status.ConfigContract
 }
 
-// SelectContract returns the config contract of a machine: the one that it was first rendered with, else its TalosConfig's,
-// else the TalosClusterConfig's, else the one pinned for the cluster, else the minor of the cluster's Talos version. When
-// none says it, the Error asks for it: nothing is guessed, because a newer provider would then silently change old clusters.
+// SelectContract returns the first contract that is set among: the machine's pin, the TalosConfig, the TalosClusterConfig, the cluster's
+// pin, and the cluster's Talos version. There is no default, because a provider upgrade would then change existing clusters.
 func SelectContract(talosConfig *bootstrapv1.TalosConfig, clusterConfig *bootstrapv1.TalosClusterConfig, pins Pins) (version.Contract, error) {
 	type candidate struct {
 		value string
@@ -144,12 +143,12 @@ func SelectContract(talosConfig *bootstrapv1.TalosConfig, clusterConfig *bootstr
 	return version.Contract{}, &Error{
 		Reason: ReasonContractUnknown,
 		Source: Source{Layer: LayerBase, Kind: KindTalosConfig, Name: talosConfig.Name},
-		Err: errors.New("nothing says which Talos the machine boots: set spec.talos.version in a TalosClusterConfig that targets the cluster, " +
+		Err: errors.New("the machine's Talos version is not specified: set spec.talos.version in a TalosClusterConfig that targets the cluster, " +
 			"or spec.configContract here"),
 	}
 }
 
-// talosSettings are what the cluster and the first matching pool say of a machine's Talos.
+// talosSettings combine the cluster's Talos settings with those of the first matching pool.
 type talosSettings struct {
 	bootVersion          string
 	version, schematicID string
@@ -205,7 +204,7 @@ func SelectPatches(in Input) ([]*Patch, error) { return selectPatches(&in) }
 // selectPatches returns the patches of a machine in the order in which they apply.
 func selectPatches(in *Input) ([]*Patch, error) {
 	var (
-		faults   []error
+		errs     []error
 		selected = map[Layer][]*Patch{}
 		byName   = make(map[string]*Patch, len(in.Patches))
 		refs     = in.TalosConfig.Spec.PatchRefs
@@ -220,7 +219,7 @@ func selectPatches(in *Input) ([]*Patch, error) {
 
 		ok, err := patch.targets(in)
 		if err != nil {
-			faults = append(faults, patch.fault("spec", err))
+			errs = append(errs, patch.fault("spec", err))
 		}
 
 		referenced := slices.ContainsFunc(refs, func(ref bootstrapv1.PatchReference) bool { return ref.Name == patch.object.Name })
@@ -243,7 +242,7 @@ func selectPatches(in *Input) ([]*Patch, error) {
 		for i, ref := range refs {
 			patch, err := referencedPatch(in, byName, i, ref.Name)
 			if err != nil {
-				faults = append(faults, err)
+				errs = append(errs, err)
 
 				continue
 			}
@@ -252,7 +251,7 @@ func selectPatches(in *Input) ([]*Patch, error) {
 		}
 	}
 
-	return ordered, errors.Join(faults...)
+	return ordered, errors.Join(errs...)
 }
 
 func referencedPatch(in *Input, byName map[string]*Patch, index int, name string) (*Patch, error) {
@@ -277,7 +276,7 @@ func referencedPatch(in *Input, byName map[string]*Patch, index int, name string
 	return patch.inLayer(LayerPool), nil
 }
 
-// strayReferences warns of patches that are referred to, and say themselves that they are for other clusters.
+// strayReferences warns about referenced patches that target other clusters.
 func strayReferences(in *Input) []string {
 	var warnings []string
 
@@ -297,7 +296,7 @@ func strayReferences(in *Input) []string {
 		if ok, err := targeting.Cluster(target, in.Cluster.Namespace, in.Cluster); err == nil && !ok {
 			source := Source{Layer: LayerPool, Kind: KindTalosConfig, Name: in.TalosConfig.Name, Path: fmt.Sprintf("spec.patchRefs[%d]", i)}
 			warnings = append(warnings, fmt.Sprintf(
-				"%s: TalosConfigPatch %q targets other clusters, and applies here because it is referred to: remove its clusterName or clusterSelector if that is meant, or the reference if not",
+				"%s: TalosConfigPatch %q targets other clusters, but applies here because it is referenced: remove its clusterName or clusterSelector if that is intended, or the reference if not",
 				source, ref.Name))
 		}
 	}

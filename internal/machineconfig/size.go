@@ -28,8 +28,7 @@ type sizedInput struct {
 	bytes int
 }
 
-// checkSize refuses a config that no Secret can hold. Only smaller inputs help, so it names the largest, be they patches or what they
-// refer to.
+// checkSize rejects a config that does not fit in a Secret, and names its largest inputs.
 func (r *render) checkSize(encoded []byte) error {
 	if len(encoded) <= corev1.MaxSecretSize {
 		return nil
@@ -62,7 +61,7 @@ func sizesOfPatches(patches []*Patch, references References) []sizedInput {
 	var inputs []sizedInput
 
 	for _, patch := range patches {
-		// What cannot be encoded was refused before.
+		// What cannot be encoded was rejected before.
 		documents, _ := json.Marshal(patch.object.Spec.Documents)
 		inputs = append(inputs, sizedInput{fmt.Sprintf("%s %s", KindTalosConfigPatch, patch.object.Name), len(documents)})
 

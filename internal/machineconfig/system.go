@@ -56,7 +56,7 @@ func (s *system) warn(source Source, format string, args ...any) {
 	s.warnings = append(s.warnings, source.String()+": "+fmt.Sprintf(format, args...))
 }
 
-// modernKubernetes says whether the contract has its Kubernetes settings in documents of their own.
+// modernKubernetes reports whether the contract has its Kubernetes settings in documents of their own.
 func (s *system) modernKubernetes() bool {
 	return s.in.Contract.Machinery().MultidocKubernetesConfigSupported()
 }
@@ -101,7 +101,7 @@ func (s *system) clusterConfigSource(config *bootstrapv1.TalosClusterConfig, pat
 	return Source{Layer: LayerSystem, Kind: KindTalosClusterConfig, Name: config.Name, Path: path}
 }
 
-// talos is what TalosClusterConfig.spec.talos says beside versions.
+// talos applies the settings of TalosClusterConfig.spec.talos other than versions.
 func (s *system) talos(config *bootstrapv1.TalosClusterConfig) {
 	if config.Spec.Talos.CloudProvider != bootstrapv1.CloudProviderExternal {
 		return
@@ -112,7 +112,7 @@ func (s *system) talos(config *bootstrapv1.TalosClusterConfig) {
 	}))
 }
 
-// hostname makes the one document that is valid for every contract: nodes know it since Talos 1.12.
+// hostname generates a HostnameConfig, which is valid for every contract on Talos 1.12 and later.
 func (s *system) hostname() error {
 	name := ""
 	source := Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: s.in.TalosConfig.Name, Path: "spec.hostname"}
@@ -182,7 +182,7 @@ func (s *system) nodeDocument(labels, annotations map[string]string) config.Docu
 func (s *system) storage() error {
 	governing, err := storage.Select(s.in.Cluster, s.in.Storages, s.in.Machine.Labels)
 	if err != nil {
-		return storageFault(err)
+		return storageError(err)
 	}
 
 	if governing == nil {
@@ -193,7 +193,7 @@ func (s *system) storage() error {
 
 	preparation, err := storage.Prepare(governing, s.in.Contract)
 	if err != nil {
-		return storageFault(err)
+		return storageError(err)
 	}
 
 	s.put(source, preparation.Documents...)
@@ -209,12 +209,12 @@ func (s *system) storage() error {
 	return nil
 }
 
-// storageFault makes an Error of each fault in a TalosStorage.
-func storageFault(err error) error {
-	var faults []error
+// storageError converts each TalosStorage error to an Error.
+func storageError(err error) error {
+	var errs []error
 
 	for _, each := range storage.Errors(err) {
-		faults = append(faults, &Error{
+		errs = append(errs, &Error{
 			Reason: ReasonRenderFailed,
 			Source: Source{Layer: LayerSystem, Kind: KindTalosStorage, Name: each.Storage},
 			Field:  each.Field,
@@ -222,5 +222,5 @@ func storageFault(err error) error {
 		})
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }

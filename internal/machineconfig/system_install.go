@@ -24,7 +24,7 @@ const (
 	vanillaSchematic = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba"
 )
 
-// install makes what TalosConfig.spec.install says, in the form of the contract.
+// install applies TalosConfig.spec.install in the format of the contract.
 func (s *system) install(settings talosSettings) error {
 	install := s.in.TalosConfig.Spec.Install
 	if install.Disk == "" && install.DiskSelector == "" {
@@ -53,11 +53,11 @@ func installerImage(install bootstrapv1.InstallSpec, settings talosSettings) (st
 	}
 
 	if settings.version == "" {
-		return "", errors.New("nothing says which Talos to install: set image, or spec.talos.version and spec.talos.installer.platform in the TalosClusterConfig")
+		return "", errors.New("the Talos version to install is not specified: set image, or spec.talos.version and spec.talos.installer.platform in the TalosClusterConfig")
 	}
 
 	if settings.installer.Platform == "" {
-		return "", errors.New("nothing says for which platform Talos is installed: set spec.talos.installer.platform in the TalosClusterConfig (for example metal or nocloud), or image")
+		return "", errors.New("the installer platform is not specified: set spec.talos.installer.platform in the TalosClusterConfig (for example metal or nocloud), or image")
 	}
 
 	if _, err := version.ParseTalos(settings.version); err != nil {
@@ -117,7 +117,7 @@ func (s *system) legacyInstall(source Source, install bootstrapv1.InstallSpec, i
 			InstallExtraKernelArgs: install.ExtraKernelArgs,
 		}
 
-		// Talos refuses kernel arguments together with the command line of a unified kernel image.
+		// Talos rejects kernel arguments together with the command line of a unified kernel image.
 		if len(install.ExtraKernelArgs) > 0 {
 			settings.InstallGrubUseUKICmdline = new(false)
 		}
@@ -128,12 +128,12 @@ func (s *system) legacyInstall(source Source, install bootstrapv1.InstallSpec, i
 	return nil
 }
 
-func notExpression(err error) error { return fmt.Errorf("not an expression over a disk: %w", err) }
+func notExpression(err error) error { return fmt.Errorf("invalid disk selector: %w", err) }
 
 func noExpressions(contract version.Contract) error {
-	return fmt.Errorf("config contract %s knows no disk expressions: set disk instead", contract)
+	return fmt.Errorf("config contract %s does not support disk selectors: set disk instead", contract)
 }
 
 func noKernelArgs(contract version.Contract) error {
-	return fmt.Errorf("config contract %s has no place for kernel arguments: put them into the Image Factory schematic, whose ID is spec.talos.schematicID of the TalosClusterConfig", contract)
+	return fmt.Errorf("config contract %s does not support kernel arguments: put them into the Image Factory schematic, whose ID is spec.talos.schematicID of the TalosClusterConfig", contract)
 }

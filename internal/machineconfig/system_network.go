@@ -23,7 +23,7 @@ var (
 	kubeNodeConfig       = merge.ID{Kind: k8s.KubeNodeConfig}
 )
 
-// network makes what TalosClusterConfig says of the cluster's network, API names and scheduling.
+// network applies the network, certificate SAN and scheduling settings of the TalosClusterConfig.
 func (s *system) network(config *bootstrapv1.TalosClusterConfig) error {
 	spec := &config.Spec
 
@@ -58,7 +58,7 @@ func (s *system) cni(config *bootstrapv1.TalosClusterConfig) error {
 		return nil
 	}
 
-	var faults []error
+	var errs []error
 
 	urls := make([]*url.URL, len(cni.URLs))
 
@@ -66,7 +66,7 @@ func (s *system) cni(config *bootstrapv1.TalosClusterConfig) error {
 		parsed, err := url.Parse(each)
 		if err != nil || parsed.Host == "" || parsed.User != nil || merge.HasCredentialQuery(each) {
 			// The parser's own words quote the URL, which may carry a password.
-			faults = append(faults, &Error{
+			errs = append(errs, &Error{
 				Reason: ReasonRenderFailed, Source: source, Field: fmt.Sprintf("urls[%d]", i),
 				Err: errors.New("not a URL of the form https://host/path without credentials"),
 			})
@@ -75,7 +75,7 @@ func (s *system) cni(config *bootstrapv1.TalosClusterConfig) error {
 		urls[i] = parsed
 	}
 
-	if err := errors.Join(faults...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return err
 	}
 

@@ -26,7 +26,7 @@ const (
 // registries makes the documents of TalosClusterConfig.spec.registries. The kinds are known to every supported Talos, so the
 // contract does not matter. Record 0027.
 func (s *system) registries(config *bootstrapv1.TalosClusterConfig) error {
-	var faults []error
+	var errs []error
 
 	hosts := map[string]bool{}
 	for i := range config.Spec.Registries {
@@ -37,7 +37,7 @@ func (s *system) registries(config *bootstrapv1.TalosClusterConfig) error {
 		registry := &config.Spec.Registries[i]
 		source := s.clusterConfigSource(config, fmt.Sprintf("spec.registries[%s]", registry.Host))
 
-		faults = append(faults, s.mirror(source, registry, hosts))
+		errs = append(errs, s.mirror(source, registry, hosts))
 
 		credentials := s.in.Credentials.registries[registry.Host]
 
@@ -54,7 +54,7 @@ func (s *system) registries(config *bootstrapv1.TalosClusterConfig) error {
 		s.warnOfContactedHost(source, registry)
 	}
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 func (s *system) mirror(source Source, registry *bootstrapv1.Registry, hosts map[string]bool) error {
@@ -65,20 +65,20 @@ func (s *system) mirror(source Source, registry *bootstrapv1.Registry, hosts map
 	document := cri.NewRegistryMirrorConfigV1Alpha1(registry.Host)
 	document.RegistrySkipFallback = registry.SkipFallback
 
-	var faults []error
+	var errs []error
 
 	for i, endpoint := range registry.Endpoints {
 		field := fmt.Sprintf("endpoints[%d].url", i)
 
 		parsed, err := mirrorURL(endpoint.URL)
 		if err != nil {
-			faults = append(faults, &Error{Reason: ReasonRenderFailed, Source: source, Field: field, Err: err})
+			errs = append(errs, &Error{Reason: ReasonRenderFailed, Source: source, Field: field, Err: err})
 
 			continue
 		}
 
 		if !hosts[parsed.Host] {
-			s.warn(source, "%s: host %s has no entry of its own in spec.registries, so it is contacted without credentials and TLS settings", field, parsed.Host)
+			s.warn(source, "%s: host %s has no entry in spec.registries, so it is contacted without credentials and TLS settings", field, parsed.Host)
 		}
 
 		document.RegistryEndpoints = append(document.RegistryEndpoints, cri.RegistryEndpoint{
@@ -89,7 +89,7 @@ func (s *system) mirror(source Source, registry *bootstrapv1.Registry, hosts map
 
 	s.put(source, document)
 
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 // mirrorURL never has the URL in an error, which may carry a password, as the parser's own words do.
@@ -133,6 +133,6 @@ func (s *system) warnOfContactedHost(source Source, registry *bootstrapv1.Regist
 	case dockerHub:
 		s.warn(source, "credentials belong to the host that is contacted, which for %s is %s: give that host an entry with authSecretRef", dockerHub, dockerHubEndpoint)
 	case anyRegistry:
-		s.warn(source, "credentials belong to one host; an entry for every host sends them nowhere: give each host its own entry with authSecretRef")
+		s.warn(source, "credentials belong to one host; a wildcard entry never sends them: give each host its own entry with authSecretRef")
 	}
 }

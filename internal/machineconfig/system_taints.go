@@ -16,8 +16,8 @@ import (
 // Cluster API has seen the Node.
 //
 // Taints that Cluster API always keeps are its controller's alone, and so are a control plane's, where Talos' own taint holds pods off.
-// The taints are the kubelet's and not those of Talos' node settings: Talos would put them back for ever, which these taints are not
-// meant to be, and a worker may not even do that. The API server refuses the whole update then, labels and annotations with it.
+// The taints are the kubelet's and not those of Talos' node settings: Talos would put them back forever, which these taints are not
+// meant to be, and a worker may not even do that. The API server rejects the whole update then, labels and annotations with it.
 func (s *system) taints() {
 	if s.in.Machine.ControlPlane {
 		return

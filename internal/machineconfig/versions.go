@@ -6,7 +6,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// checkVersions checks what can be known before anything is rendered: that versions go together.
+// checkVersions verifies that the Talos version, Kubernetes version and config contract are compatible.
 func (r *render) checkVersions() error {
 	talos, err := r.talos()
 	if err != nil {
@@ -15,11 +15,11 @@ func (r *render) checkVersions() error {
 
 	kubernetes, err := version.ParseKubernetes(r.in.Machine.KubernetesVersion)
 	if err != nil {
-		return machineFault(r.in, "spec.version", err)
+		return machineError(r.in, "spec.version", err)
 	}
 
 	if err = version.CheckKubernetes(talos, kubernetes); err != nil {
-		return machineFault(r.in, "spec.version", err)
+		return machineError(r.in, "spec.version", err)
 	}
 
 	if r.talosVersion() == "" {
@@ -33,8 +33,7 @@ func (r *render) checkVersions() error {
 	return nil
 }
 
-// talos is the version that the machine runs as far as it is known: what the cluster or pool says, else the first of the
-// contract's minor.
+// talos returns the Talos version to validate for. It defaults to the first release of the config contract.
 func (r *render) talos() (version.Talos, error) {
 	if r.talosVersion() == "" {
 		return r.in.Contract.Talos(), nil

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/validation"
 )
 
-const takenFromNowhere = "holds secrets of a cluster or a machine's bootstrap data, which nothing may be taken from: " +
-	"put the value into a Secret of its own and refer to that"
+const takenFromNowhere = "holds cluster secrets or bootstrap data and cannot be referenced: " +
+	"copy the value to a separate Secret and reference that"
 
 // look reads an object of the kind and looks at it.
 func look(t *testing.T, kind, spec string) validation.Report {
@@ -134,8 +134,8 @@ func TestFaults(t *testing.T) {
 		"install of a TalosConfig": {
 			"TalosConfig", "{configContract: v1.13, install: {diskSelector: 'disk.sise > 1u'}, patchRefs: [{name: A}]}",
 			[]string{
-				"spec.install.diskSelector: Invalid value: not an expression over a disk: ERROR: <input>:1:5: undefined field 'sise'\n | disk.sise > 1u\n | ....^",
-				"spec.install.diskSelector: Invalid value: config contract v1.13 knows no disk expressions: set disk instead",
+				"spec.install.diskSelector: Invalid value: invalid disk selector: ERROR: <input>:1:5: undefined field 'sise'\n | disk.sise > 1u\n | ....^",
+				"spec.install.diskSelector: Invalid value: config contract v1.13 does not support disk selectors: set disk instead",
 				"spec.patchRefs[A].name: Invalid value: no TalosConfigPatch can have this name",
 			},
 		},
@@ -143,7 +143,7 @@ func TestFaults(t *testing.T) {
 			"TalosConfigTemplate", "{template: {metadata: {labels: {'a b': c}}, spec: {configContract: v1.14, install: {disk: /dev/sda, extraKernelArgs: [a]}}}}",
 			[]string{
 				"spec.template.metadata.labels: Invalid value: name part must consist of",
-				"spec.template.spec.install.extraKernelArgs: Invalid value: config contract v1.14 has no place for kernel arguments",
+				"spec.template.spec.install.extraKernelArgs: Invalid value: config contract v1.14 does not support kernel arguments",
 			},
 		},
 		"documents and deletions": {
@@ -157,7 +157,7 @@ func TestFaults(t *testing.T) {
 			    {kind: HTTPProbeConfig, httpProbeConfig: {name: p, url: "https://u:pw@host/"}}],
 			  deletions: [{kind: KubeAuthorizerConfig}, {kind: Config, path: /machine/tokn}, {kind: SysctlsConfig}, {kind: Config, path: /machine/token}]}`,
 			[]string{
-				"spec.deletions[0]: Invalid value: name is missing: say which KubeAuthorizerConfig is meant",
+				"spec.deletions[0]: Invalid value: name is missing: specify which KubeAuthorizerConfig",
 				"spec.deletions[1]: Invalid value: /machine/tokn: unknown field; did you mean \"token\"?",
 				"spec.deletions[2]: Invalid value: unknown kind",
 				"spec.deletions[3]: Invalid value: /machine/token: belongs to the cluster's secrets bundle",
@@ -166,7 +166,7 @@ func TestFaults(t *testing.T) {
 				"spec.documents[0].kubeNodeConfig.labels[node-role.kubernetes.io/worker]: Invalid value: a worker's kubelet may not set this label",
 				"spec.documents[0].kubeNodeConfig.taints.dedicated: Invalid value: ",
 				"spec.documents[1].userVolumeConfig.provisioning.diskSelector.match: Invalid value: UserVolumeConfig/data: ",
-				"spec.documents[2].config.cluster.etcd.extraArgs[data-dir]: Invalid value: set by Talos itself",
+				"spec.documents[2].config.cluster.etcd.extraArgs[data-dir]: Invalid value: is managed by Talos",
 				`spec.documents[2].config.machine.files[0].path: Invalid value: "/opt/x" is not under /var`,
 				"spec.documents[3].hostnameConfig.hostname: Invalid value: not a hostname",
 				"spec.documents[4].httpProbeConfig.url: Invalid value: HTTPProbeConfig/p: has a user or password in a URL",
@@ -267,7 +267,7 @@ func TestWarnings(t *testing.T) {
 			"TalosClusterConfig", "{clusterName: a, registries: [{host: docker.io, authSecretRef: {name: s}, endpoints: [{url: 'https://m.example.com'}], tls: {insecureSkipVerify: true}}]}",
 			[]string{
 				"spec.registries[docker.io].tls.insecureSkipVerify: whoever is between",
-				"System layer: TalosClusterConfig x spec.registries[docker.io]: endpoints[0].url: host m.example.com has no entry of its own",
+				"System layer: TalosClusterConfig x spec.registries[docker.io]: endpoints[0].url: host m.example.com has no entry",
 				"System layer: TalosClusterConfig x spec.registries[docker.io]: credentials belong to the host that is contacted",
 			},
 		},
@@ -285,7 +285,7 @@ func TestWarnings(t *testing.T) {
 		},
 		"a variable that says that it is a secret": {
 			"TalosConfigPatch", "{layer: Cluster, clusterName: a, documents: [{kind: Config, config: {machine: {env: {API_TOKEN: hunter2}}}}]}",
-			[]string{"Cluster layer: TalosConfigPatch x spec.documents[0]: Config: /machine/env/API_TOKEN: the name of the variable API_TOKEN says that it holds a secret"},
+			[]string{"Cluster layer: TalosConfigPatch x spec.documents[0]: Config: /machine/env/API_TOKEN: the variable API_TOKEN appears to hold a secret"},
 		},
 		"storage that leaves nothing on a small disk": {
 			"TalosStorage", "{clusterName: a, preset: longhorn-v1, storageReserved: 20Gi, volume: {type: Partition, diskSelector: system_disk, minSize: 10GiB}}",

@@ -62,7 +62,7 @@ func TestClusterConfigReport(t *testing.T) {
 	w.change(config, "c", func() {
 		config.Spec.Registries[0].Endpoints = []bootstrapv1.RegistryEndpoint{{URL: "https://mirror.example.com"}}
 	})
-	w.reports("c", "RegistriesResolved", "True", "Resolved", ContainSubstring("host mirror.example.com has no entry of its own"))
+	w.reports("c", "RegistriesResolved", "True", "Resolved", ContainSubstring("host mirror.example.com has no entry"))
 
 	w.machine("w-1", worker, "")
 	w.ready("w-1")

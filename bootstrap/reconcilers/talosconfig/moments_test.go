@@ -288,7 +288,7 @@ func TestFaultIsLoggedOnce(t *testing.T) {
 	errors := 0
 
 	for line := range strings.Lines(logs.String()) {
-		if strings.Contains(line, "Reconciler error") && strings.Contains(line, w.namespace) && strings.Contains(line, "nothing says which Talos") {
+		if strings.Contains(line, "Reconciler error") && strings.Contains(line, w.namespace) && strings.Contains(line, "Talos version is not specified") {
 			errors++
 		}
 	}

@@ -265,7 +265,7 @@ func TestPatchFollowsTheContract(t *testing.T) {
 	// The data Secret says which contract its machine has been given.
 	data := &corev1.Secret{}
 	w.change(data, "w-1", func() { data.Annotations[bootstrapv1.ConfigContractAnnotation] = "v1.14" })
-	w.patchSays("sysctls", "Valid", "False", "MachinesNotRendered", ContainSubstring("config contract v1.14 has no place for kernel arguments"))
+	w.patchSays("sysctls", "Valid", "False", "MachinesNotRendered", ContainSubstring("config contract v1.14 does not support kernel arguments"))
 }
 
 // Text of any script and lists as long as may be are reported, and a condition has room for what is said of them.

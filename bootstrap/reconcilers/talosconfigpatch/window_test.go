@@ -237,7 +237,7 @@ func TestPinnedContractIsFollowed(t *testing.T) {
 	w.clock.SetTime(w.clock.Now().Add(settle))
 
 	made, _ = w.survey(a)
-	w.Expect(made.patches["a"].foreign.String()).To(ContainSubstring("config contract v1.14 has no place for kernel arguments"))
+	w.Expect(made.patches["a"].foreign.String()).To(ContainSubstring("config contract v1.14 does not support kernel arguments"))
 }
 
 // A machine runs what it was given once it has joined, unless something else is noted down of its node.

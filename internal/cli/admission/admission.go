@@ -149,7 +149,7 @@ func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 	}
 
 	if err := k.prepare(); err != nil {
-		return nil, fmt.Errorf("%s: the definition is broken: %w", u.GroupVersionKind(), err)
+		return nil, fmt.Errorf("%s: invalid CRD: %w", u.GroupVersionKind(), err)
 	}
 
 	var findings []Finding

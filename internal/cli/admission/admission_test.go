@@ -46,7 +46,7 @@ func TestCheck(t *testing.T) {
 		},
 		"nothing similar is known": {
 			patch + "spec: {clusterName: a, layer: Cluster, deletions: [{kind: Config, because: x}]}",
-			[]admission.Finding{{"spec.deletions[0].because", "unknown field; known here: kind, name, path"}},
+			[]admission.Finding{{"spec.deletions[0].because", "unknown field; valid fields: kind, name, path"}},
 		},
 		"a rule in CEL": {
 			patch + "spec: {clusterName: a, layer: Role, deletions: [{kind: Config}]}",
@@ -66,32 +66,32 @@ func TestCheck(t *testing.T) {
 		},
 		"a list with keys": {
 			config + "spec: {clusterName: a, registries: [{host: ghcr.io}, {host: ghcr.io}]}",
-			[]admission.Finding{{"spec.registries[1]", "stands in the list more than once"}},
+			[]admission.Finding{{"spec.registries[1]", "appears in the list more than once"}},
 		},
 		"a number for text": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: 1}}}]}",
-			[]admission.Finding{{"spec.documents[0].sysctlConfig.params.vm.swappiness", "must be text, and is a number: put it in quotes"}},
+			[]admission.Finding{{"spec.documents[0].sysctlConfig.params.vm.swappiness", "must be a string, not a number: put it in quotes"}},
 		},
 		"a boolean for text, told once": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: HostnameConfig, hostnameConfig: {auto: off}}]}",
 			[]admission.Finding{{
 				"spec.documents[0].hostnameConfig.auto",
-				"must be text, and is a boolean: put it in quotes (YAML reads on, off, yes and no without quotes as booleans)",
+				"must be a string, not a boolean: put it in quotes (YAML reads on, off, yes and no without quotes as booleans)",
 			}},
 		},
 		"text for a list": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: KubeletConfig, kubeletConfig: {extraArgs: {v: '4'}}}]}",
 			[]admission.Finding{{
-				"spec.documents[0].kubeletConfig.extraArgs.v", "must be a list, and is text: write [...] around it, for one item too",
+				"spec.documents[0].kubeletConfig.extraArgs.v", "must be a list, not text: wrap it in [...], even for a single item",
 			}},
 		},
 		"text for a number": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: VLANConfig, vlanConfig: {name: v, vlanID: '4'}}]}",
-			[]admission.Finding{{"spec.documents[0].vlanConfig.vlanID", "must be a whole number, and is text: remove the quotes, if it has some"}},
+			[]admission.Finding{{"spec.documents[0].vlanConfig.vlanID", "must be a whole number, not text: remove any quotes"}},
 		},
 		"a list for an object": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: VLANConfig, vlanConfig: [a]}]}",
-			[]admission.Finding{{"spec.documents[0].vlanConfig", "must be a map, and is a list"}},
+			[]admission.Finding{{"spec.documents[0].vlanConfig", "must be a map, not a list"}},
 		},
 		"a required field": {
 			patch + "spec: {clusterName: a, deletions: [{kind: Config}]}",

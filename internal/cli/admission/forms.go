@@ -9,7 +9,7 @@ import (
 const (
 	durationForm = "a duration such as 30s, 5m or 1h30m"
 	sizeForm     = "a size such as 10GiB or 500MB"
-	quantityForm = "a quantity of Kubernetes, such as 100m or 2 for CPUs, 512Mi or 1Gi for memory"
+	quantityForm = "a Kubernetes quantity, such as 100m or 2 for CPUs, 512Mi or 1Gi for memory"
 )
 
 // forms say in words what texts the patterns of the schema accept: a pattern helps nobody who writes YAML.
@@ -17,13 +17,13 @@ var forms = map[string]string{
 	`^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$`:                 durationForm,
 	`^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$`:                       durationForm,
 	`^(0|[1-9][0-9]*|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$`:       durationForm,
-	`^[-._a-zA-Z0-9]+$`:                                            "the name of a key: letters, digits, and . _ - between them",
-	`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`:                             "the name of an object: lower case letters, digits, and . - between them, such as my-secret",
+	`^[-._a-zA-Z0-9]+$`:                                            "a key name: letters, digits, and . _ - between them",
+	`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`:                             "an object name: lowercase letters, digits, and . - between them, such as my-secret",
 	`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`:                              "lower case letters, digits, and - between them",
 	`^[a-z0-9-]+$`:                                                 "lower case letters, digits and -",
 	`^(0|[1-9][0-9]{0,19})$`:                                       "a whole number from 0",
 	`^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$`:             `a number; a fraction in quotes, such as "0.5"`,
-	`^[0-9a-fA-F:.]+/[0-9]{1,3}$`:                                  "an address and the length of its prefix, such as 10.0.0.0/24 or 2001:db8::/64",
+	`^[0-9a-fA-F:.]+/[0-9]{1,3}$`:                                  "an address with a prefix length, such as 10.0.0.0/24 or 2001:db8::/64",
 	`^[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?$`:                          "an IP address such as 10.0.0.1 or 2001:db8::1",
 	`^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$`: "an IP address and a port, such as 10.0.0.1:51820 or [2001:db8::1]:51820",
 	`^([0-9a-fA-F]{2}:)*[0-9a-fA-F]{2}$`:                           "a hardware address such as 02:00:5e:10:00:01",
@@ -61,5 +61,5 @@ func formOf(message string) (string, bool) {
 		return "must be " + form, true
 	}
 
-	return "does not have the form that this field wants", true
+	return "has an invalid format", true
 }

@@ -39,7 +39,7 @@ func inContext(root *structuralschema.Structural, err *field.Error, message stri
 		return message
 	}
 
-	return message + "; " + strings.TrimSuffix(strings.Join(strings.Fields(description), " "), ".")
+	return message + " (field description: " + strings.TrimSuffix(strings.Join(strings.Fields(description), " "), ".") + ")"
 }
 
 func descriptionOf(root *structuralschema.Structural, path string) string {
@@ -77,7 +77,7 @@ func describe(err *field.Error) string {
 			return "a document sets exactly one field next to kind"
 		}
 	case field.ErrorTypeDuplicate:
-		return "stands in the list more than once" + after(": ", detail)
+		return "appears in the list more than once" + after(": ", detail)
 	}
 
 	if detail == "" {
@@ -96,11 +96,11 @@ func typeMessage(detail string) string {
 	}
 
 	if strings.HasSuffix(detail, `must be of type string: "boolean"`) {
-		return "must be text, and is a boolean: put it in quotes (YAML reads on, off, yes and no without quotes as booleans)"
+		return "must be a string, not a boolean: put it in quotes (YAML reads on, off, yes and no without quotes as booleans)"
 	}
 
 	if strings.HasSuffix(detail, `must be of type string: "integer"`) || strings.HasSuffix(detail, `must be of type string: "number"`) {
-		return "must be text, and is a number: put it in quotes"
+		return "must be a string, not a number: put it in quotes"
 	}
 
 	_, types, ok := strings.Cut(detail, "must be of type ")
@@ -111,13 +111,13 @@ func typeMessage(detail string) string {
 	}
 
 	got = strings.Trim(got, `"`)
-	message := "must be " + typeWords(want) + ", and is " + typeWords(got)
+	message := "must be " + typeWords(want) + ", not " + typeWords(got)
 
 	switch {
 	case want == "array" && got != "object":
-		return message + ": write [...] around it, for one item too"
+		return message + ": wrap it in [...], even for a single item"
 	case got == "string" && (want == "integer" || want == "number" || want == "boolean"):
-		return message + ": remove the quotes, if it has some"
+		return message + ": remove any quotes"
 	default:
 		return message
 	}
@@ -137,7 +137,7 @@ func typeWords(t string) string {
 	case "number":
 		return "a number"
 	case "string":
-		return "text"
+		return "a string"
 	default:
 		return t
 	}
@@ -175,7 +175,7 @@ func unknownField(root *structuralschema.Structural, path string) string {
 	case best != "":
 		return fmt.Sprintf("%s; did you mean %s?", message, best)
 	case len(names) > 0 && len(names) <= 12:
-		return fmt.Sprintf("%s; known here: %s", message, strings.Join(names, ", "))
+		return fmt.Sprintf("%s; valid fields: %s", message, strings.Join(names, ", "))
 	default:
 		return message
 	}

@@ -127,7 +127,7 @@ func Convert(documents []Document, options Options) (*Result, error) {
 	}
 
 	if len(sources) == 0 && len(c.faults) == 0 {
-		c.faults = append(c.faults, Fault{Message: "there is no Talos document among the files"})
+		c.faults = append(c.faults, Fault{Message: "the input contains no Talos document"})
 	}
 
 	c.checkOrder()
@@ -278,7 +278,7 @@ func (c *converter) checkOrder() {
 				c.faults = append(c.faults, Fault{
 					Place: Place{File: each.place.File, Index: each.place.Index, Line: each.line, Document: each.id.String(), Pointer: each.pointer()},
 					Message: fmt.Sprintf("is deleted here and set again (%s): a TalosConfigPatch deletes after its documents are merged, so this needs two patches: "+
-						"convert the deletion and what follows it apart, and give the second patch a higher priority", s.at(pointer)),
+						"convert the deletion and the later documents separately, and give the second patch a higher priority", s.at(pointer)),
 				})
 
 				break

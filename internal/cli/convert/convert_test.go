@@ -357,9 +357,9 @@ func TestBounds(t *testing.T) {
 		"too many entries":       {"machine: {sysctls: {" + strings.Repeat("a: b, ", 1025) + "}}", "/machine/sysctls: has 1025 entries, and no list or map of a TalosConfigPatch can have more than 1024"},
 		"too many values":        {"machine: {files: [" + strings.Repeat("{content: ["+strings.Repeat("a,", 1000)+"]},", 21) + "]}", "with this document there are more than 20000 values, too many for one patch"},
 		"too large as an object": {"machine: {env: {A: " + strings.Repeat("x", 1<<20) + "}}", "the value is too large (1024 KiB)"},
-		"aliases that explode":   {bomb, "nested too deeply, or its aliases expand to too much"},
+		"aliases that explode":   {bomb, "nested too deeply, or too large once aliases are expanded"},
 		"nested too deeply":      {"machine: " + strings.Repeat("{a: ", 200) + "1" + strings.Repeat("}", 200), "nested too deeply"},
-		"nothing":                {"# only words\n", "there is no Talos document among the files"},
+		"nothing":                {"# only words\n", "the input contains no Talos document"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -30,7 +30,7 @@ func notOffered(name string, known fields) string {
 	case near != "":
 		return fmt.Sprintf("unknown field; did you mean %s?", near)
 	case len(names) <= maxNamed:
-		return "unknown field; the fields here are " + strings.Join(slices.Sorted(slices.Values(names)), ", ")
+		return "unknown field; valid fields: " + strings.Join(slices.Sorted(slices.Values(names)), ", ")
 	default:
 		return "unknown field"
 	}

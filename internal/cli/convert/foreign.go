@@ -37,7 +37,7 @@ func foreign(root *yaml.Node) string {
 	case yaml.SequenceNode:
 		return foreignList(root)
 	case yaml.ScalarNode:
-		return "want a Talos document, which is a map, and found text"
+		return "want a Talos document, which is a map, and found a string"
 	}
 
 	if reason := encrypted(root); reason != "" {
@@ -58,16 +58,16 @@ func foreignObject(root *yaml.Node, kind, apiVersion string) string {
 
 	switch {
 	case grouped && group == bootstrapv1.GroupVersion.Group && kind == "TalosConfigPatch":
-		return "is a TalosConfigPatch already: apply it as it is, and check it with validate"
+		return "is already a TalosConfigPatch: apply it as it is, and check it with validate"
 	case grouped && strings.HasSuffix(group, "cluster.x-k8s.io") && strings.HasPrefix(kind, "Talos"):
-		return fmt.Sprintf("is a %s of another provider (%s): convert takes the Talos documents that are in its patches: put each entry of its strategicPatches "+
-			"into a file as a document of its own", kind, group)
+		return fmt.Sprintf("is a %s of another provider (%s): convert accepts the Talos documents that are in its patches: put each entry of its strategicPatches "+
+			"into a file as a separate document", kind, group)
 	case apiVersion == "" && slices.Contains([]string{"Cluster", "ControlPlane", "Workers", "Machine"}, kind):
 		return "is part of an Omni cluster template: convert the Talos documents under patches (each inline block or file) instead"
 	case apiVersion == "v1" && kind == "Config":
-		return "is a kubeconfig: convert takes Talos documents"
+		return "is a kubeconfig: convert accepts Talos documents"
 	case grouped || apiVersion == "v1" || isManifest(root, kind):
-		return fmt.Sprintf("is a Kubernetes manifest (%s): convert takes Talos documents; to have Talos create it, give it as the content of "+
+		return fmt.Sprintf("is a Kubernetes manifest (%s): convert accepts Talos documents; to have Talos create it, give it as the content of "+
 			"cluster.inlineManifests or of a KubeInlineManifestConfig", strings.TrimSpace(apiVersion+" "+kind))
 	default:
 		return ""
@@ -87,11 +87,11 @@ func has(root *yaml.Node, keys ...string) bool {
 func foreignFile(root *yaml.Node) string {
 	switch {
 	case has(root, "context", "contexts"):
-		return "is a talosconfig, the client's own configuration: convert takes machine configs and patches"
+		return "is a talosconfig, the client's own configuration: convert accepts machine configs and patches"
 	case has(root, "certs", "secrets"):
 		return "is a secrets bundle, which no patch can hold: keep it in the Secret that TalosClusterConfig.spec.secretsRef names"
 	case has(root, "clusterName", "nodes"):
-		return "is the configuration of a tool that makes machine configs: convert what that tool puts out"
+		return "is the configuration of a machine config generator: convert its output instead"
 	case has(root, "op", "path"):
 		return jsonPatch(root)
 	default:
@@ -110,7 +110,7 @@ func wrapper(root *yaml.Node) string {
 			continue
 		}
 
-		return fmt.Sprintf("has the wrapper %s: of another provider or tool: remove it; what is in it %s", key, foreignList(list))
+		return fmt.Sprintf("has the wrapper %s: of another provider or tool: remove it; its content %s", key, foreignList(list))
 	}
 
 	return ""
@@ -124,16 +124,16 @@ func foreignList(root *yaml.Node) string {
 	case operation >= 0:
 		return jsonPatch(root.Content[operation])
 	case wrapsDocuments(root):
-		return fmt.Sprintf("is a list of %d patches: write each as a document of its own, without the dash before it, and a line with \"---\" between two", len(root.Content))
+		return fmt.Sprintf("is a list of %d patches: write each as a separate document, without the dash before it, and a line with \"---\" between two", len(root.Content))
 	case len(root.Content) > 0 && root.Content[0].Kind == yaml.ScalarNode:
-		return fmt.Sprintf("is a list of %d texts: write what each says as a document of its own, without the dash and the | before it, and a line with \"---\" between two", len(root.Content))
+		return fmt.Sprintf("is a list of %d strings: write the content of each as a separate document, without the dash and the | before it, and a line with \"---\" between two", len(root.Content))
 	default:
 		return "is a list: want a Talos document, which is a map"
 	}
 }
 
 func jsonPatch(operation *yaml.Node) string {
-	reason := "is a JSON patch (RFC 6902), which Talos does not take for configs of several documents either: write the fields that it sets as a Talos document, " +
+	reason := "is a JSON patch (RFC 6902), which Talos also rejects for multi-document configs: write the fields that it sets as a Talos document, " +
 		`and what it removes with "$patch: delete"`
 
 	at := textOf(operation, "path")
@@ -150,7 +150,7 @@ func encrypted(root *yaml.Node) string {
 		return ""
 	}
 
-	return "is encrypted with SOPS: decrypt it first, and convert what comes out (sops --decrypt FILE | clusterctl ichor convert -f - ...); " +
+	return "is encrypted with SOPS: decrypt it first, and convert the output (sops --decrypt FILE | clusterctl ichor convert -f - ...); " +
 		"credentials in it then move to the Secret that --secrets-file writes"
 }
 
@@ -239,7 +239,7 @@ func wrapped(id merge.ID, pointer string) string {
 		return ""
 	}
 
-	return "; a Talos document has no metadata: and spec:, as objects of Kubernetes do: write name: and the fields at the top, beside kind:"
+	return "; a Talos document has no metadata: and spec:, unlike a Kubernetes object: write name: and the fields at the top level, next to kind:"
 }
 
 // wrapsDocuments tells a list of documents, as files of other tools have it.
@@ -310,4 +310,4 @@ func hasField(t reflect.Type, name string) bool {
 	return ok
 }
 
-var errNotOffered = errors.New("documents of this kind are not offered in a TalosConfigPatch")
+var errNotOffered = errors.New("documents of this kind are not supported in a TalosConfigPatch")

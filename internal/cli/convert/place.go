@@ -88,7 +88,7 @@ func (r *Result) OldForms(contract version.Contract) []Fault {
 				continue
 			}
 
-			old = append(old, Fault{Place: s.at(form.Pointer), Message: fmt.Sprintf("is the older form: config contract %s has it as %s", contract, form.Write)})
+			old = append(old, Fault{Place: s.at(form.Pointer), Message: fmt.Sprintf("is a legacy setting: config contract %s replaces it with %s", contract, form.Write)})
 		}
 
 		slices.SortStableFunc(old[first:], func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })

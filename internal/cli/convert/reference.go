@@ -148,7 +148,7 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 	case machineconfigv1alpha1.FormBytes:
 		decoded, ok := decodeBase64(text)
 		if !ok {
-			w.s.fault(pointer, node.Line, "is no base64")
+			w.s.fault(pointer, node.Line, "is not valid base64")
 
 			return nil, false
 		}
@@ -176,7 +176,7 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 		w.credentials = append(w.credentials, pointer)
 
 		if text == "" {
-			w.s.fault(pointer, node.Line, "is empty, and a credential cannot be: remove the field")
+			w.s.fault(pointer, node.Line, "is an empty credential: remove the field")
 
 			return nil, false
 		}
@@ -187,7 +187,7 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 
 func (w *walker) put(text string, line int, pointer string) (any, bool) {
 	if !w.secret.allowed {
-		w.s.fault(pointer, line, "is a secret, which belongs into a Secret that the patch refers to: name a file for its manifest with --secrets-file")
+		w.s.fault(pointer, line, "must be stored in a Secret that the patch references: specify a file for its manifest with --secrets-file")
 
 		return nil, false
 	}

@@ -108,7 +108,7 @@ func (r *Result) checkSize() error {
 		}
 
 		if len(data) > maxObject {
-			return &Error{[]Fault{{Message: fmt.Sprintf("the %s would have %d KiB, and %d KiB are safe for the API server: convert the documents in several parts",
+			return &Error{[]Fault{{Message: fmt.Sprintf("the %s would have %d KiB, above the safe API server limit of %d KiB: convert the documents in several parts",
 				what, len(data)>>10, maxObject>>10)}}}
 		}
 	}

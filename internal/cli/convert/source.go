@@ -253,7 +253,7 @@ func (s *source) tellAll(err error) *merge.Patch {
 // which Talos ignores.
 func (s *source) findLeftovers(node *yaml.Node, pointer string) {
 	if tag := node.ShortTag(); strings.HasPrefix(tag, "!") && !strings.HasPrefix(tag, "!!") && tag != "!" {
-		s.fault(pointer, node.Line, "has the tag "+tag+", which another program fills in: have it do so first, and convert what comes out")
+		s.fault(pointer, node.Line, "has the tag "+tag+", which another tool resolves: run that tool first, and convert the output")
 
 		return
 	}
@@ -270,9 +270,9 @@ func (s *source) findLeftovers(node *yaml.Node, pointer string) {
 	case yaml.ScalarNode:
 		switch {
 		case node.Value == merge.Mask:
-			s.fault(pointer, node.Line, "is masked, as a printed config has it: take the value from the config itself (render --show-secrets prints it)")
+			s.fault(pointer, node.Line, "is masked: use the real value (render --show-secrets prints it)")
 		case strings.HasPrefix(node.Value, "ENC[AES256_GCM,"):
-			s.fault(pointer, node.Line, "is encrypted with SOPS: decrypt the file first (sops --decrypt FILE), and convert what comes out")
+			s.fault(pointer, node.Line, "is encrypted with SOPS: decrypt the file first (sops --decrypt FILE), and convert the output")
 		case isTemplate(node.Value):
 			s.report(rules.Finding{Rule: rules.TemplateSyntax, Field: pointer, Err: errTemplate})
 		}

@@ -26,9 +26,9 @@ type expander struct {
 }
 
 var (
-	errTooMuch   = errors.New("the document is nested too deeply, or its aliases expand to too much")
-	errBraces    = errors.New("has braces of a template ({{ }}) where a value stands: fill the template in first, and convert what comes out")
-	errKey       = errors.New("a key must be text")
+	errTooMuch   = errors.New("the document is nested too deeply, or too large once aliases are expanded")
+	errBraces    = errors.New("contains template braces ({{ }}) instead of a value: render the template first, and convert the output")
+	errKey       = errors.New("a key must be a string")
 	errMergeNode = errors.New("the merge key << needs a map")
 )
 

@@ -123,7 +123,7 @@ func (w *walker) root(t reflect.Type) any {
 		key, value := w.s.root.Content[i], w.s.root.Content[i+1]
 
 		if key.Value == "version" && w.s.id.Kind == merge.LegacyKind && value.Value != "v1alpha1" && !isNull(value) {
-			w.s.fault("/version", key.Line, "is not v1alpha1, the one version that there is")
+			w.s.fault("/version", key.Line, "is not v1alpha1, the only supported version")
 		}
 
 		if !slices.Contains(identity, key.Value) {
@@ -238,7 +238,7 @@ func wanted(node *yaml.Node, kind reflect.Kind) string {
 
 	if yaml.Unmarshal([]byte(node.Value), &plain) == nil && node.ShortTag() == "!!str" {
 		if _, text := plain.(string); !text {
-			return "want " + want + ", and found text: write it without quotes"
+			return "want " + want + ", and found a string: write it without quotes"
 		}
 	}
 
@@ -344,7 +344,7 @@ func freeForm(node *yaml.Node) any {
 
 // compare proves that Talos reads the same out of the patch as it did out of the file.
 func (w *walker) compare(made *machineconfigv1alpha1.Document) {
-	const other = "has a form that a TalosConfigPatch cannot keep: write it as Talos' reference does"
+	const other = "cannot be represented in a TalosConfigPatch: use the format shown in the Talos reference"
 
 	data, err := talosJSON(made, w.secret)
 	if unusable, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err); ok {
@@ -364,7 +364,7 @@ func (w *walker) compare(made *machineconfigv1alpha1.Document) {
 
 	patch, err := merge.Load(data)
 	if err != nil || len(patch.Documents()) != 1 || patch.Documents()[0].Document == nil {
-		w.s.fault("", 0, fmt.Sprintf("is not read back by Talos: %v", err))
+		w.s.fault("", 0, fmt.Sprintf("cannot be decoded by Talos after conversion: %v", err))
 
 		return
 	}

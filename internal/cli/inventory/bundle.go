@@ -110,7 +110,7 @@ func (r *Renderer) usersBundle(config *bootstrapv1.TalosClusterConfig) (*corev1.
 			Source: machineconfig.Source{
 				Layer: machineconfig.LayerBase, Kind: machineconfig.KindTalosClusterConfig, Name: config.Name, Path: "spec.secretsRef",
 			},
-			Err: fmt.Errorf("secret %q is not among the files: add the file that has it", name),
+			Err: fmt.Errorf("secret %q is not in the input: add its manifest", name),
 		}
 	}
 
@@ -149,7 +149,7 @@ func (b *bundle) make(contract version.Contract) error {
 	// The other kind of key for service accounts takes a second to make, and makes no difference to be seen.
 	content, err := secrets.New(machinerysecrets.NewClock(), contract, secrets.WithECDSAServiceAccountKey())
 	if err != nil {
-		return fmt.Errorf("make a throwaway secrets bundle: %w", err)
+		return fmt.Errorf("generate a throwaway secrets bundle: %w", err)
 	}
 
 	b.content, err = secrets.Adopt(content, b.cluster.Name, b.supplied...)

@@ -154,10 +154,10 @@ func TestSubjectsMissing(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct{ in, want string }{
-		"the Cluster":             {config + machine("m", machineSpec("TalosConfig", "c")), "Cluster default/edge is not among the files"},
-		"the TalosConfig":         {cluster + machine("m", machineSpec("TalosConfig", "d")), "TalosConfig default/d is not among the files"},
-		"another kind":            {cluster + config + machine("m", machineSpec("KubeadmConfig", "c")), "KubeadmConfig default/c is not among the files"},
-		"the TalosConfigTemplate": {cluster + owned("MachineSet", "ms"), "TalosConfigTemplate default/t is not among the files"},
+		"the Cluster":             {config + machine("m", machineSpec("TalosConfig", "c")), "Cluster default/edge is not in the input"},
+		"the TalosConfig":         {cluster + machine("m", machineSpec("TalosConfig", "d")), "TalosConfig default/d is not in the input"},
+		"another kind":            {cluster + config + machine("m", machineSpec("KubeadmConfig", "c")), "KubeadmConfig default/c is not in the input"},
+		"the TalosConfigTemplate": {cluster + owned("MachineSet", "ms"), "TalosConfigTemplate default/t is not in the input"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -238,7 +238,7 @@ func TestBundle(t *testing.T) {
 		"no key":                            {base + secret("edge-talos", "{a: b}"), false, `secret edge-talos: key "bundle" is missing`},
 		"no bundle":                         {base + secret("edge-talos", "{bundle: 'a: b'}"), false, `secret edge-talos: key "bundle": secrets bundle: line 1: unknown field`},
 		"an incomplete bundle":              {base + secret("edge-talos", "{bundle: 'cluster: {id: a}'}"), false, "Secret edge-talos: secrets bundle: "},
-		"a user's that is absent":           {base + byReference, false, `TalosClusterConfig e spec.secretsRef: secret "mine" is not among the files`},
+		"a user's that is absent":           {base + byReference, false, `TalosClusterConfig e spec.secretsRef: secret "mine" is not in the input`},
 		"a user's that is absent, stand-in": {in: base + byReference, standIns: true},
 		"a user's that is none":             {base + byReference + secret("mine", "{bundle: 'a: b'}"), false, "secret mine"},
 		"a certificate authority in halves": {base + secret("edge-ca", "{tls.crt: nonsense}"), false, "edge-ca"},

@@ -155,7 +155,7 @@ func (r *Renderer) resolve(input *machineconfig.Input) []StandIn {
 				standIns = append(standIns, StandIn{
 					Ref:     manifest.Ref{Kind: machineconfig.KindTalosConfigPatch, Namespace: namespace, Name: patch.Object().Name},
 					Field:   path,
-					Message: fmt.Sprintf("refers to %s %q, which is not among the files: the document is not checked", object.Kind, object.Name),
+					Message: fmt.Sprintf("refers to %s %q, which is not in the input: the document is not checked", object.Kind, object.Name),
 				})
 			}
 		}
@@ -196,7 +196,7 @@ func (r *Renderer) cluster(subject *Subject) (*clusterv1.Cluster, []StandIn) {
 	return cluster, []StandIn{{
 		Ref:     manifest.Ref{Kind: machineconfig.KindCluster, Namespace: cluster.Namespace, Name: cluster.Name},
 		Field:   "spec.controlPlaneEndpoint",
-		Message: "is not set: machine configs are checked with a made-up endpoint, and in the cluster they wait until there is one",
+		Message: "is not set: machine configs are checked with a placeholder endpoint; the controller waits for the real one",
 	}}
 }
 
@@ -221,7 +221,7 @@ func (r *Renderer) credentials(config *bootstrapv1.TalosClusterConfig, bundle *b
 		standIns = append(standIns, StandIn{
 			Ref:     manifest.Ref{Kind: machineconfig.KindTalosClusterConfig, Namespace: config.Namespace, Name: config.Name},
 			Field:   "spec",
-			Message: fmt.Sprintf("refers to Secret %q, which is not among the files: its keys are not checked", name),
+			Message: fmt.Sprintf("refers to Secret %q, which is not in the input: its keys are not checked", name),
 		})
 	}
 

@@ -59,7 +59,7 @@ type MissingError struct {
 
 // Error says what is missing and what to do.
 func (m *MissingError) Error() string {
-	return fmt.Sprintf("%s is not among the files: add the file that has it, or correct the reference", m.Ref)
+	return fmt.Sprintf("%s is not in the input: add its manifest, or correct the reference", m.Ref)
 }
 
 // origin is what a machine is made from: its own object, or a template.

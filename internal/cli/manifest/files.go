@@ -79,7 +79,7 @@ func (f Files) Read() ([]Document, error) {
 			}
 
 			if seen[file] {
-				faults = append(faults, unreadable("%s: is named more than once", file))
+				faults = append(faults, unreadable("%s: is specified more than once", file))
 
 				continue
 			}
@@ -126,7 +126,7 @@ func Read(name string, stdin io.Reader) ([]byte, error) {
 	}
 
 	if len(data) > maxFile {
-		return nil, unreadable("%s: is larger than %d MiB: name the manifests alone", shown, maxFile>>20)
+		return nil, unreadable("%s: is larger than %d MiB: pass only manifest files", shown, maxFile>>20)
 	}
 
 	return normalize(data), nil

@@ -113,7 +113,7 @@ metadata: {name: other}
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(set.Problems).To(BeEmpty())
 	g.Expect(set.Secrets).To(HaveLen(1))
-	g.Expect(set.Secrets[0].Namespace).To(Equal("team-a"), "the namespace of objects that name none")
+	g.Expect(set.Secrets[0].Namespace).To(Equal("team-a"), "the default namespace for objects")
 	g.Expect(set.Secrets[0].Data).To(Equal(map[string][]byte{"a": []byte("x"), "b": []byte("text")}), "stringData wins over data")
 	g.Expect(set.Clusters).To(HaveLen(1))
 	g.Expect(set.Object(Ref{"Cluster", "team-b", "demo"}).Line).To(Equal(9), "an item of a list has a line of its own")

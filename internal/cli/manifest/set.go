@@ -131,7 +131,7 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 	}
 
 	if other, twice := s.objects[object.Ref]; twice {
-		s.problem(object, "metadata.name", "the object is there already, at %s: remove one of them", other.Location)
+		s.problem(object, "metadata.name", "the object is already defined at %s: remove one of them", other.Location)
 
 		return nil
 	}
@@ -206,7 +206,7 @@ func (s *Set) decode(object *Object, into metav1.Object, strict bool) {
 	unknown, err := kjson.UnmarshalStrict(data, into)
 	if err != nil {
 		if object.Kind == "Secret" {
-			s.problem(object, "", "is no valid Secret: the values of data must be base64, those of stringData text")
+			s.problem(object, "", "is not a valid Secret: the values of data must be base64, and those of stringData strings")
 		} else {
 			message := "does not decode: " + err.Error()
 			if advice := yamlsyntax.Leftovers(data); advice != "" {
@@ -291,11 +291,11 @@ func (s *Set) other(object *Object, rules *admission.Rules) {
 		s.problem(object, "kind", "%s has no kind %s in %s; the kinds are %s of %s",
 			object.GVK.Group, object.Kind, object.GVK.Version, strings.Join(names, ", "), version)
 	case object.GVK.Group == clusterv1.GroupVersion.Group && object.GVK.Version != clusterv1.GroupVersion.Version && s.known(object.Kind):
-		s.problem(object, "apiVersion", "is %s, and only %s is read: convert the object", object.GVK.GroupVersion(), clusterv1.GroupVersion)
+		s.problem(object, "apiVersion", "is %s, but only %s is supported: convert the object", object.GVK.GroupVersion(), clusterv1.GroupVersion)
 	case foreign(object.GVK):
 		s.Problems = append(s.Problems, Problem{
 			Object: object, Field: "apiVersion", Warning: true,
-			Message: fmt.Sprintf("is %s, which is another provider's: Ichor's kinds are in %s and %s",
+			Message: fmt.Sprintf("is %s, which belongs to another provider: Ichor's kinds are in %s and %s",
 				object.GVK.GroupVersion(), bootstrapv1.GroupVersion, controlplanev1.GroupVersion),
 		})
 	default:

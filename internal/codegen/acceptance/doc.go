@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package acceptance proves the generated documents against those who read them: Talos machinery, by round trips of its own
-// test data and of maximal documents, and the API server's validation, by a CRD made of them.
+// Package acceptance tests the generated documents against Talos machinery, with round trips of its test data and of maximal documents,
+// and against the API server's CRD validation.
 //
-// It holds tests only. Unlike the rest of the generator it imports what is generated, and machinery.
+// It contains only tests. Unlike the rest of the generator, it imports machinery and the generated code.
 package acceptance

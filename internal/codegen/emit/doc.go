@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package emit turns the model into Go source: types and markers, no conversion code.
+// Package emit renders the model as Go types and markers, without conversion code. The templates define the file layout, and markers.go
+// translates the model's rules to kubebuilder markers.
 //
-// The templates hold what a file looks like, markers.go what the model's rules are called in kubebuilder's language. PURE: the
-// caller writes the files. Only internal/codegen may import it.
+// It is pure: the caller writes the files. Only internal/codegen may import it.
 package emit

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package flannel states the options of flannel's backends, which flannel reads into structs that have no names and so cannot
-// be mirrored. The names are those of its documentation of backends.
+// Package flannel declares the options of flannel's backends. Flannel reads them into anonymous structs, which cannot be mirrored. The
+// names follow its backend documentation.
 //
-// PURE. The generator reads it as source; only internal/codegen may import it.
+// It is pure, and the generator reads it as source. Only internal/codegen may import it.
 package flannel

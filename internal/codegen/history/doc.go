@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package history tells since when Talos knows document kinds, fields and values: it reads machinery's source of several minors
-// and compares them.
+// Package history determines the first Talos version of each document kind, field and value by comparing several minor versions of
+// machinery.
 //
-// A build holds one version of machinery, so the others are read as syntax. Nothing of them is compiled, and none of what they
-// need is fetched: a type is followed by its name as long as it is machinery's, and is a leaf where it is not.
+// A build contains only one version, so the others are parsed without compiling them or fetching their dependencies. Types from other
+// modules are treated as leaves.
 //
-// Not pure: it runs the go command and reads source files. Only internal/codegen and the tests of its output may import it.
+// It runs the go command and reads source files. Only internal/codegen and the tests of its output may import it.
 package history

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package load reads the document kinds of Talos machinery, with their Go types, from source.
+// Package load reads the document kinds of Talos machinery and their Go types from source. It finds each kind where machinery registers
+// it, so there is no list to maintain. Machinery is neither linked nor executed.
 //
-// Nothing of machinery is executed or linked: a kind is found where machinery registers it, so no list of kinds exists that
-// could fall behind. Not pure: it runs the go command. Only internal/codegen may import it.
+// It runs the go command. Only internal/codegen may import it.
 package load

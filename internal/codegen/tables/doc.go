@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package tables holds the decisions behind the typed Talos documents, one row each: which kinds are offered, what stands in
-// for Go types with a wire form of their own, which fields are refused and with what words.
+// Package tables holds the decisions behind the typed Talos documents: the supported kinds, the substitutes for Go types with a custom
+// encoding, and the rejected fields with their messages.
 //
-// Rows name machinery's packages, types and fields as its source has them. A row that matches nothing fails the generator, so
-// an upgrade of machinery shows every row that it made obsolete.
+// Rows use the names from machinery's source. A row that matches nothing fails the generator, so a machinery upgrade reveals obsolete
+// rows.
 //
-// To offer a kind, give it a row with a sentence among the offered ones, and run make generate: what it needs besides
-// (a substitution, a refusal, an override) is said by errors that name the field. The round trips in package acceptance then
-// take up the kind by themselves.
+// To support a kind, add a row with a description and run make generate. Errors name any field that needs a substitution, rejection or
+// override. Package acceptance picks up the kind automatically.
 //
-// PURE. Only internal/codegen may import it.
+// It is pure. Only internal/codegen may import it.
 package tables

@@ -293,13 +293,13 @@ func TestApplyRefusesAnotherShape(t *testing.T) {
 			base:  "config: {evictionHard: {memory.available: 1Gi}}",
 			patch: "config: {evictionHard: none}",
 			want: "document 0 (KubeletConfig): /config/evictionHard: a plain value cannot replace a map; " +
-				"if that is meant, delete the old value first",
+				"if that is intended, delete the old value first",
 		},
 		"list and map": {
 			base:  "config: {a/b: {list: [x]}}",
 			patch: "config: {a/b: {list: {x: y}}}",
 			want: "document 0 (KubeletConfig): /config/a~1b/list: a map cannot replace a list; " +
-				"if that is meant, delete the old value first",
+				"if that is intended, delete the old value first",
 		},
 	}
 

@@ -137,9 +137,9 @@ func TestDelete(t *testing.T) {
 		"a scalar of a free-form list": {base: doc("KubeletConfig", "", "config: {a: [x, y]}"), id: ID{Kind: "KubeletConfig"}, pointer: "/config/a/x", want: doc("KubeletConfig", "", "config: {a: [y]}")},
 
 		"the legacy document": {base: "machine: {type: worker}", id: legacy, err: "(Config): the legacy document cannot be deleted as a whole; delete fields of it"},
-		"the name":            {base: doc("LinkConfig", "eth0", ""), id: eth0, pointer: "/name", err: "(LinkConfig/eth0): /name: what identifies the document cannot be deleted; delete the document"},
+		"the name":            {base: doc("LinkConfig", "eth0", ""), id: eth0, pointer: "/name", err: "(LinkConfig/eth0): /name: a field that identifies the document cannot be deleted; delete the document"},
 		"an unknown field":    {base: doc("LinkConfig", "eth0", ""), id: eth0, pointer: "/mtuu", err: `(LinkConfig/eth0): /mtuu: unknown field; did you mean "mtu"?`},
-		"into a scalar":       {base: doc("LinkConfig", "eth0", "mtu: 1"), id: eth0, pointer: "/mtu/x", err: "(LinkConfig/eth0): /mtu/x: the path leads into a plain value"},
+		"into a scalar":       {base: doc("LinkConfig", "eth0", "mtu: 1"), id: eth0, pointer: "/mtu/x", err: "(LinkConfig/eth0): /mtu/x: the path continues below a scalar"},
 		"no pointer":          {base: doc("LinkConfig", "eth0", ""), id: eth0, pointer: "mtu", err: "(LinkConfig/eth0): a path begins with /, such as /provisioning/minSize (JSON pointer)"},
 	}
 
@@ -211,14 +211,14 @@ func TestCheckDeletion(t *testing.T) {
 		"free-form value":         {id: ID{Kind: "KubeletConfig"}, pointer: "/config/anything"},
 		"kind mistyped": {
 			id:   ID{Kind: "KubeFlanelCNIConfig"},
-			want: "(KubeFlanelCNIConfig): unknown kind: this version of Ichor knows no such Talos document; did you mean KubeFlannelCNIConfig?",
+			want: "(KubeFlanelCNIConfig): unknown kind: this version of Ichor does not support this Talos document; did you mean KubeFlannelCNIConfig?",
 		},
 		"kind of another system": {
 			id:   ID{Kind: "Deployment", Name: "x"},
-			want: "(Deployment/x): unknown kind: this version of Ichor knows no such Talos document",
+			want: "(Deployment/x): unknown kind: this version of Ichor does not support this Talos document",
 		},
 		"name of the legacy document's version": {
-			id: ID{Kind: "v1alpha1"}, want: "(v1alpha1): unknown kind: this version of Ichor knows no such Talos document",
+			id: ID{Kind: "v1alpha1"}, want: "(v1alpha1): unknown kind: this version of Ichor does not support this Talos document",
 		},
 		"no kind": {want: "kind is missing; set apiVersion and kind, or machine/cluster for the legacy document"},
 		"name of a kind without": {
@@ -229,15 +229,15 @@ func TestCheckDeletion(t *testing.T) {
 			id: ID{Kind: LegacyKind, Name: "foo"}, pointer: "/machine",
 			want: "(Config/foo): documents of this kind have no name, and a config has at most one: remove name",
 		},
-		"name missing":             {id: ID{Kind: "VolumeConfig"}, want: "(VolumeConfig): name is missing: say which VolumeConfig is meant"},
-		"name missing, of a field": {id: ID{Kind: "VolumeConfig"}, pointer: "/mount", want: "(VolumeConfig): name is missing: say which VolumeConfig is meant"},
+		"name missing":             {id: ID{Kind: "VolumeConfig"}, want: "(VolumeConfig): name is missing: specify which VolumeConfig"},
+		"name missing, of a field": {id: ID{Kind: "VolumeConfig"}, pointer: "/mount", want: "(VolumeConfig): name is missing: specify which VolumeConfig"},
 		"field mistyped": {
 			id: ID{Kind: "UserVolumeConfig", Name: "x"}, pointer: "/provisionning",
 			want: `(UserVolumeConfig/x): /provisionning: unknown field; did you mean "provisioning"?`,
 		},
 		"identity": {
 			id: ID{Kind: "UserVolumeConfig", Name: "x"}, pointer: "/name",
-			want: "(UserVolumeConfig/x): /name: what identifies the document cannot be deleted; delete the document",
+			want: "(UserVolumeConfig/x): /name: a field that identifies the document cannot be deleted; delete the document",
 		},
 		"the legacy document as a whole": {
 			id:   ID{Kind: LegacyKind},

@@ -60,7 +60,7 @@ func CheckDeletion(id ID, pointer string) error {
 
 	switch {
 	case named && id.Name == "":
-		return inDocument(-1, id, fmt.Errorf("name is missing: say which %s is meant", id.Kind))
+		return inDocument(-1, id, fmt.Errorf("name is missing: specify which %s", id.Kind))
 	case !named && id.Name != "":
 		return inDocument(-1, id, errors.New("documents of this kind have no name, and a config has at most one: remove name"))
 	}
@@ -210,7 +210,7 @@ func selectorOf(node *yaml.Node) (key, value string, err error) {
 		return k.Value, v.Value, nil
 	}
 
-	return "", "", at(node, errors.New("say which element to delete: add the field that tells it, such as its name"))
+	return "", "", at(node, errors.New("specify the element to delete: add a field that identifies it, such as its name"))
 }
 
 // isBare tells whether a document has only what identifies it.

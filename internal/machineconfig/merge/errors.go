@@ -165,7 +165,7 @@ func (e *UnknownFieldError) Error() string {
 	case e.Suggestion != "":
 		return fmt.Sprintf("unknown field; did you mean %q?", e.Suggestion)
 	case len(e.Valid) > 0:
-		return "unknown field; the fields here are " + strings.Join(e.Valid, ", ")
+		return "unknown field; valid fields: " + strings.Join(e.Valid, ", ")
 	default:
 		return "unknown field"
 	}

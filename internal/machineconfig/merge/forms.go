@@ -26,7 +26,7 @@ import (
 const (
 	formAddress     = "an IP address such as 10.0.0.1 or 2001:db8::1"
 	formAddressPort = "an IP address and a port, such as 10.0.0.1:51820 or [2001:db8::1]:51820"
-	formPrefix      = "an address and the length of its prefix, such as 10.0.0.0/24 or 2001:db8::/64"
+	formPrefix      = "an address with a prefix length, such as 10.0.0.0/24 or 2001:db8::/64"
 )
 
 // forms say in words what types that read their own text take, each with an example. Types of a few words alone are not here: their
@@ -45,7 +45,7 @@ var forms = map[reflect.Type]string{
 	reflect.TypeFor[block.Size]():                      "a size such as 10GiB or 500MB, or a share of the disk between 0 and 100 percent such as 50%",
 	reflect.TypeFor[v1alpha1.DiskSize]():               "a size such as 10GiB or 500MB",
 	reflect.TypeFor[v1alpha1.InstallDiskSizeMatcher](): `a size such as 100GB, or a comparison such as ">= 100GB"`,
-	reflect.TypeFor[meta.ArgValue]():                   "text or a list of texts",
+	reflect.TypeFor[meta.ArgValue]():                   "a string or a list of strings",
 }
 
 // wrongValue says what a type takes instead of the text of a node.
@@ -54,19 +54,19 @@ func wrongValue(t reflect.Type, text string, err error) error {
 
 	switch {
 	case len(words) > 0 && strings.HasSuffix(text, "(0)"): // a number without a word, as the encoder writes what is not set
-		return fmt.Errorf("a word that is missing: want %s", choice(words))
+		return fmt.Errorf("missing value: want %s", choice(words))
 	case len(words) > 0:
-		return fmt.Errorf("wrong value %q: want %s%s", text, choice(words), meant(words, text))
+		return fmt.Errorf("invalid value %q: want %s%s", text, choice(words), meant(words, text))
 	case t == reflect.TypeFor[network.PortRange]() && isNumber(text):
-		return fmt.Errorf("wrong value %q: a single port is a number: write %s without quotes", text, text)
+		return fmt.Errorf("invalid value %q: a single port is a number: write %s without quotes", text, text)
 	case forms[t] == formPrefix && isAddress(text):
-		return fmt.Errorf("wrong value %q: the length of the prefix is missing: want %s", text, formPrefix)
+		return fmt.Errorf("invalid value %q: the prefix length is missing: want %s", text, formPrefix)
 	case forms[t] != "":
-		return fmt.Errorf("wrong value %q: want %s", text, forms[t])
+		return fmt.Errorf("invalid value %q: want %s", text, forms[t])
 	case t == reflect.TypeFor[cel.Expression]():
-		return fmt.Errorf("is no CEL expression that Talos takes here: %w", err)
+		return fmt.Errorf("is not a valid CEL expression for this field: %w", err)
 	default:
-		return fmt.Errorf("wrong value %q: %w", text, err)
+		return fmt.Errorf("invalid value %q: %w", text, err)
 	}
 }
 
@@ -173,7 +173,7 @@ func isBoolean(word string) bool {
 func meant(words []string, text string) string {
 	switch near := suggest.Nearest(text, words); {
 	case slices.ContainsFunc(words, isBoolean) && (text == "true" || text == "false"):
-		return " (in quotes, which keep a word from being read as true or false)"
+		return " (quoted, so that YAML does not read it as a boolean)"
 	case near != "" && len(words) > 1:
 		return fmt.Sprintf("; did you mean %s?", choice([]string{near}))
 	default:
@@ -182,4 +182,4 @@ func meant(words []string, text string) string {
 }
 
 // errSecretForm is for fields whose values are not shown.
-var errSecretForm = errors.New("the value does not have the form that this field wants")
+var errSecretForm = errors.New("the value has an invalid format")

@@ -61,7 +61,7 @@ func (m *merging) mergeAny(base, patch any) (any, error) {
 	}
 
 	if a, b := shapeOfAny(base), shapeOfAny(patch); a != b {
-		return nil, fmt.Errorf("%s cannot replace %s; if that is meant, delete the old value first", b, a)
+		return nil, fmt.Errorf("%s cannot replace %s; if that is intended, delete the old value first", b, a)
 	}
 
 	switch patch := patch.(type) {

@@ -12,7 +12,7 @@ import (
 // map with as many keys as an object may have; so it is told not to, where this was asked before.
 func CheckKeys(node *yaml.Node) error {
 	if key := DoubledKey(node); key != nil {
-		return at(key, fmt.Errorf("the key %q is there twice; keep one of them", key.Value))
+		return at(key, fmt.Errorf("the key %q appears twice; remove one", key.Value))
 	}
 
 	return nil

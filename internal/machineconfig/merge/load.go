@@ -74,7 +74,7 @@ func readDocument(node *yaml.Node, index int) (*patchDocument, error) {
 
 	if node.Kind == yaml.SequenceNode {
 		return nil, &Error{Index: index, Line: node.Line, Err: errors.New(
-			"a list is no Talos document; JSON patches (RFC 6902) are not supported, write the fields to change as a document")}
+			"a list is not a Talos document; JSON patches (RFC 6902) are not supported, write the fields to change as a document")}
 	}
 
 	if node.Kind != yaml.MappingNode {

@@ -65,7 +65,7 @@ func (d *patchDocument) checkDeletion(del deletion, empty config.Document) error
 	case d.id.Kind == LegacyKind:
 		return errors.New("the legacy document cannot be deleted as a whole; delete fields of it")
 	case named && d.id.Name == "":
-		return fmt.Errorf("name is missing: say which %s to delete", d.id.Kind)
+		return fmt.Errorf("name is missing: specify which %s to delete", d.id.Kind)
 	}
 
 	return nil

@@ -78,11 +78,11 @@ func probeScalar(node *yaml.Node, p *plan, secrets *secretNode) error {
 	case p.custom && node.Kind != yaml.ScalarNode && forms[p.typ] != "":
 		return at(node, fmt.Errorf("want %s, found %s", forms[p.typ], found(node)))
 	case !p.custom && node.ShortTag() == "!!str" && decodesPlain(node, p.typ):
-		return at(node, fmt.Errorf("want %s, found text: write it without quotes", wanted(p.typ)))
+		return at(node, fmt.Errorf("want %s, found a string: write it without quotes", wanted(p.typ)))
 	case !p.custom && node.ShortTag() == "!!timestamp":
 		return at(node, fmt.Errorf("want %s, found a date: write it in quotation marks", wanted(p.typ)))
 	case !p.custom || node.Kind != yaml.ScalarNode:
-		return at(node, fmt.Errorf("want %s, found %s that is not", wanted(p.typ), found(node)))
+		return at(node, fmt.Errorf("want %s, found %s that is invalid here", wanted(p.typ), found(node)))
 	case p.typ == urlType || p.typ == endpointType:
 		// Not quoted: a URL may hold a password.
 		return at(node, errors.New("want a URL such as https://host:port/path"))

@@ -16,7 +16,7 @@ import (
 // deletion is not taken for one whose target is gone already.
 func checkPath(p *plan, tokens []string, identity func(string) bool) error {
 	if len(tokens) > 0 && identity(tokens[0]) {
-		return under(tokens[0], errors.New("what identifies the document cannot be deleted; delete the document"))
+		return under(tokens[0], errors.New("a field that identifies the document cannot be deleted; delete the document"))
 	}
 
 	return checkTokens(p, tokens)
@@ -42,7 +42,7 @@ func checkTokens(p *plan, tokens []string) error {
 	case shapeMap, shapeList:
 		return under(tokens[0], checkTokens(p.elem, tokens[1:]))
 	default:
-		return under(tokens[0], errors.New("the path leads into a plain value"))
+		return under(tokens[0], errors.New("the path continues below a scalar"))
 	}
 }
 

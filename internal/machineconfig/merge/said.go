@@ -70,7 +70,7 @@ func (r *reader) enter(node *yaml.Node) (*yaml.Node, error) {
 	r.nodes++
 
 	if r.nodes > maxNodes || r.depth > maxDepth {
-		return nil, at(node, errors.New("the document is nested too deeply, or its aliases expand to too much"))
+		return nil, at(node, errors.New("the document is nested too deeply, or too large once aliases are expanded"))
 	}
 
 	return node, nil
@@ -139,7 +139,7 @@ func (r *reader) pairs(node *yaml.Node, visit func(key, value *yaml.Node) error)
 		}
 
 		if _, twice := seen[key.Value]; twice {
-			return under(key.Value, at(key, fmt.Errorf("the key %q is there twice; keep one of them", key.Value)))
+			return under(key.Value, at(key, fmt.Errorf("the key %q appears twice; remove one", key.Value)))
 		}
 
 		seen[key.Value] = struct{}{}
@@ -232,7 +232,7 @@ func (r *reader) readMap(node *yaml.Node, p *plan) (*said, error) {
 
 		if ks == nil {
 			if p.elem.shape == shapePointer {
-				return at(value, errors.New("null is no value here; to remove the entry use $patch: delete"))
+				return at(value, errors.New("null is not allowed here; to remove the entry use $patch: delete"))
 			}
 
 			ks = everything
@@ -257,7 +257,7 @@ func (r *reader) readList(node *yaml.Node, p *plan) (*said, error) {
 		is, err := r.read(item, p.elem)
 		if err == nil && is == nil {
 			if p.elem.shape == shapePointer || p.elem.shape == shapeStruct {
-				err = at(item, errors.New("null is no element of this list; remove it"))
+				err = at(item, errors.New("null is not allowed in this list; remove it"))
 			}
 
 			is = everything

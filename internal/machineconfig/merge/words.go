@@ -88,7 +88,7 @@ func unknownField(p *plan, name string) error {
 
 // unknownKind names the kind that may have been meant.
 func unknownKind(kind string) error {
-	const message = "unknown kind: this version of Ichor knows no such Talos document"
+	const message = "unknown kind: this version of Ichor does not support this Talos document"
 
 	kinds := slices.DeleteFunc(version.Kinds(), func(kind string) bool { return kind == v1alpha1.Version })
 	if near := suggest.Nearest(kind, kinds); near != "" {

@@ -19,15 +19,15 @@ import (
 )
 
 // component is a program that Talos runs, with the flags of it that are not for users. Machinery lets a config set them; Talos then
-// refuses to start the program, or the flags put other certificates, keys and data in the place of the cluster's own, or they go
-// around a field that Talos refuses in the program's configuration file.
+// rejects to start the program, or the flags put other certificates, keys and data in the place of the cluster's own, or they go
+// around a field that Talos rejects in the program's configuration file.
 type component struct {
 	flags []string
 
 	// usual are the values that Talos sets some of them to: written out, they change nothing.
 	usual map[string]string
 
-	// legacyFlags are more of them, which machinery itself refuses in a document of their own.
+	// legacyFlags are more of them, which machinery itself rejects in a document of their own.
 	legacyFlags []string
 
 	// cluster are the flags whose values come from the Cluster, with the field there.
@@ -55,7 +55,7 @@ const (
 // kernelDefaultsFlag is what Talos sets but in a container, where it cannot set the kernel's parameters that the kubelet then asks for.
 const kernelDefaultsFlag = "protect-kernel-defaults"
 
-var errOwnFlag = errors.New("set by Talos itself, and another value would cut the machine off or open it: remove it")
+var errOwnFlag = errors.New("is managed by Talos, and changing it can disconnect or expose the machine: remove it")
 
 // secretFlag matches those managed flags that replace or redirect the cluster's certificates, keys or stored Secrets.
 var secretFlag = regexp.MustCompile(`(cert|key|ca)-?file$|-(key|certificate|cert-auth)$|config(-file|-dir)?$|auto-tls$|^(cert-dir|data-dir|wal-dir|master|etcd-servers.*)$`)
@@ -105,7 +105,7 @@ func (a arguments) finding(flag string, err error) Finding {
 	return Finding{Document: a.document, Field: a.pointer + merge.EscapePointer(flag), Err: err}
 }
 
-// isUsual tells a flag of Talos' own with the value that Talos gives it.
+// isUsual recognizes a flag of Talos' own with the value that Talos gives it.
 func (a arguments) isUsual(flag string) bool {
 	usual, ok := a.usual[flag]
 
@@ -172,10 +172,10 @@ func isLoopback(text string) bool {
 	return err == nil && address.IsLoopback()
 }
 
-// openServer refuses what lets everybody who has logged in, or everybody at all, do anything with the cluster, or nobody in.
+// openServer rejects what lets everybody who has logged in, or everybody at all, do anything with the cluster, or nobody in.
 func openServer(flag string, values []string) error {
 	if flag == "bind-address" && slices.ContainsFunc(values, isLoopback) {
-		return errors.New("leaves the API server to its own machine: no kubelet, no other machine and no load balancer would reach it: remove it")
+		return errors.New("binds the API server to loopback, where kubelets, other machines and load balancers cannot reach it: remove it")
 	}
 
 	if flag != "authorization-mode" {
@@ -185,7 +185,7 @@ func openServer(flag string, values []string) error {
 	for _, value := range values {
 		for mode := range strings.SplitSeq(value, ",") {
 			if mode = strings.TrimSpace(mode); strings.HasPrefix(mode, "Always") {
-				return fmt.Errorf("has the mode %s, which asks nobody: use Node, RBAC and Webhook", mode)
+				return fmt.Errorf("has the mode %s, which bypasses authorization checks: use Node, RBAC and Webhook", mode)
 			}
 		}
 	}
@@ -207,7 +207,7 @@ func (m *Machine) serverArgs(documents []config.Document) []Finding {
 
 	for _, each := range argumentsOf(documents) {
 		if _, set := each.args[tlsOfServer]; set && each.known == apiServerKnown {
-			findings = append(findings, each.finding(tlsOfServer, errors.New("set by Talos itself from 1.14 on, and there would be no API server with it in the config: remove it")))
+			findings = append(findings, each.finding(tlsOfServer, errors.New("is managed by Talos since 1.14, and setting it stops Talos from configuring the API server: remove it")))
 		}
 	}
 
@@ -215,7 +215,7 @@ func (m *Machine) serverArgs(documents []config.Document) []Finding {
 }
 
 // anonymousRequests finds an API server of the legacy document that takes requests without a login. Up to config contract v1.13 a health
-// check from outside has no other way; who they are may do what RBAC says. Machinery refuses the flag in a document of its own.
+// check from outside has no other way; who they are may do what RBAC says. Machinery rejects the flag in a document of its own.
 func anonymousRequests(patch *merge.Patch) []Finding {
 	const flag = "anonymous-auth"
 
@@ -249,21 +249,21 @@ func misspelledFlag(flag string) error {
 	}
 
 	if strings.Contains(flag, "=") {
-		return errors.New("has the value in the name of the flag: write the name as the key and the value as its value")
+		return errors.New("has a value in the flag name: write it as name: value")
 	}
 
 	right := canonicalFlag(flag)
 	if !flagName.MatchString(right) {
-		return errors.New("is no name of a flag: write it in lower case letters, digits and dashes, without dashes before it")
+		return errors.New("is not a valid flag name: use lowercase letters, digits and dashes, without leading dashes")
 	}
 
-	return fmt.Errorf("is not how the flag is spelt: write %s, in lower case, with dashes between its words and none before it", right)
+	return fmt.Errorf("is misspelled: write %s, in lowercase, with dashes between words and no leading dashes", right)
 }
 
 // labelFlag is the kubelet's flag for labels of its own Node.
 const labelFlag = "node-labels"
 
-// labelFlags finds labels that the kubelet refuses to start with. Labels that are written as such are refused to a worker alone.
+// labelFlags finds labels that the kubelet rejects to start with. Labels that are written as such are rejected to a worker alone.
 func labelFlags(documents []config.Document) []Finding {
 	var findings []Finding
 

@@ -46,7 +46,7 @@ func (m *Machine) fromCluster(documents []config.Document) []Finding {
 }
 
 func fromClusterError(field string) error {
-	return as(ClusterNetwork, fmt.Errorf("comes from %s of the Cluster: set it there, and leave it out here", field))
+	return as(ClusterNetwork, fmt.Errorf("comes from %s of the Cluster: set it there and remove it here", field))
 }
 
 // networkSetting is what the Cluster says of its networks, as a document has it.
@@ -160,9 +160,9 @@ func legacyImages(documents []config.Document) []programImage {
 	return all
 }
 
-var errImage = errors.New("is no name of an image, and the program would not start: write it as registry.example.com/folder/name:tag")
+var errImage = errors.New("is not a valid image reference, so the component would not start: write it as registry.example.com/folder/name:tag")
 
-// otherVersion tells an image that is none, or of another Kubernetes than the Machine's. A tag that is no version is its owner's business.
+// otherVersion recognizes an image that is none, or of another Kubernetes than the Machine's. A tag that is no version is its owner's business.
 func (m *Machine) otherVersion(each programImage) error {
 	if each.image == "" {
 		return nil
@@ -177,7 +177,7 @@ func (m *Machine) otherVersion(each programImage) error {
 		return nil //nolint:nilerr // the machine's own version is checked before
 	}
 
-	return as(KubernetesVersion, fmt.Errorf("is of Kubernetes %s, and the Machine says %s (spec.version): leave image out, or use the tag of that version",
+	return as(KubernetesVersion, fmt.Errorf("has Kubernetes version %s, but the Machine specifies %s (spec.version): remove image, or use the tag of that version",
 		pinned, m.KubernetesVersion))
 }
 

@@ -38,7 +38,7 @@ type mistake struct {
 // podSecurity is the name of the one admission plugin whose config is checked: the only one that Talos configures itself.
 const podSecurity = "PodSecurity"
 
-// wrongEmbedded finds embedded configs that the programs they are for refuse. What the base has is left alone: it is Talos' own.
+// wrongEmbedded finds embedded configs that the programs they are for reject. What the base has is left alone: it is Talos' own.
 func (m *Machine) wrongEmbedded(documents []config.Document) []Finding {
 	present := embeddedIn(documents)
 	if len(present) == 0 {
@@ -140,7 +140,7 @@ func addLegacy(document *v1alpha1.Config, kubelet func(map[string]any) []mistake
 func decodeEmbedded[T any](object map[string]any) (*T, []mistake) {
 	data, err := json.Marshal(object)
 	if err != nil {
-		return nil, []mistake{{err: errors.New("has a map whose keys are no text")}}
+		return nil, []mistake{{err: errors.New("has a map with non-string keys")}}
 	}
 
 	into := new(T)
@@ -153,7 +153,7 @@ func decodeEmbedded[T any](object map[string]any) (*T, []mistake) {
 	var mistakes []mistake
 
 	for _, each := range unknown {
-		wrong := mistake{err: errors.New("is not known, and would be refused or ignored: correct or remove it")}
+		wrong := mistake{err: errors.New("is an unknown field and would be rejected or ignored: correct or remove it")}
 
 		if at, ok := each.(kjson.FieldError); ok { //nolint:errorlint // the list's own elements, as its documentation says
 			wrong.field = merge.FieldPointer(at.FieldPath())
@@ -170,7 +170,7 @@ func wrongType(data []byte, into any, err error) mistake {
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](json.Unmarshal(data, into)); ok {
 		kind, _, _ := strings.Cut(mismatch.Value, " ")
 
-		return mistake{err: fmt.Errorf("%s takes %s and not a value of type %s", mismatch.Field, typeWords(mismatch.Type), kind)}
+		return mistake{err: fmt.Errorf("%s must be %s, not a value of type %s", mismatch.Field, typeWords(mismatch.Type), kind)}
 	}
 
 	return mistake{err: fmt.Errorf("has a value that cannot be read: %w", err)}
@@ -181,7 +181,7 @@ func typeWords(t reflect.Type) string {
 	case reflect.Bool:
 		return "true or false"
 	case reflect.String:
-		return "a text (in quotation marks if it looks like a number)"
+		return "a string (quoted if it looks like a number)"
 	case reflect.Slice, reflect.Array:
 		return "a list"
 	case reflect.Map, reflect.Struct:

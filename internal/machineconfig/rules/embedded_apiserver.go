@@ -59,7 +59,7 @@ func checkKind(object map[string]any, kind string, apiVersions ...string) []mist
 	return mistakes
 }
 
-// checkAuditPolicy checks what Talos, which refuses unknown fields, and the API server check at their start.
+// checkAuditPolicy checks what Talos, which rejects unknown fields, and the API server check at their start.
 func checkAuditPolicy(object map[string]any) []mistake {
 	mistakes := checkKind(object, "Policy", auditv1.SchemeGroupVersion.String())
 
@@ -111,7 +111,7 @@ func authenticationCheck(documents []config.Document) func(map[string]any) []mis
 		}
 
 		if anonymous := configuration.Anonymous; anonymous != nil && anonymous.Enabled && len(anonymous.Conditions) == 0 {
-			mistakes = append(mistakes, mistake{"/anonymous", as(AnonymousAuth, errors.New("lets requests without a login in on every path: name single paths, such as "+
+			mistakes = append(mistakes, mistake{"/anonymous", as(AnonymousAuth, errors.New("allows unauthenticated requests on every path: list individual paths, such as "+
 				"conditions: [{path: /livez}], or set enabled to false"))})
 		}
 
@@ -156,7 +156,7 @@ func checkAuthorizerWebhook(object map[string]any) []mistake {
 	}
 
 	if webhook.ConnectionInfo.Type == apiserver.AuthorizationWebhookConnectionInfoTypeInCluster {
-		mistakes = append(mistakes, mistake{"/connectionInfo/type", errors.New("is InClusterConfig, which an API server does not take for its own requests: " +
+		mistakes = append(mistakes, mistake{"/connectionInfo/type", errors.New("is InClusterConfig, which the API server cannot use for its own requests: " +
 			"use KubeConfigFile, and set kubeConfigFile to a file on the machine")})
 	}
 
@@ -195,14 +195,14 @@ func doubleAuthorizers(documents []config.Document) []Finding {
 		if first, double := seen[kind]; double && kind != string(apiserver.TypeWebhook) {
 			findings = append(findings, Finding{
 				Document: document, Field: pointer + "/type",
-				Err: fmt.Errorf("an authorizer of type %s is there already, named %s, and the API server takes one: remove this one", kind, first),
+				Err: fmt.Errorf("an authorizer of type %s already exists, named %s, and the API server accepts only one: remove this one", kind, first),
 			})
 		}
 
 		seen[kind] = name
 
 		if faults := validation.IsDNS1123Subdomain(name); name != "" && len(faults) > 0 {
-			findings = append(findings, Finding{Document: document, Field: pointer + "/name", Err: errors.New("the API server takes only names of lower case letters, digits, '-' and '.'")})
+			findings = append(findings, Finding{Document: document, Field: pointer + "/name", Err: errors.New("the name may contain only lowercase letters, digits, '-' and '.'")})
 		}
 	}
 

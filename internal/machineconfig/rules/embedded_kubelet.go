@@ -23,7 +23,7 @@ import (
 )
 
 // kubeletRules are what the kubelet checks at its start, of what can be known without the machine. No library of Kubernetes has them.
-// The fields that Talos sets itself are machinery's to refuse.
+// The fields that Talos sets itself are machinery's to reject.
 var kubeletRules = []func(*kubeletv1beta1.KubeletConfiguration) []mistake{
 	kubeletPolicies, kubeletRanges, kubeletImages, kubeletEviction, kubeletReservations, kubeletDurations, kubeletNames, kubeletTaints,
 }
@@ -41,7 +41,7 @@ var kubeletFlagRules = []struct {
 	{kubeletCgroups, []string{"cgroups-per-qos", "enforce-node-allocatable"}},
 }
 
-// kubeletCheck looks at the config of the kubelet beside its flags.
+// kubeletCheck checks the config of the kubelet beside its flags.
 func kubeletCheck(documents []config.Document) func(map[string]any) []mistake {
 	return func(object map[string]any) []mistake {
 		configuration, mistakes := decodeEmbedded[kubeletv1beta1.KubeletConfiguration](object)
@@ -65,7 +65,7 @@ func kubeletCheck(documents []config.Document) func(map[string]any) []mistake {
 	}
 }
 
-// kubeletFlags tells the flags that the config gives to the kubelet, in either layout.
+// kubeletFlags recognizes the flags that the config gives to the kubelet, in either layout.
 func kubeletFlags(documents []config.Document) func(string) bool {
 	set := map[string]bool{}
 
@@ -238,7 +238,7 @@ func kubeletEviction(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return mistakes
 }
 
-// thresholdFault looks at a threshold: "500Mi" or "10%".
+// thresholdFault checks a threshold: "500Mi" or "10%".
 func thresholdFault(value string) error {
 	if number, ok := strings.CutSuffix(value, "%"); ok {
 		if percent, err := strconv.ParseFloat(number, 32); err != nil || percent < 0 || percent > 100 {
@@ -255,7 +255,7 @@ func thresholdFault(value string) error {
 	return nil
 }
 
-// reclaimFault looks at how much is to be reclaimed at least, which may be nothing.
+// reclaimFault checks how much is to be reclaimed at least, which may be nothing.
 func reclaimFault(value string) error {
 	if quantity, err := resource.ParseQuantity(value); err == nil && quantity.IsZero() {
 		return nil
@@ -302,7 +302,7 @@ func kubeletReservations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 		}
 
 		if c.SystemReservedCgroup != "" || c.KubeReservedCgroup != "" {
-			mistakes = append(mistakes, mistake{"/reservedSystemCPUs", errors.New("does not go with systemReservedCgroup or kubeReservedCgroup")})
+			mistakes = append(mistakes, mistake{"/reservedSystemCPUs", errors.New("cannot be combined with systemReservedCgroup or kubeReservedCgroup")})
 		}
 	}
 
@@ -311,7 +311,7 @@ func kubeletReservations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return append(mistakes, enforcement(c)...)
 }
 
-// enforcement looks at which limits of the cgroups the kubelet is to keep.
+// enforcement checks which limits of the cgroups the kubelet is to keep.
 func enforcement(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 
@@ -330,9 +330,9 @@ func enforcement(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 		case !known:
 			mistakes = append(mistakes, mistake{at, fmt.Errorf("is %q: set one of %s", value, strings.Join(slices.Sorted(maps.Keys(needs)), ", "))})
 		case slices.Contains(c.EnforceNodeAllocatable[:i], value):
-			mistakes = append(mistakes, mistake{at, errors.New("is in the list already")})
+			mistakes = append(mistakes, mistake{at, errors.New("is a duplicate")})
 		case value == "none" && len(c.EnforceNodeAllocatable) > 1:
-			mistakes = append(mistakes, mistake{at, errors.New("none stands alone")})
+			mistakes = append(mistakes, mistake{at, errors.New("none must be the only entry")})
 		case need != "" && !set[need]:
 			mistakes = append(mistakes, mistake{at, fmt.Errorf("needs %s, and the kubelet does not start without it", need)})
 		}
@@ -350,11 +350,11 @@ func kubeletTaints(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 		at := fmt.Sprintf("/registerWithTaints/%d", i)
 
 		if faults := validation.IsQualifiedName(taint.Key); len(faults) > 0 {
-			mistakes = append(mistakes, mistake{at + "/key", fmt.Errorf("is no key of a taint: %s", strings.Join(faults, ", "))})
+			mistakes = append(mistakes, mistake{at + "/key", fmt.Errorf("is not a valid taint key: %s", strings.Join(faults, ", "))})
 		}
 
 		if faults := validation.IsValidLabelValue(taint.Value); len(faults) > 0 {
-			mistakes = append(mistakes, mistake{at + "/value", fmt.Errorf("is no value of a taint: %s", strings.Join(faults, ", "))})
+			mistakes = append(mistakes, mistake{at + "/value", fmt.Errorf("is not a valid taint value: %s", strings.Join(faults, ", "))})
 		}
 
 		if !slices.Contains(effects, string(taint.Effect)) {

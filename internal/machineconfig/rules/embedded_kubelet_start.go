@@ -19,7 +19,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// kubeletShutdown looks at how pods end when the machine stops. Talos sets both periods where the config does not, so that one alone may not
+// kubeletShutdown checks how pods end when the machine stops. Talos sets both periods where the config does not, so that one alone may not
 // go with Talos' other.
 func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) bool) []mistake {
 	const wholeField, criticalField = "shutdownGracePeriod", "shutdownGracePeriodCriticalPods"
@@ -33,7 +33,7 @@ func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) 
 		period time.Duration
 	}{{wholeField, whole}, {criticalField, critical}} {
 		if each.period != 0 && each.period < time.Second {
-			mistakes = append(mistakes, mistake{"/" + each.field, errors.New("must be 0s, or 1s and more")})
+			mistakes = append(mistakes, mistake{"/" + each.field, errors.New("must be 0s, or at least 1s")})
 		}
 	}
 
@@ -56,19 +56,19 @@ func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) 
 		}
 
 		mistakes = append(mistakes, mistake{"/" + field, fmt.Errorf(
-			"%s, which is %s, must not be longer than %s, which is %s and of which it is a part: set both (Talos' own are %s and %s)", criticalField, critical,
+			"%s, which is %s, must not be longer than %s, which is %s and includes it: set both (the Talos defaults are %s and %s)", criticalField, critical,
 			wholeField, whole, constants.KubeletShutdownGracePeriodCriticalPods, constants.KubeletShutdownGracePeriod)})
 	}
 
 	if len(c.ShutdownGracePeriodByPodPriority) > 0 && (whole > 0 || critical > 0) {
 		mistakes = append(mistakes, mistake{"/shutdownGracePeriodByPodPriority", fmt.Errorf(
-			"does not go with %s and %s, which Talos sets unless they are there: set both to 0s", wholeField, criticalField)})
+			"cannot be combined with %s and %s, which Talos sets by default: set both to 0s", wholeField, criticalField)})
 	}
 
 	return mistakes
 }
 
-// kubeletDurations looks at times and shares that the kubelet bounds.
+// kubeletDurations checks times and shares that the kubelet bounds.
 func kubeletDurations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 
@@ -106,7 +106,7 @@ func kubeletDurations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return mistakes
 }
 
-// kubeletNames looks at addresses, paths and names that the kubelet reads at its start.
+// kubeletNames checks addresses, paths and names that the kubelet reads at its start.
 func kubeletNames(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 
@@ -123,20 +123,20 @@ func kubeletNames(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	}
 
 	if dir := c.PodLogsDir; dir != "" && (!path.IsAbs(dir) || path.Clean(dir) != dir) {
-		mistakes = append(mistakes, mistake{"/podLogsDir", errors.New("must be a whole path without // and .., such as /var/log/pods")})
+		mistakes = append(mistakes, mistake{"/podLogsDir", errors.New("must be an absolute path without // and .., such as /var/log/pods")})
 	}
 
 	for i, name := range c.TLSCipherSuites {
 		if !isCipher(name) {
 			mistakes = append(mistakes, mistake{fmt.Sprintf("/tlsCipherSuites/%d", i), fmt.Errorf(
-				"is %q, which no program knows: use names such as TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", name)})
+				"is %q, which is not a known cipher suite: use names such as TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", name)})
 		}
 	}
 
 	for i, name := range c.AllowedUnsafeSysctls {
 		if !isNamespaced(name) {
 			mistakes = append(mistakes, mistake{fmt.Sprintf("/allowedUnsafeSysctls/%d", i), fmt.Errorf(
-				"is %q, which no pod has for itself, and the kubelet does not start: allowed are net.*, fs.mqueue.*, kernel.sem, kernel.shm* and kernel.msg*", name)})
+				"is %q, which is not namespaced, so the kubelet would not start: use net.*, fs.mqueue.*, kernel.sem, kernel.shm* and kernel.msg*", name)})
 		}
 	}
 
@@ -145,7 +145,7 @@ func kubeletNames(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return mistakes
 }
 
-// isNamespaced tells a parameter of the kernel, or a pattern of such, that each pod has for itself.
+// isNamespaced recognizes a parameter of the kernel, or a pattern of such, that each pod has for itself.
 func isNamespaced(name string) bool {
 	prefix, rest, pattern := strings.Cut(strings.ReplaceAll(name, "/", "."), "*")
 
@@ -176,14 +176,14 @@ func isCipher(name string) bool {
 	return slices.Contains(oldCiphers, name) || slices.ContainsFunc(tls.CipherSuites(), is) || slices.ContainsFunc(tls.InsecureCipherSuites(), is)
 }
 
-// kubeletManagers looks at what the managers of CPUs and memory ask for before they start.
+// kubeletManagers checks what the managers of CPUs and memory ask for before they start.
 func kubeletManagers(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 
 	switch {
 	case c.CPUManagerPolicy == "static" && !reservesCPU(c):
 		mistakes = append(mistakes, mistake{"/cpuManagerPolicy", errors.New(
-			"is static, which needs CPU that is reserved: set cpu in kubeReserved or systemReserved, or reservedSystemCPUs")})
+			"is static, which requires reserved CPU: set cpu in kubeReserved or systemReserved, or reservedSystemCPUs")})
 	case (c.CPUManagerPolicy == "" || c.CPUManagerPolicy == "none") && len(c.CPUManagerPolicyOptions) > 0:
 		mistakes = append(mistakes, mistake{"/cpuManagerPolicyOptions", errors.New("needs cpuManagerPolicy static, and the kubelet does not start without it")})
 	}
@@ -191,12 +191,12 @@ func kubeletManagers(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return append(mistakes, reservedMemory(c)...)
 }
 
-// kubeletCgroups looks at which cgroups the kubelet makes, and which limits of them it keeps.
+// kubeletCgroups checks which cgroups the kubelet makes, and which limits of them it keeps.
 func kubeletCgroups(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 
 	if !ptr.Deref(c.CgroupsPerQOS, true) && !slices.Equal(c.EnforceNodeAllocatable, []string{"none"}) && (c.EnforceNodeAllocatable == nil || len(c.EnforceNodeAllocatable) > 0) {
-		mistakes = append(mistakes, mistake{"/cgroupsPerQOS", errors.New("may be false with enforceNodeAllocatable: [none] alone")})
+		mistakes = append(mistakes, mistake{"/cgroupsPerQOS", errors.New("can be false only with enforceNodeAllocatable: [none]")})
 	}
 
 	for _, sort := range []string{"system-reserved", "kube-reserved"} {
@@ -208,7 +208,7 @@ func kubeletCgroups(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return mistakes
 }
 
-// reservesCPU says whether any CPU is kept from pods. Talos keeps some in systemReserved unless the config sets anything there.
+// reservesCPU reports whether any CPU is kept from pods. Talos keeps some in systemReserved unless the config sets anything there.
 func reservesCPU(c *kubeletv1beta1.KubeletConfiguration) bool {
 	if c.ReservedSystemCPUs != "" || len(c.SystemReserved) == 0 {
 		return true
@@ -222,7 +222,7 @@ func reservesCPU(c *kubeletv1beta1.KubeletConfiguration) bool {
 	})
 }
 
-// reservedMemory looks at the memory that is reserved on NUMA nodes, which must be as much as is reserved in all.
+// reservedMemory checks the memory that is reserved on NUMA nodes, which must be as much as is reserved in all.
 func reservedMemory(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	const field = "/reservedMemory"
 
@@ -247,7 +247,7 @@ func reservedMemory(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 			case name != corev1.ResourceMemory && !strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix):
 				mistakes = append(mistakes, mistake{at, errors.New("cannot be reserved: use memory or hugepages-<size>")})
 			case limit.Sign() <= 0:
-				mistakes = append(mistakes, mistake{at, errors.New("must be more than nothing")})
+				mistakes = append(mistakes, mistake{at, errors.New("must be greater than zero")})
 			case seen[key]:
 				mistakes = append(mistakes, mistake{at, fmt.Errorf("is reserved on NUMA node %d already", reserved.NumaNode)})
 			}

@@ -48,7 +48,7 @@ func checkCredentialProvider(at string, provider kubeletv1.CredentialProvider) [
 	var mistakes []mistake
 
 	if name := provider.Name; name == "" || name == "." || name == ".." || strings.ContainsAny(name, "/ ") {
-		mistakes = append(mistakes, mistake{at + "/name", errors.New("must be the file name of the provider's program")})
+		mistakes = append(mistakes, mistake{at + "/name", errors.New("must be the file name of the provider binary")})
 	}
 
 	if !slices.Contains([]string{group + "v1", group + "v1beta1", group + "v1alpha1"}, provider.APIVersion) {

@@ -42,7 +42,7 @@ func checkScheduler(object map[string]any) []mistake {
 		}
 
 		if extender.PrioritizeVerb != "" && extender.Weight <= 0 {
-			mistakes = append(mistakes, mistake{fmt.Sprintf("/extenders/%d/weight", i), errors.New("must be 1 or more beside prioritizeVerb")})
+			mistakes = append(mistakes, mistake{fmt.Sprintf("/extenders/%d/weight", i), errors.New("must be 1 or more when prioritizeVerb is set")})
 		}
 	}
 
@@ -85,7 +85,7 @@ func leaderElection(election componentbasev1alpha1.LeaderElectionConfiguration) 
 
 	switch {
 	case lease < 0 || renew < 0 || retry < 0:
-		return []mistake{{"/leaderElection", errors.New("has a time below zero")}}
+		return []mistake{{"/leaderElection", errors.New("has a negative duration")}}
 	case lease != 0 && renew != 0 && renew >= lease:
 		return []mistake{{"/leaderElection/renewDeadline", fmt.Errorf("must be shorter than leaseDuration, which is %s", lease)}}
 	case renew != 0 && retry != 0 && retry >= renew:
@@ -136,7 +136,7 @@ func cidr(field, text string) []mistake {
 		return nil
 	}
 
-	return []mistake{{field, errors.New("is no network: write it as 10.244.0.0/16")}}
+	return []mistake{{field, errors.New("is not a valid CIDR: write it as 10.244.0.0/16")}}
 }
 
 func listenAddress(field, text string) []mistake {

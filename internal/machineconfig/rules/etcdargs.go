@@ -13,10 +13,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-var errAdvertised = errors.New("would have every member of the patch advertise the same address, and the members lose each other: " +
+var errAdvertised = errors.New("would make every etcd member with this patch advertise the same address, so they could not reach each other: " +
 	"choose among each machine's own addresses with cluster.etcd.advertisedSubnets")
 
-// endangersEtcd refuses what loses data that etcd has confirmed, lets a change of its members break quorum, or keeps etcd from starting on
+// endangersEtcd rejects what loses data that etcd has confirmed, lets a change of its members break quorum, or keeps etcd from starting on
 // every Talos.
 func endangersEtcd(flag string, values []string) error {
 	is := func(value string) bool { return slices.Contains(values, value) }
@@ -28,15 +28,15 @@ func endangersEtcd(flag string, values []string) error {
 	switch flag {
 	case "unsafe-no-fsync":
 		if !is("false") {
-			return as(RiskyFlag, errors.New("loses what etcd has confirmed when a machine stops, and with it the cluster: remove it"))
+			return as(RiskyFlag, errors.New("can lose committed etcd writes, and with them the cluster, when a machine stops: remove it"))
 		}
 	case "strict-reconfig-check":
 		if !is("true") {
-			return as(RiskyFlag, errors.New("lets a change of members break the quorum of etcd: remove it"))
+			return as(RiskyFlag, errors.New("allows membership changes that break etcd quorum: remove it"))
 		}
 	case "pre-vote":
 		if !is("true") {
-			return as(RiskyFlag, errors.New("lets a member that was cut off disturb the others when it is back: remove it"))
+			return as(RiskyFlag, errors.New("allows a partitioned member to disrupt the cluster when it reconnects: remove it"))
 		}
 	case "initial-advertise-peer-urls", "advertise-client-urls":
 		return errAdvertised

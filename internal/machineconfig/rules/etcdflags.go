@@ -49,7 +49,7 @@ func etcdOneOf(words ...string) etcdValue {
 	return etcdValue{"one of " + strings.Join(words, ", "), func(value string) bool { return slices.Contains(words, value) }}
 }
 
-// areOrigins tells a list of origins of requests, or the star that stands for all. etcd reads them as it reads addresses, port and all.
+// areOrigins recognizes a list of origins of requests, or the star that stands for all. etcd reads them as it reads addresses, port and all.
 func areOrigins(value string) bool {
 	return value == "*" || !slices.ContainsFunc(strings.Split(value, ","), isNoOrigin)
 }
@@ -76,7 +76,7 @@ var etcdLogLevels = []string{"debug", "info", "warn", "error", "panic", "fatal"}
 
 func isLevel(value string) bool { return slices.Contains(etcdLogLevels, strings.ToLower(value)) }
 
-// listensOn tells a list of URLs that etcd can listen on: it takes no names.
+// listensOn recognizes a list of URLs that etcd can listen on: it takes no names.
 func listensOn(value string) bool {
 	for each := range strings.SplitSeq(value, ",") {
 		parsed, err := url.Parse(strings.TrimSpace(each))
@@ -184,11 +184,11 @@ var etcdExperimental = []string{
 // laterEtcdFlag says what to do about an experimental flag of etcd 3.6, which etcd 3.7 has no longer, and what it takes.
 func laterEtcdFlag(flag string) (advice string, takes etcdValue, known bool) {
 	if _, gate := etcdGateOf[flag]; gate {
-		return "remove it, since from Talos 1.14 on the feature gates of etcd are for Talos alone to set", etcdBoolean, true
+		return "remove it, because Talos manages etcd's feature gates since 1.14", etcdBoolean, true
 	}
 
 	if name, cut := strings.CutPrefix(flag, experimental); cut && slices.Contains(etcdExperimental, name) {
-		return "write " + name + ", which etcd 3.6 and 3.7 both know", etcdFlags[name], true
+		return "write " + name + ", which etcd 3.6 and 3.7 both support", etcdFlags[name], true
 	}
 
 	return "", etcdValue{}, false
@@ -226,7 +226,7 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 			err = gateTwice(args)
 		// The mode says how the other flag is read.
 		case flag == "auto-compaction-retention" && slices.Contains(args["auto-compaction-mode"], "revision") && slices.ContainsFunc(args[flag], isNoNumber):
-			err = errors.New("is no number, and with the mode revision etcd takes a number of revisions there, or does not start")
+			err = errors.New("must be a number of revisions in revision mode, or etcd would not start")
 		}
 
 		if err != nil {
@@ -252,13 +252,13 @@ func etcdFault(flag string, values []string, running string) error {
 		case !known:
 			return unknownEtcdFlag(flag, running)
 		case running != etcd36:
-			return fmt.Errorf("is no flag of etcd %s any more, which would not start: %s", running, advice)
+			return fmt.Errorf("was removed in etcd %s, which would not start with it: %s", running, advice)
 		}
 	}
 
 	for _, value := range values {
 		if !takes.fits(value) {
-			return fmt.Errorf("is %q, and etcd takes %s there, or does not start", value, takes.words)
+			return fmt.Errorf("is %q, but etcd requires %s, or it would not start", value, takes.words)
 		}
 	}
 
@@ -292,7 +292,7 @@ func EtcdFlags() []string {
 	return names
 }
 
-// EtcdRefuses tells for each flag that users may set whether a value of it is refused.
+// EtcdRefuses tells for each flag that users may set whether a value of it is rejected.
 func EtcdRefuses(value string) map[string]bool {
 	refuses := map[string]bool{}
 	for flag, takes := range etcdFlags {

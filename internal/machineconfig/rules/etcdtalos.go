@@ -34,9 +34,9 @@ var (
 	ownOfNewTalos = []string{"feature-gates", "listen-client-http-urls", "watch-progress-notify-interval"}
 )
 
-var errOwnEtcdFlag = errors.New("set by Talos itself, and etcd would not start with it in the config: remove it")
+var errOwnEtcdFlag = errors.New("is managed by Talos, and etcd would not start with it in the config: remove it")
 
-// ownEtcdFlags are the flags that the machine's Talos sets, of those that not every Talos does. The old ones are refused to all.
+// ownEtcdFlags are the flags that the machine's Talos sets, of those that not every Talos does. The old ones are rejected to all.
 func (m *Machine) ownEtcdFlags() []string {
 	if version.EtcdOf(m.Talos) != etcd37 {
 		return nil
@@ -101,7 +101,7 @@ func (m *Machine) etcdVersion(image string) string {
 	}
 }
 
-// strangeEtcd tells an image with an etcd that does not start with the flags that the machine's Talos gives it.
+// strangeEtcd recognizes an image with an etcd that does not start with the flags that the machine's Talos gives it.
 func (m *Machine) strangeEtcd(image string) error {
 	minor, known := etcdMinor(image)
 
@@ -136,9 +136,9 @@ func goneFlags(documents []config.Document) []Finding {
 
 		switch {
 		case gone:
-			advice = "is no flag of etcd 3.7, which Talos 1.14 runs and which does not start with it: " + advice
+			advice = "was removed in etcd 3.7, so etcd would not start on Talos 1.14: " + advice
 		case slices.Contains(ownOfNewTalos, flag):
-			advice = "set by Talos itself from 1.14 on, and etcd will not start with it in the config: remove it before the upgrade"
+			advice = "is managed by Talos since 1.14, and etcd will not start with it in the config: remove it before the upgrade"
 		default:
 			continue
 		}

@@ -24,7 +24,7 @@ import (
 // ExpressionBudget is how many letters the expressions of a patch may have together, so that the time for many of them is bounded too.
 const ExpressionBudget = 16 * expression.MaxLength
 
-var errManyExpressions = fmt.Errorf("the expressions of the patch have more than %d letters together: make several patches of it", ExpressionBudget)
+var errManyExpressions = fmt.Errorf("the expressions of the patch have more than %d characters in total: split the patch", ExpressionBudget)
 
 // expressionField is a field that holds a CEL expression, with what Talos checks it by.
 type expressionField struct {

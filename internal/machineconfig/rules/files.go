@@ -52,9 +52,9 @@ func foreignFile(name string) error {
 
 	switch canonical := path.IsAbs(name) && path.Clean(name) == name; {
 	case reserved:
-		return as(ClusterSecret, fmt.Errorf("%q is Talos' own: no file can be written below %s", name, owned))
+		return as(ClusterSecret, fmt.Errorf("%q is reserved for Talos: no file can be written below %s", name, owned))
 	case !canonical:
-		return fmt.Errorf("%q is not a whole path: write it from / on, without dots and double slashes", name)
+		return fmt.Errorf("%q is not a clean absolute path: start it with /, without dots and double slashes", name)
 	default:
 		return nil
 	}

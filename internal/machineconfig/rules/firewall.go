@@ -33,8 +33,8 @@ func (m *Machine) closedPorts(documents []config.Document) []Finding {
 	if m.ControlPlane {
 		needed = append(needed,
 			use{uint16(serverPort(documents)), "the API server"}, //nolint:gosec // a port
-			use{constants.TrustdPort, "trustd, by which workers get their certificates"},
-			use{constants.EtcdClientPort, "etcd"}, use{constants.EtcdPeerPort, "etcd's other members"},
+			use{constants.TrustdPort, "trustd, which issues worker certificates"},
+			use{constants.EtcdClientPort, "etcd"}, use{constants.EtcdPeerPort, "etcd peers"},
 		)
 	}
 
@@ -50,7 +50,7 @@ func (m *Machine) closedPorts(documents []config.Document) []Finding {
 		return nil
 	}
 
-	return []Finding{findingf(merge.IDOf(firewall), "/ingress", "blocks, and no NetworkRuleConfig opens the TCP port %s", strings.Join(closed, ", "))}
+	return []Finding{findingf(merge.IDOf(firewall), "/ingress", "blocks traffic, and no NetworkRuleConfig opens TCP port %s", strings.Join(closed, ", "))}
 }
 
 func opens(documents []config.Document, port uint16) bool {

@@ -31,7 +31,7 @@ var hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?(\.
 // IsHost tells what a patch takes for a host, also with a wildcard for its first label: one rule for all objects.
 func IsHost(text string) bool { return isSAN(text) }
 
-// isHost tells a host name or an IP address.
+// isHost recognizes a host name or an IP address.
 func isHost(host string) bool {
 	_, err := netip.ParseAddr(host)
 
@@ -39,13 +39,13 @@ func isHost(host string) bool {
 }
 
 var (
-	errHost    = errors.New("is no host name and no IP address: write it without scheme, port, path and spaces, such as ntp.example.com")
-	errAddress = errors.New("is no IP address: write it as 10.0.0.1 or 2001:db8::1, without port and prefix length")
-	errAlias   = as(IneffectiveValue, errors.New("is no host name, and would break the machine's /etc/hosts: write one name an entry, such as registry.example.com"))
-	errDomain  = as(IneffectiveValue, errors.New("is no domain: write it as example.com"))
-	errSAN     = errors.New("is nothing that a certificate can be for, and the machine would get none: write a host name, *.example.com or an IP address, without scheme and port")
-	errPort    = errors.New("has no host and port: write it as proxy.example.com:3128")
-	errHostKey = as(IneffectiveValue, errors.New("is no host of a registry: write it as images name it, such as docker.io or registry.example.com:5000, without scheme and path"))
+	errHost    = errors.New("is not a hostname or IP address: write it without scheme, port, path and spaces, such as ntp.example.com")
+	errAddress = errors.New("is not an IP address: write it as 10.0.0.1 or 2001:db8::1, without port and prefix length")
+	errAlias   = as(IneffectiveValue, errors.New("is not a valid hostname and would break the machine's /etc/hosts: write one name per entry, such as registry.example.com"))
+	errDomain  = as(IneffectiveValue, errors.New("is not a valid domain: write it as example.com"))
+	errSAN     = errors.New("is not a valid certificate SAN, so the machine would get no certificate: write a host name, *.example.com or an IP address, without scheme and port")
+	errPort    = errors.New("must be a host and port: write it as proxy.example.com:3128")
+	errHostKey = as(IneffectiveValue, errors.New("is not a registry host: write it as it appears in image references, such as docker.io or registry.example.com:5000, without scheme and path"))
 )
 
 // hostValues finds hosts, addresses and ports that are none. Machinery has most of them as plain text.
@@ -99,7 +99,7 @@ func (s *valueChecker) kubernetesHosts(document config.Document) {
 	}
 }
 
-var errNamespace = as(IneffectiveValue, errors.New("is no name of a namespace: lower case letters, digits and '-'"))
+var errNamespace = as(IneffectiveValue, errors.New("is not a valid namespace name: use lowercase letters, digits and '-'"))
 
 func (s *valueChecker) legacyHosts(document *v1alpha1.Config) {
 	machine, cluster := merge.Legacy([]config.Document{document})
@@ -158,10 +158,10 @@ func isIP(text string) bool {
 	return err == nil
 }
 
-// isDomain tells a domain; the root itself turns a search off.
+// isDomain recognizes a domain; the root itself turns a search off.
 func isDomain(text string) bool { return text == "." || hostName.MatchString(text) }
 
-// isTimeSource tells a server, or a clock of the machine, which the legacy document has in the same list.
+// isTimeSource recognizes a server, or a clock of the machine, which the legacy document has in the same list.
 func isTimeSource(text string) bool { return strings.HasPrefix(text, "/dev/") || isHost(text) }
 
 func isSAN(text string) bool { return isHost(strings.TrimPrefix(text, "*.")) }
@@ -187,7 +187,7 @@ func (s *valueChecker) hostPort(rule ID, pointer, text string) {
 
 func (s *valueChecker) port(pointer string, port int) {
 	if port < 1 || port > 65535 {
-		s.add(pointer, fmt.Errorf("is %d, and a port is a number from 1 to 65535", port))
+		s.add(pointer, fmt.Errorf("is %d, but a port must be from 1 to 65535", port))
 	}
 }
 
@@ -198,14 +198,14 @@ func (s *valueChecker) registry(name string) {
 	}
 }
 
-// isRegistry tells the host of a registry, with a port if it has one, or the star that stands for all.
+// isRegistry recognizes the host of a registry, with a port if it has one, or the star that stands for all.
 func isRegistry(name string) bool {
 	host, _, _ := strings.Cut(name, ":")
 
 	return name == "*" || !strings.ContainsAny(name, "/@ ") && (isHost(strings.Trim(host, "[]")) || strings.HasPrefix(name, "["))
 }
 
-// legacyServices looks at the registries and at where logs go: a mirror that is no URL is never asked, and a log without a port never sent.
+// legacyServices checks the registries and at where logs go: a mirror that is no URL is never asked, and a log without a port never sent.
 func (s *valueChecker) legacyServices(machine *v1alpha1.MachineConfig) {
 	hosts := func(pointer string, names []string) {
 		for _, name := range names {
@@ -240,7 +240,7 @@ func (s *valueChecker) legacyServices(machine *v1alpha1.MachineConfig) {
 	}
 }
 
-var errWebURL = errors.New("is no URL of a registry, and would never be asked: write it with its scheme, https:// or http://, such as https://mirror.example.com:5000")
+var errWebURL = errors.New("is not a registry URL and would never be used: write it with its scheme, https:// or http://, such as https://mirror.example.com:5000")
 
 func isWebURL(text string) bool {
 	parsed, err := url.Parse(text)

@@ -13,7 +13,7 @@ import (
 )
 
 // flagTypos finds flags of Kubernetes' programs that are probably misspelled: not known, and hardly different from one that is. The programs do
-// not start with a flag that they do not have. Each release of Kubernetes has others, so that what is not known is not refused.
+// not start with a flag that they do not have. Each release of Kubernetes has others, so that what is not known is not rejected.
 func flagTypos(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -31,7 +31,7 @@ func flagTypos(documents []config.Document) []Finding {
 
 			if near := suggest.Nearest(flag, known); near != "" {
 				findings = append(findings, findingf(each.document, each.pointer+flag,
-					"is no flag of the program that is known (Kubernetes 1.36), and with one that it does not have it would not start: did you mean %s?",
+					"is not a known flag in Kubernetes 1.36, and an unknown flag stops the component from starting: did you mean %s?",
 					near))
 			}
 		}

@@ -24,13 +24,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// moved is a setting that the legacy document had and that a newer config format has in a document of its own. Talos refuses
+// moved is a setting that the legacy document had and that a newer config format has in a document of its own. Talos rejects
 // both in one config, in words that do not say where the setting goes.
 type moved struct {
 	// pointer of the setting in the legacy document.
 	pointer string
 
-	// kind of the document that Talos does not want beside it, with its name where only that one is refused.
+	// kind of the document that Talos does not want beside it, with its name where only that one is rejected.
 	kind string
 
 	// since is the minor of the first contract with the setting in the document.
@@ -40,13 +40,13 @@ type moved struct {
 	write string
 }
 
-// movedSettings are the settings that Talos refuses in two places at once, from the rules of machinery's V1Alpha1ConflictValidate. A
+// movedSettings are the settings that Talos rejects in two places at once, from the rules of machinery's V1Alpha1ConflictValidate. A
 // row whose pointer is above that of another row speaks only when no deeper one does. The kinds that no patch may touch
-// are left out: they are refused before.
+// are left out: they are rejected before.
 var movedSettings = []moved{
 	{"/machine/install", runtime.UnattendedInstallConfigKind, 14, "spec.install of the TalosConfig, or UnattendedInstallConfig (installer, provisioning)"},
 
-	{"/machine/kubelet", k8s.KubeletConfig, 14, "KubeletConfig, and KubeNodeConfig for what concerns the Node"},
+	{"/machine/kubelet", k8s.KubeletConfig, 14, "KubeletConfig, and KubeNodeConfig for Node settings"},
 	{"/machine/kubelet/image", k8s.KubeletConfig, 14, "KubeletConfig (image)"},
 	{"/machine/kubelet/clusterDNS", k8s.KubeletConfig, 14, "KubeletConfig (clusterDNS)"},
 	{"/machine/kubelet/extraArgs", k8s.KubeletConfig, 14, "KubeletConfig (extraArgs)"},
@@ -57,7 +57,7 @@ var movedSettings = []moved{
 	{"/machine/kubelet/nodeIP", k8s.KubeletConfig, 14, "KubeNodeConfig (nodeIP)"},
 	{"/machine/kubelet/registerWithFQDN", k8s.KubeletConfig, 14, "KubeNodeConfig (registerWithFQDN)"},
 	{"/machine/kubelet/skipNodeRegistration", k8s.KubeletConfig, 14, "KubeNodeConfig (skipNodeRegistration)"},
-	{"/machine/kubelet", k8s.KubeCredentialProviderConfig, 14, "KubeletConfig, beside KubeCredentialProviderConfig"},
+	{"/machine/kubelet", k8s.KubeCredentialProviderConfig, 14, "KubeletConfig, together with KubeCredentialProviderConfig"},
 
 	{"/machine/kubelet/nodeIP", k8s.KubeNodeConfig, 14, "KubeNodeConfig (nodeIP)"},
 	{"/machine/kubelet/registerWithFQDN", k8s.KubeNodeConfig, 14, "KubeNodeConfig (registerWithFQDN)"},
@@ -193,7 +193,7 @@ func (m moved) finding(contract version.Contract, modern merge.ID) Finding {
 	if contract.AtLeast(m.since) {
 		return Finding{
 			Document: legacyID, Field: m.pointer,
-			Err: fmt.Errorf("config contract %s has this in a document of its own: write it as %s", contract, m.write),
+			Err: fmt.Errorf("config contract %s has a dedicated document for this: write it as %s", contract, m.write),
 		}
 	}
 
@@ -262,7 +262,7 @@ func tree(document config.Document) (map[string]any, error) {
 	return settings, nil
 }
 
-// isSet says whether there is anything at the pointer. The encoder writes some empty texts and lists that nobody set; an empty map
+// isSet reports whether there is anything at the pointer. The encoder writes some empty texts and lists that nobody set; an empty map
 // was set by somebody.
 func isSet(settings map[string]any, pointer string) bool {
 	var value any = settings

@@ -44,46 +44,46 @@ func TestMisplaced(t *testing.T) {
 			contract: "v1.14",
 			config:   "machine: {kubelet: {image: k, extraConfig: {maxPods: 200}, nodeIP: {validSubnets: [10.0.0.0/8]}}}\n" + modernKubelet,
 			want: map[string]string{
-				"Config /machine/kubelet/image":       "config contract v1.14 has this in a document of its own: write it as KubeletConfig (image)",
-				"Config /machine/kubelet/extraConfig": "config contract v1.14 has this in a document of its own: write it as KubeletConfig (config)",
-				"Config /machine/kubelet/nodeIP":      "config contract v1.14 has this in a document of its own: write it as KubeNodeConfig (nodeIP)",
+				"Config /machine/kubelet/image":       "config contract v1.14 has a dedicated document for this: write it as KubeletConfig (image)",
+				"Config /machine/kubelet/extraConfig": "config contract v1.14 has a dedicated document for this: write it as KubeletConfig (config)",
+				"Config /machine/kubelet/nodeIP":      "config contract v1.14 has a dedicated document for this: write it as KubeNodeConfig (nodeIP)",
 			},
 		},
 		"an empty kubelet": {
 			contract: "v1.14", config: "machine: {kubelet: {}}\n" + modernKubelet,
 			want: map[string]string{
-				"Config /machine/kubelet": "config contract v1.14 has this in a document of its own: write it as KubeletConfig, and KubeNodeConfig for what concerns the Node",
+				"Config /machine/kubelet": "config contract v1.14 has a dedicated document for this: write it as KubeletConfig, and KubeNodeConfig for Node settings",
 			},
 		},
 		"labels and taints of the node": {
 			contract: "v1.14", config: "machine: {nodeLabels: {a: b}, nodeTaints: {c: NoSchedule}}\n" + modernNode,
 			want: map[string]string{
-				"Config /machine/nodeLabels": "config contract v1.14 has this in a document of its own: write it as KubeNodeConfig (labels)",
-				"Config /machine/nodeTaints": "config contract v1.14 has this in a document of its own: write it as KubeNodeConfig (taints)",
+				"Config /machine/nodeLabels": "config contract v1.14 has a dedicated document for this: write it as KubeNodeConfig (labels)",
+				"Config /machine/nodeTaints": "config contract v1.14 has a dedicated document for this: write it as KubeNodeConfig (taints)",
 			},
 		},
 		"install": {
 			contract: "v1.14", config: "machine: {install: {disk: /dev/sda}}\n" + install,
 			want: map[string]string{
-				"Config /machine/install": "config contract v1.14 has this in a document of its own: write it as spec.install of the TalosConfig, or UnattendedInstallConfig (installer, provisioning)",
+				"Config /machine/install": "config contract v1.14 has a dedicated document for this: write it as spec.install of the TalosConfig, or UnattendedInstallConfig (installer, provisioning)",
 			},
 		},
 		"kube-proxy": {
 			contract: "v1.14", config: "cluster: {proxy: {disabled: true}}\n" + proxy,
 			want: map[string]string{
-				"Config /cluster/proxy/disabled": "config contract v1.14 has this in a document of its own: write it as spec.network.kubeProxy of the TalosClusterConfig, or KubeProxyConfig (enabled)",
+				"Config /cluster/proxy/disabled": "config contract v1.14 has a dedicated document for this: write it as spec.network.kubeProxy of the TalosClusterConfig, or KubeProxyConfig (enabled)",
 			},
 		},
 		"CNI, which two documents refuse": {
 			contract: "v1.14", config: "cluster: {network: {cni: {name: none}}}\n" + kubeNetwork + flannel,
 			want: map[string]string{
-				"Config /cluster/network/cni": "config contract v1.14 has this in a document of its own: write it as spec.network.cni of the TalosClusterConfig, or KubeFlannelCNIConfig",
+				"Config /cluster/network/cni": "config contract v1.14 has a dedicated document for this: write it as spec.network.cni of the TalosClusterConfig, or KubeFlannelCNIConfig",
 			},
 		},
 		"hostname, contract 1.12": {
 			contract: "v1.12", config: "machine: {network: {hostname: a}}\n" + hostname,
 			want: map[string]string{
-				"Config /machine/network/hostname": "config contract v1.12 has this in a document of its own: write it as HostnameConfig (hostname)",
+				"Config /machine/network/hostname": "config contract v1.12 has a dedicated document for this: write it as HostnameConfig (hostname)",
 			},
 		},
 		"encryption of one volume in two places": {
@@ -92,7 +92,7 @@ func TestMisplaced(t *testing.T) {
 				"---\napiVersion: v1alpha1\nkind: VolumeConfig\nname: STATE\nencryption: {provider: luks2}\n" +
 				"---\napiVersion: v1alpha1\nkind: VolumeConfig\nname: EPHEMERAL\nprovisioning: {maxSize: 10GiB}\n",
 			want: map[string]string{
-				"Config /machine/systemDiskEncryption/state": "config contract v1.13 has this in a document of its own: write it as VolumeConfig STATE (encryption)",
+				"Config /machine/systemDiskEncryption/state": "config contract v1.13 has a dedicated document for this: write it as VolumeConfig STATE (encryption)",
 			},
 		},
 		"modern hostname, contract 1.11": {
@@ -140,8 +140,8 @@ func TestMisplaced(t *testing.T) {
 	}
 }
 
-// TestMovedSettings wants every row to be right: its pointer exists in the legacy document, and Talos refuses it beside the kind. And it
-// wants a row for every kind that refuses anything beside it, so that a newer machinery cannot bring one unnoticed.
+// TestMovedSettings wants every row to be right: its pointer exists in the legacy document, and Talos rejects it beside the kind. And it
+// wants a row for every kind that rejects anything beside it, so that a newer machinery cannot bring one unnoticed.
 func TestMovedSettings(t *testing.T) {
 	t.Parallel()
 

@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// legacyLinks looks at the interfaces of the legacy document as at the documents that came after it.
+// legacyLinks checks the interfaces of the legacy document as at the documents that came after it.
 func (s *valueChecker) legacyLinks(document *v1alpha1.Config) {
 	machine, _ := merge.Legacy([]config.Document{document})
 	if machine.MachineNetwork == nil {
@@ -40,7 +40,7 @@ func (s *valueChecker) legacyLinks(document *v1alpha1.Config) {
 			s.legacyRoutes(at, vlan.VlanRoutes)
 
 			if vlan.VlanID < 1 || vlan.VlanID > 4094 {
-				s.add(at+"/vlanId", fmt.Errorf("is %d, and a tag is a number from 1 to 4094", vlan.VlanID))
+				s.add(at+"/vlanId", fmt.Errorf("is %d, but a VLAN ID must be from 1 to 4094", vlan.VlanID))
 			}
 		}
 	}
@@ -48,7 +48,7 @@ func (s *valueChecker) legacyLinks(document *v1alpha1.Config) {
 
 func (s *valueChecker) legacyMTU(pointer string, mtu int) {
 	if mtu < 0 || mtu > largestMTU {
-		s.add(pointer, fmt.Errorf("is %d, and the kernel takes %d to %d: 1500 is usual, 9000 with jumbo frames", mtu, smallestMTU, largestMTU))
+		s.add(pointer, fmt.Errorf("is %d, but the kernel accepts %d to %d: 1500 is usual, 9000 with jumbo frames", mtu, smallestMTU, largestMTU))
 
 		return
 	}
@@ -56,7 +56,7 @@ func (s *valueChecker) legacyMTU(pointer string, mtu int) {
 	s.mtu(pointer, uint32(mtu)) //nolint:gosec // bounded above
 }
 
-// legacyRoutes looks at what can be read. Talos refuses the rest.
+// legacyRoutes checks what can be read. Talos rejects the rest.
 func (s *valueChecker) legacyRoutes(at string, routes []*v1alpha1.Route) {
 	for i, route := range routes {
 		destination, _ := netip.ParsePrefix(route.RouteNetwork)
@@ -74,7 +74,7 @@ var bindOptions = []string{
 	"sync", "async", "dirsync", "idmap", "ridmap", "nosymfollow", "symfollow", "defaults",
 }
 
-// legacyValues looks at what only the legacy document has.
+// legacyValues checks what only the legacy document has.
 func (s *valueChecker) legacyValues(machine *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) {
 	if machine.MachineKubelet != nil {
 		for i, mount := range machine.MachineKubelet.KubeletExtraMounts {
@@ -83,7 +83,7 @@ func (s *valueChecker) legacyValues(machine *v1alpha1.MachineConfig, cluster *v1
 	}
 
 	if install := machine.MachineInstall; install != nil && install.InstallDisk != "" && !isDevice(install.InstallDisk) {
-		s.add("/machine/install/disk", errors.New("is no device, and Talos would not be installed: write its whole path, such as /dev/sda"))
+		s.add("/machine/install/disk", errors.New("is not a device path, and Talos would not be installed: use an absolute path, such as /dev/sda"))
 	}
 
 	s.programVolumes(cluster)
@@ -94,7 +94,7 @@ func (s *valueChecker) legacyValues(machine *v1alpha1.MachineConfig, cluster *v1
 
 	for i, profile := range machine.MachineSeccompProfiles {
 		if name := profile.MachineSeccompProfileName; name == "" || path.Base(name) != name || strings.Trim(name, ".") == "" {
-			s.add(fmt.Sprintf("/machine/seccompProfiles/%d/name", i), errors.New("is no name of a file, which the profile is written to: such as audit.json"))
+			s.add(fmt.Sprintf("/machine/seccompProfiles/%d/name", i), errors.New("is not a valid file name for the profile: use a name such as audit.json"))
 		}
 	}
 
@@ -104,14 +104,14 @@ func (s *valueChecker) legacyValues(machine *v1alpha1.MachineConfig, cluster *v1
 
 	for i, manifest := range cluster.ExtraManifests {
 		if manifest == "" || strings.ContainsAny(manifest, " \t\r\n") {
-			s.add(fmt.Sprintf("/cluster/extraManifests/%d", i), errors.New("is no URL, and the manifest would not be fetched: write it as https://example.com/manifest.yaml"))
+			s.add(fmt.Sprintf("/cluster/extraManifests/%d", i), errors.New("is not a URL, so the manifest would not be fetched: write it as https://example.com/manifest.yaml"))
 		}
 	}
 }
 
 func (s *valueChecker) extraMount(at string, mount v1alpha1.ExtraMount) {
 	if !path.IsAbs(mount.Destination) {
-		s.add(at+"/destination", errors.New("is no whole path, and the kubelet would not start: write it from / on"))
+		s.add(at+"/destination", errors.New("is not an absolute path, and the kubelet would not start: start it with /"))
 	}
 
 	if mount.Type != "bind" && !slices.Contains(mount.Options, "bind") && !slices.Contains(mount.Options, "rbind") {
@@ -120,22 +120,22 @@ func (s *valueChecker) extraMount(at string, mount v1alpha1.ExtraMount) {
 
 	switch clean := path.Clean(mount.Source); {
 	case !path.IsAbs(mount.Source):
-		s.add(at+"/source", errors.New("is no whole path, and the kubelet would not start: write it from / on"))
+		s.add(at+"/source", errors.New("is not an absolute path, and the kubelet would not start: start it with /"))
 	case s.onTalos && isReadOnly(clean):
-		s.add(at+"/source", fmt.Errorf("%q is neither there nor can Talos make it, since its file system is read-only, and the kubelet would not start: "+
+		s.add(at+"/source", fmt.Errorf("%q does not exist and cannot be created on Talos' read-only file system, so the kubelet would not start: "+
 			"use a directory under /var, such as /var/mnt/data", mount.Source))
 	}
 
 	for i, option := range mount.Options {
 		if !slices.Contains(bindOptions, option) {
-			s.add(fmt.Sprintf("%s/options/%d", at, i), fmt.Errorf("%q is no option of a bind mount, and the kubelet would not start: usual are bind, rshared, rw and ro", option))
+			s.add(fmt.Sprintf("%s/options/%d", at, i), fmt.Errorf("%q is not a bind mount option, so the kubelet would not start: common options are bind, rshared, rw and ro", option))
 		}
 	}
 }
 
 func (s *valueChecker) disk(at string, disk *v1alpha1.MachineDisk) {
 	if disk.DeviceName != "" && !isDevice(disk.DeviceName) {
-		s.add(at+"/device", errors.New("is no device: write its whole path, such as /dev/sdb"))
+		s.add(at+"/device", errors.New("is not a device path: use an absolute path, such as /dev/sdb"))
 	}
 
 	for i, partition := range disk.DiskPartitions {
@@ -144,7 +144,7 @@ func (s *valueChecker) disk(at string, disk *v1alpha1.MachineDisk) {
 		switch owned, own := overOwnPath(partition.DiskMountPoint); {
 		case partition.DiskMountPoint == "":
 		case own:
-			s.add(pointer, as(ClusterSecret, fmt.Errorf("%q lies over %s, which is Talos' own: use a directory of its own, such as /var/mnt/data", partition.DiskMountPoint, owned)))
+			s.add(pointer, as(ClusterSecret, fmt.Errorf("%q would hide %s, which is reserved for Talos: use a dedicated directory, such as /var/mnt/data", partition.DiskMountPoint, owned)))
 		case !strings.HasPrefix(path.Clean(partition.DiskMountPoint), "/var/"):
 			s.add(pointer, fmt.Errorf("%q is not under /var, and Talos' file system is read-only elsewhere: such as /var/mnt/data", partition.DiskMountPoint))
 		}
@@ -156,7 +156,7 @@ func (s *valueChecker) variables(document config.Document) {
 	look := func(pointer string, env map[string]string, right func(string) bool) {
 		for _, name := range slices.Sorted(maps.Keys(env)) {
 			if !right(name) {
-				s.add(pointer+"/"+merge.EscapePointer(name), errors.New("is no name of an environment variable: letters, digits and '_', and no digit first"))
+				s.add(pointer+"/"+merge.EscapePointer(name), errors.New("is not a valid environment variable name: use letters, digits and '_', and do not start with a digit"))
 			}
 		}
 	}
@@ -191,7 +191,7 @@ func (s *valueChecker) variables(document config.Document) {
 // talosRoot are the directories at the root of Talos' file system that have something in them, or can be written to.
 var talosRoot = []string{"bin", "boot", "dev", "etc", "lib", "lib64", "opt", "proc", "root", "run", "sbin", "sys", "system", "tmp", "usr", "var"}
 
-// isReadOnly tells a path at which there is nothing, and at which nothing can be made.
+// isReadOnly recognizes a path at which there is nothing, and at which nothing can be made.
 func isReadOnly(name string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(name, "/"), "/")
 
@@ -200,11 +200,11 @@ func isReadOnly(name string) bool {
 
 func (s *valueChecker) wholePath(pointer, name string) {
 	if name != "" && !path.IsAbs(name) {
-		s.add(pointer, errors.New("is no whole path: write it from / on"))
+		s.add(pointer, errors.New("is not an absolute path: start it with /"))
 	}
 }
 
-// programVolumes looks at what is mounted into the programs of the control plane.
+// programVolumes checks what is mounted into the programs of the control plane.
 func (s *valueChecker) programVolumes(cluster *v1alpha1.ClusterConfig) {
 	for _, program := range podVolumes(cluster) {
 		for i, volume := range program.volumes {

@@ -16,7 +16,7 @@ import (
 )
 
 // linkPlan is what the documents of a config make of links together. Machinery looks at one document at a time, and only within the legacy
-// one at two links. On the node the kernel refuses what does not go together, Talos tries again for ever, and the machine may be left
+// one at two links. On the node the kernel rejects what does not go together, Talos tries again forever, and the machine may be left
 // without a network.
 type linkPlan struct {
 	// masters are the links that another one was put into, by its name.
@@ -104,7 +104,7 @@ func (p *linkPlan) within(link string, id merge.ID, pointer string, members []st
 		case taken && master.id == id:
 			p.fault(id, at.pointer, fmt.Errorf("%s is in this list twice: remove one", member))
 		case taken:
-			p.fault(id, at.pointer, fmt.Errorf("%s is in %s (%s) too, and a link can be in one other: remove it from one of the two", member, master.id, master.pointer))
+			p.fault(id, at.pointer, fmt.Errorf("%s is in %s (%s) too, but a link can have only one master: remove it from one of the two", member, master.id, master.pointer))
 		default:
 			p.masters[member] = at
 			p.needs[link] = append(p.needs[link], need{member, at})
@@ -117,7 +117,7 @@ func (p *linkPlan) tag(id merge.ID, vlan *network.VLANConfigV1Alpha1) {
 
 	key := fmt.Sprintf("%s %s %d", vlan.ParentLinkConfig, vlan.VLANMode().ValueOrZero(), vlan.VLANIDConfig)
 	if other, double := p.tags[key]; double && vlan.ParentLinkConfig != "" {
-		p.fault(id, "/vlanID", fmt.Errorf("%s has the same tag on %s, and a link carries a tag once: choose another, or remove one of the two", other, vlan.ParentLinkConfig))
+		p.fault(id, "/vlanID", fmt.Errorf("%s has the same VLAN ID on %s, but it must be unique per link: choose another, or remove one of the two", other, vlan.ParentLinkConfig))
 
 		return
 	}
@@ -138,7 +138,7 @@ func (p *linkPlan) circles() []Finding {
 			if from := slices.Index(path, next.name); from >= 0 {
 				findings = append(findings, Finding{
 					Document: next.at.id, Field: next.at.pointer,
-					Err: fmt.Errorf("leads back to the link itself (%s), which can never be made", strings.Join(append(slices.Clone(path[from:]), next.name), " on ")),
+					Err: fmt.Errorf("makes the link depend on itself (%s), so it cannot be created", strings.Join(append(slices.Clone(path[from:]), next.name), " on ")),
 				})
 
 				continue
@@ -173,7 +173,7 @@ func (c *claims) claim(id merge.ID, pointer, sort, name string) {
 	if other, double := c.taken[key]; double && name != "" {
 		c.findings = append(c.findings, Finding{
 			Document: id, Field: pointer,
-			Err: fmt.Errorf("%s is of the same name, and a machine has one %s of a name: choose another, or remove one of the two", other, sort),
+			Err: fmt.Errorf("%s has the same name, but each %s needs a unique one: choose another, or remove one of the two", other, sort),
 		})
 
 		return
@@ -182,7 +182,7 @@ func (c *claims) claim(id merge.ID, pointer, sort, name string) {
 	c.taken[key] = id
 }
 
-// doubleNames finds documents of different kinds that are of one thing. Machinery refuses two links without saying which field is at fault,
+// doubleNames finds documents of different kinds that are of one thing. Machinery rejects two links without saying which field is at fault,
 // and takes two volumes, which would be mounted over each other.
 func doubleNames(documents []config.Document) []Finding {
 	c := &claims{taken: map[string]merge.ID{}}

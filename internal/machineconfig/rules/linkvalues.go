@@ -26,7 +26,7 @@ const (
 	bondTargets     = 16
 )
 
-// linkValues finds values of one document about a link that the kernel does not take. Talos takes them all, and tries for ever.
+// linkValues finds values of one document about a link that the kernel does not take. Talos takes them all, and tries forever.
 func (s *valueChecker) linkValues(document config.Document) {
 	switch typed := document.(type) {
 	case *network.BondConfigV1Alpha1:
@@ -64,12 +64,12 @@ func (s *valueChecker) linkValues(document config.Document) {
 	}
 }
 
-// onLinks looks at documents that are about links and make none.
+// onLinks checks documents that are about links and make none.
 func (s *valueChecker) onLinks(document config.Document) {
 	switch typed := document.(type) {
 	case *network.RoutingRuleConfigV1Alpha1:
 		if from, to := typed.RuleSrc.Prefix, typed.RuleDst.Prefix; from.IsValid() && to.IsValid() && from.Addr().Is4() != to.Addr().Is4() {
-			s.add("/dst", fmt.Errorf("%s and the source %s are of two address families, and no packet has both: write a rule for each", to, from))
+			s.add("/dst", fmt.Errorf("%s and the source %s have different address families, so no packet can match: write a rule for each", to, from))
 		}
 	case *network.DHCPv4ConfigV1Alpha1:
 		s.reference("/name", typed.MetaName)
@@ -86,7 +86,7 @@ func (s *valueChecker) onLinks(document config.Document) {
 	case *network.BGPInstanceConfigV1Alpha1:
 		for i, neighbor := range typed.BGPNeighborConfigs {
 			if hold := neighbor.NeighborHoldTime; hold > 0 && hold < shortestHold {
-				s.add(fmt.Sprintf("/neighbors/%d/holdTime", i), fmt.Errorf("is %s, and BGP takes %s and more, or 0s for none", hold, shortestHold))
+				s.add(fmt.Sprintf("/neighbors/%d/holdTime", i), fmt.Errorf("is %s, but BGP requires at least %s, or 0s for none", hold, shortestHold))
 			}
 		}
 	case *v1alpha1.Config:
@@ -102,7 +102,7 @@ func strangeInLink(r rune) bool { return r == '/' || unicode.IsSpace(r) || !unic
 // reference is for the name or alias of a link that is there, or that another document makes.
 func (s *valueChecker) reference(pointer, link string) {
 	if strings.ContainsFunc(link, strangeInLink) {
-		s.add(pointer, errors.New("is no name of a link: it has no spaces and no '/', such as enp1s0"))
+		s.add(pointer, errors.New("is not a valid link name: use no spaces or '/', such as enp1s0"))
 	}
 }
 
@@ -115,7 +115,7 @@ func (s *valueChecker) references(pointer string, links []string) {
 // linkName is for links that Talos makes. Others may be called by an alias, which may be longer.
 func (s *valueChecker) linkName(name string) {
 	if len(name) > longestLinkName || strings.Trim(name, ".") == "" && name != "" || strings.ContainsFunc(name, strangeInLink) || strings.Contains(name, ":") {
-		s.add("/name", fmt.Errorf("is no name for a link: the kernel takes at most %d characters, without spaces, '/' and ':', such as bond0", longestLinkName))
+		s.add("/name", fmt.Errorf("is not a valid link name: the kernel accepts at most %d characters, without spaces, '/' and ':', such as bond0", longestLinkName))
 	}
 }
 
@@ -133,7 +133,7 @@ func (s *valueChecker) link(at string, link *network.CommonLinkConfig) {
 		s.mtu(pointer+"/mtu", route.RouteMTU)
 
 		if route.RouteDestination == (meta.Prefix{}) && route.RouteGateway == (meta.Addr{}) {
-			s.add(pointer, errors.New("leads nowhere: set gateway, destination, or both"))
+			s.add(pointer, errors.New("is an empty route: set gateway, destination, or both"))
 
 			continue
 		}
@@ -144,7 +144,7 @@ func (s *valueChecker) link(at string, link *network.CommonLinkConfig) {
 
 func (s *valueChecker) mtu(pointer string, mtu uint32) {
 	if mtu != 0 && (mtu < smallestMTU || mtu > largestMTU) {
-		s.add(pointer, fmt.Errorf("is %d, and the kernel takes %d to %d: 1500 is usual, 9000 with jumbo frames", mtu, smallestMTU, largestMTU))
+		s.add(pointer, fmt.Errorf("is %d, but the kernel accepts %d to %d: 1500 is usual, 9000 with jumbo frames", mtu, smallestMTU, largestMTU))
 	}
 }
 
@@ -160,7 +160,7 @@ func (s *valueChecker) route(pointer string, destination netip.Prefix, gateway, 
 		address netip.Addr
 	}{{"gateway", gateway}, {"source", source}} {
 		if family.IsValid() && part.address.IsValid() && part.address.Is4() != family.Is4() {
-			s.add(pointer+"/"+part.field, fmt.Errorf("%s is of another address family than the rest of the route: write an IPv4 and an IPv6 route", part.address))
+			s.add(pointer+"/"+part.field, fmt.Errorf("%s has a different address family than the rest of the route: write an IPv4 and an IPv6 route", part.address))
 		}
 	}
 }
@@ -170,12 +170,12 @@ func (s *valueChecker) bond(bond *network.BondConfigV1Alpha1) {
 	targets := func(field string, addresses []netip.Addr, right func(netip.Addr) bool, family string) {
 		for i, target := range addresses {
 			if !right(target) {
-				s.add(fmt.Sprintf("/%s/%d", field, i), fmt.Errorf("%s is no %s address", target, family))
+				s.add(fmt.Sprintf("/%s/%d", field, i), fmt.Errorf("%s is not an %s address", target, family))
 			}
 		}
 
 		if len(addresses) > bondTargets {
-			s.add("/"+field, fmt.Errorf("has %d addresses, and a bond takes %d", len(addresses), bondTargets))
+			s.add("/"+field, fmt.Errorf("has %d addresses, but a bond accepts at most %d", len(addresses), bondTargets))
 		}
 	}
 
@@ -205,11 +205,11 @@ func bondChecks(documents []config.Document) []Finding {
 		found.id = merge.IDOf(document)
 
 		if bond.BondMIIMon != nil && *bond.BondMIIMon != 0 {
-			found.add("/arpInterval", errors.New("checks the links in another way than miimon, and a bond takes one of the two: remove one"))
+			found.add("/arpInterval", errors.New("conflicts with miimon, because a bond supports one monitoring method: remove one"))
 		}
 
 		if len(bond.BondARPIPTargets)+len(bond.BondNSIP6Targets) == 0 {
-			found.add("/arpInterval", errors.New("needs an address that answers: set arpIpTargets, or use miimon instead"))
+			found.add("/arpInterval", errors.New("requires a target address: set arpIpTargets, or use miimon instead"))
 		}
 	}
 
@@ -235,7 +235,7 @@ func (s *valueChecker) emptyBonds(documents []config.Document) {
 
 func atMost[N uint8 | uint16 | uint32](s *valueChecker, pointer string, value *N, most N) {
 	if value != nil && *value > most {
-		s.add(pointer, fmt.Errorf("is %d, and the kernel takes at most %d", *value, most))
+		s.add(pointer, fmt.Errorf("is %d, but the kernel accepts at most %d", *value, most))
 	}
 }
 
@@ -249,7 +249,7 @@ func (s *valueChecker) wireguard(link *network.WireguardConfigV1Alpha1) {
 		at := fmt.Sprintf("/peers/%d", i)
 
 		if first, double := peers[peer.WireguardPublicKey]; double && peer.WireguardPublicKey != "" {
-			s.add(at+"/publicKey", as(IneffectiveValue, fmt.Errorf("is the key of peer %d too, and WireGuard knows peers by their keys: write one peer with all its allowedIPs", first)))
+			s.add(at+"/publicKey", as(IneffectiveValue, fmt.Errorf("is the key of peer %d too, and WireGuard identifies peers by their keys: write one peer with all its allowedIPs", first)))
 
 			continue
 		}
@@ -257,7 +257,7 @@ func (s *valueChecker) wireguard(link *network.WireguardConfigV1Alpha1) {
 		peers[peer.WireguardPublicKey] = i
 
 		if keepalive := peer.WireguardPersistentKeepaliveInterval; keepalive > longestKeepalive {
-			s.add(at+"/persistentKeepaliveInterval", fmt.Errorf("is %s, and WireGuard takes at most %d s: 25s is usual", keepalive, longestKeepalive/time.Second))
+			s.add(at+"/persistentKeepaliveInterval", fmt.Errorf("is %s, but WireGuard accepts at most %d s: 25s is usual", keepalive, longestKeepalive/time.Second))
 		}
 
 		for j, network := range peer.WireguardAllowedIPs {
@@ -266,7 +266,7 @@ func (s *valueChecker) wireguard(link *network.WireguardConfigV1Alpha1) {
 			}
 
 			if first, double := networks[network.Masked()]; double && first != i {
-				s.add(fmt.Sprintf("%s/allowedIPs/%d", at, j), as(IneffectiveValue, fmt.Errorf("%s is behind peer %d too, and WireGuard sends it to one of the two: remove it from the other", network, first)))
+				s.add(fmt.Sprintf("%s/allowedIPs/%d", at, j), as(IneffectiveValue, fmt.Errorf("%s is also assigned to peer %d, but WireGuard routes it to only one peer: remove it from the other", network, first)))
 			}
 
 			networks[network.Masked()] = i

@@ -17,8 +17,8 @@ import (
 )
 
 var (
-	errNoYAML     = errors.New("is not YAML, and Talos would apply no manifest at all")
-	errNoManifest = errors.New("has a YAML document that is no manifest: each must have apiVersion and kind")
+	errNoYAML     = errors.New("is not valid YAML, so Talos would not apply any manifest")
+	errNoManifest = errors.New("has a YAML document that is not a manifest: each must have apiVersion and kind")
 )
 
 // inlineManifests visits the inline manifests of a patch, in both layouts.
@@ -39,7 +39,7 @@ func inlineManifests(patch *merge.Patch, visit func(document merge.ID, pointer, 
 	}
 }
 
-// badManifests finds inline manifests that Talos cannot apply. It then applies none of the cluster's, and tries again for ever. It also
+// badManifests finds inline manifests that Talos cannot apply. It then applies none of the cluster's, and tries again forever. It also
 // finds those that the merge would replace by the next of the same name. No error has anything of the content.
 func badManifests(patch *merge.Patch) []Finding {
 	var findings []Finding
@@ -78,11 +78,11 @@ func doubledKeys(patch *merge.Patch) []Finding {
 	var findings []Finding
 
 	inlineManifests(patch, func(document merge.ID, pointer, content string) {
-		// What is no YAML is refused.
+		// What is no YAML is rejected.
 		_ = eachManifest(content, func(manifest *yaml.Node) bool {
 			key := merge.DoubledKey(manifest)
 			if key != nil {
-				findings = append(findings, findingf(document, pointer, "has a key twice in line %d, and Talos takes the last: remove the other", key.Line))
+				findings = append(findings, findingf(document, pointer, "has a duplicate key on line %d, and Talos uses the last one: remove the other", key.Line))
 			}
 
 			return key == nil

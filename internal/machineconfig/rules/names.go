@@ -38,7 +38,7 @@ func badNames(patch *merge.Patch) []Finding {
 	return findings
 }
 
-var errHostname = errors.New("not a hostname: letters, digits, '-', '_' and '.', and at most 253 of them, of which Talos makes the Node's name in lower case")
+var errHostname = errors.New("not a hostname: use at most 253 letters, digits, '-', '_' and '.'; Talos lowercases it to form the Node name")
 
 // nodeName is how Talos names the Node of a machine with a hostname. Talos leaves out what no name can have; here that stays, since such a
 // hostname, as with a space, is none to the machine's own programs.

@@ -58,9 +58,9 @@ func (n nodeSettings) pointer(sort, key string) string {
 	return n.base + sort + "/" + merge.EscapePointer(key)
 }
 
-var errForbiddenLabel = errors.New("a worker's kubelet may not set this label, and Talos then sets none: put it on the Machine if Cluster API syncs it (node-role.kubernetes.io, node-restriction.kubernetes.io), or use another prefix")
+var errForbiddenLabel = errors.New("a worker's kubelet may not set this label, so Talos would apply no labels: put it on the Machine if Cluster API syncs it (node-role.kubernetes.io, node-restriction.kubernetes.io), or use another prefix")
 
-// forbiddenLabels finds labels that the API server's NodeRestriction plugin refuses to a worker's kubelet. Talos then applies none.
+// forbiddenLabels finds labels that the API server's NodeRestriction plugin rejects to a worker's kubelet. Talos then applies none.
 func forbiddenLabels(settings nodeSettings) []Finding {
 
 	var findings []Finding
@@ -90,7 +90,7 @@ func forbiddenToKubelet(key string) bool {
 	return within("node-restriction.kubernetes.io") || (within("kubernetes.io") || within("k8s.io")) && !kubeletapis.IsKubeletLabel(key)
 }
 
-// maxEntries is how many entries at fault are found in one map. Nobody mends more than that before trying again.
+// maxEntries is how many entries at fault are found in one map. Nobody fixes more than that before trying again.
 const maxEntries = 100
 
 // badEntries asks machinery about each entry by itself, so that the one at fault is known.

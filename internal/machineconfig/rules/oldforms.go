@@ -27,7 +27,7 @@ var joinedSettings = []moved{
 	{"/machine/pods", k8s.KubeStaticPodConfig, 14, "a KubeStaticPodConfig for each pod"},
 	{"/machine/registries/mirrors", cri.RegistryMirrorConfig, 12, "spec.registries of the TalosClusterConfig, or a RegistryMirrorConfig for each registry"},
 	{"/machine/registries/config", cri.RegistryAuthConfig, 12, "spec.registries of the TalosClusterConfig, or RegistryAuthConfig and RegistryTLSConfig for each registry"},
-	{"/machine/network/interfaces", network.LinkKind, 12, "LinkConfig, BondConfig, VLANConfig and their like"},
+	{"/machine/network/interfaces", network.LinkKind, 12, "LinkConfig, BondConfig, VLANConfig and related kinds"},
 	{"/machine/network/extraHostEntries", network.StaticHostKind, 12, "a StaticHostConfig for each address"},
 	{"/cluster/inlineManifests", k8s.KubeInlineManifestConfig, 14, "a KubeInlineManifestConfig for each manifest"},
 	{"/cluster/extraManifests", k8s.KubeExternalManifestConfig, 14, "a KubeExternalManifestConfig for each manifest"},
@@ -70,7 +70,7 @@ func OldForms(contract version.Contract, document config.Document) []OldForm {
 		within := func(other moved) bool { return strings.HasPrefix(other.pointer, row.pointer+"/") }
 		known := func(form OldForm) bool { return form.Pointer == row.pointer }
 
-		// Of several documents that refuse the same setting, the first row tells where it goes.
+		// Of several documents that reject the same setting, the first row tells where it goes.
 		if !slices.ContainsFunc(present, within) && !slices.ContainsFunc(forms, known) {
 			forms = append(forms, OldForm{row.pointer, row.write, row.kind})
 		}

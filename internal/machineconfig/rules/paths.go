@@ -57,7 +57,7 @@ func ownMounts(documents []config.Document) []Finding {
 	look := func(document merge.ID, pointer, name, words string, find func(string) (string, bool)) {
 		if owned, ok := find(name); name != "" && ok {
 			findings = append(findings, Finding{
-				Document: document, Field: pointer, Err: fmt.Errorf("%q %s %s, which is Talos' own: mount a directory that has nothing of it, such as one below /var/mnt", name, words, owned),
+				Document: document, Field: pointer, Err: fmt.Errorf("%q %s %s, which is reserved for Talos: mount a directory that does not overlap it, such as one below /var/mnt", name, words, owned),
 			})
 		}
 	}
@@ -68,16 +68,16 @@ func ownMounts(documents []config.Document) []Finding {
 	if kubelet := machine.MachineKubelet; kubelet != nil {
 		for i, mount := range kubelet.KubeletExtraMounts {
 			at := fmt.Sprintf("/machine/kubelet/extraMounts/%d", i)
-			look(legacy, at+"/source", mount.Source, "gives the kubelet", overOwnPath)
-			look(legacy, at+"/destination", mount.Destination, "lies over", overOwnPath)
+			look(legacy, at+"/source", mount.Source, "gives the kubelet access to", overOwnPath)
+			look(legacy, at+"/destination", mount.Destination, "would hide", overOwnPath)
 		}
 	}
 
 	for _, program := range podVolumes(cluster) {
 		for i, volume := range program.volumes {
 			at := fmt.Sprintf("/cluster/%s/extraVolumes/%d", program.field, i)
-			look(legacy, at+"/hostPath", volume.VolumeHostPath, "gives the program", overOwnPath)
-			look(legacy, at+"/mountPath", volume.VolumeMountPath, "lies over", overSystem)
+			look(legacy, at+"/hostPath", volume.VolumeHostPath, "gives the component access to", overOwnPath)
+			look(legacy, at+"/mountPath", volume.VolumeMountPath, "would hide", overSystem)
 		}
 	}
 
@@ -89,7 +89,7 @@ func ownMounts(documents []config.Document) []Finding {
 
 		for i, mount := range typed.MountsConfig {
 			if mount.HostPathMount != nil {
-				look(merge.IDOf(document), fmt.Sprintf("/mounts/%d/hostPath/source", i), mount.HostPathMount.MountSource, "gives the container", ownPath)
+				look(merge.IDOf(document), fmt.Sprintf("/mounts/%d/hostPath/source", i), mount.HostPathMount.MountSource, "gives the container access to", ownPath)
 			}
 		}
 	}

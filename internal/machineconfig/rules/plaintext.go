@@ -15,19 +15,19 @@ import (
 )
 
 var (
-	errSecretManifest = errors.New("has a manifest of kind Secret with data, which would stand in the patch for all to read: " +
+	errSecretManifest = errors.New("has a manifest of kind Secret with data, which anyone who can read the patch would see: " +
 		"keep the manifest in a Secret and refer to its key (contentsFrom, manifestFrom: secretKeyRef)")
-	errAuthorization = errors.New("is a credential, which would stand in the patch for all to read: " +
+	errAuthorization = errors.New("is a credential, which anyone who can read the patch would see: " +
 		"keep it in a Secret and refer to its key (headersFrom, extraManifestHeadersFrom: secretKeyRef)")
-	errPrivateKey = errors.New("has a private key, which would stand in the patch for all to read: " +
+	errPrivateKey = errors.New("has a private key, which anyone who can read the patch would see: " +
 		"keep the text in a Secret and refer to its key (contentFrom, contentsFrom, and so on: secretKeyRef)")
-	errUserInfo = errors.New("has a user or password in a URL, which would stand in the patch for all to read: " +
+	errUserInfo = errors.New("has a user or password in a URL, which anyone who can read the patch would see: " +
 		"remove it; for registries use TalosClusterConfig.spec.registries[].authSecretRef")
-	errRegistryLogin = errors.New("has a password or token for a registry, which would stand in the patch for all to read: " +
+	errRegistryLogin = errors.New("has a password or token for a registry, which anyone who can read the patch would see: " +
 		"use TalosClusterConfig.spec.registries[].authSecretRef, or keep the text in a Secret and refer to its key (contentFrom: secretKeyRef)")
-	errQuery = errors.New("has a token, key or password in the query of a URL, which would stand in the patch for all to read: " +
+	errQuery = errors.New("has a token, key or password in the query of a URL, which anyone who can read the patch would see: " +
 		"remove it, and send it as a header from a Secret (extraManifestHeadersFrom, headersFrom: secretKeyRef), or keep the whole text in a Secret " +
-		"where a field beside it refers to one (contentsFrom, manifestFrom, contentFrom, envFrom, and so on)")
+		"if the field has a reference variant (contentsFrom, manifestFrom, contentFrom, envFrom, and so on)")
 )
 
 // loginURL is a URL with a password, as it may stand anywhere in a text. A user alone ("ssh://git@host") is harmless there.
@@ -125,7 +125,7 @@ func hasLogin(pointer, text string) bool {
 // placeholder is a value of a query that a program fills in when it runs: of a shell, a template, or a text that explains.
 var placeholder = regexp.MustCompile(`=(?:\$|\{|<|\*)[^&\s]*`)
 
-// hasCredentialQuery tells a URL with a credential in its query, as it may stand anywhere in a text, or without a scheme in a field for addresses.
+// hasCredentialQuery recognizes a URL with a credential in its query, as it may stand anywhere in a text, or without a scheme in a field for addresses.
 func hasCredentialQuery(pointer, text string) bool {
 	if isAddress(pointer) && !strings.Contains(text, "://") {
 		text = "https://" + text
@@ -134,14 +134,14 @@ func hasCredentialQuery(pointer, text string) bool {
 	return merge.HasCredentialQuery(placeholder.ReplaceAllString(text, "="))
 }
 
-// isAuthorization tells the header of a login, in whichever map of headers. Most services have one of their own, such as X-Gitlab-Token.
+// isAuthorization recognizes the header of a login, in whichever map of headers. Most services have one of their own, such as X-Gitlab-Token.
 func isAuthorization(pointer string) bool {
 	parent, name := lastTokens(pointer)
 
 	return strings.HasSuffix(strings.ToLower(parent), "headers") && (slices.Contains(credentialHeaders, strings.ToLower(name)) || saysSecret(name))
 }
 
-// isAddress tells a field that takes an address, or a list of them.
+// isAddress recognizes a field that takes an address, or a list of them.
 func isAddress(pointer string) bool {
 	parent, name := lastTokens(pointer)
 
@@ -161,7 +161,7 @@ func lastTokens(pointer string) (parent, name string) {
 	return tokens[len(tokens)-2], tokens[len(tokens)-1]
 }
 
-// holdsSecretManifest tells a text that is a stream of Kubernetes manifests, one of them a Secret with data. What is no YAML is none.
+// holdsSecretManifest recognizes a text that is a stream of Kubernetes manifests, one of them a Secret with data. What is no YAML is none.
 func holdsSecretManifest(text string) (found bool) {
 	if !strings.Contains(text, "Secret") {
 		return false
@@ -228,7 +228,7 @@ func namedSecrets(patch *merge.Patch, secrets []string) []Finding {
 
 			if name, ok := variable(leaf); ok && saysSecret(name) && !merge.WithinAny(leaf.Pointer, secrets) {
 				findings = append(findings, findingf(part.ID, leaf.Pointer,
-					"the name of the variable %s says that it holds a secret, which can be read in the patch and on the machine: keep the value in a Secret and refer to its key (envFrom, environmentFrom, variablesFrom: secretKeyRef)",
+					"the variable %s appears to hold a secret, which can be read in the patch and on the machine: keep the value in a Secret and refer to its key (envFrom, environmentFrom, variablesFrom: secretKeyRef)",
 					name))
 			}
 		}

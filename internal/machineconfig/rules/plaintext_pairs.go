@@ -37,7 +37,7 @@ func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
 		}
 
 		findings = append(findings, findingf(id, leaf.Pointer,
-			"the name of the variable %s says that it holds a secret, which can be read by all who may read the patch or what it refers to: %s",
+			"the variable %s appears to hold a secret, which can be read by anyone with access to the patch or the object it references: %s",
 			name, remedy))
 	}
 

@@ -102,7 +102,7 @@ func badResources(documents []config.Document) []Finding {
 			}
 
 			if set && request.Cmp(limit) > 0 {
-				at("limits", name, fmt.Errorf("is %s, less than the %s that the pod asks for, and the kubelet would not start it: raise the limit, or lower requests", &limit, &request))
+				at("limits", name, fmt.Errorf("is %s, less than the %s that the pod requests, so the kubelet would not start it: raise the limit, or lower requests", &limit, &request))
 			}
 		}
 	}
@@ -119,9 +119,9 @@ func quantities(from meta.Unstructured, wrong func(name string, err error)) map[
 
 		switch {
 		case err != nil:
-			wrong(name, errors.New("is no quantity, and the program would not start: write it as 500m or 512Mi"))
+			wrong(name, errors.New("is not a valid quantity, so the component would not start: write it as 500m or 512Mi"))
 		case quantity.Sign() < 0:
-			wrong(name, errors.New("is negative, and the program would not start"))
+			wrong(name, errors.New("is negative, so the component would not start"))
 		default:
 			read[name] = quantity
 		}

@@ -29,7 +29,7 @@ var ownerErrors = map[machineconfigv1alpha1.Owner]error{
 	machineconfigv1alpha1.OwnerAnotherManager: errForeignManager,
 }
 
-// protectedLeaf is a value of the legacy document that only the base may set. The schema refuses it too; this holds even
+// protectedLeaf is a value of the legacy document that only the base may set. The schema rejects it too; this holds even
 // where the schema has a hole. A merged `machine.token` would validate, and the node would join with it.
 type protectedLeaf struct {
 	pointer string
@@ -190,7 +190,7 @@ func protectedDocuments(documents []config.Document) map[merge.ID]config.Documen
 	return found
 }
 
-// FromBundle says whether a value belongs to the secrets bundle: what is protected, and not identity.
+// FromBundle reports whether a value belongs to the secrets bundle: what is protected, and not identity.
 func FromBundle(id merge.ID, pointer string) bool {
 
 	if id.Kind == merge.LegacyKind {

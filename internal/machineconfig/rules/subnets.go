@@ -14,12 +14,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-var errNoAddress = errors.New("leaves no address, since what begins with ! takes all others out: name a network that the machines have addresses in")
+var errNoAddress = errors.New("matches no address, because the ! entries exclude everything else: add a subnet in which the machines have addresses")
 
 // everything is what addresses are chosen from where a list has nothing but exceptions.
 var everything = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
-// emptyChoices finds lists of networks to choose a machine's address from that leave none: etcd, and the kubelet, would wait for one for ever.
+// emptyChoices finds lists of networks to choose a machine's address from that leave none: etcd, and the kubelet, would wait for one forever.
 func emptyChoices(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -47,7 +47,7 @@ func emptyChoices(documents []config.Document) []Finding {
 	return findings
 }
 
-// leavesNothing tells a list whose exceptions cover all that it names. What cannot be read Talos refuses itself.
+// leavesNothing recognizes a list whose exceptions cover all that it names. What cannot be read Talos rejects itself.
 func leavesNothing(networks []string) bool {
 	var named, exceptions []netip.Prefix
 

@@ -57,7 +57,7 @@ func undecodable(merged *merge.Config) []Finding {
 	return findings
 }
 
-// unknownToTalos finds documents, fields and values that the machine's Talos does not know: it would refuse the whole config. Machinery
+// unknownToTalos finds documents, fields and values that the machine's Talos does not know: it would reject the whole config. Machinery
 // is newer and does not notice. What machinery generated for the contract is known to it.
 func (m *Machine) unknownToTalos(merged *merge.Config) []Finding {
 	talos := m.Talos
@@ -89,7 +89,7 @@ func (m *Machine) unknownToTalos(merged *merge.Config) []Finding {
 				found.Field = tooNew.Field
 
 				if places := legacyPlaces(id.Kind, topFields(merged, id)); tooNew.Field == "" && len(places) > 0 {
-					found.Advice = "until then it is written in the legacy document, as " + strings.Join(places, ", ")
+					found.Advice = "until then, write it in the legacy document, as " + strings.Join(places, ", ")
 				}
 			}
 
@@ -130,7 +130,7 @@ func (m *Machine) nowhereToInstall(merged *merge.Config) []Finding {
 	return []Finding{{
 		Document: legacyID,
 		Field:    "/machine/install/disk",
-		Err:      errors.New("platform Metal needs a disk to install to: set spec.install.disk, or the platform that the machine's image is made for"),
+		Err:      errors.New("platform Metal needs a disk to install to: set spec.install.disk, or the platform that the machine's image is built for"),
 	}}
 }
 
@@ -147,7 +147,7 @@ func controlPlaneOnly(controlPlane bool, merged *merge.Config) []Finding {
 			findings = append(findings, Finding{
 				Document: merge.IDOf(document),
 				Rule:     ControlPlaneOnly,
-				Err: errors.New("control-plane machines agree by etcd on who has the address, and this is a worker, which would never have it: " +
+				Err: errors.New("has no effect on a worker, because control-plane machines elect the address holder through etcd: " +
 					"limit the patch with layer Role and role ControlPlane"),
 			})
 		case container.ControlplaneOnlyConfig:
@@ -202,7 +202,7 @@ func rejectedByTalos(provider machineryconfig.Provider, mode validation.RuntimeM
 	return findings, nil
 }
 
-// wraps says whether one of the errors inside err is known already.
+// wraps reports whether one of the errors inside err is known already.
 func wraps(err error, known map[string]bool) bool {
 	for inner := errors.Unwrap(err); inner != nil; inner = errors.Unwrap(inner) {
 		if known[inner.Error()] {

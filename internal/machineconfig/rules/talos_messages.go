@@ -37,9 +37,9 @@ var talosHints = []talosHint{
 	hint(`min size or max size is required`, "set /provisioning/minSize or /provisioning/maxSize, such as 10GiB", "/provisioning"),
 	hint(`min size is greater than max size`, "", "/provisioning/minSize"),
 	hint(`min size cannot be negative`, "", "/provisioning/minSize"),
-	hint(`disk selector is required`, "say which disk, such as match: disk.transport == 'nvme'", "/provisioning/diskSelector"),
+	hint(`disk selector is required`, "select a disk, such as match: disk.transport == 'nvme'", "/provisioning/diskSelector"),
 	hint(`disk selector is invalid`, "", "/provisioning/diskSelector/match"),
-	hint(`volume selector is required`, "say which volume, such as match: volume.partition_label == 'data'", "/discovery/volumeSelector", "/provisioning/volumeSelector"),
+	hint(`volume selector is required`, "select a volume, such as match: volume.partition_label == 'data'", "/discovery/volumeSelector", "/provisioning/volumeSelector"),
 	hint(`volume selector is invalid`, "", "/discovery/volumeSelector/match", "/provisioning/volumeSelector/match"),
 	hint(`provisioning\.maxSize is required`, "such as 10GiB, or 100% for what is left", "/provisioning/maxSize"),
 	hint(`link selector is (?:required|invalid)`, "", "/selector/match"),
@@ -53,7 +53,7 @@ var talosHints = []talosHint{
 	hint(`vlanID must be`, "", "/vlanID"),
 	hint(`parent must be specified`, "name the link that carries the VLAN, such as parent: eth0", "/parent"),
 	hint(`link must be specified`, "", "/link"),
-	hint(`route (\d+) destination must be`, "for the default route leave destination out; another is an address and a prefix length, such as 10.0.0.0/8", "/routes/$1/destination"),
+	hint(`route (\d+) destination must be`, "omit destination for the default route; otherwise use an address and a prefix length, such as 10.0.0.0/8", "/routes/$1/destination"),
 	hint(`route (\d+) gateway must be`, "without a prefix length, such as 10.0.0.1", "/routes/$1/gateway"),
 	hint(`route (\d+) source must be`, "without a prefix length, such as 10.0.0.5", "/routes/$1/source"),
 	hint(`address (\d+) must be`, "such as 10.0.0.5/24", "/addresses/$1/address"),
@@ -78,7 +78,7 @@ var talosHints = []talosHint{
 	hint(`either 'auto' or 'hostname' must be set`, "", ""),
 	hint(`'auto' and 'hostname' cannot be set`, "remove one of them; to keep a hostname that a patch sets, auto is \"off\"", ""),
 
-	hint(`unknown logging format`, "json_lines is the one that there is", ""),
+	hint(`unknown logging format`, "the only format is json_lines", ""),
 }
 
 // hintFor finds what is known of words of Talos' validation of a document: the field, empty when none is, and advice.
@@ -138,10 +138,10 @@ var goWords = []struct {
 	words *regexp.Regexp
 	plain string
 }{
-	{regexp.MustCompile(`(?:netip\.)?ParseAddr\("([^"]*)"\): .*$`), `"$1" is no IP address`},
-	{regexp.MustCompile(`(?:netip\.)?ParsePrefix\("([^"]*)"\): .*$`), `"$1" is no address with the length of its prefix, such as 10.0.0.0/24`},
-	{regexp.MustCompile(`strconv\.Parse\w+: parsing "([^"]*)": .*$`), `"$1" is no number`},
-	{regexp.MustCompile(`illegal base64 data at input byte \d+`), `is no base64`},
+	{regexp.MustCompile(`(?:netip\.)?ParseAddr\("([^"]*)"\): .*$`), `"$1" is not an IP address`},
+	{regexp.MustCompile(`(?:netip\.)?ParsePrefix\("([^"]*)"\): .*$`), `"$1" is not an address with a prefix length, such as 10.0.0.0/24`},
+	{regexp.MustCompile(`strconv\.Parse\w+: parsing "([^"]*)": .*$`), `"$1" is not a number`},
+	{regexp.MustCompile(`illegal base64 data at input byte \d+`), `is not valid base64`},
 }
 
 // plainWords says in plain words what Go's parsers say.
@@ -155,13 +155,13 @@ func plainWords(err error) error {
 	}
 
 	if match := signedBesideUnsigned.FindStringSubmatch(words); match != nil && match[1] != match[2] {
-		return fmt.Errorf("%w (sizes are unsigned numbers, and are compared with such: write 100u * GB, or 100u)", err)
+		return fmt.Errorf("%w (sizes are unsigned and must be compared with unsigned numbers: write 100u * GB, or 100u)", err)
 	}
 
 	return err
 }
 
-// signedBesideUnsigned is how CEL refuses "disk.size > 100".
+// signedBesideUnsigned is how CEL rejects "disk.size > 100".
 var signedBesideUnsigned = regexp.MustCompile(`\((u?int), (u?int)\)`)
 
 // plainError is an error in other words.

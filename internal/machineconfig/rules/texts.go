@@ -23,10 +23,10 @@ import (
 
 var (
 	errPEM      = as(IneffectiveValue, errors.New("has no certificate: write it in PEM, with its BEGIN and END lines"))
-	errDevice   = as(IneffectiveValue, errors.New("is no device: write its whole path, such as /dev/watchdog0"))
-	errClock    = errors.New("is no clock device: write its whole path, such as /dev/ptp0")
-	errVariable = as(IneffectiveValue, errors.New("is no environment variable: write it as NAME=value"))
-	errMount    = errors.New("is no whole path: write it from / on, such as /usr/local/etc/nut/upsmon.conf")
+	errDevice   = as(IneffectiveValue, errors.New("is not a device path: use an absolute path, such as /dev/watchdog0"))
+	errClock    = errors.New("is not a clock device: use an absolute path, such as /dev/ptp0")
+	errVariable = as(IneffectiveValue, errors.New("is not a valid environment variable: write it as NAME=value"))
+	errMount    = errors.New("is not an absolute path: start it with /, such as /usr/local/etc/nut/upsmon.conf")
 )
 
 // textValues finds texts in a form of their own that Talos hands on as they are.
@@ -44,7 +44,7 @@ func (s *valueChecker) textValues(document config.Document) {
 		s.extension(typed)
 	case *hardware.PCIDriverRebindConfigV1Alpha1:
 		if typed.MetaName != "" && !pciAddress.MatchString(typed.MetaName) {
-			s.add("/name", as(IneffectiveValue, errors.New("is no PCI address: write it as lspci -D prints it, such as 0000:04:00.0")))
+			s.add("/name", as(IneffectiveValue, errors.New("is not a PCI address: write it as lspci -D prints it, such as 0000:04:00.0")))
 		}
 	case *runtime.WatchdogTimerV1Alpha1:
 		if typed.WatchdogDevice != "" && !isDevice(typed.WatchdogDevice) {
@@ -74,7 +74,7 @@ var flannelBackends = []string{"vxlan", "host-gw", "wireguard", "ipip", "ipsec",
 
 func (s *valueChecker) flannel(backend string) {
 	if backend != "" && !slices.Contains(flannelBackends, backend) {
-		s.add("/backendType", fmt.Errorf("is %q, which Flannel does not have, and no pod would get a network: vxlan is usual, others are %s",
+		s.add("/backendType", fmt.Errorf("is %q, which Flannel does not support, so pods would have no network: vxlan is usual, others are %s",
 			backend, strings.Join(flannelBackends[1:], ", ")))
 	}
 }
@@ -91,7 +91,7 @@ func isAssignment(text string) bool { return assignment.MatchString(text) }
 func (s *valueChecker) verification(pointer string, rule security.ImageVerificationRuleV1Alpha1) {
 	if keyless := rule.RuleKeylessVerifier; keyless != nil {
 		if _, err := regexp.Compile(keyless.KeylessSubjectRegex); err != nil {
-			s.add(pointer+"/keyless/subjectRegex", fmt.Errorf("is no regular expression, and no image would be accepted: %w", err))
+			s.add(pointer+"/keyless/subjectRegex", fmt.Errorf("is not a valid regular expression, so no image would be accepted: %w", err))
 		}
 	}
 

@@ -21,7 +21,7 @@ const (
 	luksHeader    = 16 << 20
 )
 
-// tinyVolumes finds volumes that may not become as large as what is made on them: the machine would try for ever.
+// tinyVolumes finds volumes that may not become as large as what is made on them: the machine would try forever.
 func tinyVolumes(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -36,7 +36,7 @@ func tinyVolumes(documents []config.Document) []Finding {
 
 		findings = append(findings, Finding{
 			Rule: volumeRule(document, VolumeSize), Document: merge.IDOf(document), Field: "/provisioning/maxSize",
-			Err: fmt.Errorf("is %d MiB, and %s needs at least %d MiB: give the volume that much, or leave maxSize out", most.Value()>>20, what, least>>20),
+			Err: fmt.Errorf("is %d MiB, and %s needs at least %d MiB: increase or remove maxSize", most.Value()>>20, what, least>>20),
 		})
 	}
 

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// twoForms compares what the legacy document says with what documents of its own say of the same. Talos refuses some settings in two
+// twoForms compares what the legacy document says with what documents of its own say of the same. Talos rejects some settings in two
 // forms, which movedSettings has. The others it joins on the node, and there one form wins whatever the layers are: a value of a machine
 // could lose to one of its cluster, without a word.
 type twoForms struct {
@@ -33,13 +33,13 @@ func (t *twoForms) conflict(legacy string, other address, wins, write string) {
 
 	t.findings = append(t.findings, Finding{
 		Document: legacyID, Field: legacy, twin: other,
-		Err: fmt.Errorf("differs from what %s says of the same, and a node takes %s whatever the layers are: write it as %s, where the later layer wins", place, wins, write),
+		Err: fmt.Errorf("conflicts with %s, and the node uses %s value regardless of layers: write it as %s, where the later layer wins", place, wins, write),
 	})
 }
 
 const (
 	winsDocument = "the document's"
-	winsEither   = "one of the two"
+	winsEither   = "either"
 )
 
 // entries compares two maps.
@@ -146,7 +146,7 @@ func (t *twoForms) udev(machine *v1alpha1.MachineConfig, id merge.ID, document *
 
 		t.findings = append(t.findings, Finding{
 			Document: legacyID, Field: fmt.Sprintf("/machine/udev/rules/%d", i), twin: address{id, "/rules"},
-			Err: fmt.Errorf("is lost beside %s, whose rules are the only ones that a node takes: write it as %s (rules)", id, id.Kind),
+			Err: fmt.Errorf("is ignored, because the node uses only the rules of %s: write it as %s (rules)", id, id.Kind),
 		})
 	}
 }
@@ -230,7 +230,7 @@ func (t *twoForms) link(machine *v1alpha1.MachineConfig, id merge.ID, document c
 func (t *twoForms) twoLinks(legacy string, id merge.ID) {
 	t.findings = append(t.findings, Finding{
 		Document: legacyID, Field: legacy, twin: address{id: id},
-		Err: fmt.Errorf("is the link of %s too, and a node mixes the two: write all of it as %s, where the later layer wins", id, id.Kind),
+		Err: fmt.Errorf("configures the same link as %s, and the node mixes both: write all of it as %s, where the later layer wins", id, id.Kind),
 	})
 }
 

@@ -21,7 +21,7 @@ import (
 )
 
 // illFormed finds values of one document that machinery hands on as they are, and that the kernel, LUKS, udev, containerd, HTTP or a resolver
-// do not take. On the node nothing comes of them but a line in a log, or Talos tries for ever; broken TOML keeps containerd, and with it
+// do not take. On the node nothing comes of them but a line in a log, or Talos tries forever; broken TOML keeps containerd, and with it
 // every pod, from starting.
 // With onTalos, the machine's files are those of a Talos that was booted, and not of a container.
 func illFormed(documents []config.Document, onTalos bool) []Finding {
@@ -100,8 +100,8 @@ func (s *valueChecker) legacy(documents []config.Document) {
 }
 
 var (
-	errSysctl = as(IneffectiveValue, errors.New("is no name of a kernel parameter, and would be skipped: write it as sysctl does, such as net.ipv4.ip_forward"))
-	errSysfs  = as(IneffectiveValue, errors.New("is no name of a value below /sys, and would be skipped: write its path with dots, such as kernel.mm.ksm.run"))
+	errSysctl = as(IneffectiveValue, errors.New("is not a valid sysctl name and would be skipped: use the sysctl notation, such as net.ipv4.ip_forward"))
+	errSysfs  = as(IneffectiveValue, errors.New("is not a valid sysfs name and would be skipped: write its path with dots, such as kernel.mm.ksm.run"))
 )
 
 // parameters checks the names of files below /proc/sys and /sys, and that none is named twice, in the two ways to write it.
@@ -132,7 +132,7 @@ var moduleName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]*$`)
 
 func (s *valueChecker) module(pointer, name string) {
 	if name != "" && !moduleName.MatchString(name) {
-		s.add(pointer, as(IneffectiveValue, errors.New("is no name of a kernel module: write it as lsmod does, such as nvme_tcp, with parameters in a list of their own")))
+		s.add(pointer, as(IneffectiveValue, errors.New("is not a valid kernel module name: write it as lsmod does, such as nvme_tcp, and list parameters separately")))
 	}
 }
 
@@ -143,7 +143,7 @@ func (s *valueChecker) udev(pointer string, rules []string) {
 
 		for _, line := range lines[:len(lines)-1] {
 			if !strings.HasSuffix(strings.TrimSpace(line), ",") {
-				s.add(fmt.Sprintf("%s/%d", pointer, i), as(IneffectiveValue, errors.New("has several lines, which Talos joins into one rule: write each rule as an entry of its own")))
+				s.add(fmt.Sprintf("%s/%d", pointer, i), as(IneffectiveValue, errors.New("has several lines, which Talos joins into one rule: write each rule as a separate entry")))
 
 				break
 			}
@@ -158,9 +158,9 @@ func (s *valueChecker) headers(pointer string, headers map[string]string) {
 
 		switch {
 		case !httpguts.ValidHeaderFieldName(name):
-			s.add(at, errors.New("is no name of an HTTP header, and the manifest would not be fetched: it has letters, digits and dashes, such as PRIVATE-TOKEN"))
+			s.add(at, errors.New("is not a valid HTTP header name, so the manifest would not be fetched: use letters, digits and dashes, such as PRIVATE-TOKEN"))
 		case !httpguts.ValidHeaderFieldValue(headers[name]):
-			s.add(at, errors.New("has a value that no HTTP header can have, and the manifest would not be fetched: it must be one line of text"))
+			s.add(at, errors.New("is not a valid HTTP header value, so the manifest would not be fetched: it must be one line of text"))
 		}
 	}
 }
@@ -180,5 +180,5 @@ func (s *valueChecker) toml(pointer, content string) {
 		place = fmt.Sprintf(" (line %d, column %d)", line, column)
 	}
 
-	s.add(pointer, fmt.Errorf("is not TOML%s, and containerd would not start: correct it, or remove the document", place))
+	s.add(pointer, fmt.Errorf("is not valid TOML%s, and containerd would not start: correct it, or remove the document", place))
 }

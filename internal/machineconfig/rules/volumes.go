@@ -64,7 +64,7 @@ func (s *valueChecker) volumeValues(document config.Document) {
 	case *container.ContainerConfigV1Alpha1:
 		for i, mount := range typed.MountsConfig {
 			if mount.TmpfsMount != nil && mount.TmpfsMount.MountSize != "" && new(block.ByteSize).UnmarshalText([]byte(mount.TmpfsMount.MountSize)) != nil {
-				s.add(fmt.Sprintf("/mounts/%d/tmpfs/size", i), as(IneffectiveValue, errors.New("is no size, and the container would not start: write it as 64MiB")))
+				s.add(fmt.Sprintf("/mounts/%d/tmpfs/size", i), as(IneffectiveValue, errors.New("is not a valid size, so the container would not start: write it as 64MiB")))
 			}
 		}
 	}
@@ -103,7 +103,7 @@ func (s *valueChecker) legacyLUKS(pointer string, spec *v1alpha1.EncryptionConfi
 
 	// Talos takes none for luks2.
 	if spec.EncryptionProvider != "" && spec.EncryptionProvider != "luks2" {
-		s.add(pointer+"/provider", fmt.Errorf("is %q: use luks2, the one that there is", spec.EncryptionProvider))
+		s.add(pointer+"/provider", fmt.Errorf("is %q: use luks2, the only provider", spec.EncryptionProvider))
 	}
 
 	s.luks(pointer, volume)
@@ -130,15 +130,15 @@ func (s *valueChecker) luks(pointer string, volume luks) {
 		at := fmt.Sprintf("%s/keys/%d", pointer, i)
 
 		if key.slot < 0 || key.slot >= luksSlots {
-			s.add(at+"/slot", fmt.Errorf("is %d, and LUKS has the slots 0 to %d", key.slot, luksSlots-1))
+			s.add(at+"/slot", fmt.Errorf("is %d, but LUKS has slots 0 to %d", key.slot, luksSlots-1))
 		}
 
 		if len(key.kinds) > 1 {
-			s.add(at, as(IneffectiveValue, fmt.Errorf("has %s, of which Talos takes one and leaves out the rest: write a key with a slot of its own for each", strings.Join(key.kinds, " and "))))
+			s.add(at, as(IneffectiveValue, fmt.Errorf("has %s, but Talos uses only one: give each its own key slot", strings.Join(key.kinds, " and "))))
 		}
 
 		if key.kms != nil && !isKMS(*key.kms) {
-			s.add(at+"/kms/endpoint", errors.New("is no address of a key server: write it as https://kms.example.com:4050"))
+			s.add(at+"/kms/endpoint", errors.New("is not a valid key server address: write it as https://kms.example.com:4050"))
 		}
 	}
 
@@ -147,7 +147,7 @@ func (s *valueChecker) luks(pointer string, volume luks) {
 	}
 
 	if size := volume.keySize; size != 0 && size != 256 && size != 512 {
-		s.add(pointer+"/keySize", fmt.Errorf("is %d bits, which no cipher takes: 512 or 256 with aes-xts-plain64, 256 with the others, or leave it out", size))
+		s.add(pointer+"/keySize", fmt.Errorf("is %d bits, which no cipher supports: 512 or 256 with aes-xts-plain64, 256 with the others, or leave it out", size))
 	}
 
 	if volume.blockSize != 0 && !slices.Contains(luksSectors, volume.blockSize) {
@@ -156,12 +156,12 @@ func (s *valueChecker) luks(pointer string, volume luks) {
 
 	for i, option := range volume.options {
 		if !slices.Contains(luksOptions, option) {
-			s.add(fmt.Sprintf("%s/options/%d", pointer, i), fmt.Errorf("is not known: use those of %q, or leave it out", luksOptions))
+			s.add(fmt.Sprintf("%s/options/%d", pointer, i), fmt.Errorf("is not known: choose from %q, or leave it out", luksOptions))
 		}
 	}
 }
 
-// isKMS tells the address of a key server: a URL, or a host with or without a port.
+// isKMS recognizes the address of a key server: a URL, or a host with or without a port.
 func isKMS(endpoint string) bool {
 	if !strings.Contains(endpoint, "://") {
 		endpoint = "https://" + endpoint
@@ -172,7 +172,7 @@ func isKMS(endpoint string) bool {
 	return err == nil && isHost(server.Hostname())
 }
 
-// missingVolumes finds mounts of containers from volumes that the config does not have: the container waits for them for ever.
+// missingVolumes finds mounts of containers from volumes that the config does not have: the container waits for them forever.
 func missingVolumes(documents []config.Document) []Finding {
 	volumes := map[string]bool{}
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package yamlsyntax says where a text is not YAML, and what to do about the mistakes that people make; and it writes YAML with every character that
-// there is.
+// Package yamlsyntax locates YAML syntax errors and suggests fixes for common mistakes. It also marshals YAML that may contain any
+// Unicode character.
 //
-// The package is PURE. Whatever reads YAML that people write, or writes it for them, may import it.
+// The package is pure, and any package may import it.
 package yamlsyntax

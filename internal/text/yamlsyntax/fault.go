@@ -94,9 +94,9 @@ func adviceFor(data []byte, detail *yaml.LoadError) (int, string) {
 func Leftovers(data []byte) string {
 	switch {
 	case templateWords.Match(data):
-		return "the document has braces of a template, {{ }} or {% %}: fill the template in first"
+		return "the document contains template braces, {{ }} or {% %}: render the template first"
 	case variable.Match(data):
-		return "the document has variables like ${NAME}: fill them in first, as clusterctl generate does"
+		return "the document has variables like ${NAME}: substitute them first, as clusterctl generate does"
 	default:
 		return ""
 	}
@@ -105,10 +105,10 @@ func Leftovers(data []byte) string {
 // advices are for words of the parser, the first that fits.
 var advices = []struct{ message, context, advice string }{
 	{"end of stream", "quoted scalar", "a quote is opened here and never closed"},
-	{"did not find expected key", "block mapping", "the indentation is broken: the fields of one map begin in the same column"},
-	{"did not find expected '-'", "", "the indentation is broken: the items of one list begin in the same column"},
-	{"mapping values are not allowed", "", "a value with a colon and a space in it needs quotes, or the line before has another indentation"},
-	{"unknown anchor", "", "an alias (*name) stands for an anchor (&name) in the same document, before it; for a text that begins with * use quotes"},
+	{"did not find expected key", "block mapping", "the indentation is broken: all fields of a map must start in the same column"},
+	{"did not find expected '-'", "", "the indentation is broken: all items of a list must start in the same column"},
+	{"mapping values are not allowed", "", "a value with a colon and a space in it needs quotes, or the previous line is indented differently"},
+	{"unknown anchor", "", "an alias (*name) needs an earlier anchor (&name) in the same document; quote a string that begins with *"},
 	{"did not find expected ',' or", "", "a bracket or brace is opened and not closed, or a comma is missing"},
 	{"did not find expected node content", "", "a bracket or brace is opened and not closed, or a value is missing"},
 	{"cannot start any token", "", "a value that begins with @, `, % or a tab needs quotes"},

@@ -57,7 +57,7 @@ func TestControlPlaneRules(t *testing.T) {
 		"taint that is no longer used":                  {"", "{version: v1.36.1, " + machines(", taints: [{key: node-role.kubernetes.io/master, effect: NoSchedule, propagation: Always}]") + "}", "spec.machineTemplate.spec.taints[0].key: Invalid value: is no longer used"},
 		"taint":                                         {"", "{version: v1.36.1, " + machines(", taints: [{key: example.com/a, effect: NoSchedule, propagation: Always}]") + "}", ""},
 		"format that nobody knows":                      {"", controlPlane(", talosConfigSpec: {configContract: v1.99}"), "spec.talosConfigSpec.configContract: Invalid value: config contract \"v1.99\": not known to this release"},
-		"disk expression":                               {"", controlPlane(", talosConfigSpec: {install: {diskSelector: 'disk.sise > 1u'}}"), "spec.talosConfigSpec.install.diskSelector: Invalid value: not an expression over a disk"},
+		"disk expression":                               {"", controlPlane(", talosConfigSpec: {install: {diskSelector: 'disk.sise > 1u'}}"), "spec.talosConfigSpec.install.diskSelector: Invalid value: invalid disk selector"},
 		"patch that cannot exist":                       {"", controlPlane(", talosConfigSpec: {patchRefs: [{name: My_Patch}]}"), "spec.talosConfigSpec.patchRefs[My_Patch].name"},
 		"a window":                                      {"", window("0 2 * * 6", ", timeZone: Europe/Berlin"), ""},
 		"a window at the 25th hour":                     {"", window("0 25 * * 6", ""), "spec.nodeOperations.windows[night].cron: Invalid value: end of range (25) above maximum (23): 25: must be minute, hour"},

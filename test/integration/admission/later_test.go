@@ -19,8 +19,8 @@ import (
 func TestFlagsOfAnEarlierEtcd(t *testing.T) {
 	const (
 		flags  = "documents: [{kind: Config, config: {cluster: {etcd: {extraArgs: {experimental-corrupt-check-time: [4h], experimental-enable-lease-checkpoint: ['true']}}}}}]"
-		rename = "/cluster/etcd/extraArgs/experimental-corrupt-check-time: is no flag of etcd 3.7, which Talos 1.14 runs and which does not start with it: write corrupt-check-time"
-		gate   = "/cluster/etcd/extraArgs/experimental-enable-lease-checkpoint: is no flag of etcd 3.7, which Talos 1.14 runs and which does not start with it: remove it"
+		rename = "/cluster/etcd/extraArgs/experimental-corrupt-check-time: was removed in etcd 3.7, so etcd would not start on Talos 1.14: write corrupt-check-time"
+		gate   = "/cluster/etcd/extraArgs/experimental-enable-lease-checkpoint: was removed in etcd 3.7, so etcd would not start on Talos 1.14: remove it"
 	)
 
 	t.Run("when the patch comes", func(t *testing.T) {

@@ -2,7 +2,7 @@
 # contract: v1.14
 # machine-type: worker
 # want: /provisioning/diskSelector/match
-# want: is false whatever is looked at
+# want: is always false
 apiVersion: v1alpha1
 kind: UserVolumeConfig
 name: data

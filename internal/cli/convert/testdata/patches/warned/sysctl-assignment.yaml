@@ -2,7 +2,7 @@
 # contract: v1.14
 # want: SysctlConfig
 # want: /params/vm.swappiness=10
-# want: write it as sysctl does
+# want: use the sysctl notation
 apiVersion: v1alpha1
 kind: SysctlConfig
 params:

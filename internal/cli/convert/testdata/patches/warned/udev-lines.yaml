@@ -1,7 +1,7 @@
 # A rules file as one entry.
 # contract: v1.14
 # want: /rules/0
-# want: write each rule as an entry of its own
+# want: write each rule as a separate entry
 apiVersion: v1alpha1
 kind: UdevRulesConfig
 rules:

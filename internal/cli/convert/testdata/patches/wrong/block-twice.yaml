@@ -3,7 +3,7 @@
 # machine-type: worker
 # want: :13:
 # want: /machine:
-# want: keep one of them
+# want: remove one
 machine:
   sysctls:
     vm.swappiness: "10"

@@ -1,7 +1,7 @@
 # YAML where containerd reads TOML.
 # contract: v1.14
 # want: CRICustomizationConfig
-# want: is not TOML (line 1, column 8)
+# want: is not valid TOML (line 1, column 8)
 apiVersion: v1alpha1
 kind: CRICustomizationConfig
 name: metrics

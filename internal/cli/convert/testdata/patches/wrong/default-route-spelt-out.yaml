@@ -2,7 +2,7 @@
 # contract: v1.14
 # machine-type: worker
 # want: /routes/0/destination
-# want: leave destination out
+# want: omit destination
 apiVersion: v1alpha1
 kind: LinkConfig
 name: eth0

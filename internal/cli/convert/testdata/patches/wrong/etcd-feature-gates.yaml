@@ -2,7 +2,7 @@
 # contract: v1.14
 # machine-type: controlplane
 # want: /cluster/etcd/extraArgs/feature-gates
-# want: set by Talos itself
+# want: is managed by Talos
 cluster:
   etcd:
     extraArgs:

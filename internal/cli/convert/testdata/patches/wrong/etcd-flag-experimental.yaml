@@ -2,7 +2,7 @@
 # contract: v1.14
 # machine-type: controlplane
 # want: /cluster/etcd/extraArgs/experimental-initial-corrupt-check
-# want: set by Talos itself
+# want: is managed by Talos
 # want: remove it
 cluster:
   etcd:

@@ -1,7 +1,7 @@
 # Flags of the API server with underscores, which it reads as dashes.
 # contract: v1.13
 # machine-type: controlplane
-# want: client_ca_file: is not how the flag is spelt
+# want: client_ca_file: is misspelled
 # want: write client-ca-file
 # want: write anonymous-auth
 cluster:

@@ -1,7 +1,7 @@
 # A header with its colon.
 # contract: v1.14
 # machine-type: controlplane
-# want: is no name of an HTTP header
+# want: is not a valid HTTP header name
 apiVersion: v1alpha1
 kind: KubeExternalManifestConfig
 name: cni

@@ -2,7 +2,7 @@
 # contract: v1.14
 # machine-type: controlplane
 # want: /manifest
-# want: is not YAML
+# want: is not valid YAML
 apiVersion: v1alpha1
 kind: KubeInlineManifestConfig
 name: namespaces

@@ -3,7 +3,7 @@
 # machine-type: worker
 # want: :11:
 # want: /machine/sysctls/vm.swappiness
-# want: keep one of them
+# want: remove one
 machine:
   sysctls:
     vm.swappiness: "10"

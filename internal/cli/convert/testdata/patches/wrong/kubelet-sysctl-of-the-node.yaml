@@ -2,7 +2,7 @@
 # contract: v1.14
 # machine-type: worker
 # want: /config/allowedUnsafeSysctls/0
-# want: allowed are net.*
+# want: use net.*
 apiVersion: v1alpha1
 kind: KubeletConfig
 config:

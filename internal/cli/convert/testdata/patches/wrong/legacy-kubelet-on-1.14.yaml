@@ -1,4 +1,4 @@
-# The kubelet has a document of its own now.
+# The kubelet has a separate document now.
 # contract: v1.14
 # machine-type: worker
 # want: /machine/kubelet/extraConfig

@@ -2,7 +2,7 @@
 # contract: v1.12
 # machine-type: worker
 # want: /machine/kubelet/extraMounts/0/destination
-# want: lies over /var/lib/kubelet/pki
+# want: would hide /var/lib/kubelet/pki
 machine:
   kubelet:
     extraMounts:

@@ -2,7 +2,7 @@
 # contract: v1.13
 # machine-type: worker
 # want: has the wrapper strategicPatches:
-# want: write what each says as a document of its own
+# want: write the content of each as a separate document
 generateType: worker
 talosVersion: v1.13
 strategicPatches:

@@ -2,7 +2,7 @@
 # contract: v1.14
 # machine-type: worker
 # want: /params/kernel.domainname: has the tag !vault
-# want: which another program fills in
+# want: which another tool resolves
 apiVersion: v1alpha1
 kind: SysctlConfig
 params:

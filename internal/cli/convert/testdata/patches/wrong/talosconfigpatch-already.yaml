@@ -1,7 +1,7 @@
 # Already converted.
 # contract: v1.14
 # machine-type: worker
-# want: is a TalosConfigPatch already
+# want: is already a TalosConfigPatch
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata:

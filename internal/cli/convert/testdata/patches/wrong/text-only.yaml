@@ -1,5 +1,5 @@
 # A line of prose where a document is wanted.
 # contract: v1.14
 # machine-type: worker
-# want: found text
+# want: found a string
 see the wiki

@@ -2,7 +2,7 @@
 # contract: v1.14
 # machine-type: worker
 # want: /links
-# want: want a list, found text
+# want: want a list, found a string
 apiVersion: v1alpha1
 kind: BridgeConfig
 name: br0

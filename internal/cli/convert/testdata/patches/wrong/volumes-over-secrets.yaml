@@ -2,7 +2,7 @@
 # contract: v1.13
 # machine-type: controlplane
 # want: /cluster/apiServer/extraVolumes/0/hostPath
-# want: which is Talos' own
+# want: which is reserved for Talos
 cluster:
   apiServer:
     extraVolumes:

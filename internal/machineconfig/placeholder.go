@@ -6,22 +6,22 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// What stands for the values that a patch refers to, where only the patch is looked at: they come later, or may not be read there.
+// Placeholders for referenced values, used when a patch is checked without its Secrets and ConfigMaps.
 const (
-	standIn    = "stand-in"
-	standInPod = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"stand-in","namespace":"kube-system"},"spec":{"containers":[{"name":"stand-in","image":"stand-in"}]}}`
+	placeholder    = "stand-in"
+	placeholderPod = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"stand-in","namespace":"kube-system"},"spec":{"containers":[{"name":"stand-in","image":"stand-in"}]}}`
 )
 
-// filledFields are the fields of each document, by its path in the patch, that stand-ins are in.
+// filledFields maps the path of each document to the fields that hold placeholders.
 type filledFields map[string][]string
 
-// has tells a fault that may be the stand-in's, and not the user's. That a reference cannot be is never the stand-in's.
+// has reports whether a placeholder may have caused the error. That is never true for an invalid reference.
 func (f filledFields) has(fault *Error) bool {
 	return fault.Reason != ReasonInvalidReference && merge.WithinAny(fault.Field, f[fault.Source.Path])
 }
 
-// withStandIns is the patch with its documents read, whatever they refer to.
-func (p *Patch) withStandIns() (*Patch, filledFields) {
+// withPlaceholders returns a copy in which every reference is resolved to a placeholder.
+func (p *Patch) withPlaceholders() (*Patch, filledFields) {
 	objects := map[ObjectKey]Object{}
 	filled := filledFields{}
 
@@ -35,9 +35,9 @@ func (p *Patch) withStandIns() (*Patch, filledFields) {
 			filled[documentPath(i)] = append(filled[documentPath(i)], reference.Field)
 
 			if reference.Pod || reference.Object {
-				objects[object].data[reference.Source.Key] = []byte(standInPod)
+				objects[object].data[reference.Source.Key] = []byte(placeholderPod)
 			} else if objects[object].data[reference.Source.Key] == nil {
-				objects[object].data[reference.Source.Key] = []byte(standIn)
+				objects[object].data[reference.Source.Key] = []byte(placeholder)
 			}
 		}
 	}
