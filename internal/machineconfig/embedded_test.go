@@ -102,11 +102,11 @@ func TestWrongEmbedded(t *testing.T) {
 }
 
 var wrongKubelet = map[string]struct{ config, field, says string }{
-	"unknown field":          {"{maxPodss: 200}", "/maxPodss", "is not known"},
-	"unknown field below":    {"{memorySwap: {behaviour: NoSwap}}", "/memorySwap/behaviour", "is not known"},
-	"text for a number":      {"{maxPods: '200'}", "/maxPods", "takes a whole number and not a value of type string"},
-	"number for a text":      {"{evictionHard: {memory.available: 500}}", "/evictionHard/memory.available", "takes a text"},
-	"no duration":            {"{shutdownGracePeriod: 30}", "/shutdownGracePeriod", "takes a text"},
+	"unknown field":          {"{maxPodss: 200}", "/maxPodss", "unknown field"},
+	"unknown field below":    {"{memorySwap: {behaviour: NoSwap}}", "/memorySwap/behaviour", "unknown field"},
+	"text for a number":      {"{maxPods: '200'}", "/maxPods", "must be a whole number, not a value of type string"},
+	"number for a text":      {"{evictionHard: {memory.available: 500}}", "/evictionHard/memory.available", "must be a string"},
+	"no duration":            {"{shutdownGracePeriod: 30}", "/shutdownGracePeriod", "must be a string"},
 	"a field of Talos":       {"{staticPodPath: /etc/kubernetes}", "/staticPodPath", "can't be overridden"},
 	"eviction signal":        {"{evictionHard: {memory.avail: 500Mi}}", "/evictionHard/memory.avail", "no such signal"},
 	"eviction threshold":     {"{evictionHard: {memory.available: 500MB or so}}", "/evictionHard/memory.available", "set a positive quantity"},
@@ -143,7 +143,7 @@ var wrongKubelet = map[string]struct{ config, field, says string }{
 	"throttling":             {"{memoryThrottlingFactor: 1.5}", "/memoryThrottlingFactor", "1 at most"},
 	"name server":            {"{clusterDNS: [dns.example.com]}", "/clusterDNS/0", "is not an IP address"},
 	"address":                {"{address: eth0}", "/address", "is not an IP address"},
-	"pod logs":               {"{podLogsDir: var/log/pods}", "/podLogsDir", "whole path"},
+	"pod logs":               {"{podLogsDir: var/log/pods}", "/podLogsDir", "absolute path"},
 	"cipher":                 {"{tlsCipherSuites: [TLS_FOO]}", "/tlsCipherSuites/0", "not a known cipher suite"},
 	"parameter of the node":  {"{allowedUnsafeSysctls: [net.core.somaxconn, 'vm.*']}", "/allowedUnsafeSysctls/1", "not namespaced"},
 	"star in the middle":     {"{allowedUnsafeSysctls: ['net.*.forwarding']}", "/allowedUnsafeSysctls/0", "not namespaced"},
@@ -169,7 +169,7 @@ var wrongKubelet = map[string]struct{ config, field, says string }{
 var wrongCredentials = map[string]struct{ config, field, says string }{
 	"no kind":       {"{apiVersion: kubelet.config.k8s.io/v1, providers: [{" + provider + "}]}", "/kind", "must be CredentialProviderConfig"},
 	"no provider":   {"{" + providerHead + ", providers: []}", "/providers", "must have a provider"},
-	"unknown field": {"{" + providerHead + ", providers: [{" + provider + ", matchImage: x}]}", "/providers/0/matchImage", "is not known"},
+	"unknown field": {"{" + providerHead + ", providers: [{" + provider + ", matchImage: x}]}", "/providers/0/matchImage", "unknown field"},
 	"a path":        {"{" + providerHead + ", providers: [{" + strings.Replace(provider, "ecr", "bin/ecr", 1) + "}]}", "/providers/0/name", "file name"},
 	"a scheme":      {"{" + providerHead + ", providers: [{" + strings.Replace(provider, "*.ecr", "https://ecr", 1) + "}]}", "/providers/0/matchImages/0", "without a scheme"},
 	"no duration":   {"{" + providerHead + ", providers: [{" + strings.Replace(provider, ", defaultCacheDuration: 12h", "", 1) + "}]}", "/providers/0/defaultCacheDuration", "12h"},
@@ -182,7 +182,7 @@ var wrongAudit = map[string]struct{ config, field, says string }{
 	"no rule":          {"{" + auditHead + ", rules: []}", "/rules", "must have a rule"},
 	"unknown level":    {"{" + auditHead + ", rules: [{level: Everything}]}", "/rules/0/level", `"Metadata"`},
 	"no level":         {"{" + auditHead + ", rules: [{users: [admin]}]}", "/rules/0/level", "required value"},
-	"unknown field":    {"{" + auditHead + ", rules: [{level: None, responseStages: [Panic]}]}", "/rules/0/responseStages", "is not known"},
+	"unknown field":    {"{" + auditHead + ", rules: [{level: None, responseStages: [Panic]}]}", "/rules/0/responseStages", "unknown field"},
 	"unknown stage":    {"{" + auditHead + ", omitStages: [Started], rules: [{level: None}]}", "/omitStages/0", "RequestReceived"},
 	"URLs and objects": {"{" + auditHead + ", rules: [{level: None, nonResourceURLs: [/metrics], namespaces: [x]}]}", "/rules/0/nonResourceURLs", "both regular resources"},
 }
@@ -190,7 +190,7 @@ var wrongAudit = map[string]struct{ config, field, says string }{
 var wrongPodSecurity = map[string]struct{ config, field, says string }{
 	"unknown level":   {"{" + securityHead + ", defaults: {enforce: strict}}", "/defaults/enforce", "privileged, baseline, restricted"},
 	"unknown version": {"{" + securityHead + ", defaults: {enforce-version: '1.34'}}", "/defaults/enforce-version", "latest"},
-	"unknown field":   {"{" + securityHead + ", defaults: {enforced: baseline}}", "/defaults/enforced", "is not known"},
+	"unknown field":   {"{" + securityHead + ", defaults: {enforced: baseline}}", "/defaults/enforced", "unknown field"},
 	"old kind":        {"{kind: PodSecurity}", "/kind", "must be PodSecurityConfiguration"},
 	"namespace":       {"{" + securityHead + ", exemptions: {namespaces: [Kube_System]}}", "/exemptions/namespaces/1", "RFC 1123"},
 }
@@ -206,7 +206,7 @@ var wrongAuthentication = map[string]struct{ config, field, says string }{
 	"same issuer twice": {"{jwt: [{" + issuer + "}, {" + issuer + "}]}", "/jwt/1/issuer/url", "duplicate value"},
 	"the cluster's own": {"{jwt: [{" + strings.Replace(issuer, "login.example.com", "api.example.com:6443", 1) + "}]}", "/jwt/0/issuer/url", "disallowed issuers"},
 	"anonymous":         {"{anonymous: {enabled: false, conditions: [{path: /livez}]}}", "/anonymous/conditions", "enabled should be set"},
-	"unknown field":     {"{oidc: []}", "/oidc", "is not known"},
+	"unknown field":     {"{oidc: []}", "/oidc", "unknown field"},
 }
 
 var wrongAuthorizer = map[string]struct{ config, field, says string }{
@@ -215,7 +215,7 @@ var wrongAuthorizer = map[string]struct{ config, field, says string }{
 	"no connection":    {"{" + webhook + "}", "/connectionInfo/type", "required value"},
 	"in cluster":       {"{" + webhook + ", connectionInfo: {type: InClusterConfig}}", "/connectionInfo/type", "use KubeConfigFile"},
 	"relative path":    {"{" + webhook + ", connectionInfo: {type: KubeConfigFile, kubeConfigFile: webhook.yaml}}", "/connectionInfo/kubeConfigFile", "absolute path"},
-	"unknown field":    {"{" + webhook + ", " + byFile + ", cacheTTL: 5m}", "/cacheTTL", "is not known"},
+	"unknown field":    {"{" + webhook + ", " + byFile + ", cacheTTL: 5m}", "/cacheTTL", "unknown field"},
 	"wrong expression": {"{" + webhook + ", " + byFile + ", matchConditions: [{expression: request.usr}]}", "/matchConditions/0/expression", "compilation failed"},
 }
 

@@ -75,7 +75,7 @@ func TestStandIns(t *testing.T) {
 			"env: {BFrom: x}, envFrom: {ASecretRef"+from+"}}}}, "+
 			"{kind: SysctlConfig, sysctlConfig: {params: {aFrom: b}}}, "+
 			"{kind: ExtensionServiceConfig, extensionServiceConfig: {name: e, environment: [A=b], environmentFrom: {B"+from+", C"+from+"}}}",
-	).withStandIns()
+	).withPlaceholders()
 
 	want := filledFields{
 		"spec.documents[0]": {"/machine/pods", "/machine/files/0/content", "/machine/env", "/machine/registries/config/hostFrom/auth/password"},

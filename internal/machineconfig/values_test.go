@@ -36,7 +36,7 @@ var wrongValues = map[string]struct{ contract, document, want string }{
 	"multicast address":        {"v1.14", document("LinkConfig", "name: eth0, addresses: [{address: 224.0.0.1/24}]"), "LinkConfig/eth0: /addresses/0/address: is a multicast address"},
 	"route to nowhere":         {"v1.14", document("LinkConfig", "name: eth0, routes: [{metric: 10}]"), "LinkConfig/eth0: /routes/0: is an empty route: set gateway"},
 	"route of two families":    {"v1.14", document("LinkConfig", "name: eth0, routes: [{destination: '2001:db8::/32', gateway: 10.0.0.1}]"), "LinkConfig/eth0: /routes/0/gateway: 10.0.0.1 has a different address family"},
-	"source of another family": {"v1.14", document("LinkConfig", "name: eth0, routes: [{gateway: 10.0.0.1, source: '2001:db8::1'}]"), "LinkConfig/eth0: /routes/0/source: 2001:db8::1 is of another"},
+	"source of another family": {"v1.14", document("LinkConfig", "name: eth0, routes: [{gateway: 10.0.0.1, source: '2001:db8::1'}]"), "LinkConfig/eth0: /routes/0/source: 2001:db8::1 has a different"},
 	"rule of two families":     {"v1.14", document("RoutingRuleConfig", "name: '1000', src: 10.0.0.0/8, dst: '2001:db8::/32', table: '100'"), "RoutingRuleConfig/1000: /dst: 2001:db8::/32 and the source 10.0.0.0/8"},
 	"ARP over IPv6":            {"v1.14", document("BondConfig", "name: b, links: [eth0], bondMode: active-backup, arpIpTargets: [10.0.0.1, '2001:db8::1']"), "BondConfig/b: /arpIpTargets/1: 2001:db8::1 is not an IPv4 address"},
 	"neighbours over IPv4":     {"v1.14", document("BondConfig", "name: b, links: [eth0], bondMode: active-backup, nsIp6Targets: [10.0.0.1]"), "BondConfig/b: /nsIp6Targets/0: 10.0.0.1 is not an IPv6 address"},
@@ -61,8 +61,8 @@ var wrongValues = map[string]struct{ contract, document, want string }{
 	"part of a path":            {"v1.13", "{cluster: {apiServer: {extraVolumes: [{hostPath: var/audit, mountPath: /var/audit}]}}}", "Config: /cluster/apiServer/extraVolumes/0/hostPath: is not an absolute path"},
 	"API server for itself":     {"v1.13", "{cluster: {apiServer: {extraArgs: {bind-address: '127.0.0.1'}}}}", "Config: /cluster/apiServer/extraArgs/bind-address: binds the API server to loopback"},
 	"certificate for a URL":     {"v1.14", "{machine: {certSANs: [a.example.com, 'https://b.example.com']}}", "Config: /machine/certSANs/1: is not a valid certificate SAN"},
-	"certificate for an umlaut": {"v1.14", document("KubeAPIServerConfig", "certExtraSANs: [käse.example.com]"), "KubeAPIServerConfig: /certExtraSANs/0: is nothing"},
-	"legacy certificate":        {"v1.13", "{cluster: {apiServer: {certSANs: ['10.0.0.1:6443']}}}", "Config: /cluster/apiServer/certSANs/0: is nothing"},
+	"certificate for an umlaut": {"v1.14", document("KubeAPIServerConfig", "certExtraSANs: [käse.example.com]"), "KubeAPIServerConfig: /certExtraSANs/0: is not a valid certificate SAN"},
+	"legacy certificate":        {"v1.13", "{cluster: {apiServer: {certSANs: ['10.0.0.1:6443']}}}", "Config: /cluster/apiServer/certSANs/0: is not a valid certificate SAN"},
 	"port of the API server":    {"v1.14", document("KubeAPIServerConfig", "apiPort: 70000"), "KubeAPIServerConfig: /apiPort: is 70000"},
 	"legacy port":               {"v1.13", "{cluster: {controlPlane: {localAPIServerPort: -1}}}", "Config: /cluster/controlPlane/localAPIServerPort: is -1"},
 	"DNS by name":               {"v1.14", document("KubeletConfig", "clusterDNS: [dns.example.com]"), "KubeletConfig: /clusterDNS/0: is not an IP address"},
@@ -140,7 +140,7 @@ var wrongTogether = map[string]struct{ contract, document, want string }{
 	},
 	"a peer of the name of a link": {
 		"v1.14", document("DummyLinkConfig", "name: a") + "\n---\n" + document("VethConfig", "name: b, peer: {name: a}"),
-		"VethConfig/b: /peer/name: DummyLinkConfig/a is of the same name",
+		"VethConfig/b: /peer/name: DummyLinkConfig/a has the same name",
 	},
 	"two volumes of a name": {
 		"v1.14", document("UserVolumeConfig", "name: a, volumeType: directory") + "\n---\n" + document("ExistingVolumeConfig", "name: a, discovery: {volumeSelector: {match: 'true'}}"),

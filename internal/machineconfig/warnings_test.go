@@ -18,7 +18,7 @@ var suspiciousValues = map[string]struct{ contract, document, want string }{
 		"v1.14", document("ContainerConfig", "name: c, "+agentImage+", mounts: [{userVolume: {name: data, destination: /data}}]"),
 		`ContainerConfig/c: /mounts/0/userVolume/name: the machine has no volume "data"`,
 	},
-	"device by a name":             {"v1.14", document("PCIDriverRebindConfig", "name: nvidia, targetDriver: vfio-pci"), "PCIDriverRebindConfig/nvidia: /name: is not an PCI address"},
+	"device by a name":             {"v1.14", document("PCIDriverRebindConfig", "name: nvidia, targetDriver: vfio-pci"), "PCIDriverRebindConfig/nvidia: /name: is not a PCI address"},
 	"etcd without checks":          {"v1.14", "{cluster: {etcd: {extraArgs: {strict-reconfig-check: 'false'}}}}", "Config: /cluster/etcd/extraArgs/strict-reconfig-check: allows membership changes that break etcd quorum"},
 	"etcd without syncing":         {"v1.14", "{cluster: {etcd: {extraArgs: {unsafe-no-fsync: 'true'}}}}", "Config: /cluster/etcd/extraArgs/unsafe-no-fsync: can lose committed etcd writes"},
 	"event sink with a named port": {"v1.14", document("EventSinkConfig", "endpoint: 'sink.example.com:https'"), `EventSinkConfig: /endpoint: has the port "https"`},

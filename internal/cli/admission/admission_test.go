@@ -60,8 +60,8 @@ func TestCheck(t *testing.T) {
 			config + "spec: {clusterName: a, registries: [{host: ghcr.io, endpoints: [{url: 'https://user:hunter2@mirror'}]}]}",
 			[]admission.Finding{{
 				"spec.registries[0].endpoints[0].url",
-				`must be a URL such as https://example.com/path, without a user; url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". ` +
-					"Credentials in it are refused: use authSecretRef of the mirror host's own entry",
+				`must be a URL such as https://example.com/path, without a user (field description: url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". ` +
+					"Credentials in it are refused: use authSecretRef of the mirror host's own entry)",
 			}},
 		},
 		"a list with keys": {
@@ -82,12 +82,12 @@ func TestCheck(t *testing.T) {
 		"text for a list": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: KubeletConfig, kubeletConfig: {extraArgs: {v: '4'}}}]}",
 			[]admission.Finding{{
-				"spec.documents[0].kubeletConfig.extraArgs.v", "must be a list, not text: wrap it in [...], even for a single item",
+				"spec.documents[0].kubeletConfig.extraArgs.v", "must be a list, not a string: wrap it in [...], even for a single item",
 			}},
 		},
 		"text for a number": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: VLANConfig, vlanConfig: {name: v, vlanID: '4'}}]}",
-			[]admission.Finding{{"spec.documents[0].vlanConfig.vlanID", "must be a whole number, not text: remove any quotes"}},
+			[]admission.Finding{{"spec.documents[0].vlanConfig.vlanID", "must be a whole number, not a string: remove any quotes"}},
 		},
 		"a list for an object": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: VLANConfig, vlanConfig: [a]}]}",

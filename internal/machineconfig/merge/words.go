@@ -34,7 +34,7 @@ func wanted(t reflect.Type) string {
 	case reflect.Float32, reflect.Float64:
 		return "a number"
 	default:
-		return "text"
+		return "a string"
 	}
 }
 
@@ -57,7 +57,7 @@ func found(node *yaml.Node) string {
 	case "!!null":
 		return "null"
 	default:
-		return "text"
+		return "a string"
 	}
 }
 

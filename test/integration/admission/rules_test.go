@@ -25,7 +25,7 @@ func TestRules(t *testing.T) {
 		"pool's label that cannot be":           {"TalosClusterConfig", "{clusterName: a, talos: {pools: [{name: p, machineSelector: {matchLabels: {'a b': c}}}]}}", "spec.talos.pools[p].machineSelector.matchLabels"},
 		"mirror that is no address":             {"TalosClusterConfig", "{clusterName: a, registries: [{host: ghcr.io, endpoints: [{url: 'https://:5000'}]}]}", ""},
 		"manifest that is no address":           {"TalosClusterConfig", "{clusterName: a, network: {cni: {type: Manifests, urls: ['https://%zz']}}}", "spec.network.cni.urls[0]"},
-		"SAN that is not a valid":               {"TalosClusterConfig", "{clusterName: a, certSANs: ['a b']}", "spec.certSANs[0]"},
+		"SAN that is invalid":                   {"TalosClusterConfig", "{clusterName: a, certSANs: ['a b']}", "spec.certSANs[0]"},
 		"network that is none":                  {"TalosClusterConfig", "{clusterName: a, talosAPI: {cidrs: [10.0.0.0/99]}}", "spec.talosAPI.cidrs[0]"},
 		"Secret that cannot exist":              {"TalosClusterConfig", "{clusterName: a, secretsRef: {name: My_Bundle}}", "spec.secretsRef.name: Invalid value: no Secret can have this name"},
 		"disk expression that is none":          {"TalosConfig", "{install: {diskSelector: 'disk.size >'}}", "spec.install.diskSelector: Invalid value: invalid disk selector"},

@@ -2,7 +2,7 @@
 # contract: v1.13
 # machine-type: controlplane
 # want: /cluster/apiServer/extraArgs/bind-address
-# want: no other machine
+# want: loopback
 cluster:
   apiServer:
     extraArgs:

@@ -1,7 +1,7 @@
 # YAML reads a date.
 # contract: v1.14
 # machine-type: worker
-# want: /labels/rack-since: want text, found a date: write it in quotation marks
+# want: /labels/rack-since: want a string, found a date: write it in quotation marks
 apiVersion: v1alpha1
 kind: KubeNodeConfig
 labels:

@@ -1,7 +1,7 @@
 # The file of a tool that generates machine configs.
 # contract: v1.13
 # machine-type: worker
-# want: tool
+# want: generator
 clusterName: homelab
 endpoint: https://192.168.1.10:6443
 nodes:

@@ -2,7 +2,7 @@
 # contract: v1.14
 # machine-type: worker
 # want: /hostname
-# want: want text, found a map
+# want: want a string, found a map
 apiVersion: v1alpha1
 kind: HostnameConfig
 auto: "off"
