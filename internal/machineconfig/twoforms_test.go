@@ -34,7 +34,7 @@ func TestTwoForms(t *testing.T) {
 		"environment":     {document + "EnvironmentConfig, variables: {http_proxy: 'http://a'}}", "{machine: {env: {http_proxy: 'http://b'}}}", "/machine/env/http_proxy", "EnvironmentConfig /variables/http_proxy", "EnvironmentConfig (variables)"},
 		"module":          {document + "KernelModuleConfig, name: loop, parameters: [max_loop=8]}", "{machine: {kernel: {modules: [{name: btrfs}, {name: loop}]}}}", "/machine/kernel/modules/1", "KernelModuleConfig/loop", "KernelModuleConfig"},
 		"same module":     {document + "KernelModuleConfig, name: loop}", "{machine: {kernel: {modules: [{name: loop}]}}}", "", "", ""},
-		"udev rule":       {document + "UdevRulesConfig, rules: [KERNEL==\"a\"]}", "{machine: {udev: {rules: [KERNEL==\"a\", KERNEL==\"b\"]}}}", "/machine/udev/rules/1", "UdevRulesConfig, whose rules", "UdevRulesConfig (rules)"},
+		"udev rule":       {document + "UdevRulesConfig, rules: [KERNEL==\"a\"]}", "{machine: {udev: {rules: [KERNEL==\"a\", KERNEL==\"b\"]}}}", "/machine/udev/rules/1", "only the rules of UdevRulesConfig", "UdevRulesConfig (rules)"},
 		"same udev rule":  {document + "UdevRulesConfig, rules: [KERNEL==\"a\"]}", "{machine: {udev: {rules: [KERNEL==\"a\"]}}}", "", "", ""},
 		"mirror":          {mirror, "{machine: {registries: {mirrors: {docker.io: {endpoints: ['https://other.example.com'], skipFallback: true}}}}}", "/machine/registries/mirrors/docker.io", "RegistryMirrorConfig/docker.io", "RegistryMirrorConfig"},
 		"mirror, flag":    {mirror, "{machine: {registries: {mirrors: {docker.io: {endpoints: ['https://mirror.example.com']}}}}}", "/machine/registries/mirrors/docker.io", "RegistryMirrorConfig/docker.io", "RegistryMirrorConfig"},

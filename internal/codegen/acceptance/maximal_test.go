@@ -170,7 +170,7 @@ func (f *filler) field(structName, name string) model.Field {
 func (f *filler) choose(v reflect.Value) {
 	for i := range v.NumField() {
 		choice := f.field(v.Type().Name(), v.Type().Field(i).Name).Choice
-		if choice == nil {
+		if choice == nil || v.Field(i).IsNil() {
 			continue
 		}
 

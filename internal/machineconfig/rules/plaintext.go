@@ -153,12 +153,12 @@ func isAddress(pointer string) bool {
 func isIndex(token string) bool { return token != "" && strings.Trim(token, "0123456789") == "" }
 
 func lastTokens(pointer string) (parent, name string) {
-	tokens := strings.Split(pointer, "/")
-	if len(tokens) < 2 {
+	last := strings.LastIndexByte(pointer, '/')
+	if last < 0 {
 		return "", pointer
 	}
 
-	return tokens[len(tokens)-2], tokens[len(tokens)-1]
+	return pointer[strings.LastIndexByte(pointer[:last], '/')+1 : last], pointer[last+1:]
 }
 
 // holdsSecretManifest recognizes a text that is a stream of Kubernetes manifests, one of them a Secret with data. What is no YAML is none.
