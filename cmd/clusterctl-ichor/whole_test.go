@@ -136,3 +136,11 @@ func TestWholeConfigRoundTrip(t *testing.T) {
 		})
 	}
 }
+
+// Trust roots cannot go into the patch or the bundle, and must not be dropped silently.
+func TestWholeConfigWithAdditionalCAs(t *testing.T) {
+	t.Parallel()
+
+	got := run("", "convert", "-f", "../../internal/machineconfig/testdata/golden/v1.14/worker-all-settings.yaml")
+	NewWithT(t).Expect(got.String()).To(MatchRegexp(`(?s)^exit status 1.*/machine/acceptedCAs.*KubeAPIServerCAConfig: differs.*acceptedCAsSecretRef`))
+}

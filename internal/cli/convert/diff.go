@@ -11,8 +11,10 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"go.yaml.in/yaml/v4"
 
+	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
@@ -40,6 +42,13 @@ func (d *differ) reduce(s *source) error {
 
 	d.place = s.place
 	s.pruned, s.done = true, !d.fields(base.root, s.root, nil, identityKeys...)
+
+	if row, owned := machineconfigv1alpha1.Denied(d.id.Kind); owned && !s.done && d.id.Kind != k8s.KubeClusterConfig {
+		s.fault("", 0, "differs from the document that Ichor generates from the secrets bundle and the endpoint (https://host:port): "+
+			"remove your additions but keep the document; instead: "+row.Instead)
+
+		s.done = true
+	}
 
 	return nil
 }

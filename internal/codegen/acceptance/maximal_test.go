@@ -140,6 +140,7 @@ func (f *filler) fillStruct(t *testing.T, v reflect.Value) {
 		_, refers := field.Tag.Lookup("resolves")
 
 		switch described := f.field(v.Type().Name(), field.Name); {
+		case described.Form == "object": // it excludes the typed field, which is the one to cover here
 		case refers:
 			f.fillReference(t, v, i)
 		case len(described.Enum) > 0:
@@ -170,7 +171,7 @@ func (f *filler) field(structName, name string) model.Field {
 func (f *filler) choose(v reflect.Value) {
 	for i := range v.NumField() {
 		choice := f.field(v.Type().Name(), v.Type().Field(i).Name).Choice
-		if choice == nil || v.Field(i).IsNil() {
+		if choice == nil {
 			continue
 		}
 

@@ -163,7 +163,7 @@ func text(t *testing.T, field reflect.StructField, value any) string {
 		}
 
 		return string(raw)
-	case "pod", "object":
+	case "pod":
 		raw, err := json.Marshal(value)
 		if err != nil {
 			t.Fatalf("%s: %v", field.Name, err)
@@ -199,7 +199,7 @@ func (f *filler) fillReference(t *testing.T, owner reflect.Value, i int) {
 	text := func() string {
 		f.texts++
 
-		if form := field.Tag.Get("form"); form == "pod" || form == "object" {
+		if field.Tag.Get("form") == "pod" {
 			return examplePod
 		}
 

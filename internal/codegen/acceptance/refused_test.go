@@ -196,7 +196,7 @@ func TestURLsHaveNoUserInfo(t *testing.T) {
 
 			for _, url := range []string{"https://u:" + secret + "@a.example.com", "https://u:a/" + secret + "@a.example.com", "u:" + secret + "@a.example.com"} {
 				errs := server.validate(t, strings.ReplaceAll(document, "%s", url))
-				if len(errs) != 1 || errs[0].Type != field.ErrorTypeForbidden || !strings.Contains(errs[0].Detail, "user or password") {
+				if len(errs) != 1 || errs[0].Type != field.ErrorTypeForbidden || !strings.Contains(errs[0].Detail, "must not contain credentials") {
 					t.Errorf("got %v, want a refusal of user and password", errs.ToAggregate())
 				}
 

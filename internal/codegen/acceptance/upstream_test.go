@@ -280,14 +280,14 @@ func TestChoices(t *testing.T) {
 		"args with the plugin's kind": {scheduler, `{"name":"InterPodAffinity","args":{"kind":"InterPodAffinityArgs"}}`, "", ""},
 		"empty args":                  {scheduler, `{"name":"NodeResourcesFit","args":{}}`, "", ""},
 		"a plugin without args":       {scheduler, `{"name":"Coscheduling"}`, "", ""},
-		"args of another plugin":      {scheduler, `{"name":"InterPodAffinity","args":{"addedAffinity":{}}}`, "its own typed args", `pluginConfig[0].args.addedAffinity: does not belong to name "InterPodAffinity"`},
-		"args with another kind":      {scheduler, `{"name":"InterPodAffinity","args":{"kind":"NodeAffinityArgs"}}`, "its own typed args", `args.kind: does not belong to name "InterPodAffinity"`},
-		"args of a plugin elsewhere":  {scheduler, `{"name":"Coscheduling","args":{"permitWaitingTimeSeconds":5}}`, "another plugin has none", `args: has a type for name DefaultPreemption`},
-		"args without a name":         {scheduler, `{"args":{}}`, "its own typed args", `and name is ""`},
+		"args of another plugin":      {scheduler, `{"name":"InterPodAffinity","args":{"addedAffinity":{}}}`, "must match the plugin", `pluginConfig[0].args.addedAffinity: does not belong to name "InterPodAffinity"`},
+		"args with another kind":      {scheduler, `{"name":"InterPodAffinity","args":{"kind":"NodeAffinityArgs"}}`, "must match the plugin", `args.kind: does not belong to name "InterPodAffinity"`},
+		"args of a plugin elsewhere":  {scheduler, `{"name":"Coscheduling","args":{"permitWaitingTimeSeconds":5}}`, "in-tree plugins only", `args: has a type for name DefaultPreemption`},
+		"args without a name":         {scheduler, `{"args":{}}`, "must match the plugin", `and name is ""`},
 		"PodSecurity":                 {admission, `{"name":"PodSecurity","configuration":{"exemptions":{"namespaces":["longhorn-system"]}}}`, "", ""},
-		"another admission plugin":    {admission, `{"name":"EventRateLimit","configuration":{"limits":[]}}`, "only PodSecurity", `configuration: has a type for name PodSecurity only, and name is "EventRateLimit"`},
+		"another admission plugin":    {admission, `{"name":"EventRateLimit","configuration":{"limits":[]}}`, "only for PodSecurity", `configuration: has a type for name PodSecurity only, and name is "EventRateLimit"`},
 		"PodSecurity, legacy":         {older, `{"name":"PodSecurity","configuration":{"defaults":{"enforce-version":"latest"}}}`, "", ""},
-		"another plugin, legacy":      {older, `{"name":"ResourceQuota","configuration":{}}`, "only PodSecurity", `admissionControl[0].configuration: has a type for name PodSecurity only`},
+		"another plugin, legacy":      {older, `{"name":"ResourceQuota","configuration":{}}`, "only for PodSecurity", `admissionControl[0].configuration: has a type for name PodSecurity only`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			document := strings.Replace(tc.document, "%s", tc.content, 1)

@@ -44,8 +44,8 @@ func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
 	return findings
 }
 
-// assignmentLine matches "NAME=value" and "name: value", unless the value is empty, a path or a variable.
-var assignmentLine = regexp.MustCompile(`(?m)^[ \t]*(?:export +)?"?([\w.-]+)"?[ \t]*[=:][ \t]*["']?[^\s"'$/{\[]`)
+// assignmentLine matches "NAME=value" and "name: value" for names that may denote a secret, unless the value is empty, a path or a variable.
+var assignmentLine = regexp.MustCompile(`(?m)^[ \t]*(?:export +)?"?([\w.-]*(?i:key|token|secret|pass|credential)[\w.-]*)"?[ \t]*[=:][ \t]*["']?[^\s"'$/{\[]`)
 
 // HasCredentialLine reports whether a leaf is the content of a file that assigns a value to a name that suggests a secret.
 func HasCredentialLine(leaf merge.Leaf) bool {
