@@ -173,6 +173,9 @@ RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./inter
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
 
+# Trade memory for CPU time in the compiler, the linker and the servers.
+test-unit test-integration: export GOGC ?= 300
+
 .PHONY: test
 test: ## Run the unit, integration and race tests
 	$(MAKE) test-unit

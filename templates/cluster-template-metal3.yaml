@@ -1,6 +1,5 @@
-# A cluster on bare metal with Metal3 (API v1beta2), its address a virtual IP of Talos:
-# clusterctl generate cluster NAME --from cluster-template-metal3.yaml.
-# The machines boot Talos' image for platform openstack, which reads its config from the drive that Metal3 writes.
+# A bare-metal cluster on Metal3 (API v1beta2) with a Talos virtual IP. Use Talos' openstack image, which reads Metal3's config drive.
+# clusterctl generate cluster NAME --from cluster-template-metal3.yaml
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata:
@@ -30,10 +29,25 @@ spec:
   controlPlaneEndpoint:
     host: "${CONTROL_PLANE_ENDPOINT_HOST}"
     port: 6443
-  # Metal3 itself gives Nodes their provider IDs: to the one whose name is the host's, as it was when Metal3 inspected it.
-  cloudProviderEnabled: false
+  # The Talos cloud controller manager sets the provider IDs. Otherwise Metal3 waits for a Node label that Talos cannot set.
+  cloudProviderEnabled: true
 ---
-# What is the same for every machine: the Talos that they run, and with it the format of their configs.
+# Passes the parts of the provider ID in two of the few metadata keys that Talos reads.
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: Metal3DataTemplate
+metadata:
+  name: ${CLUSTER_NAME}
+  namespace: ${NAMESPACE}
+spec:
+  clusterName: ${CLUSTER_NAME}
+  metaData:
+    objectNames:
+    - key: uuid
+      object: baremetalhost
+    - key: hostname
+      object: metal3machine
+---
+# Cluster-wide settings. The initial Talos version also selects the config contract.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosClusterConfig
 metadata:
@@ -45,6 +59,7 @@ spec:
     version: ${TALOS_VERSION:=v1.14.1}
     installer:
       platform: openstack
+    cloudProvider: External
 ---
 # The address of the API server, which Talos moves between the control-plane machines.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
@@ -61,6 +76,31 @@ spec:
     layer2VIPConfig:
       name: "${CONTROL_PLANE_ENDPOINT_HOST}"
       link: ${CONTROL_PLANE_ENDPOINT_LINK:=eth0}
+  # The cloud controller manager reads each node's metadata through the Talos API.
+  - kind: KubeTalosAPIAccessConfig
+    kubeTalosAPIAccessConfig:
+      allowedRoles: [os:reader]
+      allowedKubernetesNamespaces: [kube-system]
+  # Talos applies manifests in name order and skips existing objects, so this ConfigMap replaces the default one.
+  - kind: KubeInlineManifestConfig
+    kubeInlineManifestConfig:
+      name: ccm-1-config
+      manifest: |
+        apiVersion: v1
+        kind: ConfigMap
+        metadata:
+          name: talos-cloud-controller-manager
+          namespace: kube-system
+        data:
+          ccm-config.yaml: |
+            transformations:
+            - name: metal3
+              platformMetadata:
+                ProviderID: "metal3://${NAMESPACE}/{{ .InstanceID }}/{{ .Hostname }}"
+  - kind: KubeExternalManifestConfig
+    kubeExternalManifestConfig:
+      name: ccm-2-deployment
+      url: ${TALOS_CCM_URL:=https://raw.githubusercontent.com/siderolabs/talos-cloud-controller-manager/v1.12.0/docs/deploy/cloud-controller-manager.yml}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlane
@@ -78,8 +118,8 @@ spec:
         name: ${CLUSTER_NAME}-control-plane
   talosConfigSpec:
     hostname:
-      source: Automatic
-    # Selected anyway; that it is named here has a machine wait for it.
+      source: InfrastructureMachineName
+    # The reference makes Machines wait until the patch exists.
     patchRefs:
     - name: ${CLUSTER_NAME}-control-plane
   rollout:
@@ -94,6 +134,9 @@ metadata:
 spec:
   template:
     spec:
+      dataTemplate:
+        name: ${CLUSTER_NAME}
+        namespace: ${NAMESPACE}
       image:
         url: ${IMAGE_URL}
         checksum: ${IMAGE_CHECKSUM}
@@ -131,7 +174,7 @@ spec:
   template:
     spec:
       hostname:
-        source: Automatic
+        source: InfrastructureMachineName
 ---
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
 kind: Metal3MachineTemplate
@@ -141,6 +184,9 @@ metadata:
 spec:
   template:
     spec:
+      dataTemplate:
+        name: ${CLUSTER_NAME}
+        namespace: ${NAMESPACE}
       image:
         url: ${IMAGE_URL}
         checksum: ${IMAGE_CHECKSUM}

@@ -1,6 +1,5 @@
-# A cluster of virtual machines on Proxmox VE with the provider proxmox (API v1alpha2), its address a virtual IP of Talos:
-# clusterctl generate cluster NAME --from cluster-template-proxmox.yaml.
-# The machines are clones of a virtual machine with Talos' image for platform nocloud.
+# A cluster on Proxmox VE (API v1alpha2) with a Talos virtual IP. Use Talos' nocloud image, and run clusterctl init with --ipam in-cluster.
+# clusterctl generate cluster NAME --from cluster-template-proxmox.yaml
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata:
@@ -37,7 +36,7 @@ spec:
     gateway: ${GATEWAY}
   dnsServers: ${DNS_SERVERS}
 ---
-# What is the same for every machine: the Talos that they run, and with it the format of their configs.
+# Cluster-wide settings. The initial Talos version also selects the config contract.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosClusterConfig
 metadata:
@@ -49,7 +48,7 @@ spec:
     version: ${TALOS_VERSION:=v1.14.1}
     installer:
       platform: nocloud
-    # Talos' cloud controller manager, which is yours to install, takes the provider IDs from what the machines are told by Proxmox.
+    # Install the Talos cloud controller manager, which sets provider IDs from the Proxmox metadata.
     cloudProvider: External
 ---
 # The address of the API server, which Talos moves between the control-plane machines.
@@ -67,7 +66,7 @@ spec:
     layer2VIPConfig:
       name: "${CONTROL_PLANE_ENDPOINT_HOST}"
       link: ${CONTROL_PLANE_ENDPOINT_LINK:=eth0}
-  # It asks Talos for that. Before Talos 1.14 there is a field for it: kind Config, machine.features.kubernetesTalosAPIAccess.
+  # Talos API access for the cloud controller manager. Before Talos 1.14, use machine.features.kubernetesTalosAPIAccess of kind Config.
   - kind: KubeTalosAPIAccessConfig
     kubeTalosAPIAccessConfig:
       allowedRoles: [os:reader]
@@ -90,7 +89,7 @@ spec:
   talosConfigSpec:
     hostname:
       source: MachineName
-    # Selected anyway; that it is named here has a machine wait for it.
+    # The reference makes Machines wait until the patch exists.
     patchRefs:
     - name: ${CLUSTER_NAME}-control-plane
   rollout:

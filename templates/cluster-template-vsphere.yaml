@@ -1,6 +1,5 @@
-# A cluster of virtual machines on vSphere with the provider vsphere (API v1beta2), its address a virtual IP of Talos:
-# clusterctl generate cluster NAME --from cluster-template-vsphere.yaml.
-# The machines are clones of Talos' image for platform vmware, with the extension vmtoolsd-guest-agent, by which vSphere learns their addresses.
+# A cluster on vSphere (API v1beta2) with a Talos virtual IP. Use Talos' vmware image with the vmtoolsd-guest-agent extension.
+# clusterctl generate cluster NAME --from cluster-template-vsphere.yaml
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata:
@@ -29,7 +28,9 @@ metadata:
 spec:
   server: ${VSPHERE_SERVER}
   thumbprint: "${VSPHERE_TLS_THUMBPRINT}"
-  # A Secret with the keys username and password, which you make.
+  # Cluster modules (anti-affinity) require KubeadmControlPlane.
+  disableClusterModule: true
+  # Create this Secret with the keys username and password.
   identityRef:
     kind: Secret
     name: ${CLUSTER_NAME}-vsphere
@@ -37,7 +38,7 @@ spec:
     host: "${CONTROL_PLANE_ENDPOINT_HOST}"
     port: 6443
 ---
-# What is the same for every machine: the Talos that they run, and with it the format of their configs.
+# Cluster-wide settings. The initial Talos version also selects the config contract.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosClusterConfig
 metadata:
@@ -49,7 +50,7 @@ spec:
     version: ${TALOS_VERSION:=v1.14.1}
     installer:
       platform: vmware
-    # vSphere's cloud controller manager, which is yours to install, sets the provider IDs of Nodes.
+    # Install the vSphere cloud controller manager, which sets provider IDs.
     cloudProvider: External
 ---
 # The address of the API server, which Talos moves between the control-plane machines.
@@ -85,7 +86,7 @@ spec:
   talosConfigSpec:
     hostname:
       source: MachineName
-    # Selected anyway; that it is named here has a machine wait for it.
+    # The reference makes Machines wait until the patch exists.
     patchRefs:
     - name: ${CLUSTER_NAME}-control-plane
   rollout:

@@ -27,7 +27,7 @@ metadata:
   namespace: ${NAMESPACE}
 spec: {}
 ---
-# What is the same for every machine: the Talos that they run, and with it the format of their configs.
+# Cluster-wide settings. The initial Talos version also selects the config contract.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosClusterConfig
 metadata:

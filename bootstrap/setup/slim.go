@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
@@ -46,7 +47,12 @@ func (s slimmer) machine(in any) (any, error) {
 		*name = machine.Name
 	}
 
-	machine.Status = clusterv1.MachineStatus{NodeRef: machine.Status.NodeRef}
+	// Control-plane addresses are the endpoints of the talosconfig.
+	if !util.IsControlPlaneMachine(machine) {
+		machine.Status.Addresses = nil
+	}
+
+	machine.Status = clusterv1.MachineStatus{Addresses: machine.Status.Addresses, NodeRef: machine.Status.NodeRef}
 	machine.Status.NodeRef.Name = launch.Same(machine.Status.NodeRef.Name, machine.Name)
 
 	return machine, nil

@@ -91,6 +91,7 @@ func renderConfig(in *Input) (Config, error) {
 		return Config{}, err
 	}
 
+	warnings = append(warnings, infrastructureWarnings(in.Cluster, merged, in.Machine, len(encoded))...)
 	hash := sha256.Sum256(encoded)
 
 	return Config{

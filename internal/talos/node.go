@@ -49,6 +49,9 @@ type Node struct {
 	StaticPods []StaticPod
 	PodsKnown  bool
 
+	// KubeletCSRPending is set if Talos has no static pod status because the kubelet's serving certificate is not approved.
+	KubeletCSRPending bool
+
 	// Learner is true while its etcd member has no vote.
 	Learner bool
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/go-logr/logr"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/role"
 
@@ -96,6 +97,10 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 			default:
 				return s.otherMember(etcd.MemberID(own.GetMemberId()), member)
 			}
+		}
+
+		if err := s.releaseVIP(ctx); err != nil {
+			logr.FromContextOrDiscard(ctx).Error(err, "Failed to hand over the virtual IP; it may be unavailable for up to a minute", "Machine", machine)
 		}
 
 		err = s.call(ctx, leaveBound, func(ctx context.Context) error {

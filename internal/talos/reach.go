@@ -216,3 +216,20 @@ func joined(types []clusterv1.MachineAddressType) string {
 
 	return strings.Join(names, ", ")
 }
+
+// OwnAddresses returns the preferred address of each machine, sorted. It omits shared addresses and the control-plane endpoint.
+func (r Reach) OwnAddresses(machines []Machine) []string {
+	shared := sharedAddresses(machines)
+
+	var addresses []string
+
+	for i := range machines {
+		if targets, _ := r.targets(&machines[i], shared); len(targets) > 0 {
+			addresses = append(addresses, targets[0])
+		}
+	}
+
+	slices.Sort(addresses)
+
+	return addresses
+}

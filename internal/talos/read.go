@@ -147,6 +147,10 @@ func (s *session) say(ctx context.Context) Node {
 			node.StaticPods, pods = s.readStaticPods(ctx)
 			node.PodsKnown = pods == nil
 
+			if node.PodsKnown && len(node.StaticPods) == 0 {
+				pods = read(ctx, s, runtimeres.NewDiagnostic(runtimeres.NamespaceName, "kubelet-csr"), func(*runtimeres.Diagnostic) { node.KubeletCSRPending = true })
+			}
+
 			return nil
 		})
 	}

@@ -34,7 +34,7 @@ const (
 	// another one is a user's own.
 	IssuedCertificateAnnotation = "bootstrap.ichor.maesh.dev/issued-certificate"
 
-	// GivenEndpointsAnnotation is the endpoints that the talosconfig was given from a TalosClusterConfig's spec.talosAPI, separated by commas.
+	// GivenEndpointsAnnotation is the endpoints that Ichor last wrote to the talosconfig, separated by commas.
 	// Others in it are a user's own, and stay.
 	GivenEndpointsAnnotation = "bootstrap.ichor.maesh.dev/given-endpoints"
 )

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -42,6 +43,7 @@ const carrierSettle = time.Second
 //	any Secret, metadata only          the same, for those that lack the label; and the Cluster that is to have a copy of it
 //	TalosClusterConfig                 the Clusters that it targets
 //	Machine, MachinePool, TalosConfig  the Cluster, when one begins or ends to carry its secrets
+//	control-plane Machine              the Cluster, when its addresses change
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
 	if r.Client == nil || r.Metadata == nil || r.Secrets == nil || r.Clock == nil {
 		return errors.New("clustersecrets: Client, Metadata, Secrets and Clock must be set")
@@ -58,7 +60,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Named("clustersecrets").
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(forSecret)).
 		Watches(&bootstrapv1.TalosConfig{}, handler.EnqueueRequestsFromMapFunc(forTalosConfig), clusterNamed()).
-		Watches(&clusterv1.Machine{}, carrier, clustersecrets.CarrierChanged()).
+		Watches(&clusterv1.Machine{}, carrier, predicate.Or(clustersecrets.CarrierChanged(), addressesChanged())).
 		Watches(&clusterv1.MachinePool{}, carrier, clustersecrets.CarrierChanged()).
 		Watches(&bootstrapv1.TalosConfig{}, carrier, clustersecrets.CarrierChanged()).
 		Watches(&corev1.Secret{}, carrier, clustersecrets.CarrierChanged()).
@@ -185,4 +187,20 @@ func clusterChanged() predicate.Predicate {
 		},
 		DeleteFunc: func(event.DeleteEvent) bool { return false },
 	}
+}
+
+// addressesChanged passes the events that change the talosconfig's endpoints. Only control-plane Machines are cached with addresses.
+func addressesChanged() predicate.Predicate {
+	addresses := func(object client.Object) clusterv1.MachineAddresses {
+		if machine, ok := object.(*clusterv1.Machine); ok {
+			return machine.Status.Addresses
+		}
+
+		return nil
+	}
+
+	changed := predicate.NewPredicateFuncs(func(object client.Object) bool { return len(addresses(object)) > 0 })
+	changed.UpdateFunc = func(e event.UpdateEvent) bool { return !slices.Equal(addresses(e.ObjectOld), addresses(e.ObjectNew)) }
+
+	return changed
 }

@@ -25,6 +25,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/setup"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // refusal is an answer of an API server that has done nothing.
@@ -154,6 +155,8 @@ func (w *world) firstOfEach(instead answer) (given func() []string) {
 // Whatever the first of all writes of a sort is answered, and whether it was done or not: in the end a cluster has one set of secrets, each
 // machine one config that is made of them, and a pool what its inputs are.
 func TestAnswersToWrites(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 
 	tests := map[string]answer{

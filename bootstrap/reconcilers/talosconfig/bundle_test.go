@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // ownSecrets are the names of the cluster's own Secrets.
@@ -69,6 +70,8 @@ func (w *world) none(names ...string) {
 // Two managers that both work, and many clusters at once: a bundle is minted for each by whoever comes first, once, whichever worker's
 // TalosConfig is first; all its Secrets and every machine's config are of that one.
 func TestTwoManagers(t *testing.T) {
+	tier.OnlyLong(t)
+
 	seen := &requests{}
 
 	stop, err := startManager(context.WithoutCancel(t.Context()), seen)

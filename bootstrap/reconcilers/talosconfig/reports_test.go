@@ -18,6 +18,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // A TalosClusterConfig sees what is wrong with any Secret of its cluster, and that it is mended.
@@ -310,6 +311,8 @@ func TestReportsOfUnusualText(t *testing.T) {
 
 // Two managers that report at once come to one result, and then write no more.
 func TestTwoManagersReport(t *testing.T) {
+	tier.OnlyLong(t)
+
 	second := &requests{}
 	stop, err := startManager(context.WithoutCancel(t.Context()), second)
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())

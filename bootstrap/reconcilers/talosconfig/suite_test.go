@@ -17,6 +17,7 @@ import (
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/component-base/logs"
 	componentlogs "k8s.io/component-base/logs"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/cluster-api/feature"
@@ -58,7 +59,7 @@ func run(m *testing.M) (code int, err error) {
 	defer cancel()
 
 	// Tests wait for the API server and the managers most of the time.
-	if err := harness.Parallel(4); err != nil {
+	if err := harness.Parallel(12); err != nil {
 		return 1, err
 	}
 

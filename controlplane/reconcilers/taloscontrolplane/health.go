@@ -176,6 +176,10 @@ func podHealth(condition string, node talos.Node) metav1.Condition {
 		return yes(condition, controlplanev1.MachineComponentRunningReason, "")
 	case there:
 		return no(condition, controlplanev1.MachineComponentNotReadyReason, joined(component+" is not ready", pod.Problem))
+	case node.KubeletCSRPending:
+		return unknown(condition, controlplanev1.MachineInspectionFailedReason,
+			"Talos cannot read static pod status until the kubelet's serving certificate is approved (rotate-server-certificates): "+
+				"approve the pending CertificateSigningRequest in the workload cluster, or install an approver")
 	case !node.PodsKnown:
 		return unknown(condition, controlplanev1.MachineInspectionFailedReason, "The node does not say which static pods it runs")
 	default:

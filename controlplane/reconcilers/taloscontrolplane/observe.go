@@ -214,6 +214,15 @@ func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) err
 			ctrl.LoggerFrom(ctx).Error(err, "Cannot tell what a machine was made from", "Machine", klog.KObj(m.object))
 		}
 
+		if m.infrastructure != nil && len(m.object.Status.Addresses) == 0 {
+			if m.object.Status.Addresses, err = r.infrastructureAddresses(ctx, m.infrastructure); err != nil {
+				return err
+			}
+
+			// The list's items are shallow copies, so this does not modify the cache.
+			seen.all[i].Status.Addresses = m.object.Status.Addresses
+		}
+
 		if err := ctx.Err(); err != nil {
 			return err
 		}

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -115,17 +116,43 @@ func (k *Keeper) reissue(cluster *clusterv1.Cluster, bundle *secrets.Bundle, sec
 	return nil
 }
 
-// giveEndpoints puts the endpoints of the Talos API that the cluster's TalosClusterConfig names into a talosconfig, and says whether they are news. No other
-// Secret gets any. Without a TalosClusterConfig it keeps what it has: that one may be about to be made anew.
+// giveEndpoints sets the endpoints of a talosconfig Secret and reports whether they changed. They are those of the TalosClusterConfig, or else
+// the addresses of the control-plane Machines.
 func (k *Keeper) giveEndpoints(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret) (bool, error) {
 	if secret.Name != secrets.TalosconfigName(cluster.Name) || ptr.Deref(secret.Immutable, false) {
 		return false, nil
 	}
 
 	config, err := k.clusterConfig(ctx, cluster)
-	if config == nil || err != nil {
+	if err != nil {
 		return false, err
 	}
 
-	return secrets.GiveEndpoints(secret, cluster.Name, config.Spec.TalosAPI.Endpoints)
+	reach := talos.Reach{Endpoint: cluster.Spec.ControlPlaneEndpoint.Host}
+	if config != nil {
+		reach.API = config.Spec.TalosAPI
+	}
+
+	if len(reach.API.Endpoints) > 0 {
+		return secrets.GiveEndpoints(secret, cluster.Name, reach.API.Endpoints)
+	}
+
+	list := &clusterv1.MachineList{}
+	if err := k.client.List(ctx, list, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy,
+		client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}, client.HasLabels{clusterv1.MachineControlPlaneLabel}); err != nil {
+		return false, fmt.Errorf("list control-plane Machines: %w", err)
+	}
+
+	machines := make([]talos.Machine, len(list.Items))
+	for i := range list.Items {
+		machines[i] = talos.MachineOf(&list.Items[i])
+	}
+
+	// Keep the old endpoints during a move or restore, while the TalosClusterConfig or the Machines' status is missing.
+	addresses := reach.OwnAddresses(machines)
+	if len(addresses) == 0 && (config == nil || len(machines) > 0) {
+		return false, nil
+	}
+
+	return secrets.GiveEndpoints(secret, cluster.Name, addresses)
 }

@@ -32,7 +32,7 @@ func (m *Machine) closedPorts(documents []config.Document) []Finding {
 
 	if m.ControlPlane {
 		needed = append(needed,
-			use{uint16(serverPort(documents)), "the API server"}, //nolint:gosec // a port
+			use{uint16(APIServerPort(documents)), "the API server"}, //nolint:gosec // a port
 			use{constants.TrustdPort, "trustd, which issues worker certificates"},
 			use{constants.EtcdClientPort, "etcd"}, use{constants.EtcdPeerPort, "etcd peers"},
 		)

@@ -137,7 +137,7 @@ func (m *Machine) portUses(documents []config.Document) []Finding {
 	if m.ControlPlane {
 		used[constants.TrustdPort] = "Talos' trustd"
 		used[constants.EtcdClientPort], used[constants.EtcdPeerPort] = "etcd", "etcd"
-		used[serverPort(documents)] = "the API server"
+		used[APIServerPort(documents)] = "the API server"
 	}
 
 	var findings []Finding
@@ -162,7 +162,8 @@ func (m *Machine) portUses(documents []config.Document) []Finding {
 	return findings
 }
 
-func serverPort(documents []config.Document) int {
+// APIServerPort returns the port that the API server listens on.
+func APIServerPort(documents []config.Document) int {
 	if server, ok := merge.Find[*k8s.KubeAPIServerConfigV1Alpha1](documents); ok && server.PodAPIPort != nil {
 		return *server.PodAPIPort
 	}

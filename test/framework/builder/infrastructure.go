@@ -33,6 +33,9 @@ type Sim struct {
 	// FailureDomains of the cluster.
 	FailureDomains []clusterv1.FailureDomain
 
+	// Hosts limits the number of the cluster's machines.
+	Hosts int32
+
 	// MachineSpec is that of machines, and of what they are made from.
 	MachineSpec infrav1.SimMachineSpec
 }
@@ -42,7 +45,7 @@ func (s Sim) Cluster(name string) client.Object {
 	return &infrav1.SimCluster{
 		TypeMeta:   simKind("SimCluster"),
 		ObjectMeta: metav1.ObjectMeta{Name: name},
-		Spec:       infrav1.SimClusterSpec{Fidelity: s.Fidelity, ControlPlaneEndpoint: s.Endpoint, FailureDomains: s.FailureDomains},
+		Spec:       infrav1.SimClusterSpec{Fidelity: s.Fidelity, ControlPlaneEndpoint: s.Endpoint, FailureDomains: s.FailureDomains, Hosts: s.Hosts},
 	}
 }
 

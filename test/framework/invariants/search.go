@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -109,10 +110,22 @@ func (s *Search) Leaks(ctx context.Context, namespace string) ([]string, error) 
 		return nil, fmt.Errorf("search for secrets: %w", err)
 	}
 
-	for _, each := range s.kinds {
-		if err := s.readObjects(ctx, each, namespace, places); err != nil {
-			return nil, fmt.Errorf("search for secrets: list %s: %w", each.Kind, err)
-		}
+	// Each consistent list waits up to 100 ms for the API server's cache, so list all kinds concurrently.
+	var lists errgroup.Group
+
+	found := make([]map[string]string, len(s.kinds))
+	for i, each := range s.kinds {
+		found[i] = map[string]string{}
+
+		lists.Go(func() error { return s.readObjects(ctx, each, namespace, found[i]) })
+	}
+
+	if err := lists.Wait(); err != nil {
+		return nil, fmt.Errorf("search for secrets: %w", err)
+	}
+
+	for _, objects := range found {
+		maps.Copy(places, objects)
 	}
 
 	return leaksIn(places, texts), nil

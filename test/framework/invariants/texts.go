@@ -54,7 +54,7 @@ func (t Texts) addLeaves(node any, path string) {
 	switch node := node.(type) {
 	case map[string]any:
 		for key, value := range node {
-			if _, text := value.(string); text && slices.Contains(public, key) {
+			if _, nested := value.(map[string]any); !nested && slices.Contains(public, key) {
 				continue
 			}
 

@@ -39,7 +39,7 @@ func TestScale(t *testing.T) {
 	s.Expect(names(s.settled(3))).To(ContainElement(first[0].Name))
 
 	s.change(replicas(1))
-	s.settled(1)
+	s.Eventually(s.talosconfigEndpoints).Should(Equal(addressesOf(s.settled(1))))
 
 	s.deleteCluster()
 }

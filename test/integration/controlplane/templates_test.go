@@ -51,7 +51,7 @@ var templateVariables = map[string]map[string]string{
 	},
 }
 
-// theirs is the group of the kinds that other providers have. Their definitions are not at hand: these objects alone are not looked at here.
+// theirs is the group of the kinds that other providers have. TestProviderCRDs validates their objects.
 const theirs = "infrastructure.cluster.x-k8s.io"
 
 // The real clusterctl makes a cluster of each template in templates/. The API server accepts it with all webhooks, field by field, and a control
@@ -61,6 +61,9 @@ func TestTemplates(t *testing.T) {
 
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "templates", "cluster-template*.yaml"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+
+	// No Talos runs on CAPD. The e2e suite creates a cluster from its template.
+	files = slices.DeleteFunc(files, func(file string) bool { return strings.HasSuffix(file, "-capd.yaml") })
 	NewWithT(t).Expect(files).To(HaveLen(len(templateVariables)))
 
 	for _, file := range files {
@@ -82,12 +85,46 @@ func TestTemplates(t *testing.T) {
 			for _, object := range objects {
 				s.Expect(object.GetNamespace()).To(Equal(s.namespace))
 
+				if object.GetKind() == "Metal3DataTemplate" {
+					continue // The simulated provider has no equivalent.
+				}
+
 				object := simulated(object)
 				s.Expect(s.Client.Create(s.ctx, object, client.FieldValidation(metav1.FieldValidationStrict))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
 			}
 
 			s.comesUp()
 			s.deleteCluster()
+		})
+	}
+}
+
+// TestProviderCRDs validates the infrastructure objects of each template against the provider's own CRDs.
+func TestProviderCRDs(t *testing.T) {
+	dir := os.Getenv("ICHOR_PROVIDER_CRDS")
+	if dir == "" {
+		t.Skip("set ICHOR_PROVIDER_CRDS to a directory with the CRDs in metal3/, proxmox/ and vsphere/")
+	}
+
+	for _, provider := range []string{"metal3", "proxmox", "vsphere"} {
+		t.Run(provider, func(t *testing.T) {
+			s := newScenario(t)
+			crds, err := harness.ReadCRDs(filepath.Join(dir, provider))
+			s.Expect(err).NotTo(HaveOccurred())
+
+			server := harness.ForTest(t, harness.Options{CRDs: crds}).Client()
+			file := "cluster-template-" + provider + ".yaml"
+			variables := maps.Clone(templateVariables[file])
+			variables[endpointHost] = "192.0.2.2"
+
+			objects := slices.DeleteFunc(s.generate(filepath.Join("..", "..", "..", "templates", file), variables),
+				func(object *unstructured.Unstructured) bool { return object.GroupVersionKind().Group != theirs })
+			s.Expect(objects).NotTo(BeEmpty())
+
+			for _, object := range objects {
+				object.SetNamespace(metav1.NamespaceDefault)
+				s.Expect(server.Create(s.ctx, object, client.FieldValidation(metav1.FieldValidationStrict))).To(Succeed(), object.GetKind())
+			}
 		})
 	}
 }

@@ -31,6 +31,8 @@ type boot struct {
 	// initial is the config at boot, and stalled is set if its machine.files cannot be written.
 	initial *nodeConfig
 	stalled bool
+	// ticket is the node's place in the election queue for the virtual IP, or zero.
+	ticket atomic.Int64
 	// recoveryFailed is set if etcd could not be restored from a snapshot.
 	recoveryFailed atomic.Bool
 

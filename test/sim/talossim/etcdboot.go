@@ -76,6 +76,7 @@ func (b *boot) startEtcd() {
 			return
 		}
 		b.serviceIs("etcd", machine.ServiceStateEvent_RUNNING, "Started service")
+		b.campaign()
 		b.booted()
 		if b.control != nil {
 			b.tasks.Go(b.claimManager)

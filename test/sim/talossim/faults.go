@@ -74,6 +74,8 @@ type Faults struct {
 	// ServiceWaits is the extension whose service waits for ever for what the machine does not have: qemu-guest-agent for the device of that
 	// name. A boot does not end as long as it waits.
 	ServiceWaits string
+	// KubeletCSRPending leaves the kubelet without a serving certificate, so Talos reports a diagnostic instead of static pod status.
+	KubeletCSRPending bool
 	// NodeNotReady has the kubelet find its Node not ready, as without a network plugin.
 	NodeNotReady bool
 }

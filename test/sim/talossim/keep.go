@@ -144,9 +144,9 @@ func (w *World) restore(k kept) (*Node, error) {
 	if err := w.addresses.Hold(k.Address); err != nil {
 		return nil, err
 	}
-	n, err := newNode(w, k.Address, k.Options)
+	n, err := newNode(w, host{k.Address, k.UUID}, k.Options)
 	if err == nil {
-		n.uuid, n.userData, n.boots = k.UUID, k.UserData, k.Boots
+		n.userData, n.boots = k.UserData, k.Boots
 		err = n.disk.restore(k.Disk)
 	}
 	if err != nil {

@@ -268,6 +268,12 @@ func (k *kubelet) conditions(before []corev1.NodeCondition, now metav1.Time) []c
 			}
 		}
 	}
+	// A kubelet keeps the conditions that others have added.
+	for _, old := range before {
+		if !slices.ContainsFunc(conditions, func(c corev1.NodeCondition) bool { return c.Type == old.Type }) {
+			conditions = append(conditions, old)
+		}
+	}
 	return conditions
 }
 

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/blang/semver/v4"
-	"github.com/google/uuid"
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 )
@@ -93,7 +92,7 @@ type Node struct {
 	bootError  error
 }
 
-func newNode(w *World, address string, options NodeOptions) (*Node, error) {
+func newNode(w *World, h host, options NodeOptions) (*Node, error) {
 	if options.Name == "" {
 		return nil, errors.New("has no name")
 	}
@@ -105,8 +104,8 @@ func newNode(w *World, address string, options NodeOptions) (*Node, error) {
 		return nil, err
 	}
 	return &Node{
-		world: w, options: options, address: address, uuid: uuid.NewString(), images: map[imageKey]*storedImage{},
-		gate: newGate(net.JoinHostPort(address, strconv.Itoa(constants.ApidPort))),
+		world: w, options: options, address: h.address, uuid: h.uuid, images: map[imageKey]*storedImage{},
+		gate: newGate(net.JoinHostPort(h.address, strconv.Itoa(constants.ApidPort))),
 		disk: disk{slots: [2]osImage{image}, fallback: -1, installed: !options.Blank, meta: map[uint32][]byte{}},
 	}, nil
 }
@@ -156,7 +155,7 @@ func (n *Node) Destroy() error {
 	w := n.world
 	w.mu.Lock()
 	w.nodes = slices.DeleteFunc(w.nodes, func(other *Node) bool { return other == n })
-	err := w.addresses.Free(n.address)
+	err := w.releaseHost(host{n.address, n.uuid})
 	w.mu.Unlock()
 	w.wake()
 	if w.options.Full || w.options.Keep {
@@ -212,6 +211,9 @@ func (n *Node) halt() {
 		etcd.stop()
 	}
 	b.tasks.Wait()
+	if b.ticket.Load() != 0 {
+		n.world.publishVIP()
+	}
 	if b.control != nil {
 		b.control.stop()
 		n.world.releaseManager(b)

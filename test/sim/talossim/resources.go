@@ -101,6 +101,7 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	all = append(all, b.nodeResources(c)...)
 	all = append(all, b.configResources(c)...)
 	all = append(all, b.kernel(c)...)
+	all = append(all, b.vipResources(c)...)
 	for _, manifest := range c.manifests() {
 		all = append(all, manifest)
 	}

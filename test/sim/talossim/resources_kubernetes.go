@@ -10,6 +10,7 @@ import (
 	"github.com/cosi-project/runtime/pkg/resource"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
+	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 )
 
 // component is a static pod of a control-plane node, as its configuration wants it.
@@ -234,6 +235,12 @@ func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 		b.mu.Lock()
 		b.pods = running
 		b.mu.Unlock()
+	}
+	if b.node.Faults().KubeletCSRPending {
+		// Source: Talos, internal/app/machined/pkg/controllers/runtime/internal/diagnostics.
+		diagnostic := runtimeres.NewDiagnostic(runtimeres.NamespaceName, "kubelet-csr")
+		diagnostic.TypedSpec().Message = "kubelet server certificate rotation is enabled, but CSR is not approved"
+		return append(all, diagnostic)
 	}
 	pods := b.runningPods()
 	for _, id := range slices.Sorted(maps.Keys(pods)) {

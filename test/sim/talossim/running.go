@@ -91,3 +91,9 @@ func (b *boot) endPods() {
 	b.mu.Unlock()
 	b.node.world.runningChanged()
 }
+
+// Registered reports whether the kubelet has registered its Node in the current boot.
+func (n *Node) Registered() bool {
+	b := n.current()
+	return b != nil && b.hasRegistered()
+}

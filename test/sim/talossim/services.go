@@ -144,6 +144,9 @@ func (b *boot) serviceIs(id string, action machine.ServiceStateEvent_Action, mes
 
 // restarted notes that a service stopped and runs again.
 func (b *boot) restarted(id string) {
+	if id == "kubelet" {
+		b.campaign()
+	}
 	for _, step := range []struct {
 		action  machine.ServiceStateEvent_Action
 		message string

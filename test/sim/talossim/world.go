@@ -50,6 +50,9 @@ type Options struct {
 	// directory that Close removes.
 	Dir string
 
+	// Hosts limits the number of machines. A new machine reuses the address and system UUID of a destroyed one. Zero means no limit.
+	Hosts int
+
 	// Keep has each machine written down in Dir, so that Restore brings it back when the process has ended. The data of a real etcd
 	// member are there anyway; those of the model are gone.
 	Keep bool
@@ -65,9 +68,13 @@ type World struct {
 	transcript transcript
 	// bootstraps counts the etcd clusters that were made.
 	bootstraps atomic.Int64
+	// tickets counts the campaigns for the virtual IP.
+	tickets atomic.Int64
 
 	mu    sync.Mutex
 	nodes []*Node
+	// released are the hosts that are free for reuse.
+	released []host
 	// clusters are the etcd clusters, by the authority that their members have in common.
 	clusters map[string]*etcdCluster
 	// authorities are the Talos authorities whose key a running control-plane node has, by certificate. A worker gets
@@ -138,11 +145,11 @@ func (w *World) NewNode(options NodeOptions) (*Node, error) {
 	if w.closed {
 		return nil, errors.New("new node: the world is closed")
 	}
-	address, err := w.addresses.Address(w.ports()...)
+	claimed, err := w.claimHost()
 	if err != nil {
 		return nil, fmt.Errorf("new node %s: %w", options.Name, err)
 	}
-	n, err := newNode(w, address, options)
+	n, err := newNode(w, claimed, options)
 	if err == nil && w.options.Keep {
 		// Another machine of that name was there before.
 		err = os.RemoveAll(n.dir())

@@ -65,6 +65,9 @@ type Cluster struct {
 
 	// Kubernetes says whether its light machines have a Kubernetes API in memory; nil leaves it to the farm's options.
 	Kubernetes *bool
+
+	// Hosts is that of talossim.Options.
+	Hosts int
 }
 
 // cluster is a network that the machines of a Cluster share.
@@ -160,7 +163,7 @@ func (f *Farm) cluster(of Cluster) (*cluster, error) {
 
 	c.world, err = talossim.New(talossim.Options{
 		Full: full, Kubernetes: ptr.Deref(of.Kubernetes, f.options.Kubernetes), Dir: c.dir, Keep: c.dir != "" && f.options.Keep,
-		Schematics: f.options.Schematics, MissingImages: f.options.MissingImages, NodeMonitorGrace: f.options.NodeMonitorGrace,
+		Schematics: f.options.Schematics, MissingImages: f.options.MissingImages, NodeMonitorGrace: f.options.NodeMonitorGrace, Hosts: of.Hosts,
 	})
 	if err != nil {
 		return nil, err

@@ -34,6 +34,9 @@ const (
 	// BootstrapDataUnusableReason: the Secret with the machine config has no value.
 	BootstrapDataUnusableReason = "BootstrapDataUnusable"
 
+	// WaitingForHostReason means that all hosts of the SimCluster are in use.
+	WaitingForHostReason = "WaitingForHost"
+
 	// InvalidSpecReason: the machine cannot be made from the spec.
 	InvalidSpecReason = "InvalidSpec"
 

@@ -37,6 +37,12 @@ type SimClusterSpec struct {
 	// +optional
 	Fidelity Fidelity `json:"fidelity,omitempty"`
 
+	// hosts is the number of physical hosts. A machine waits for a free one and inherits its address and system UUID. Unset: no limit.
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="hosts is immutable"
+	Hosts int32 `json:"hosts,omitempty"`
+
 	// failureDomains are those that machines can be placed in.
 	// +optional
 	// +listType=map

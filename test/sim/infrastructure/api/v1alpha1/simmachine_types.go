@@ -35,6 +35,18 @@ const (
 	FirstBootMaintenance FirstBoot = "Maintenance"
 )
 
+// ProvisionedWhen is the point at which a machine counts as provisioned.
+// +kubebuilder:validation:Enum=Booted;NodeRegistered
+type ProvisionedWhen string
+
+const (
+	// ProvisionedWhenBooted is the behavior of most providers.
+	ProvisionedWhenBooted ProvisionedWhen = "Booted"
+
+	// ProvisionedWhenNodeRegistered waits for the Node, as Metal3 does. Until then only the SimMachine has addresses, not the Machine.
+	ProvisionedWhenNodeRegistered ProvisionedWhen = "NodeRegistered"
+)
+
 // Disk is what is on a machine's disk when it is made.
 // +kubebuilder:validation:Enum=Image;Blank
 type Disk string
@@ -85,6 +97,10 @@ type SimMachineSpec struct {
 	// firstBoot is how the machine gets its config. Unset: UserData.
 	// +optional
 	FirstBoot FirstBoot `json:"firstBoot,omitempty"`
+
+	// provisionedWhen selects when a SimMachine reports its provider ID and that it is provisioned. Unset: Booted.
+	// +optional
+	ProvisionedWhen ProvisionedWhen `json:"provisionedWhen,omitempty"`
 
 	// power is whether the machine gets power. It may be changed at any time: Off cuts it, On boots the machine again from its
 	// disk. Unset: On when the machine is made, and left alone after that, so that a machine which was shut down stays off.

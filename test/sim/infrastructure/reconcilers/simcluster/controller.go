@@ -214,6 +214,10 @@ func clusterKey(object *infrav1.SimCluster) (client.ObjectKey, bool) {
 // ClusterOf is how the farm knows a cluster. object is its infrastructure, or nil.
 func ClusterOf(cluster *clusterv1.Cluster, object *infrav1.SimCluster) machines.Cluster {
 	of := machines.Cluster{ObjectKey: client.ObjectKeyFromObject(cluster)}
+	if object != nil {
+		of.Hosts = int(object.Spec.Hosts)
+	}
+
 	if object != nil && object.Spec.Fidelity != "" {
 		of.Full = new(object.Spec.Fidelity == infrav1.FidelityFull)
 		of.Kubernetes = new(object.Spec.Fidelity == infrav1.FidelityInMemory)

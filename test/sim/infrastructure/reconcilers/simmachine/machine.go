@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/bootstrapdata"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/nodespec"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/simcluster"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // idOf is the provider ID that the machine has, or gets.
@@ -68,7 +69,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 			}
 
 			if machine, err = r.Farm.Make(of, nodespec.Options(object.Name, idOf(object), object.Spec)); err != nil {
-				setReady(object, metav1.ConditionFalse, infrav1.InvalidSpecReason, err.Error())
+				setReady(object, metav1.ConditionFalse, creationFailure(err), err.Error())
 
 				return ctrl.Result{RequeueAfter: look}, nil
 			}
@@ -90,6 +91,14 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 	r.observe(ctx, owner, object, machine)
 
 	return ctrl.Result{RequeueAfter: look}, nil
+}
+
+func creationFailure(err error) string {
+	if errors.Is(err, talossim.ErrNoHost) {
+		return infrav1.WaitingForHostReason
+	}
+
+	return infrav1.InvalidSpecReason
 }
 
 // notProvisioned tells why a machine did not get its config. It is there all the same.
@@ -146,8 +155,11 @@ func refused(owner *clusterv1.Machine) string {
 
 // setProvisioned says that the machine is there, and where.
 func setProvisioned(object *infrav1.SimMachine, owner *clusterv1.Machine, machine *machines.Machine) {
-	object.Spec.ProviderID = idOf(object)
-	object.Status.Initialization.Provisioned = new(true)
+	if object.Spec.ProvisionedWhen != infrav1.ProvisionedWhenNodeRegistered || machine.Node.Registered() {
+		object.Spec.ProviderID = idOf(object)
+		object.Status.Initialization.Provisioned = new(true)
+	}
+
 	object.Status.FailureDomain = owner.Spec.FailureDomain
 	object.Status.Addresses = addresses(object.Spec.Faults, machine)
 }

@@ -144,6 +144,16 @@ spec:
                         - InMemory
                         - Light
                         type: string
+                      hosts:
+                        description: 'hosts is the number of physical hosts. A machine
+                          waits for a free one and inherits its address and system
+                          UUID. Unset: no limit.'
+                        format: int32
+                        minimum: 1
+                        type: integer
+                        x-kubernetes-validations:
+                        - message: hosts is immutable
+                          rule: self == oldSelf
                     type: object
                 type: object
             required:

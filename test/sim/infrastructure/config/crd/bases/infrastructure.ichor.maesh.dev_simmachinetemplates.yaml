@@ -223,6 +223,13 @@ spec:
                         maxLength: 512
                         minLength: 1
                         type: string
+                      provisionedWhen:
+                        description: 'provisionedWhen selects when a SimMachine reports
+                          its provider ID and that it is provisioned. Unset: Booted.'
+                        enum:
+                        - Booted
+                        - NodeRegistered
+                        type: string
                     type: object
                 type: object
             required:

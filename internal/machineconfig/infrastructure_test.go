@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+)
+
+func TestInfrastructureWarnings(t *testing.T) {
+	for name, test := range map[string]struct {
+		port  int32
+		kind  string
+		names int
+		want  string
+	}{
+		"default port":    {port: 6443},
+		"other port":      {port: 443, want: "apiServerPort: 443 is not applied"},
+		"small on AWS":    {kind: "AWSCluster"},
+		"large on AWS":    {kind: "AWSCluster", names: 60, want: "AWS limits user data to 16384"},
+		"large elsewhere": {kind: "Metal3Cluster", names: 60},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := input(t, "v1.14", test.port != 0)
+			in.Cluster.Spec.ClusterNetwork.APIServerPort, in.Cluster.Spec.InfrastructureRef.Kind = test.port, test.kind
+			in.ClusterConfig = &bootstrapv1.TalosClusterConfig{}
+
+			for i := range test.names {
+				in.ClusterConfig.Spec.Registries = append(in.ClusterConfig.Spec.Registries, bootstrapv1.Registry{
+					Host:      fmt.Sprintf("r%d.example.com", i),
+					Endpoints: []bootstrapv1.RegistryEndpoint{{URL: "https://mirror.example.com/" + strings.Repeat("a", 200)}},
+				})
+			}
+
+			rendered, err := machineconfig.Render(in)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			if got := strings.Join(rendered.Warnings, "\n"); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
+				t.Errorf("warnings = %q, want %q", got, test.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
+	t.Parallel()
+
+	w := newWorld(t, talos.Options{})
+	config, err := w.cluster.Config(machine.TypeControlPlane, "apiVersion: v1alpha1\nkind: Layer2VIPConfig\nname: 192.0.2.10\nlink: eth0\n")
+	w.Expect(err).NotTo(HaveOccurred())
+
+	for _, name := range []string{"cp1", "cp2", "cp3", "cp4"} {
+		n, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: name}, config)
+		w.Expect(err).NotTo(HaveOccurred())
+
+		w.nodes = append(w.nodes, n)
+	}
+
+	w.grow(0)
+	w.Eventually(w.sim.VIPHolder, patience).ShouldNot(BeNil())
+
+	leave := func(n *talossim.Node) {
+		w.Expect(w.open().LeaveEtcd(w.ctx, n.Name(), member(n))).To(Succeed())
+	}
+
+	holder := w.sim.VIPHolder()
+	other := w.nodes[(slices.Index(w.nodes, holder)+1)%len(w.nodes)]
+	leave(other)
+	w.Expect(other.CallCount("ServiceRestart")).To(BeZero())
+	other.PowerOff()
+
+	leave(holder)
+	w.Expect(w.sim.VIPHolder()).NotTo(Or(BeNil(), BeIdenticalTo(holder)))
+
+	holder = w.sim.VIPHolder()
+	holder.FailNext("ServiceRestart", errors.New("failed"))
+	leave(holder)
+	w.Expect(w.sim.VIPHolder()).To(BeNil(), "without a handover the member still leaves, and the address is down")
+}

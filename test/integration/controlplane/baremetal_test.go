@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+// As on Metal3, a machine is provisioned only once its Node exists, and there is no spare host.
+func TestBareMetal(t *testing.T) {
+	s := newScenario(t)
+	t.Parallel()
+
+	metal := builder.Sim{
+		Fidelity: tier.Pick(infrav1.FidelityInMemory, infrav1.FidelityFull), Hosts: 5,
+		MachineSpec: infrav1.SimMachineSpec{ProvisionedWhen: infrav1.ProvisionedWhenNodeRegistered},
+	}
+
+	var before []clusterv1.Machine
+
+	s.Step("create", func() {
+		s.Create(
+			builder.Cluster(play.Cluster).On(metal).ControlPlane(replaced(metal.MachineSpec, 3)),
+			builder.Workers(play.Cluster, "workers", 2).On(metal),
+		)
+		before = s.settled(3)
+		s.available()
+		s.Expect(before[0].Annotations).To(HaveKey(controlplanev1.HadAddressAnnotation))
+		s.Eventually(s.talosconfigEndpoints).Should(ConsistOf(addressesOf(before)))
+	})
+	s.Step("upgrade Kubernetes on the same hosts", func() {
+		s.change(func(tcp *controlplanev1.TalosControlPlane) {
+			tcp.Spec.Version, tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = "v1.36.2", new(int32(0))
+		})
+		after := s.settled(3)
+		s.Expect(names(after)).NotTo(ContainElement(BeElementOf(names(before))))
+		s.Expect(addressesOf(after)).To(ConsistOf(addressesOf(before)))
+
+		workers := &clusterv1.MachineDeployment{}
+		s.Patch(workers, "workers", func() {
+			workers.Spec.Template.Spec.Version = "v1.36.2"
+			workers.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(intstr.FromInt32(0))
+			workers.Spec.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(1))
+		})
+		s.Eventually(func() []clusterv1.Machine { return s.Machines(5) }).Should(HaveEach(HaveField("Spec.Version", "v1.36.2")))
+		s.available()
+	})
+	s.deleteCluster()
+}
+
+func TestKubeletCSRPending(t *testing.T) {
+	s := newScenario(t)
+	t.Parallel()
+
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	name := s.settled(1)[0].Name
+	s.Node(name).SetFaults(talossim.Faults{KubeletCSRPending: true})
+	s.Says(&clusterv1.Machine{}, name, controlplanev1.MachineAPIServerPodHealthyCondition, metav1.ConditionUnknown, "CertificateSigningRequest")
+	s.Node(name).SetFaults(talossim.Faults{})
+	s.settled(1)
+	s.deleteCluster()
+}
+
+func addressesOf(list []clusterv1.Machine) []string {
+	addresses := make([]string, len(list))
+	for i := range list {
+		addresses[i] = play.Address(list[i])
+	}
+
+	return addresses
+}
+
+func (s *scenario) talosconfigEndpoints(g Gomega) []string {
+	secret := &corev1.Secret{}
+	g.Expect(s.Client.Get(s.ctx, s.key("c-talosconfig"), secret)).To(Succeed())
+
+	talosconfig, err := clientconfig.FromBytes(secret.Data["talosconfig"])
+	g.Expect(err).NotTo(HaveOccurred())
+
+	return talosconfig.Contexts["c"].Endpoints
+}

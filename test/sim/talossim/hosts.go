@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talossim
+
+import (
+	"errors"
+
+	"github.com/google/uuid"
+)
+
+// ErrNoHost means that all of Options.Hosts are in use.
+var ErrNoHost = errors.New("all hosts are in use")
+
+// host is the identity of a machine's hardware.
+type host struct{ address, uuid string }
+
+// claimHost returns a released host, or a new one. The caller holds the lock.
+func (w *World) claimHost() (host, error) {
+	if len(w.released) > 0 {
+		reused := w.released[0]
+		w.released = w.released[1:]
+		return reused, nil
+	}
+	if w.options.Hosts > 0 && len(w.nodes) >= w.options.Hosts {
+		return host{}, ErrNoHost
+	}
+	address, err := w.addresses.Address(w.ports()...)
+	return host{address, uuid.NewString()}, err
+}
+
+// releaseHost frees the host of a destroyed machine. The caller holds the lock.
+func (w *World) releaseHost(h host) error {
+	if w.options.Hosts == 0 {
+		return w.addresses.Free(h.address)
+	}
+	w.released = append(w.released, h)
+	return nil
+}

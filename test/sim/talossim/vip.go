@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talossim
+
+import (
+	"net/netip"
+
+	"github.com/cosi-project/runtime/pkg/resource"
+	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
+	"github.com/siderolabs/talos/pkg/machinery/resources/network"
+)
+
+// campaign moves the node to the end of the election queue for the virtual IP. It does so when etcd starts and when the kubelet restarts.
+// Source: Talos, internal/app/machined/pkg/controllers/network/operator/vip.go.
+func (b *boot) campaign() {
+	if len(b.config().NetworkVirtualIPConfigs()) > 0 && b.node.EtcdRuns() {
+		b.ticket.Store(b.node.world.tickets.Add(1))
+		b.node.world.publishVIP()
+	}
+}
+
+func (w *World) publishVIP() {
+	for _, n := range w.Nodes() {
+		if b := n.current(); b != nil && b.ticket.Load() != 0 {
+			b.publish()
+		}
+	}
+}
+
+// VIPHolder returns the node that holds the virtual IP, or nil. Only the election is simulated, not the traffic. A holder that leaves etcd
+// cannot resign, and blocks the queue until it goes down.
+func (w *World) VIPHolder() *Node {
+	var first *boot
+	for _, n := range w.Nodes() {
+		if b := n.current(); b != nil && b.ticket.Load() != 0 && (first == nil || b.ticket.Load() < first.ticket.Load()) {
+			first = b
+		}
+	}
+	if first == nil || !first.node.EtcdRuns() {
+		return nil
+	}
+	return first.node
+}
+
+func (b *boot) vipResources(c *nodeConfig) []resource.Resource {
+	var all []resource.Resource
+	for _, vip := range c.NetworkVirtualIPConfigs() {
+		operator := network.NewOperatorSpec(network.NamespaceName, "vip/"+vip.Name())
+		*operator.TypedSpec() = network.OperatorSpecSpec{Operator: network.OperatorVIP, LinkName: vip.Link(), VIP: network.VIPOperatorSpec{IP: vip.VIP()}}
+		all = append(all, operator)
+		if b.node.world.VIPHolder() == b.node {
+			prefix := netip.PrefixFrom(vip.VIP(), vip.VIP().BitLen())
+			address := network.NewAddressStatus(network.NamespaceName, network.AddressID(vip.Link(), prefix))
+			*address.TypedSpec() = network.AddressStatusSpec{Address: prefix, LinkName: vip.Link(), Family: nethelpers.FamilyInet4}
+			all = append(all, address)
+		}
+	}
+	return all
+}
