@@ -3,6 +3,8 @@
 package longhorn
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -52,6 +54,11 @@ func appendTo[T any](list *[]T) func(*unstructured.Unstructured) error {
 	return func(object *unstructured.Unstructured) error {
 		var item T
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &item); err != nil {
+			// The slower JSON decoder names the field.
+			if data, marshalErr := object.MarshalJSON(); marshalErr == nil {
+				err = cmp.Or(json.Unmarshal(data, &item), err)
+			}
+
 			return fmt.Errorf("decode %s %s: %w", object.GetKind(), object.GetName(), err)
 		}
 

@@ -233,3 +233,12 @@ func (s *Sim) EvictPod(ctx context.Context, namespace, name string) error {
 
 	return s.Settle(ctx)
 }
+
+// UpgradeLonghorn leaves the running engines and replicas in instance managers of the previous release.
+func (s *Sim) UpgradeLonghorn(ctx context.Context) error {
+	return s.change(ctx, func(state *model.State) error {
+		state.UpgradeLonghorn()
+
+		return nil
+	})
+}

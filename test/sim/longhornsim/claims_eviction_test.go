@@ -132,14 +132,14 @@ var evictionClaims = []claim{
 		},
 	},
 	{
-		says: "a strict-local volume is not evicted", source: "longhorn#8753, #8323; facts 1.4.5",
+		says: "a strict-local volume is not evicted, but V1 attempts a second replica", source: sourceVolume + ", EvictReplicas; longhorn#8753, #8323; facts 1.4.5",
 		check: func(s *subject) {
 			s.create(
 				longhornsim.NewVolume("data").On(s.a).Locality(lh.DataLocalityStrictLocal).AttachedTo(s.a),
 				longhornsim.NewVolume("idle").On(s.a).Locality(lh.DataLocalityStrictLocal))
 			s.Expect(s.EvictNode(s.ctx, s.a)).To(Succeed())
 			s.advance(24 * time.Hour)
-			s.Expect(s.on("data")).To(Equal([]string{s.a}))
+			s.Expect(s.on("data")).To(Equal([]string{"", s.a}))
 			s.Expect(s.on("idle")).To(Equal([]string{s.a}))
 			s.Expect(s.volume("idle").Status.State).To(Equal(lh.VolumeDetached))
 		},

@@ -368,6 +368,7 @@ var otherClaims = []claim{
 		nodes: func(s *subject) []*longhornsim.NodeBuilder {
 			return []*longhornsim.NodeBuilder{longhornsim.NewNode(s.a).BlockDisk("vdb", 100<<30)}
 		},
+		validatesNodes: true,
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").Engine(lh.DataEngineV2).On(s.a))
 			kube := &corev1.Node{}

@@ -49,6 +49,9 @@ type claim struct {
 	machines bool
 	// loses is whether volumes are without a readable copy on the way, as the claim wants it.
 	loses bool
+	// sidecars and validatesNodes set Options.SidecarReplicas and Options.ValidateKubernetesNodes.
+	sidecars       int
+	validatesNodes bool
 
 	check func(s *subject)
 }
@@ -116,7 +119,7 @@ func newSubject(t *testing.T, c claim) *subject {
 
 	options := longhornsim.Options{
 		Config: shared.Config(), Namespace: "longhorn-" + id, NodeLabels: map[string]string{"test": id},
-		Clock: s.clock, Manual: true, Workloads: true,
+		Clock: s.clock, Manual: true, Workloads: true, SidecarReplicas: c.sidecars, ValidateKubernetesNodes: c.validatesNodes,
 	}
 	if c.machines {
 		s.startMachines(t)
@@ -160,6 +163,7 @@ var conformance = map[string][]claim{
 	"rebuild":   rebuildClaims,
 	"eviction":  evictionClaims,
 	"budgets":   budgetClaims,
+	"lifecycle": lifecycleClaims,
 	"others":    otherClaims,
 }
 

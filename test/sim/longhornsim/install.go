@@ -149,7 +149,7 @@ func (s *Sim) installCRDs(ctx context.Context, crds []*apiextensionsv1.CustomRes
 	missing := slices.DeleteFunc(crds, func(crd *apiextensionsv1.CustomResourceDefinition) bool {
 		return there[crd.Name] == crd.Annotations[definitionAnnotation] && served[crd.Spec.Names.Plural]
 	})
-	if len(missing) == 0 {
+	if len(missing) == 0 || s.options.ExistingCRDs {
 		return nil
 	}
 

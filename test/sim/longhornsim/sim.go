@@ -66,6 +66,15 @@ type Options struct {
 	// Workloads has the Sim play, for the pods on its nodes, the kubelet (they run, and end when they are deleted) and the
 	// attach-detach controller. Leave it out where something else does.
 	Workloads bool
+
+	// SidecarReplicas is the number of csi-attacher and of csi-provisioner pods. Longhorn's chart runs 3. Default: none.
+	SidecarReplicas int
+
+	// ValidateKubernetesNodes sends updates of Kubernetes Nodes to the webhook, as Longhorn 1.11.0 does (longhorn#12578).
+	ValidateKubernetesNodes bool
+
+	// ExistingCRDs uses the CRDs that the cluster has, and makes the simulator's writes fail on fields that those lack.
+	ExistingCRDs bool
 }
 
 // Sim is a Longhorn that runs. Its methods may be called from several goroutines.
@@ -162,6 +171,7 @@ func newSim(options Options) (*Sim, error) {
 
 	s := &Sim{options: options}
 	s.reality = model.NewReality(options.Pace, s.mounted)
+	s.reality.SidecarReplicas = options.SidecarReplicas
 
 	if options.Machines != nil {
 		s.reality.Running = options.Machines.Running
@@ -178,6 +188,9 @@ func newSim(options Options) (*Sim, error) {
 	config.QPS = -1
 
 	s.client, err = client.New(config, client.Options{Scheme: scheme(), Mapper: mapper()})
+	if options.ExistingCRDs {
+		s.client = client.WithFieldValidation(s.client, "Strict")
+	}
 
 	return s, err
 }
@@ -316,6 +329,12 @@ func (s *Sim) round(ctx context.Context, change func(*model.State) error) (*mode
 	}
 
 	state := s.state(read)
+
+	linger := s.reality.Faults.DeletionsLinger
+	if err := errors.Join(syncFinalizers(ctx, s.client, state.Replicas, linger), syncFinalizers(ctx, s.client, state.Nodes, linger)); err != nil {
+		return nil, false, err
+	}
+
 	before := state.Clone()
 	cluster := s.wanted(read, state)
 

@@ -78,6 +78,11 @@ func (s *Sim) own(state *model.State) {
 			_ = controllerutil.SetControllerReference(im, pod, s.client.Scheme()) // both are in one namespace
 		}
 
+		// The node stands in for the ReplicaSet of a CSI sidecar.
+		if n := state.Nodes[pod.Spec.NodeName]; n != nil && n.UID != "" && pod.Labels["app"] != "" {
+			_ = controllerutil.SetControllerReference(n, pod, s.client.Scheme()) // both are in one namespace
+		}
+
 		if sm := state.ShareManagers[pod.Labels[model.LabelShareManager]]; sm != nil && sm.UID != "" {
 			_ = controllerutil.SetControllerReference(sm, pod, s.client.Scheme()) // both are in one namespace
 		}

@@ -179,10 +179,12 @@ func (w *webhook) configuration(url string, ca []byte) *admissionregistrationv1.
 	nodes.ObjectSelector = &metav1.LabelSelector{MatchLabels: w.sim.options.NodeLabels}
 	nodes.Rules = []admissionregistrationv1.RuleWithOperations{rule("", "v1", "nodes", update)}
 
-	return &admissionregistrationv1.ValidatingWebhookConfiguration{
-		ObjectMeta: metav1.ObjectMeta{Name: w.name},
-		Webhooks:   []admissionregistrationv1.ValidatingWebhook{objects, nodes},
+	hooks := []admissionregistrationv1.ValidatingWebhook{objects}
+	if w.sim.options.ValidateKubernetesNodes {
+		hooks = append(hooks, nodes)
 	}
+
+	return &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: w.name}, Webhooks: hooks}
 }
 
 // unlessDown cuts connections while the webhook is down, as a Service does whose pods are gone.
@@ -192,7 +194,11 @@ func (w *webhook) unlessDown(next http.Handler) http.Handler {
 		down := w.down
 		w.mu.Unlock()
 
-		if down {
+		w.sim.noting.Lock()
+		settled := w.sim.settled
+		w.sim.noting.Unlock()
+
+		if down || (settled != nil && !settled.WebhookServed()) {
 			panic(http.ErrAbortHandler)
 		}
 

@@ -44,7 +44,7 @@ func (s *State) syncBudget(im *lh.InstanceManager) {
 	case !wanted && s.mayDeleteBudget(im):
 		delete(s.Budgets, im.Name)
 	case s.Budgets[im.Name] == nil && !kube.Spec.Unschedulable:
-		s.Budgets[im.Name] = s.newBudget(im.Name, instanceManagerLabels(im.Spec.NodeID, im.Spec.DataEngine))
+		s.Budgets[im.Name] = s.newBudget(im.Name, im.Labels)
 	}
 }
 

@@ -163,7 +163,7 @@ func (s *State) hasPendingReplica(replicas []*lh.Replica) bool {
 // evict makes one more replica for a volume that is healthy and has some to evict. Source: controller/volume_controller.go,
 // EvictReplicas.
 func (s *State) evict(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica, healthy int) {
-	if evictionIsUseless(v) {
+	if evictionIsUseless(v) && v.Spec.DataEngine == lh.DataEngineV2 {
 		return
 	}
 
@@ -178,7 +178,13 @@ func (s *State) evict(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica, health
 	}
 
 	if healthy < v.Spec.NumberOfReplicas {
-		s.replenish(v, e, "")
+		// The second replica of a strict-local V1 volume is bound to the evicted node, so it is never scheduled.
+		affinity := ""
+		if evictionIsUseless(v) {
+			affinity = v.Spec.NodeID
+		}
+
+		s.replenish(v, e, affinity)
 	}
 }
 

@@ -26,10 +26,17 @@ type Faults struct {
 
 	// ManagerDown has the nodes whose longhorn-manager does not run.
 	ManagerDown map[string]bool
+	// ManagerMissing has the nodes without a longhorn-manager pod.
+	ManagerMissing map[string]bool
 	// DisksUnsynced has the nodes whose disks' status never follows their spec (longhorn#13494, #6487).
 	DisksUnsynced map[string]bool
 	// NoEngineImage has the nodes that the engine's program never gets to.
 	NoEngineImage map[string]bool
+
+	// StatusLags pauses Longhorn's controllers, so that their objects keep describing the past, as they do just after a reboot.
+	StatusLags bool
+	// DeletionsLinger keeps deleted replicas and nodes in the API, held by Longhorn's finalizer.
+	DeletionsLinger bool
 }
 
 // NewFaults returns no faults.
@@ -38,7 +45,7 @@ func NewFaults() Faults {
 		RebuildStalls: map[string]bool{}, RebuildFails: map[string]bool{}, RebuildSlow: map[string]int64{},
 		RebuildSlotsTaken: map[string]int64{}, EngineStuck: map[string]bool{}, OrphanEngine: map[string]bool{},
 		AttachStuck: map[string]bool{}, TicketStays: map[string]bool{}, ManagerDown: map[string]bool{},
-		DisksUnsynced: map[string]bool{}, NoEngineImage: map[string]bool{},
+		DisksUnsynced: map[string]bool{}, NoEngineImage: map[string]bool{}, ManagerMissing: map[string]bool{},
 	}
 }
 
@@ -49,6 +56,7 @@ func (f Faults) clone() Faults {
 		EngineStuck: maps.Clone(f.EngineStuck), OrphanEngine: maps.Clone(f.OrphanEngine),
 		AttachStuck: maps.Clone(f.AttachStuck), TicketStays: maps.Clone(f.TicketStays),
 		ManagerDown: maps.Clone(f.ManagerDown), DisksUnsynced: maps.Clone(f.DisksUnsynced),
-		NoEngineImage: maps.Clone(f.NoEngineImage),
+		NoEngineImage: maps.Clone(f.NoEngineImage), ManagerMissing: maps.Clone(f.ManagerMissing),
+		StatusLags: f.StatusLags, DeletionsLinger: f.DeletionsLinger,
 	}
 }

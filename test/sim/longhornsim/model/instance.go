@@ -34,7 +34,7 @@ func InstanceManagerName(node string, engine lh.DataEngine) string {
 func instanceManagerLabels(node string, engine lh.DataEngine) map[string]string {
 	return map[string]string{
 		LabelComponent: ComponentInstanceManager, LabelNode: node, LabelInstanceManagerType: lh.InstanceManagerAllInOne,
-		LabelDataEngine: string(engine), LabelManagedBy: "longhorn-manager",
+		LabelDataEngine: string(engine), LabelManagedBy: "longhorn-manager", labelImage: "imi-" + digest(instanceManagerImage)[:8],
 	}
 }
 
@@ -59,7 +59,7 @@ func (s *State) syncInstanceManagers() {
 	}
 
 	for _, im := range sorted(s.InstanceManagers) {
-		if s.Nodes[im.Spec.NodeID] == nil {
+		if s.Nodes[im.Spec.NodeID] == nil || s.retired(im) {
 			delete(s.InstanceManagers, im.Name)
 			delete(s.Pods, im.Name)
 			delete(s.Budgets, im.Name)
@@ -100,12 +100,12 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 	case pod != nil && pod.DeletionTimestamp.IsZero() && pod.Status.Phase != corev1.PodFailed:
 		im.Status.CurrentState, im.Status.IP = lh.ManagerRunning, "pod-of-"+im.Spec.NodeID
 	case pod != nil && pod.Status.Phase == corev1.PodFailed:
-		s.Reality.Crash(im.Spec.NodeID, im.Spec.DataEngine)
+		s.crash(im)
 		im.Status.CurrentState = lh.ManagerError
 		delete(s.Pods, im.Name)
 	default:
 		// What runs in a pod ends with it.
-		s.Reality.Crash(im.Spec.NodeID, im.Spec.DataEngine)
+		s.crash(im)
 
 		im.Status.CurrentState = lh.ManagerError
 		if pod != nil {
@@ -121,10 +121,16 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 }
 
 func (s *State) newPod(name, node, image string, labels map[string]string) *corev1.Pod {
+	// Source: controller/instance_manager_controller.go, createInstanceManagerPodSpec.
+	var volumes []corev1.Volume
+	if labels[LabelDataEngine] == string(lh.DataEngineV2) {
+		volumes = []corev1.Volume{{Name: "hugepage", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumHugePages}}}}
+	}
+
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: labels},
 		Spec: corev1.PodSpec{
-			NodeName: node, RestartPolicy: corev1.RestartPolicyNever, ServiceAccountName: ServiceAccount,
+			NodeName: node, RestartPolicy: corev1.RestartPolicyNever, ServiceAccountName: ServiceAccount, Volumes: volumes,
 			Containers:  []corev1.Container{{Name: labels[LabelComponent], Image: image}},
 			Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 		},
@@ -208,7 +214,7 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 
 	r.Status.OwnerID, r.Status.InstanceManagerName, r.Status.Started = r.Spec.NodeID, "", s.runs(r.Name)
 	if s.runs(r.Name) {
-		r.Status.InstanceManagerName = InstanceManagerName(r.Spec.NodeID, r.Spec.DataEngine)
+		r.Status.InstanceManagerName = s.Reality.processes[r.Name].manager()
 	}
 }
 
@@ -232,7 +238,7 @@ func (s *State) listInstances(im *lh.InstanceManager) {
 	}
 
 	for name, p := range s.Reality.processes {
-		if p.node != im.Spec.NodeID || p.engine != im.Spec.DataEngine {
+		if p.manager() != im.Name {
 			continue
 		}
 

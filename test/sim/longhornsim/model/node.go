@@ -177,6 +177,11 @@ func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
 			fmt.Sprintf("Node %s is down: manager pod is not running", n.Name)
 	}
 
+	if s.Reality.Faults.ManagerMissing[n.Name] {
+		ready, reason, message = lh.ConditionFalse, lh.ReasonManagerPodMissing,
+			fmt.Sprintf("Manager pod is missing: node %s has no manager pod running on it", n.Name)
+	}
+
 	for _, condition := range kube.Status.Conditions {
 		switch condition.Type {
 		case corev1.NodeReady:

@@ -29,6 +29,9 @@ type Reality struct {
 	Pace   Pace
 	Faults Faults
 
+	// SidecarReplicas is the number of pods of each CSI sidecar.
+	SidecarReplicas int
+
 	// Mounted says what is at a path of a node: an ID that it loses when it is wiped, its size, and whether there is anything. The ID may be
 	// empty: what was there once is there as long as the machine is the same.
 	Mounted func(node, path string) (id string, size int64, there bool)
@@ -76,6 +79,8 @@ type disk struct {
 type process struct {
 	node   string
 	engine lh.DataEngine
+	// old is true if the process runs in the instance manager of the previous Longhorn release.
+	old bool
 }
 
 // rebuild is a copy that is being made.
@@ -318,7 +323,7 @@ func (s *State) Alive(node string) bool { return s.alive(node) }
 
 // managerUp is whether the longhorn-manager of a node works. What it alone does stays undone otherwise.
 func (s *State) managerUp(node string) bool {
-	return s.alive(node) && !s.Reality.Faults.ManagerDown[node]
+	return s.alive(node) && !s.Reality.Faults.ManagerDown[node] && !s.Reality.Faults.ManagerMissing[node]
 }
 
 // downOrDeleted is Longhorn's own judgement of a node (datastore, IsNodeDownOrDeleted): it goes by the Ready condition.

@@ -90,6 +90,10 @@ func (s *State) Settle() bool {
 
 // step lets each of Longhorn's controllers look once.
 func (s *State) step() {
+	if s.Reality.Faults.StatusLags {
+		return
+	}
+
 	s.syncReality()
 	s.syncNodes()
 	s.syncInstanceManagers()
@@ -107,6 +111,7 @@ func (s *State) step() {
 	s.syncInstances()
 	s.syncBackingImages()
 	s.syncShards()
+	s.syncSidecars()
 	s.syncBudgets()
 }
 

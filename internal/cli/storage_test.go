@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli_test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"golang.org/x/text/encoding/unicode"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+)
+
+func storageCheck(input, arguments string) (code int, stdout, stderr string) {
+	streams, in, out, errOut := genericiooptions.NewTestIOStreams()
+	in.WriteString(input)
+	code = cli.Main(strings.Fields("clusterctl-ichor storage check -f - --node a "+arguments), "test", streams)
+
+	return code, out.String(), errOut.String()
+}
+
+func volumeOn(nodes ...string) *longhornsim.VolumeBuilder {
+	return longhornsim.NewVolume("data").Claim("default", "pg").On(nodes...)
+}
+
+// storageDump returns the YAML dump of nodes a, b and c with one volume. change edits the objects, and Longhorn does not react.
+func storageDump(g Gomega, volume *longhornsim.VolumeBuilder, change func(*model.State)) string {
+	state, err := longhornsim.Offline([]string{"a", "b", "c"}, volume)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	if change != nil {
+		change(state)
+	}
+
+	data, err := longhornsim.Dump(state)
+	g.Expect(err).NotTo(HaveOccurred())
+	data, err = yaml.JSONToYAML(data)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	return string(data)
+}
+
+func editReplica(node string, edit func(*model.State, *lh.Replica)) func(*model.State) {
+	return func(s *model.State) {
+		for _, r := range s.Replicas {
+			if r.Spec.NodeID == node {
+				edit(s, r)
+			}
+		}
+	}
+}
+
+func replicaMode(node string, mode lh.ReplicaMode) func(*model.State) {
+	return editReplica(node, func(s *model.State, r *lh.Replica) {
+		if s.Engines["data-e-0"].Status.ReplicaModeMap[r.Name] = mode; mode == lh.ModeWO {
+			r.Spec.HealthyAt = ""
+		}
+	})
+}
+
+func editDisk(node string, edit func(*lh.DiskSpec)) func(*model.State) {
+	return func(s *model.State) {
+		for name, disk := range s.Nodes[node].Spec.Disks {
+			edit(&disk)
+			s.Nodes[node].Spec.Disks[name] = disk
+		}
+	}
+}
+
+func TestStorageCheckVerdicts(t *testing.T) {
+	type state = model.State
+
+	down := func(node string) func(*state) {
+		return func(s *state) { s.KubeNodes[node].Status.Conditions[0].Status = corev1.ConditionUnknown }
+	}
+	setting := func(name, value string) func(*state) { return func(s *state) { s.Settings[name] = value } }
+	drained := func(s *state) {
+		s.KubeNodes["a"].Spec.Unschedulable = true
+		delete(s.Pods, model.InstanceManagerName("a", lh.DataEngineV1))
+		s.Settle()
+	}
+	image := func(nodes ...string) func(*state) {
+		return func(s *state) { NewWithT(t).Expect(s.AddBackingImage("base", 1<<30, nodes)).To(Succeed()) }
+	}
+	sharded := func(parity int) func(*state) {
+		return func(s *state) {
+			clear(s.Replicas)
+			s.Volumes["data"].Spec.DataLayout = &lh.DataLayout{Type: lh.LayoutSharded}
+			s.ShardGroups["data"] = &lh.ShardGroup{
+				ObjectMeta: metav1.ObjectMeta{Name: "data"},
+				Spec:       lh.ShardGroupSpec{VolumeName: "data", DataChunks: 3 - parity, ParityChunks: parity}, Status: lh.ShardGroupStatus{State: "healthy"},
+			}
+
+			for node := range s.Nodes {
+				s.Shards[node] = &lh.Shard{
+					ObjectMeta: metav1.ObjectMeta{Name: node}, Spec: lh.ShardSpec{ShardGroupName: "data", NodeID: node}, Status: lh.ShardStatus{State: "normal"},
+				}
+
+				for _, disk := range s.Nodes[node].Status.DiskStatus {
+					clear(disk.ScheduledReplica)
+				}
+			}
+		}
+	}
+	competing := func(s *state) {
+		NewWithT(t).Expect(s.AddVolume(model.VolumeSpec{Name: "second", Spec: s.Volumes["data"].Spec, On: []string{"a", "b"}})).To(Succeed())
+		editDisk("c", func(d *lh.DiskSpec) { d.StorageReserved = 85 << 30 })(s)
+	}
+	three, two, one := volumeOn("a", "b", "c").AttachedTo("b"), volumeOn("a", "b").AttachedTo("b"), volumeOn("a")
+
+	for name, test := range map[string]struct {
+		volume    *longhornsim.VolumeBuilder
+		change    func(*state)
+		arguments string
+		want      string // verdict, reasons, and eviction unless it is NotNeeded
+	}{
+		"all replicas healthy":              {three, nil, "reboot", "ok"},
+		"another replica failed":            {three, replicaMode("c", lh.ModeERR), "reboot", "blocked VolumeDegraded"},
+		"another replica failed, minimum 1": {three, replicaMode("c", lh.ModeERR), "reboot --min-healthy-elsewhere 1", "ok"},
+		"the only other replica failed":     {two, replicaMode("b", lh.ModeERR), "reboot", "blocked NoHealthyReplicaElsewhere"},
+		"own replica failed":                {three, replicaMode("a", lh.ModeERR), "reboot", "ok"},
+		"rebuilding here":                   {three, replicaMode("a", lh.ModeWO), "reboot", "ok"},
+		"rebuilding elsewhere":              {three, replicaMode("c", lh.ModeWO), "reboot", "blocked RebuildInProgress"},
+		"own node down":                     {three, down("a"), "reboot", "ok"},
+		"other node down":                   {three, down("c"), "reboot", "blocked ReplicaNodeNotReady"},
+		"other node cordoned":               {two, func(s *state) { s.KubeNodes["b"].Spec.Unschedulable = true }, "reboot", "blocked ReplicaNodeUnschedulable"},
+		"other node disrupted":              {three, nil, "reboot --disrupted b", "blocked ReplicaNodeDisrupted"},
+		"other disk evicting":               {two, editDisk("b", func(d *lh.DiskSpec) { d.EvictionRequested = true }), "reboot", "blocked ReplicaEvicting"},
+		"other replica terminating": {
+			two, editReplica("b", func(_ *state, r *lh.Replica) { r.DeletionTimestamp = new(metav1.Unix(1, 0)) }), "reboot", "blocked NoHealthyReplicaElsewhere",
+		},
+		"colocated replicas":           {volumeOn("a", "b", "b"), nil, "reboot", "blocked ColocatedReplicas"},
+		"detached and degraded":        {volumeOn("a", "b", "c").FailedOn("c"), nil, "reboot", "blocked VolumeDegraded"},
+		"single replica":               {volumeOn("a").AttachedTo("b"), nil, "reboot", "blocked OnlyReplicaOnNode"},
+		"single replica in use":        {volumeOn("a").AttachedTo("b"), nil, "reboot --single-replica AllowStopped", "blocked OnlyReplicaOnNode"},
+		"single replica stopped":       {one, nil, "reboot --single-replica AllowStopped", "ok"},
+		"never used":                   {volumeOn("a").NeverUsed(), nil, "reboot", "ok"},
+		"migration source":             {volumeOn("a", "b", "c").AttachedTo("a").MigratingTo("b"), nil, "reboot", "blocked VolumeMigrating"},
+		"migration target":             {volumeOn("b", "c").AttachedTo("b").MigratingTo("a"), nil, "reboot", "blocked VolumeMigrating"},
+		"expanding":                    {three, func(s *state) { s.Volumes["data"].Status.ExpansionRequired = true }, "reboot", "blocked VolumeBusy"},
+		"faulted":                      {two, func(s *state) { s.Volumes["data"].Status.Robustness = lh.RobustnessFaulted }, "reboot", "blocked VolumeFaulted"},
+		"only the share manager":       {volumeOn("b", "c").Shared().AttachedTo("a"), nil, "reboot", "ok"},
+		"sharded":                      {one, sharded(1), "reboot", "ok"},
+		"sharded, two nodes":           {one, sharded(1), "reboot --disrupted b", "blocked ShardGroupNotTolerant"},
+		"reboot with eviction":         {two, nil, "reboot --strategy Evict", "blocked ReplicaOnNode Feasible"},
+		"empty node":                   {volumeOn("b", "c").AttachedTo("a"), nil, "delete", "ok"},
+		"evictable":                    {one, nil, "delete", "blocked ReplicaOnNode Feasible"},
+		"no spare node":                {three, nil, "delete", "blocked NoNodeLeft Infeasible"},
+		"no spare node, WaitHealthy":   {three, nil, "delete --strategy WaitHealthy", "ok"},
+		"no spare node, soft affinity": {three, setting(model.SettingReplicaSoftAffinity, "true"), "delete", "blocked ReplicaOnNode Feasible"},
+		"no spare node for a shard":    {one, sharded(1), "delete", "blocked NoNodeLeft Infeasible"},
+		"last copy, WaitHealthy":       {one, nil, "delete --strategy WaitHealthy --min-healthy-elsewhere 0", "blocked NoHealthyReplicaElsewhere Infeasible"},
+		"space for one of two":         {two, competing, "delete", "blocked NoSpace ReplicaOnNode Infeasible"},
+		"no matching tag":              {volumeOn("a").Selects(nil, []string{"ssd"}), nil, "delete", "blocked TagMismatch Infeasible"},
+		"no spare zone":                {two, setting(model.SettingReplicaZoneSoftAffinity, "false"), "delete", "blocked ZoneAntiAffinity Infeasible"},
+		"strict-local":                 {volumeOn("a").Locality(lh.DataLocalityStrictLocal), nil, "delete", "blocked StrictLocal Infeasible"},
+		"rebuild limit 0":              {two, setting(model.SettingConcurrentRebuildPerNode, "0"), "delete", "blocked RebuildLimitZero Infeasible"},
+		"rebuild limit 0 for V1":       {two, setting(model.SettingConcurrentRebuildPerNode, `{"v1":"0","v2":"5"}`), "delete", "blocked RebuildLimitZero Infeasible"},
+		"only backing image copy":      {volumeOn("b"), image("a"), "delete", "blocked BackingImageOnNode Feasible"},
+		"backing image copied":         {volumeOn("b"), image("a", "b"), "delete", "ok"},
+		"drained":                      {two, drained, "delete", "blocked WaitingForRebuild Feasible"},
+		"drained with the last copy":   {one, drained, "delete", "blocked ReplicaStranded Infeasible"},
+		"unreachable":                  {three, down("a"), "delete", "ok"},
+		"unreachable with last copy":   {one, down("a"), "delete", "blocked NoHealthyReplicaElsewhere Infeasible"},
+		"no Longhorn node":             {three, func(s *state) { delete(s.Nodes, "a") }, "reboot", "unknown DataIncomplete"},
+		"no Longhorn node, delete":     {three, func(s *state) { delete(s.Nodes, "a") }, "delete", "unknown DataIncomplete Infeasible"},
+		"no other Longhorn node":       {three, func(s *state) { delete(s.Nodes, "c") }, "reboot", "blocked ReplicaNodeNotReady"},
+		"no Kubernetes Node":           {three, func(s *state) { delete(s.KubeNodes, "c") }, "reboot", "unknown DataIncomplete"},
+		"no engines":                   {three, func(s *state) { clear(s.Engines) }, "reboot", "unknown DataIncomplete"},
+		"no replicas":                  {three, func(s *state) { clear(s.Replicas) }, "reboot", "unknown DataIncomplete"},
+		"no volumes":                   {three, func(s *state) { clear(s.Volumes) }, "reboot", "unknown DataIncomplete"},
+		"no volumes or replicas":       {three, func(s *state) { clear(s.Volumes); clear(s.Replicas) }, "reboot", "unknown DataIncomplete"},
+		"no instance managers":         {three, func(s *state) { clear(s.InstanceManagers) }, "reboot", "unknown DataIncomplete"},
+		"no shards":                    {one, func(s *state) { sharded(1)(s); clear(s.Shards) }, "reboot", "unknown DataIncomplete"},
+		"misspelled node":              {three, nil, "reboot --node z", "unknown DataIncomplete"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			code, stdout, stderr := storageCheck(storageDump(g, test.volume, test.change), "-o json --for "+test.arguments)
+
+			var report struct {
+				Verdict, Eviction string
+				Reasons           []string
+			}
+
+			g.Expect(json.Unmarshal([]byte(stdout), &report)).To(Succeed(), stderr)
+
+			got := strings.Join(slices.Concat([]string{report.Verdict}, report.Reasons, []string{report.Eviction}), " ")
+			g.Expect(strings.TrimSuffix(got, " NotNeeded")).To(Equal(test.want), stdout)
+			g.Expect(code).To(Equal(map[string]int{"ok": 0, "blocked": 1, "unknown": 3}[report.Verdict]))
+		})
+	}
+}
+
+func TestStorageCheckJSON(t *testing.T) {
+	g := NewWithT(t)
+	_, stdout, _ := storageCheck(storageDump(g, volumeOn("a", "b"), nil), "--for reboot -o json")
+	g.Expect(stdout).To(MatchJSON(`{"node":"a","operation":"reboot","verdict":"ok","reasons":[],"eviction":"NotNeeded","warnings":[],
+		"volumes":[{"name":"data","namespace":"default","pvc":"pg","verdict":"ok","reason":"","detail":""}]}`))
+}
+
+func TestStorageCheckInput(t *testing.T) {
+	g := NewWithT(t)
+	dump := storageDump(g, volumeOn("a"), nil)
+	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(dump, "\n", "\r\n"))
+	g.Expect(err).NotTo(HaveOccurred())
+
+	for name, test := range map[string]struct {
+		input, arguments string
+		code             int
+		want             string
+	}{
+		"PowerShell":        {utf16, "", 1, "claim default/pg (volume data)"},
+		"empty documents":   {"---\n# dump\n---\n" + dump + "---\n", "", 1, "eviction is feasible"},
+		"topology":          {strings.Replace(dump, "numberOfReplicas: 1", "numberOfReplicas: 1\n    topologyRequirement: [{zone: z1}]", 1), "", 1, "TopologyMismatch"},
+		"other API version": {strings.ReplaceAll(dump, "v1beta2", "v1beta1"), "", 3, "longhorn.io/v1beta1"},
+		"empty":             {"", "", 2, "standard input: contains no objects"},
+		"truncated":         {dump[:strings.LastIndex(dump, "- apiVersion")], "", 2, "complete output"},
+		"table":             {"NAME STATUS\na Ready\n", "", 2, "kubectl get -o yaml"},
+		"two dumps":         {dump + "---\n" + dump, "", 2, "appears twice"},
+		"wrong type":        {strings.Replace(dump, "numberOfReplicas: 1", "numberOfReplicas: one", 1), "", 2, "spec.numberOfReplicas"},
+		"wrong operation":   {dump, "--for drain", 2, "must be reboot or delete"},
+	} {
+		code, stdout, stderr := storageCheck(test.input, "--for delete "+test.arguments)
+		g.Expect(stdout+stderr).To(ContainSubstring(test.want), name)
+		g.Expect(code).To(Equal(test.code), name)
+	}
+}
