@@ -174,7 +174,7 @@ func TestStorageCheckVerdicts(t *testing.T) {
 		"unreachable with last copy":   {one, down("a"), "delete", "blocked NoHealthyReplicaElsewhere Infeasible"},
 		"no Longhorn node":             {three, func(s *state) { delete(s.Nodes, "a") }, "reboot", "unknown DataIncomplete"},
 		"no Longhorn node, delete":     {three, func(s *state) { delete(s.Nodes, "a") }, "delete", "unknown DataIncomplete Infeasible"},
-		"no other Longhorn node":       {three, func(s *state) { delete(s.Nodes, "c") }, "reboot", "blocked ReplicaNodeNotReady"},
+		"no other Longhorn node":       {three, func(s *state) { delete(s.Nodes, "c") }, "reboot", "unknown DataIncomplete"},
 		"no Kubernetes Node":           {three, func(s *state) { delete(s.KubeNodes, "c") }, "reboot", "unknown DataIncomplete"},
 		"no engines":                   {three, func(s *state) { clear(s.Engines) }, "reboot", "unknown DataIncomplete"},
 		"no replicas":                  {three, func(s *state) { clear(s.Replicas) }, "reboot", "unknown DataIncomplete"},

@@ -22,6 +22,12 @@ func (s *State) missingFromDump(o *Objects) string {
 		}
 	}
 
+	for i := range o.KubernetesNodes {
+		if h := s.host(o.KubernetesNodes[i].Name); h.holdsData && h.longhorn == nil {
+			return "Longhorn node " + h.name
+		}
+	}
+
 	return cmp.Or(s.missingData(), s.missingScheduledReplica(o))
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-func oneNode(s *subject) []*longhornsim.NodeBuilder {
+func onlyNodeA(s *subject) []*longhornsim.NodeBuilder {
 	return []*longhornsim.NodeBuilder{longhornsim.NewNode(s.a)}
 }
 
@@ -45,7 +45,7 @@ var lifecycleClaims = []claim{
 	},
 	{
 		says: "a V2 instance manager has an emptyDir", source: "controller/instance_manager_controller.go",
-		nodes: oneNode, settings: map[string]string{model.SettingV2DataEngine: "true"},
+		nodes: onlyNodeA, settings: map[string]string{model.SettingV2DataEngine: "true"},
 		check: func(s *subject) {
 			pod := &corev1.Pod{}
 			s.get(model.InstanceManagerName(s.a, lh.DataEngineV2), pod)
@@ -54,7 +54,7 @@ var lifecycleClaims = []claim{
 	},
 	{
 		says: "the last CSI sidecar cannot be evicted while a volume is attached", source: "controller/kubernetes_pdb_controller.go",
-		nodes: oneNode, sidecars: 1,
+		nodes: onlyNodeA, sidecars: 1,
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a).AttachedTo(s.a))
 			s.Expect(s.EvictPod(s.ctx, s.Namespace(), "csi-attacher-0")).To(Satisfy(apierrors.IsTooManyRequests))
@@ -62,7 +62,7 @@ var lifecycleClaims = []claim{
 	},
 	{
 		says: "without a manager the webhook fails closed, but not for Kubernetes Nodes", source: "webhook/server/server.go, validation.go",
-		nodes: oneNode,
+		nodes: onlyNodeA,
 		check: func(s *subject) {
 			s.faults(func(f *model.Faults) { f.ManagerMissing[s.a] = true })
 			s.Expect(s.ready(s.a)).To(Equal("False ManagerPodMissing"))

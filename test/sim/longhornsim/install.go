@@ -3,6 +3,7 @@
 package longhornsim
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"embed"
@@ -108,7 +109,7 @@ func (s *Sim) install(ctx context.Context) error {
 
 	for name, value := range model.DefaultSettings() {
 		group.Go(func() error {
-			setting := &lh.Setting{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.options.Namespace}, Value: value}
+			setting := &lh.Setting{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.options.Namespace}, Value: cmp.Or(s.options.Settings[name], value)}
 			if err := s.client.Create(groupCtx, setting); err != nil && !apierrors.IsAlreadyExists(err) {
 				return err
 			}

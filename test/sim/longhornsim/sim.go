@@ -67,6 +67,9 @@ type Options struct {
 	// attach-detach controller. Leave it out where something else does.
 	Workloads bool
 
+	// Settings override Longhorn's defaults from the start, as Helm values do.
+	Settings map[string]string
+
 	// SidecarReplicas is the number of csi-attacher and of csi-provisioner pods. Longhorn's chart runs 3. Default: none.
 	SidecarReplicas int
 

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+const (
+	storageVolumes  = 10_000
+	storageReplicas = 3
+	storageRounds   = 9
+
+	maxVerdictMillis    = 100
+	maxVerdictMegabytes = 200
+)
+
+// measureStorage indexes decoded objects and evaluates both a reboot and a deletion. With 4 nodes, one node holds most volumes.
+func measureStorage(context.Context, sizes) ([]result, error) {
+	var results []result
+
+	for _, nodes := range []int{4, 1000} {
+		var before, after runtime.MemStats
+
+		runtime.ReadMemStats(&before)
+
+		objects, took := storageObjects(nodes), make([]time.Duration, storageRounds)
+		request := storage.Request{Node: storageNode(0), Policy: storage.PolicyOf(nil)}
+
+		for round := range took {
+			begin := time.Now()
+			state := storage.NewState(objects)
+			reboot, deletion := state.Reboot(request), state.Delete(request)
+			took[round] = time.Since(begin)
+
+			if !reboot.OK() || deletion.Eviction != storage.EvictionFeasible {
+				return nil, fmt.Errorf("unexpected verdicts: %s; %s", reboot.Message(), deletion.Message())
+			}
+
+			if round == 0 {
+				runtime.ReadMemStats(&after)
+			}
+		}
+
+		name := fmt.Sprintf("storage verdicts, %d volumes, %d replicas, %d nodes", len(objects.Volumes), len(objects.Replicas), nodes)
+		results = append(results,
+			limited(name, float64(median(took))/float64(time.Millisecond), millis, maxVerdictMillis, fmt.Sprintf("index, reboot and delete; median of %d", storageRounds)),
+			limited(name+", memory", float64(after.TotalAlloc-before.TotalAlloc)/1e6, mega, maxVerdictMegabytes, "all allocations, including the decoded objects"))
+	}
+
+	return results, nil
+}
+
+func storageNode(i int) string { return fmt.Sprintf("node-%04d", i) }
+
+func storageObjects(nodes int) *storage.Objects {
+	o := &storage.Objects{
+		KubernetesNodes: make([]storage.KubernetesNode, nodes), Nodes: make([]storage.Node, nodes), InstanceManagers: make([]storage.InstanceManager, nodes),
+		Volumes: make([]storage.Volume, storageVolumes), Engines: make([]storage.Engine, storageVolumes), Replicas: make([]storage.Replica, storageVolumes*storageReplicas),
+	}
+	healthy := storage.Conditions{{Type: "Ready", Status: "True"}, {Type: "Schedulable", Status: "True"}}
+
+	for i := range nodes {
+		name, node := storageNode(i), &o.Nodes[i]
+		o.KubernetesNodes[i].Name, o.KubernetesNodes[i].Status.Conditions = name, healthy
+		o.InstanceManagers[i].Spec.NodeID, o.InstanceManagers[i].Status.CurrentState = name, "running"
+		node.Name, node.Spec.AllowScheduling, node.Status.Conditions = name, true, healthy
+		node.Spec.Disks = map[string]storage.DiskSpec{"disk": {AllowScheduling: true}}
+		node.Status.DiskStatus = map[string]storage.DiskStatus{"disk": {UUID: name, Conditions: healthy, StorageMaximum: 1 << 46, StorageAvailable: 1 << 46}}
+	}
+
+	for i := range o.Volumes {
+		v, e := &o.Volumes[i], &o.Engines[i]
+		v.Name, v.Spec.NumberOfReplicas, v.Spec.Size = fmt.Sprintf("pvc-%036d", i), storageReplicas, resource.MustParse("1Gi")
+		v.Status.State, v.Status.CurrentNodeID = "attached", storageNode(i%nodes)
+		e.Spec.VolumeName, e.Spec.Active, e.Status.CurrentState, e.Status.ReplicaModeMap = v.Name, true, "running", map[string]string{}
+
+		for j := range storageReplicas {
+			r, node := &o.Replicas[i*storageReplicas+j], storageNode((i+j)%nodes)
+			r.Name, r.Spec.VolumeName, r.Spec.NodeID, r.Spec.DiskID = fmt.Sprintf("%s-r-%d", v.Name, j), v.Name, node, node
+			r.Spec.Active, r.Spec.HealthyAt, e.Status.ReplicaModeMap[r.Name] = true, "2026-01-01T00:00:00Z", "RW"
+		}
+	}
+
+	return o
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+)
+
+// hyperconverged creates three control-plane nodes that hold all three replicas of a volume. It has no TalosStorage.
+func hyperconverged(t *testing.T) (*env, []string) {
+	tier.OnlyLong(t)
+
+	e := newEnv(t)
+	e.Create(withControlPlane(3))
+	e.Settled(3)
+	cp, _ := e.joined(3)
+	e.installLonghorn(false, cp...)
+	e.must(e.longhorn.Create(e.Ctx, volume("data", cp...)))
+
+	return e, cp
+}
+
+func TestControlPlaneDeletion(t *testing.T) {
+	t.Parallel()
+	e, cp := hyperconverged(t)
+
+	e.Delete(&clusterv1.Machine{}, cp[0])
+	e.Settled(3)
+	e.finish()
+}
+
+func TestControlPlaneRollout(t *testing.T) {
+	t.Parallel()
+	e, cp := hyperconverged(t)
+	tcp := &controlplanev1.TalosControlPlane{}
+
+	e.Step("without a spare host no Machine is deleted", func() {
+		e.Patch(tcp, "cp", func() {
+			tcp.Spec.Rollout.After = metav1.Now()
+			tcp.Spec.Rollout.Strategy.Type, tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = controlplanev1.RollingUpdateRollout, new(int32(0))
+		})
+		e.Plans(controlplanev1.StorageUnsafeReason, "claim default/data", "add a storage node", "delete.strategy: WaitHealthy")
+		e.Expect(e.ControlPlaneMachines()).To(HaveEach(HaveField("DeletionTimestamp", BeNil())))
+	})
+
+	e.Step("with one, all are replaced", func() {
+		e.SetDefaultEventuallyTimeout(240e9) // TEMP
+		e.Patch(tcp, "cp", func() { tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32(1)) })
+		e.gone(cp...)
+		e.Settled(3)
+	})
+
+	e.finish()
+}

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation_test
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+)
+
+// threeWorkers creates w1, w2 and w3. Each has the only replica of a volume of its name.
+func threeWorkers(t *testing.T) *env {
+	tier.OnlyLong(t)
+
+	e := newEnv(t)
+	e.Create(workerStorage(), withControlPlane(1), workers("w1", "w2", "w3"))
+	cp, w := e.joined(4)
+	e.installLonghorn(true, w...)
+
+	for _, name := range w {
+		e.must(e.longhorn.Create(e.Ctx, volume(name, name).AttachedTo(cp[0])))
+	}
+
+	return e
+}
+
+func TestObstaclesAndQueue(t *testing.T) {
+	t.Parallel()
+	e := threeWorkers(t)
+	serveEngines := func(served string) {
+		e.must(e.longhorn.Client().Patch(e.Ctx, &apiextensionsv1.CustomResourceDefinition{ObjectMeta: metav1.ObjectMeta{Name: "engines.longhorn.io"}},
+			client.RawPatch(types.JSONPatchType, []byte(`[{"op":"replace","path":"/spec/versions/0/served","value":`+served+`}]`))))
+	}
+
+	e.stallRebuilds(true)
+
+	e.Step("unreadable Longhorn blocks", func() {
+		serveEngines("false")
+		e.storageStatus("StorageSafe", "Unknown LonghornUnreadable")
+		e.startDeletion("w1")
+		e.evacuation("w1", "Unknown StorageUnknown: Cannot read Longhorn.*Engine.longhorn.io")
+		e.untouched("w1")
+		serveEngines("true")
+		e.evacuation("w1", "False Evacuating")
+	})
+
+	e.Step("a second deletion queues", func() {
+		e.startDeletion("w2")
+		e.evacuation("w2", "False WaitingForDisruptionLease: .*held by w1 .position 1")
+		e.untouched("w2")
+	})
+
+	e.Step("an evacuation that becomes infeasible is undone", func() {
+		e.must(e.longhorn.SetSetting(e.Ctx, model.SettingConcurrentRebuildPerNode, "0"))
+		e.evacuation("w1", "False EvacuationBlocked: .*concurrent-replica-rebuild-per-node-limit")
+		e.untouched("w1")
+	})
+
+	e.Step("the pre-terminate hook evacuates by itself", func() {
+		machine := &clusterv1.Machine{}
+		e.Patch(machine, "w2", func() {
+			machine.Annotations[clusterv1.ExcludeNodeDrainingAnnotation] = ""
+			delete(machine.Annotations, controlplanev1.StoragePreDrainHookAnnotation)
+		})
+		e.condition(machine, "w2", "Deleting", "True WaitingForPreTerminateHook")
+		e.must(e.longhorn.SetSetting(e.Ctx, model.SettingConcurrentRebuildPerNode, "5"))
+		e.stallRebuilds(false)
+		e.gone("w1", "w2")
+	})
+
+	e.finish()
+}
+
+// crash cuts a manager off at its first write to the lease or to Machine w1: before the write, or after it without the response.
+type crash struct {
+	next    http.RoundTripper
+	after   bool
+	crashed *atomic.Bool
+}
+
+func (c crash) RoundTrip(request *http.Request) (*http.Response, error) {
+	path := request.URL.Path
+	step := strings.Contains(path, "/machines/w1") || strings.HasSuffix(path, "/configmaps") || strings.HasSuffix(path, "-disruption-lease")
+
+	if request.Method == http.MethodGet || (!step && !c.crashed.Load()) {
+		return c.next.RoundTrip(request)
+	}
+
+	if c.after && !c.crashed.Load() {
+		if response, err := c.next.RoundTrip(request); err == nil {
+			_ = response.Body.Close()
+		}
+	}
+
+	c.crashed.Store(true)
+
+	return nil, errors.New("the manager crashed")
+}
+
+func TestManagerKilledAtEachStep(t *testing.T) {
+	e := threeWorkers(t)
+	done := func() bool {
+		_, err := e.machine("w1")
+
+		return apierrors.IsNotFound(err) && len(e.lease()) == 0
+	}
+
+	e.must(e.StopControlPlane())
+	e.startDeletion("w1")
+
+	kills := 0
+
+	for ; !done(); kills++ {
+		var crashed atomic.Bool
+
+		e.Expect(kills).To(BeNumerically("<", 60), "the deletion makes no progress")
+		e.must(e.StartControlPlane(e.Ctx, func(next http.RoundTripper) http.RoundTripper { return crash{next, kills%2 == 1, &crashed} }))
+		e.Eventually(func() bool { return crashed.Load() || done() }).Should(BeTrue())
+		e.must(e.StopControlPlane())
+	}
+
+	// Acquiring and releasing the lease, the condition and two hooks make at least five writes.
+	e.Expect(kills).To(BeNumerically(">=", 10))
+	e.must(e.StartControlPlane(e.Ctx, nil))
+	e.finish()
+}
+
+func TestUpgradeAndDeletion(t *testing.T) {
+	t.Parallel()
+	tier.OnlyLong(t)
+
+	e := newEnv(t)
+	e.Create(workerStorage(), withControlPlane(1), workers("w1", "w2", "w3"))
+	cp, w := e.joined(4)
+	e.installLonghorn(true, w...)
+	e.must(e.longhorn.Create(e.Ctx, volume("data", "w1", "w2").AttachedTo(cp[0])))
+	e.stallRebuilds(true)
+
+	// The upgrade of w2 keeps the lease until its replica is rebuilt.
+	machine, config := &clusterv1.Machine{}, &bootstrapv1.TalosClusterConfig{}
+	e.Patch(machine, "w2", func() { machine.Labels["pool"] = "next" })
+	e.Patch(config, cluster, func() {
+		config.Spec.Talos.Pools = []bootstrapv1.TalosPool{{
+			Name: "next", MachineSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"pool": "next"}}, Version: "v1.14.2",
+		}}
+	})
+	e.Eventually(e.lease).Should(HaveKey("w2"))
+
+	e.startDeletion("w1")
+	e.evacuation("w1", "False WaitingForDisruptionLease: .*held by w2")
+	e.untouched("w1")
+
+	e.stallRebuilds(false)
+	e.Eventually(func() error {
+		e.Expect(len(e.lease())).To(BeNumerically("<=", 1))
+		_, err := e.machine("w1")
+
+		return err
+	}).Should(Satisfy(apierrors.IsNotFound))
+	e.Eventually(e.machine).WithArguments("w2").Should(HaveField("Status.NodeInfo.OSImage", ContainSubstring("v1.14.2")))
+	e.finish()
+}
+
+func TestWithoutLonghorn(t *testing.T) {
+	e := newEnv(t)
+	hooked := HaveField("Annotations", HaveKey(controlplanev1.StoragePreTerminateHookAnnotation))
+
+	e.Create(withControlPlane(1).InMemory(), workers("w1", "w2", "w3"))
+	e.joined(4)
+	e.Expect(e.Machines(4)).NotTo(ContainElement(hooked))
+
+	e.Step("existing Machines get hooks, which do not hold a deletion", func() {
+		e.Create(workerStorage())
+		e.storageStatus("DisksReady", "Unknown LonghornNotInstalled")
+		e.Eventually(func() []clusterv1.Machine { return e.Machines(4) }).Should(ContainElements(hooked, hooked, hooked))
+		e.Delete(&clusterv1.Machine{}, "w1")
+	})
+
+	e.Step("uninstall-hooks releases Machines without a manager", func() {
+		uninstall := func(flags ...string) int {
+			return cli.Main(append([]string{"clusterctl-ichor", "uninstall-hooks", "--kubeconfig", e.KubeconfigPath(), "-n", e.Namespace}, flags...),
+				"test", genericiooptions.NewTestIOStreamsDiscard())
+		}
+
+		e.must(e.StopControlPlane())
+		e.Expect([]int{uninstall("--dry-run"), uninstall("--cluster", "other")}).To(HaveEach(cli.ExitFine))
+		e.Expect(e.machine("w3")).To(hooked)
+
+		e.startDeletion("w2")
+		e.Expect(uninstall()).To(Equal(cli.ExitFindings))
+		e.Expect(e.machine("w2")).To(hooked)
+		e.Expect(uninstall("--include-deleting")).To(Equal(cli.ExitFine))
+		e.gone("w2")
+		e.Expect(e.Machines(2)).NotTo(ContainElement(HaveField("Annotations", HaveKey(ContainSubstring("delete.hook")))))
+		e.must(e.StartControlPlane(e.Ctx, nil))
+	})
+
+	e.DeleteCluster()
+}

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+)
+
+const (
+	cluster     = scenario.Cluster
+	storageName = "longhorn"
+)
+
+var suite *scenario.Suite
+
+func TestMain(m *testing.M) { scenario.Main(m, &suite, stage.Options{}) }
+
+type env struct {
+	*scenario.Scenario
+
+	longhorn *longhornsim.Sim
+}
+
+func newEnv(t *testing.T) *env {
+	e := &env{Scenario: suite.New(t)}
+	e.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
+	e.SetDefaultEventuallyTimeout(100 * time.Second) // TEMP
+
+	t.Cleanup(func() {
+		machines := &clusterv1.MachineList{}
+		if t.Failed() && e.Client.List(context.Background(), machines, client.InNamespace(e.Namespace)) == nil {
+			for _, m := range machines.Items {
+				t.Logf("Machine %s: %s; %s", m.Name, conditions.GetMessage(&m, clusterv1.MachineDeletingCondition),
+					conditions.GetMessage(&m, controlplanev1.MachineStorageEvacuatedCondition))
+			}
+		}
+	})
+
+	return e
+}
+
+func (e *env) must(errs ...error) { e.ExpectWithOffset(1, errs).To(HaveEach(Succeed())) }
+
+func withControlPlane(replicas int32) *builder.ClusterBuilder {
+	return builder.Cluster(cluster).On(builder.Sim{Fidelity: "Full"}).ControlPlane(builder.ControlPlane(cluster, "cp", replicas))
+}
+
+func workerStorage() builder.These {
+	object := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: storageName}}
+	object.Spec.ClusterName, object.Spec.Preset = cluster, bootstrapv1.StoragePresetLonghornV1
+	object.Spec.Volume.Type = bootstrapv1.StorageVolumeDirectory
+	object.Spec.MachineSelector = &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{
+		{Key: clusterv1.MachineControlPlaneLabel, Operator: metav1.LabelSelectorOpDoesNotExist},
+	}}
+
+	return builder.These{object}
+}
+
+func workers(names ...string) builder.These {
+	var objects builder.These
+	for _, name := range names {
+		objects = append(objects, builder.Machine(cluster, name).Objects()...)
+	}
+
+	return objects
+}
+
+// volume has a claim of the same name.
+func volume(name string, nodes ...string) *longhornsim.VolumeBuilder {
+	return longhornsim.NewVolume(name).Size(256<<20, 64<<20).On(nodes...).Claim(metav1.NamespaceDefault, name)
+}
+
+// joined waits until there are exactly count Machines, all with a Node. It returns their names, which are also those of the Nodes.
+func (e *env) joined(count int) (controlPlanes, workers []string) {
+	e.Eventually(func(g Gomega) {
+		controlPlanes, workers = nil, nil
+
+		for _, m := range e.Machines(count) {
+			g.Expect(m.Status.NodeRef.IsDefined() && m.DeletionTimestamp.IsZero()).To(BeTrue(), m.Name)
+
+			if util.IsControlPlaneMachine(&m) {
+				controlPlanes = append(controlPlanes, m.Name)
+			} else {
+				workers = append(workers, m.Name)
+			}
+		}
+	}).Should(Succeed())
+
+	return controlPlanes, workers
+}
+
+// installLonghorn starts Longhorn and waits for disks on the nodes. With labeled, only nodes with a TalosStorage get one.
+func (e *env) installLonghorn(labeled bool, nodes ...string) {
+	config, err := stage.KubernetesConfig(e.Ctx, e.Client, e.Key(cluster))
+	e.must(err)
+
+	options := longhornsim.Options{Config: config, Machines: e.World(), Pace: model.Pace{RebuildBytes: 1 << 30}}
+	if labeled {
+		options.Settings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
+	}
+
+	e.longhorn, err = longhornsim.Start(e.Ctx, options)
+	e.must(err)
+
+	for _, name := range nodes {
+		e.Eventually(e.longhornNode).WithArguments(name).Should(HaveField("Status.DiskStatus", HaveLen(1)))
+		e.Eventually(e.machine).WithArguments(name).Should(HaveField("Annotations", And(
+			HaveKey(controlplanev1.StoragePreDrainHookAnnotation), HaveKey(controlplanev1.StoragePreTerminateHookAnnotation))))
+	}
+}
+
+func (e *env) longhornNode(name string) (*lh.Node, error) {
+	node := &lh.Node{}
+
+	return node, e.longhorn.Client().Get(e.Ctx, client.ObjectKey{Namespace: e.longhorn.Namespace(), Name: name}, node)
+}
+
+func (e *env) machine(name string) (*clusterv1.Machine, error) {
+	machine := &clusterv1.Machine{}
+
+	return machine, e.Client.Get(e.Ctx, e.Key(name), machine)
+}
+
+func (e *env) annotate(name, key, value string) {
+	machine := &clusterv1.Machine{}
+	e.Patch(machine, name, func() { metav1.SetMetaDataAnnotation(&machine.ObjectMeta, key, value) })
+}
+
+func (e *env) startDeletion(name string) {
+	e.must(e.Client.Delete(e.Ctx, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, Name: name}}))
+}
+
+func (e *env) gone(names ...string) {
+	for _, name := range names {
+		e.Gone(&clusterv1.Machine{}, name)
+	}
+}
+
+// condition waits until "Status Reason: message" of a condition matches a regular expression.
+func (e *env) condition(object scenario.Speaker, name, conditionType, pattern string) {
+	e.EventuallyWithOffset(1, func() (string, error) {
+		err := e.Client.Get(e.Ctx, e.Key(name), object)
+
+		return scenario.Describe(object), err
+	}).Should(MatchRegexp("\n" + conditionType + "=" + pattern))
+}
+
+func (e *env) evacuation(machine, pattern string) {
+	e.condition(&clusterv1.Machine{}, machine, controlplanev1.MachineStorageEvacuatedCondition, pattern)
+}
+
+func (e *env) storageStatus(conditionType, pattern string) {
+	e.condition(&bootstrapv1.TalosStorage{}, storageName, conditionType, pattern)
+}
+
+func (e *env) lease() map[string]disruption.Entry {
+	lease, err := disruption.Read(e.Ctx, e.Client, &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, Name: cluster}})
+	e.must(err)
+
+	return lease.Entries
+}
+
+// untouched checks that Ichor holds no lease entry for the node and has no change on its Longhorn node.
+func (e *env) untouched(name string) {
+	e.Eventually(e.lease).ShouldNot(HaveKey(name))
+	e.Expect(e.longhornNode(name)).To(And(
+		HaveField("Spec.AllowScheduling", true), HaveField("Spec.EvictionRequested", false), HaveField("Annotations", BeEmpty())))
+}
+
+func (e *env) stallRebuilds(stall bool) {
+	e.must(e.longhorn.SetFaults(e.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = stall }))
+}
+
+func (e *env) deleteVolume(name string) {
+	e.must(e.longhorn.Client().Delete(e.Ctx, &lh.Volume{ObjectMeta: metav1.ObjectMeta{Namespace: e.longhorn.Namespace(), Name: name}}))
+}
+
+// finish checks that the volumes have all their replicas and were always readable, except those named lost-*. It then deletes the
+// Cluster, which its volumes must not prevent.
+func (e *env) finish() {
+	e.Eventually(e.lease).Should(BeEmpty())
+	e.Eventually(func(g Gomega) {
+		state, err := e.longhorn.State(e.Ctx)
+		g.Expect(err).NotTo(HaveOccurred())
+
+		for name, v := range state.Volumes {
+			if !strings.HasPrefix(name, "lost-") {
+				g.Expect(state.UsableCopies(name)).To(HaveLen(v.Spec.NumberOfReplicas), name)
+			}
+		}
+	}).Should(Succeed())
+	e.Expect(e.longhorn.Violations()).NotTo(ContainElement(Not(ContainSubstring("volume lost-"))))
+	e.must(e.longhorn.Stop())
+	e.DeleteCluster()
+}

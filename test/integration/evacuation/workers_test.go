@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+)
+
+// createVolumes creates volumes of every movable type, each with a replica on the first worker.
+func (e *env) createVolumes(user string, w []string) {
+	e.must(e.longhorn.Create(e.Ctx,
+		volume("single", w[0]).AttachedTo(user), volume("double", w[0], w[1]).AttachedTo(user), volume("triple", w[:3]...).AttachedTo(user),
+		volume("shared", w[0], w[2]).Shared().AttachedTo(user), volume("detached", w[0])))
+}
+
+func TestScaleDown(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+
+	// A GitOps tool waits for this before it creates the Cluster.
+	e.Create(workerStorage())
+	e.storageStatus("Ready", "True ClusterNotFound")
+
+	e.Create(withControlPlane(1), builder.Workers(cluster, "md", 4))
+	cp, w := e.joined(5)
+	e.installLonghorn(true, w...)
+	e.createVolumes(cp[0], w)
+	e.must(e.longhorn.Create(e.Ctx, volume("local", w[0]).Locality(lh.DataLocalityStrictLocal)))
+
+	e.Step("report status", func() {
+		e.storageStatus("Ready", "True Ready")
+		e.storageStatus("StorageSystemConsistent", "True")
+		e.storageStatus("DisksReady", "True")
+		e.storageStatus("ExtensionsPresent", "False MissingExtensions: .*siderolabs/iscsi-tools")
+		e.storageStatus("StorageSafe", "False VolumesBlocking: .*claim default/single")
+		e.must(e.Client.Get(e.Ctx, e.Key(cluster+"-longhorn"), &clusterv1.MachineDrainRule{}))
+	})
+
+	e.Step("an infeasible evacuation changes nothing", func() {
+		md := &clusterv1.MachineDeployment{}
+
+		e.annotate(w[0], clusterv1.DeleteMachineAnnotation, "")
+		e.Patch(md, "md", func() { md.Spec.Replicas = new(int32(3)) })
+		e.evacuation(w[0], "False EvacuationBlocked: 1 volume blocks .*claim default/local .*strict-local")
+		e.untouched(w[0])
+		e.Steady()
+		e.NodesAreReady(5)
+	})
+
+	e.Step("it completes once the obstacle is gone", func() {
+		e.longhorn.RefuseAsSyncing(2)
+		e.deleteVolume("local")
+		e.gone(w[0])
+		e.Eventually(func() error {
+			_, err := e.longhornNode(w[0])
+
+			return err
+		}).Should(MatchError(ContainSubstring("not found")))
+	})
+
+	e.finish()
+}
+
+func TestRollingReplacement(t *testing.T) {
+	t.Parallel()
+	tier.OnlyLong(t)
+
+	e, md := newEnv(t), &clusterv1.MachineDeployment{}
+	e.Create(workerStorage(), withControlPlane(1), builder.Workers(cluster, "md", 5))
+	cp, w := e.joined(6)
+	e.installLonghorn(true, w...)
+	e.createVolumes(cp[0], w)
+	e.must(e.longhorn.Create(e.Ctx, volume("others", w[3], w[4])))
+
+	e.Patch(md, "md", func() { md.Spec.Rollout.After = metav1.Now() })
+	e.SetDefaultEventuallyTimeout(240e9) // TEMP
+	e.gone(w...)
+	e.joined(6)
+	e.finish()
+}
+
+func TestRemediation(t *testing.T) {
+	t.Parallel()
+	tier.OnlyLong(t)
+
+	e, check := newEnv(t), builder.HealthCheck(cluster, "workers")
+	check[0].(*clusterv1.MachineHealthCheck).Spec.Selector.MatchLabels = map[string]string{clusterv1.MachineDeploymentNameLabel: "md"}
+
+	e.Create(workerStorage(), withControlPlane(1), builder.Workers(cluster, "md", 4))
+	cp, w := e.joined(5)
+	e.installLonghorn(true, w...)
+	e.createVolumes(cp[0], w)
+	e.NodesAreReady(5)
+	e.Create(check)
+
+	e.Step("a reachable node is evacuated", func() {
+		e.annotate(w[0], clusterv1.RemediateMachineAnnotation, "")
+		e.gone(w[0])
+		e.joined(5)
+	})
+
+	e.Step("an unreachable node needs the loss of its last replicas accepted", func() {
+		e.deleteVolume("single")
+		e.deleteVolume("detached")
+		e.deleteVolume("shared")
+		e.must(e.longhorn.Create(e.Ctx, volume("lost-cache", w[1])), e.longhorn.SetSetting(e.Ctx, model.SettingReplenishmentWait, "0"))
+		e.Power(w[1], "Off")
+		e.must(e.longhorn.SetReady(e.Ctx, w[1], corev1.ConditionUnknown))
+		e.evacuation(w[1], "False EvacuationBlocked: 1 volume blocks .*claim default/lost-cache .*accept-data-loss")
+		e.annotate(w[1], bootstrapv1.AcceptDataLossAnnotation, "lost-cache")
+		e.gone(w[1])
+		e.Expect(e.longhornNode(w[1])).To(HaveField("Spec.AllowScheduling", false))
+	})
+
+	e.finish()
+}
+
+// The cluster autoscaler drains a node before it deletes the Machine. This cluster also has no TalosControlPlane.
+func TestDrainedBeforeDeletion(t *testing.T) {
+	t.Parallel()
+	tier.OnlyLong(t)
+
+	e := newEnv(t)
+	e.Create(workerStorage(), builder.Cluster(cluster).On(builder.Sim{Fidelity: "Full"}), builder.ControlPlaneMachine(cluster, "cp1"), workers("w1", "w2", "w3", "w4"))
+	e.WriteKubeconfig()
+	e.Bootstrap(e.Machines(5))
+	_, w := e.joined(5)
+	e.installLonghorn(true, w...)
+	e.must(e.longhorn.SetSetting(e.Ctx, model.SettingNodeDrainPolicy, model.DrainAllowIfStopped),
+		e.longhorn.Create(e.Ctx, volume("attached", "w1", "w3").AttachedTo("cp1"), volume("detached", "w1", "w3"), volume("single", "w2")))
+
+	for _, node := range []string{"w1", "w2"} {
+		key := client.ObjectKey{Namespace: e.longhorn.Namespace(), Name: model.InstanceManagerName(node, lh.DataEngineV1)}
+
+		e.must(e.longhorn.Cordon(e.Ctx, node, true))
+		e.Eventually(func() error { return e.longhorn.EvictPod(e.Ctx, key.Namespace, key.Name) }).Should(Succeed())
+		e.Eventually(func() error { return e.longhorn.Client().Get(e.Ctx, key, &corev1.Pod{}) }).ShouldNot(Succeed())
+	}
+
+	e.startDeletion("w2")
+	e.evacuation("w2", "False EvacuationBlocked: .*claim default/single .*uncordon node w2")
+	e.Delete(&clusterv1.Machine{}, "w1")
+	e.must(e.longhorn.Cordon(e.Ctx, "w2", false))
+	e.gone("w2")
+	e.finish()
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	testclock "k8s.io/utils/clock/testing"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+)
+
+// namespace is not Longhorn's default, so every read must find it.
+const namespace = "storage"
+
+func TestSimulatedCRDs(t *testing.T) {
+	g, cluster := NewWithT(t), harness.ForTest(t, harness.Options{})
+	crds, err := longhornsim.CRDs()
+	g.Expect(err).NotTo(HaveOccurred())
+
+	t.Run("absence", func(t *testing.T) { testAbsence(t, cluster, crds[len(crds)-1].DeepCopy()) })
+	testAdapter(t, cluster, crds)
+}
+
+func TestRealCRDs(t *testing.T) {
+	dir := os.Getenv("ICHOR_LONGHORN_CRDS")
+	if dir == "" {
+		t.Skip("set ICHOR_LONGHORN_CRDS to a directory with Longhorn's CRDs")
+	}
+
+	crds, err := harness.ReadCRDs(dir)
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+	testAdapter(t, harness.ForTest(t, harness.Options{}), crds)
+}
+
+// check runs storage check and returns its exit status and output.
+func check(kubeconfig, node string) string {
+	streams, _, out, errOut := genericiooptions.NewTestIOStreams()
+	code := cli.Main([]string{"clusterctl-ichor", "storage", "check", "--for", "reboot", "--node", node, "--kubeconfig", kubeconfig}, "test", streams)
+
+	return fmt.Sprintf("%d %s%s", code, out, errOut)
+}
+
+func testAbsence(t *testing.T, cluster *harness.ManagementCluster, volumes *apiextensionsv1.CustomResourceDefinition) {
+	g, ctx, c := NewWithT(t), t.Context(), cluster.Client()
+	reasons := func() []storage.Reason { return longhorn.Read(ctx, c, namespace).Reboot(storage.Request{Node: "a"}).Reasons }
+
+	g.Expect(reasons()).To(ConsistOf(storage.ReasonNotInstalled))
+	g.Expect(check(cluster.KubeconfigPath(), "a")).To(MatchRegexp(`(?s)^3 .*selects the workload cluster`))
+
+	g.Expect(c.Create(ctx, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "orphan"}, Spec: corev1.PersistentVolumeSpec{
+		Capacity: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}, AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
+		PersistentVolumeSource: corev1.PersistentVolumeSource{CSI: &corev1.CSIPersistentVolumeSource{Driver: "driver.longhorn.io", VolumeHandle: "orphan"}},
+	}})).To(Succeed())
+	g.Expect(reasons()).To(ConsistOf(storage.ReasonUnreadable))
+
+	volumes.Spec.Versions[0].Name = "v9"
+	g.Expect(cluster.InstallCRDs(ctx, volumes)).To(Succeed())
+	g.Expect(reasons()).To(ConsistOf(storage.ReasonUnknownVersion))
+	g.Expect(c.Delete(ctx, volumes)).To(Succeed())
+	g.Eventually(reasons, time.Minute).Should(ConsistOf(storage.ReasonUnreadable))
+}
+
+// smallPages makes every list span several pages.
+type smallPages struct{ client.Client }
+
+func (p smallPages) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	return p.Client.List(ctx, list, append(options, client.Limit(3))...)
+}
+
+type fixture struct {
+	*WithT
+	*longhornsim.Sim
+
+	ctx context.Context
+	c   client.Client
+}
+
+func (f fixture) read() *storage.State { return longhorn.Read(f.ctx, f.c, storage.LonghornDefaultNamespace) }
+
+func (f fixture) must(errs ...error) { f.ExpectWithOffset(1, errs).To(HaveEach(Succeed())) }
+
+func (f fixture) scheduling(name string) longhorn.Scheduling {
+	node := &lh.Node{}
+	f.must(f.c.Get(f.ctx, client.ObjectKey{Namespace: namespace, Name: name}, node))
+
+	return longhorn.Scheduling{AllowScheduling: node.Spec.AllowScheduling, EvictionRequested: node.Spec.EvictionRequested}
+}
+
+func testAdapter(t *testing.T, cluster *harness.ManagementCluster, crds []*apiextensionsv1.CustomResourceDefinition) {
+	f := fixture{WithT: NewWithT(t), ctx: t.Context()}
+	f.must(cluster.InstallCRDs(f.ctx, crds...))
+
+	var err error
+
+	f.Sim, err = longhornsim.Start(f.ctx, longhornsim.Options{
+		Config: cluster.Config(), Namespace: namespace, ExistingCRDs: true, Manual: true, Workloads: true,
+		Clock: testclock.NewFakeClock(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)),
+	})
+	f.must(err)
+	t.Cleanup(func() { f.must(f.Stop()) })
+
+	f.c = smallPages{client.WithFieldValidation(f.Client(), "Strict")}
+	f.must(f.AddNodes(f.ctx, longhornsim.NewNode("a"), longhornsim.NewNode("b"), longhornsim.NewNode("c")), f.Create(f.ctx,
+		longhornsim.NewVolume("data").On("a", "b").AttachedTo("b"), longhornsim.NewVolume("idle").On("a", "b").FailedOn("a"),
+		longhornsim.NewVolume("only").On("b").Claim("default", "cache")))
+
+	unauthorized, err := cluster.UserKubeconfig("nobody")
+	f.must(err)
+	f.Expect(check(unauthorized, "a")).To(MatchRegexp(`(?s)^3 .*forbidden`))
+	f.Expect(check(cluster.KubeconfigPath(), "a")).To(HavePrefix("0 "))
+	f.Expect(check(cluster.KubeconfigPath(), "b")).To(MatchRegexp(`(?s)^1 .*claim default/cache`))
+
+	f.testRestore()
+	f.testHealing()
+	f.testEviction()
+	f.Expect(f.Violations()).To(BeEmpty())
+}
+
+func (f fixture) testRestore() {
+	open, closed, evicting := longhorn.Scheduling{AllowScheduling: true}, longhorn.Scheduling{}, longhorn.Scheduling{EvictionRequested: true}
+	set := func(s longhorn.Scheduling) error {
+		return f.PatchNode(f.ctx, "c", func(spec *lh.NodeSpec) { spec.AllowScheduling, spec.EvictionRequested = s.AllowScheduling, s.EvictionRequested })
+	}
+	evict := func() error { return longhorn.RequestEviction(f.ctx, f.c, namespace, "c") }
+	restore := func() error { return longhorn.Restore(f.ctx, f.c, namespace, "c") }
+
+	for _, original := range []longhorn.Scheduling{evicting, closed, open} {
+		f.must(set(original), evict(), evict())
+		f.Expect(f.scheduling("c")).To(Equal(evicting))
+		f.must(restore(), restore())
+		f.Expect(f.scheduling("c")).To(Equal(original))
+	}
+
+	f.must(longhorn.DisableScheduling(f.ctx, f.c, namespace, "c"), set(evicting), restore())
+	f.Expect(f.scheduling("c")).To(Equal(evicting), "the user requested eviction meanwhile")
+
+	f.must(set(closed), evict(), set(open), restore())
+	f.Expect(f.scheduling("c")).To(Equal(open), "the user enabled scheduling meanwhile")
+
+	f.must(evict(), longhorn.RestoreReplaced(f.ctx, f.c))
+	f.Expect(f.scheduling("c")).To(Equal(evicting), "the Node was not replaced")
+
+	f.must(f.c.Delete(f.ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "c"}}), f.AddNodes(f.ctx, longhornsim.NewNode("c")))
+	f.Expect(f.scheduling("c")).To(Equal(evicting), "the new Node inherits the Longhorn node")
+	f.must(longhorn.RestoreReplaced(f.ctx, f.c))
+	f.Expect(f.scheduling("c")).To(Equal(open))
+}
+
+func (f fixture) testHealing() {
+	lag := func(on bool) error { return f.SetFaults(f.ctx, func(faults *model.Faults) { faults.StatusLags = on }) }
+
+	f.must(f.UpgradeLonghorn(f.ctx), f.Advance(f.ctx, time.Minute))
+	before := f.read().Baseline("a")
+
+	f.must(lag(true), f.Reboot(f.ctx, "a"))
+	f.Expect(f.read().Healed("a", before).Message()).To(ContainSubstring("has not restarted"))
+	f.must(f.Cordon(f.ctx, "a", true), lag(false))
+	f.Expect(f.read().Healed("a", before).Message()).To(ContainSubstring("uncordon"))
+	f.must(f.Cordon(f.ctx, "a", false))
+	f.Expect(f.read().Healed("a", before).Reasons).To(ConsistOf(storage.ReasonWaitingForRebuild))
+	f.must(f.Advance(f.ctx, time.Minute))
+
+	healed := f.read().Healed("a", before)
+	f.Expect(healed.OK()).To(BeTrue(), healed.Message())
+	f.Expect(healed.Warnings).To(ConsistOf(HavePrefix("idle: stays degraded")))
+}
+
+func (f fixture) testEviction() {
+	request := storage.Request{Node: "a", Policy: storage.PolicyOf(nil)}
+
+	f.must(f.CreateBackingImage(f.ctx, "base", 1<<30, "a"), f.SetFaults(f.ctx, func(faults *model.Faults) { faults.DeletionsLinger = true }))
+	f.Expect(f.read().Delete(request)).To(And(HaveField("Eviction", storage.EvictionFeasible), HaveField("Reasons", ContainElement(storage.ReasonBackingImageOnNode))))
+
+	f.RefuseAsSyncing(20)
+
+	for range 20 {
+		f.Expect(longhorn.RequestEviction(f.ctx, f.c, namespace, "a")).To(MatchError(ContainSubstring("syncing")))
+	}
+
+	f.must(longhorn.RequestEviction(f.ctx, f.c, namespace, "a"), f.Advance(f.ctx, 15*time.Minute))
+	f.Expect(f.read().Delete(request).Message()).To(Equal("No volume blocks node a"))
+
+	before := f.read().Baseline("a")
+	f.must(f.WipeDisk(f.ctx, "a", "/var/lib/longhorn"), f.Reboot(f.ctx, "a"))
+	f.Expect(f.read().Healed("a", before).Reasons).To(ConsistOf(storage.ReasonDiskChanged))
+}
