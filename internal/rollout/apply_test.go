@@ -334,7 +334,8 @@ func (w *world) remove(a rollout.RemoveEtcdMember) {
 		w.against("the member of %s is removed, whose Machine has not been brought", m.host)
 	}
 
-	if w.busy(n) && n != nil && n.up && n.reachable && n.member == a.Member && !n.foreign && m.started {
+	// A member that looks dead, if only in a stale response, does not wait for an operation.
+	if w.busy(n) && n != nil && n.up && n.reachable && n.earlier == nil && n.member == a.Member && !n.foreign && m.started {
 		w.against("live member %s is removed during an operation in place on another machine", a.Member)
 	}
 

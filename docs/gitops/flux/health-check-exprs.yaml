@@ -21,3 +21,8 @@ healthCheckExprs:
   kind: TalosConfigPatch
   current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
   failed: status.conditions.exists(c, c.type == 'Ready' && c.status == 'False')
+# The control-plane provider writes this status. Omit this entry if you run only the bootstrap provider.
+- apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+  kind: TalosStorage
+  current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+  failed: status.conditions.exists(c, c.type == 'Ready' && c.status == 'False' && c.reason != 'MachinesNotConverged')

@@ -51,7 +51,6 @@ func TestControlPlaneRollout(t *testing.T) {
 	})
 
 	e.Step("with one, all are replaced", func() {
-		e.SetDefaultEventuallyTimeout(240e9) // TEMP
 		e.Patch(tcp, "cp", func() { tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32(1)) })
 		e.gone(cp...)
 		e.Settled(3)

@@ -44,7 +44,6 @@ type env struct {
 func newEnv(t *testing.T) *env {
 	e := &env{Scenario: suite.New(t)}
 	e.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
-	e.SetDefaultEventuallyTimeout(100 * time.Second) // TEMP
 
 	t.Cleanup(func() {
 		machines := &clusterv1.MachineList{}

@@ -85,7 +85,6 @@ func TestRollingReplacement(t *testing.T) {
 	e.must(e.longhorn.Create(e.Ctx, volume("others", w[3], w[4])))
 
 	e.Patch(md, "md", func() { md.Spec.Rollout.After = metav1.Now() })
-	e.SetDefaultEventuallyTimeout(240e9) // TEMP
 	e.gone(w...)
 	e.joined(6)
 	e.finish()

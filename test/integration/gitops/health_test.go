@@ -127,11 +127,13 @@ func others() map[string]state {
 		states[kind+" that is paused"] = state{kind: kind, metadata: `annotations: {cluster.x-k8s.io/paused: "true"}`, status: said(condition("Ready", "True", "Ready", "")), want: verdicts{suspended, status.CurrentStatus, "Current"}}
 	}
 
-	states["TalosStorage"] = state{kind: "TalosStorage", want: verdicts{healthy, status.CurrentStatus, ""}}
-	states["TalosStorage that is prepared"] = state{kind: "TalosStorage", status: said(condition("Ready", "True", "Ready", "")), want: verdicts{healthy, status.CurrentStatus, ""}}
-	states["TalosStorage that is not"] = state{kind: "TalosStorage", status: said(condition("Ready", "False", "NotReady", "")), want: verdicts{degraded, status.InProgressStatus, ""}}
-	states["TalosStorage that has changed"] = state{kind: "TalosStorage", status: strings.Replace(said(condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: verdicts{progressing, status.InProgressStatus, ""}}
-	states["TalosStorage that is paused"] = state{kind: "TalosStorage", metadata: `annotations: {cluster.x-k8s.io/paused: ""}`, want: verdicts{suspended, status.CurrentStatus, ""}}
+	states["TalosStorage"] = state{kind: "TalosStorage", want: verdicts{healthy, status.CurrentStatus, unevaluated}}
+	states["TalosStorage that is prepared"] = state{kind: "TalosStorage", status: said(condition("Ready", "True", "Ready", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
+	states["TalosStorage before its Machines"] = state{kind: "TalosStorage", status: said(condition("Ready", "True", "NoMachinesSelected", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
+	states["TalosStorage that is rolling out"] = state{kind: "TalosStorage", status: said(condition("Ready", "False", "MachinesNotConverged", "")), want: waits}
+	states["TalosStorage that is not"] = state{kind: "TalosStorage", status: said(condition("Ready", "False", "NotReady", "")), want: fault}
+	states["TalosStorage that has changed"] = state{kind: "TalosStorage", status: strings.Replace(said(condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}
+	states["TalosStorage that is paused"] = state{kind: "TalosStorage", metadata: `annotations: {cluster.x-k8s.io/paused: ""}`, want: verdicts{suspended, status.CurrentStatus, unevaluated}}
 	states["TalosConfigTemplate"] = state{kind: "TalosConfigTemplate", want: verdicts{healthy, status.CurrentStatus, ""}}
 
 	return states

@@ -60,7 +60,9 @@ func check(kubeconfig, node string) string {
 
 func testAbsence(t *testing.T, cluster *harness.ManagementCluster, volumes *apiextensionsv1.CustomResourceDefinition) {
 	g, ctx, c := NewWithT(t), t.Context(), cluster.Client()
-	reasons := func() []storage.Reason { return longhorn.Read(ctx, c, namespace).Reboot(storage.Request{Node: "a"}).Reasons }
+	reasons := func() []storage.Reason {
+		return longhorn.Read(ctx, c, namespace).Reboot(storage.Request{Node: "a"}).Reasons
+	}
 
 	g.Expect(reasons()).To(ConsistOf(storage.ReasonNotInstalled))
 	g.Expect(check(cluster.KubeconfigPath(), "a")).To(MatchRegexp(`(?s)^3 .*selects the workload cluster`))
@@ -93,7 +95,9 @@ type fixture struct {
 	c   client.Client
 }
 
-func (f fixture) read() *storage.State { return longhorn.Read(f.ctx, f.c, storage.LonghornDefaultNamespace) }
+func (f fixture) read() *storage.State {
+	return longhorn.Read(f.ctx, f.c, storage.LonghornDefaultNamespace)
+}
 
 func (f fixture) must(errs ...error) { f.ExpectWithOffset(1, errs).To(HaveEach(Succeed())) }
 
@@ -137,7 +141,9 @@ func testAdapter(t *testing.T, cluster *harness.ManagementCluster, crds []*apiex
 func (f fixture) testRestore() {
 	open, closed, evicting := longhorn.Scheduling{AllowScheduling: true}, longhorn.Scheduling{}, longhorn.Scheduling{EvictionRequested: true}
 	set := func(s longhorn.Scheduling) error {
-		return f.PatchNode(f.ctx, "c", func(spec *lh.NodeSpec) { spec.AllowScheduling, spec.EvictionRequested = s.AllowScheduling, s.EvictionRequested })
+		return f.PatchNode(f.ctx, "c", func(spec *lh.NodeSpec) {
+			spec.AllowScheduling, spec.EvictionRequested = s.AllowScheduling, s.EvictionRequested
+		})
 	}
 	evict := func() error { return longhorn.RequestEviction(f.ctx, f.c, namespace, "c") }
 	restore := func() error { return longhorn.Restore(f.ctx, f.c, namespace, "c") }

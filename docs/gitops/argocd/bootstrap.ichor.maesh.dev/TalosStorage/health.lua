@@ -24,7 +24,7 @@ end
 if status.observedGeneration == nil or status.observedGeneration < obj.metadata.generation then
   return { status = "Progressing", message = "Waiting for the manager to see the change" }
 end
-if ready == nil or ready.status == "Unknown" then
+if ready == nil or ready.status == "Unknown" or ready.reason == "MachinesNotConverged" then
   return { status = "Progressing", message = ready ~= nil and ready.message or "Waiting for the manager to look at it" }
 end
 if ready.status == "True" then

@@ -34,6 +34,8 @@ type AttachmentTicketStatus struct {
 	ID string `json:"id"`
 	// +optional
 	Satisfied bool `json:"satisfied"`
+	// +nullable
+	Conditions []Condition `json:"conditions"`
 	// +optional
 	Generation int64 `json:"generation,omitempty"`
 }

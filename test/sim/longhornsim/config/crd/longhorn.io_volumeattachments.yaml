@@ -80,6 +80,40 @@ spec:
                 additionalProperties:
                   description: AttachmentTicketStatus is whether a wish is fulfilled.
                   properties:
+                    conditions:
+                      items:
+                        description: 'Condition is Longhorn''s own form of a condition:
+                          times are strings.'
+                        properties:
+                          lastProbeTime:
+                            description: LastProbeTime is empty, or a time as RFC
+                              3339.
+                            type: string
+                          lastTransitionTime:
+                            description: LastTransitionTime is a time as RFC 3339.
+                            type: string
+                          message:
+                            description: Message for people.
+                            type: string
+                          reason:
+                            description: Reason in one word.
+                            type: string
+                          status:
+                            description: Status is True, False or Unknown.
+                            type: string
+                          type:
+                            description: Type of the condition.
+                            type: string
+                        required:
+                        - lastProbeTime
+                        - lastTransitionTime
+                        - message
+                        - reason
+                        - status
+                        - type
+                        type: object
+                      nullable: true
+                      type: array
                     generation:
                       format: int64
                       type: integer
@@ -88,6 +122,7 @@ spec:
                     satisfied:
                       type: boolean
                   required:
+                  - conditions
                   - id
                   type: object
                 type: object

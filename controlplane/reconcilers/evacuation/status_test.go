@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation
+
+import (
+	"testing"
+	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+func TestStallTimeout(t *testing.T) {
+	m, deletions := &memo{}, []storage.Deletion{{Machine: "w1"}}
+	deletions[0].Request.Policy.Delete.StallTimeoutSeconds = 60
+
+	for _, test := range []struct {
+		second  int64
+		percent int
+		stalled bool
+	}{{0, 1, false}, {59, 1, false}, {100, 2, false}, {160, 2, true}, {9999, 2, true}, {10000, 3, false}} {
+		steps := []storage.Step{{Action: storage.StepEvict, Progress: [2]int{1, test.percent}}}
+		m.markStalled(time.Unix(test.second, 0), deletions, steps)
+
+		if got := steps[0]; got.Action != storage.StepEvict || (got.Reason == controlplanev1.StorageEvacuationStalledReason) != test.stalled {
+			t.Errorf("%+v: got %+v", test, got)
+		}
+	}
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talosstorage
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+func TestReadyWithoutMachines(t *testing.T) {
+	NewWithT(t).Expect(ready([]cluster{{name: "c"}})).To(And(
+		HaveField("Status", metav1.ConditionTrue), HaveField("Reason", bootstrapv1.TalosStorageNoMachinesSelectedReason)))
+}
+
+func TestMisconfiguredNode(t *testing.T) {
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1", Labels: map[string]string{"extensions.talos.dev/iscsi-tools": "v0.2.0"}}}
+	node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse("20Gi")}
+
+	longhornNode := storage.Node{Metadata: storage.Metadata{Name: "w1"}}
+	longhornNode.Spec.Disks = map[string]storage.DiskSpec{"disk": {Path: "/var/mnt/longhorn/"}}
+	longhornNode.Status.DiskStatus = map[string]storage.DiskStatus{"disk": {StorageMaximum: 20 << 30, Conditions: storage.Conditions{{Type: "Ready", Status: "True"}}}}
+
+	object := &bootstrapv1.TalosStorage{}
+	object.Spec.Volume.Type = bootstrapv1.StorageVolumePartition
+
+	setStatus(object, []cluster{{
+		name: "c", machines: []machine{{Machine: &clusterv1.Machine{ObjectMeta: node.ObjectMeta}, node: node}},
+		state: storage.NewState(&storage.Objects{Namespace: "storage", Nodes: []storage.Node{longhornNode}}),
+	}})
+
+	for condition, pattern := range map[string]string{
+		bootstrapv1.TalosStorageReadyCondition:       "this generation: w1",
+		bootstrapv1.ExtensionsPresentCondition:       "Node w1: add siderolabs/util-linux-tools to",
+		bootstrapv1.StorageSystemConsistentCondition: "spec.namespace.*create-default-disk-labeled-nodes",
+		bootstrapv1.DisksReadyCondition:              "Node w1: .*size of EPHEMERAL",
+	} {
+		NewWithT(t).Expect(conditions.Get(object, condition)).To(And(HaveField("Status", metav1.ConditionFalse), HaveField("Message", MatchRegexp(pattern))))
+	}
+}
