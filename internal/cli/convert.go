@@ -370,7 +370,6 @@ func lacksSomething(finding *Finding) bool {
 
 // tellOldForms tells what stands in the legacy document that the config contract has elsewhere.
 func (o *convertOptions) tellOldForms(result *convert.Result, contract version.Contract) {
-
 	for _, each := range result.OldForms(contract) {
 		finding := placed(each.Place, each.Message)
 		o.tell("note", finding.String())

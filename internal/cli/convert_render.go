@@ -26,7 +26,6 @@ const trialCluster = "trial"
 
 // renderAlone renders new machines with the patch and nothing else.
 func (o *convertOptions) renderAlone(result *convert.Result, contract version.Contract, found *findings) error {
-
 	kubernetes, err := version.NewestKubernetes(contract.Talos())
 	if err != nil {
 		return err

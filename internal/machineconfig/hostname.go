@@ -61,7 +61,8 @@ func (r *render) checkHostname(documents []config.Document) error {
 	}
 
 	host, _, dotted := strings.Cut(hostname.ConfigHostname, ".")
-	fault := ""
+
+	var fault string
 
 	switch {
 	case len(host) > maxHostLabel:

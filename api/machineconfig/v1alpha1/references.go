@@ -8,9 +8,8 @@ import (
 	"strings"
 )
 
-// SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
-//
 // ---
+// SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
 type SecretKeyReference struct {
 	// +required
 	// +kubebuilder:validation:MaxLength=253
@@ -23,9 +22,8 @@ type SecretKeyReference struct {
 	Key string `json:"key,omitempty"`
 }
 
-// ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
-//
 // ---
+// ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
 type ConfigMapKeyReference struct {
 	// +required
 	// +kubebuilder:validation:MaxLength=253

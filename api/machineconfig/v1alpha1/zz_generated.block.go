@@ -165,7 +165,7 @@ type BlockProvisioningSpec struct {
 	// +optional
 	MinSize *BlockByteSize `json:"minSize,omitempty"`
 
-	// 50GiB or 80%; default: all. Negative: space to leave free (Talos 1.13).
+	// Such as 50GiB or 80%; default: all. Negative: space to leave free (Talos 1.13).
 	// +optional
 	MaxSize *BlockSize `json:"maxSize,omitempty"`
 }

@@ -150,7 +150,7 @@ type MetaAddr string
 // +kubebuilder:validation:Pattern=`^([0-9.]+|\[[0-9a-fA-F:.]+(%[0-9A-Za-z._-]+)?\]):[0-9]{1,5}$`
 type MetaAddrPort string
 
-// Always a list; more items repeat the flag (Talos 1.14).
+// Always a list; more items repeat the flag (Talos 1.13.6).
 // +kubebuilder:validation:MaxItems=128
 // +kubebuilder:validation:items:MaxLength=4096
 type MetaArgValue []string

@@ -120,7 +120,6 @@ func (s *source) parse(data []byte) (ok bool) {
 
 // load has Talos read the document. It is false when there are faults.
 func (s *source) load() bool {
-
 	if reason := foreign(s.root); reason != "" {
 		s.id = merge.ID{}
 		s.fault("", 0, reason)

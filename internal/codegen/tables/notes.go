@@ -138,7 +138,7 @@ func volumeNotes() map[string]string {
 		"block.ProvisioningSpec.ProvisioningGrow":        "Whether an existing volume grows up to maxSize at boot.",
 		"block.ProvisioningSpec.ProvisioningMinSize":     "Minimum free space on the disk, such as 10GiB.",
 		"block.ProvisioningSpec.DiskSelectorSpec":        "By disk.dev_path, serial, model, wwid, size or transport; uses a match with space.",
-		"block.ProvisioningSpec.ProvisioningMaxSize":     "50GiB or 80%; default: all. Negative: space to leave free (Talos 1.13).",
+		"block.ProvisioningSpec.ProvisioningMaxSize":     "Such as 50GiB or 80%; default: all. Negative: space to leave free (Talos 1.13).",
 		"block.FilesystemSpec.FilesystemType":            "xfs is the default.",
 		"block.XFSSpec.MinAllocationGroupSizeConfig":     "Smallest allocation group that mkfs.xfs may create.",
 		"block.FilesystemSpec.ProjectQuotaSupportConfig": "Enables project quotas for local ephemeral storage limits.",

@@ -28,7 +28,7 @@ func TestLoadErrors(t *testing.T) {
 		},
 		"kind is missing":       {patch: "apiVersion: v1alpha1\nname: x", want: "document 0: kind is missing; set apiVersion and kind, or machine/cluster for the legacy document (line 1)"},
 		"apiVersion is missing": {patch: "kind: KubeletConfig", want: "document 0 (KubeletConfig): apiVersion is missing; set it to v1alpha1 (line 1)"},
-		"kind is not a name":   {patch: "apiVersion: v1alpha1\nkind: 'x: y'", want: "document 0 (x: y): unknown kind (line 1)"},
+		"kind is not a name":    {patch: "apiVersion: v1alpha1\nkind: 'x: y'", want: "document 0 (x: y): unknown kind (line 1)"},
 		"second document": {
 			patch: docs(doc("KubeletConfig", "", "image: x"), doc("Foo", "bar", "")),
 			want:  "document 1 (Foo/bar): unknown kind: this version of Ichor does not support this Talos document (line 5)",

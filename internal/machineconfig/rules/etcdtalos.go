@@ -87,7 +87,6 @@ func etcdMinor(image string) (minor int, ok bool) {
 // etcdVersion is the minor version of etcd that the machine runs, "" when it cannot be told: Talos' own, or that of an image of the user's.
 func (m *Machine) etcdVersion(image string) string {
 	if image == "" {
-
 		return version.EtcdOf(m.Talos)
 	}
 

@@ -62,7 +62,6 @@ var errForbiddenLabel = errors.New("a worker's kubelet may not set this label, s
 
 // forbiddenLabels finds labels that the API server's NodeRestriction plugin rejects to a worker's kubelet. Talos then applies none.
 func forbiddenLabels(settings nodeSettings) []Finding {
-
 	var findings []Finding
 
 	for _, key := range slices.Sorted(maps.Keys(settings.labels)) {

@@ -192,7 +192,6 @@ func protectedDocuments(documents []config.Document) map[merge.ID]config.Documen
 
 // FromBundle reports whether a value belongs to the secrets bundle: what is protected, and not identity.
 func FromBundle(id merge.ID, pointer string) bool {
-
 	if id.Kind == merge.LegacyKind {
 		for _, leaf := range protectedLeaves {
 			if leaf.err == errClusterSecret && merge.Within(pointer, leaf.pointer) { //nolint:errorlint // the table's own value

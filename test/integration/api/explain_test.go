@@ -22,7 +22,7 @@ func TestExplain(t *testing.T) {
 
 	for path, want := range map[string][]string{
 		"userVolumeConfig": {
-			"Adds a volume, mounted at /var/mnt/<name>.", "configuration/block/uservolumeconfig", "Name of the volume", "Which one disk the volume is made on", "Encrypts the volume",
+			"Adds a volume, mounted at /var/mnt/<name>.", "configuration/block/uservolumeconfig", "Name of the volume", "Disk and size of the volume", "Encrypts the volume",
 		},
 		"userVolumeConfig.provisioning.diskSelector": {"CEL over disk and system_disk"},
 		"userVolumeConfig.encryption":                {"Required: must be luks2.", "Required: one or more ways to unlock the volume"},

@@ -751,8 +751,6 @@ spec:
                                           of configuration.
                                         properties:
                                           configMapKeyRef:
-                                            description: |
-                                              ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -767,8 +765,6 @@ spec:
                                             - name
                                             type: object
                                           secretKeyRef:
-                                            description: |
-                                              SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                             properties:
                                               key:
                                                 maxLength: 253
@@ -967,8 +963,6 @@ spec:
                                   additionalProperties:
                                     properties:
                                       configMapKeyRef:
-                                        description: |
-                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -983,8 +977,6 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: |
-                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -1009,7 +1001,7 @@ spec:
                                 extraArgs:
                                   additionalProperties:
                                     description: Always a list; more items repeat
-                                      the flag (Talos 1.14).
+                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1099,8 +1091,6 @@ spec:
                                   additionalProperties:
                                     properties:
                                       configMapKeyRef:
-                                        description: |
-                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -1115,8 +1105,6 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: |
-                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -1141,7 +1129,7 @@ spec:
                                 extraArgs:
                                   additionalProperties:
                                     description: Always a list; more items repeat
-                                      the flag (Talos 1.14).
+                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1238,7 +1226,7 @@ spec:
                                 extraArgs:
                                   additionalProperties:
                                     description: Always a list; more items repeat
-                                      the flag (Talos 1.14).
+                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -1279,8 +1267,6 @@ spec:
                               additionalProperties:
                                 properties:
                                   configMapKeyRef:
-                                    description: |
-                                      ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -1295,8 +1281,6 @@ spec:
                                     - name
                                     type: object
                                   secretKeyRef:
-                                    description: |
-                                      SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -1342,8 +1326,6 @@ spec:
                                     description: Instead of contents.
                                     properties:
                                       configMapKeyRef:
-                                        description: |
-                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -1358,8 +1340,6 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: |
-                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -1438,7 +1418,7 @@ spec:
                                 extraArgs:
                                   additionalProperties:
                                     description: Always a list; more items repeat
-                                      the flag (Talos 1.14).
+                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -2275,8 +2255,6 @@ spec:
                                   additionalProperties:
                                     properties:
                                       configMapKeyRef:
-                                        description: |
-                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -2291,8 +2269,6 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: |
-                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -2317,7 +2293,7 @@ spec:
                                 extraArgs:
                                   additionalProperties:
                                     description: Always a list; more items repeat
-                                      the flag (Talos 1.14).
+                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -3443,8 +3419,6 @@ spec:
                               additionalProperties:
                                 properties:
                                   configMapKeyRef:
-                                    description: |
-                                      ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -3459,8 +3433,6 @@ spec:
                                     - name
                                     type: object
                                   secretKeyRef:
-                                    description: |
-                                      SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -3544,8 +3516,6 @@ spec:
                                     description: Instead of content.
                                     properties:
                                       configMapKeyRef:
-                                        description: |
-                                          ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -3560,8 +3530,6 @@ spec:
                                         - name
                                         type: object
                                       secretKeyRef:
-                                        description: |
-                                          SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                         properties:
                                           key:
                                             maxLength: 253
@@ -3730,8 +3698,6 @@ spec:
                                                   description: Instead of value.
                                                   properties:
                                                     configMapKeyRef:
-                                                      description: |
-                                                        ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                                       properties:
                                                         key:
                                                           maxLength: 253
@@ -3746,8 +3712,6 @@ spec:
                                                       - name
                                                       type: object
                                                     secretKeyRef:
-                                                      description: |
-                                                        SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                                       properties:
                                                         key:
                                                           maxLength: 253
@@ -3810,7 +3774,7 @@ spec:
                                 extraArgs:
                                   additionalProperties:
                                     description: Always a list; more items repeat
-                                      the flag (Talos 1.14).
+                                      the flag (Talos 1.13.6).
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -5082,8 +5046,6 @@ spec:
                               items:
                                 properties:
                                   configMapKeyRef:
-                                    description: |
-                                      ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -5098,8 +5060,6 @@ spec:
                                     - name
                                     type: object
                                   secretKeyRef:
-                                    description: |
-                                      SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -5644,8 +5604,6 @@ spec:
                           additionalProperties:
                             properties:
                               configMapKeyRef:
-                                description: |
-                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -5660,8 +5618,6 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: |
-                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -6785,8 +6741,6 @@ spec:
                           description: Instead of content.
                           properties:
                             configMapKeyRef:
-                              description: |
-                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -6801,8 +6755,6 @@ spec:
                               - name
                               type: object
                             secretKeyRef:
-                              description: |
-                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -7010,8 +6962,6 @@ spec:
                           additionalProperties:
                             properties:
                               configMapKeyRef:
-                                description: |
-                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7026,8 +6976,6 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: |
-                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7061,8 +7009,6 @@ spec:
                           description: Instead of contents.
                           properties:
                             configMapKeyRef:
-                              description: |
-                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -7077,8 +7023,6 @@ spec:
                               - name
                               type: object
                             secretKeyRef:
-                              description: |
-                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -7291,8 +7235,6 @@ spec:
                                 description: Instead of content.
                                 properties:
                                   configMapKeyRef:
-                                    description: |
-                                      ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -7307,8 +7249,6 @@ spec:
                                     - name
                                     type: object
                                   secretKeyRef:
-                                    description: |
-                                      SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                     properties:
                                       key:
                                         maxLength: 253
@@ -7345,8 +7285,6 @@ spec:
                           additionalProperties:
                             properties:
                               configMapKeyRef:
-                                description: |
-                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7361,8 +7299,6 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: |
-                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7740,8 +7676,6 @@ spec:
                           additionalProperties:
                             properties:
                               configMapKeyRef:
-                                description: |
-                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7756,8 +7690,6 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: |
-                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -7781,7 +7713,7 @@ spec:
                         extraArgs:
                           additionalProperties:
                             description: Always a list; more items repeat the flag
-                              (Talos 1.14).
+                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
@@ -7872,8 +7804,6 @@ spec:
                           description: Any YAML or JSON object, instead of configuration.
                           properties:
                             configMapKeyRef:
-                              description: |
-                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -7888,8 +7818,6 @@ spec:
                               - name
                               type: object
                             secretKeyRef:
-                              description: |
-                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8220,8 +8148,6 @@ spec:
                           additionalProperties:
                             properties:
                               configMapKeyRef:
-                                description: |
-                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -8236,8 +8162,6 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: |
-                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -8261,7 +8185,7 @@ spec:
                         extraArgs:
                           additionalProperties:
                             description: Always a list; more items repeat the flag
-                              (Talos 1.14).
+                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
@@ -8346,8 +8270,6 @@ spec:
                                           description: Instead of value.
                                           properties:
                                             configMapKeyRef:
-                                              description: |
-                                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                               properties:
                                                 key:
                                                   maxLength: 253
@@ -8362,8 +8284,6 @@ spec:
                                               - name
                                               type: object
                                             secretKeyRef:
-                                              description: |
-                                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                               properties:
                                                 key:
                                                   maxLength: 253
@@ -8434,8 +8354,6 @@ spec:
                           additionalProperties:
                             properties:
                               configMapKeyRef:
-                                description: |
-                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -8450,8 +8368,6 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: |
-                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -8684,8 +8600,6 @@ spec:
                           description: Instead of manifest.
                           properties:
                             configMapKeyRef:
-                              description: |
-                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -8700,8 +8614,6 @@ spec:
                               - name
                               type: object
                             secretKeyRef:
-                              description: |
-                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -9067,7 +8979,7 @@ spec:
                         extraArgs:
                           additionalProperties:
                             description: Always a list; more items repeat the flag
-                              (Talos 1.14).
+                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
@@ -9931,8 +9843,6 @@ spec:
                           additionalProperties:
                             properties:
                               configMapKeyRef:
-                                description: |
-                                  ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -9947,8 +9857,6 @@ spec:
                                 - name
                                 type: object
                               secretKeyRef:
-                                description: |
-                                  SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                                 properties:
                                   key:
                                     maxLength: 253
@@ -9972,7 +9880,7 @@ spec:
                         extraArgs:
                           additionalProperties:
                             description: Always a list; more items repeat the flag
-                              (Talos 1.14).
+                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
@@ -10079,8 +9987,6 @@ spec:
                             or ConfigMap of this namespace.
                           properties:
                             configMapKeyRef:
-                              description: |
-                                ConfigMapKeyReference names a key of a ConfigMap in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -10095,8 +10001,6 @@ spec:
                               - name
                               type: object
                             secretKeyRef:
-                              description: |
-                                SecretKeyReference names a key of a Secret in the namespace of the object that holds the document.
                               properties:
                                 key:
                                   maxLength: 253
@@ -10710,7 +10614,7 @@ spec:
                         extraArgs:
                           additionalProperties:
                             description: Always a list; more items repeat the flag
-                              (Talos 1.14).
+                              (Talos 1.13.6).
                             items:
                               maxLength: 4096
                               type: string
@@ -11175,7 +11079,7 @@ spec:
                                 maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: '50GiB or 80%; default: all. Negative:
+                              description: 'Such as 50GiB or 80%; default: all. Negative:
                                 space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
@@ -11613,7 +11517,7 @@ spec:
                                 maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: '50GiB or 80%; default: all. Negative:
+                              description: 'Such as 50GiB or 80%; default: all. Negative:
                                 space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
@@ -11935,7 +11839,7 @@ spec:
                                 maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: '50GiB or 80%; default: all. Negative:
+                              description: 'Such as 50GiB or 80%; default: all. Negative:
                                 space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
@@ -12373,7 +12277,7 @@ spec:
                                 maxSize at boot.
                               type: boolean
                             maxSize:
-                              description: '50GiB or 80%; default: all. Negative:
+                              description: 'Such as 50GiB or 80%; default: all. Negative:
                                 space to leave free (Talos 1.13).'
                               maxLength: 32
                               pattern: ^-?[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
