@@ -17,7 +17,6 @@ import (
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/component-base/logs"
 	componentlogs "k8s.io/component-base/logs"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/cluster-api/feature"
