@@ -92,6 +92,7 @@ linters:
             - "${base-path}/internal/etcd/**"
             - "${base-path}/internal/rollout/**"
             - "${base-path}/internal/nodeops/**"
+            - "${base-path}/internal/configchange/**"
             - "${base-path}/internal/text/suggest/**"
             - "${base-path}/internal/text/yamlsyntax/**"
             - "${base-path}/internal/targeting/**"
@@ -103,6 +104,7 @@ linters:
             - github.com/blang/semver/v4
             - github.com/google/cel-go
             - github.com/maesh-dev/ichor/api
+            - github.com/maesh-dev/ichor/internal/configchange
             - github.com/maesh-dev/ichor/internal/etcd
             - github.com/maesh-dev/ichor/internal/expression
             - github.com/maesh-dev/ichor/internal/machineconfig
@@ -454,7 +456,7 @@ linters:
         text: "^(optional|required)fields: field \\w+\\.(ObjectMeta|Spec) has a valid zero value"
       - path: _test\.go$
         linters: [kubeapilinter, funlen, gocyclo, unparam]
-      - path-except: ^internal/(cli/convert|etcd|machineconfig|nodeops|text/prose|rollout|secrets|storage|targeting|version)/
+      - path-except: ^internal/(cli/convert|configchange|etcd|machineconfig|nodeops|text/prose|rollout|secrets|storage|targeting|version)/
         linters: [forbidigo]
         text: "pure:"
       # A comment on a constant of a block, or on a getter, may say what it is without its name.

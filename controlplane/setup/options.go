@@ -5,9 +5,12 @@ package setup
 import (
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
@@ -33,6 +36,9 @@ type Options struct {
 	// nothing watches.
 	HealthInterval, PollInterval time.Duration
 
+	// Pod is the manager's own Pod, from the environment variables POD_NAMESPACE, POD_NAME and POD_UID.
+	Pod corev1.ObjectReference
+
 	// ClusterCacheConcurrency is how many workload clusters are connected to at once.
 	ClusterCacheConcurrency int
 
@@ -57,6 +63,7 @@ func NewOptions() *Options {
 		ClusterCacheBurst:           30,
 	}
 	options.Concurrency = concurrency
+	options.Pod = corev1.ObjectReference{Namespace: os.Getenv("POD_NAMESPACE"), Name: os.Getenv("POD_NAME"), UID: types.UID(os.Getenv("POD_UID"))}
 
 	return options
 }

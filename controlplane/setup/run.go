@@ -98,6 +98,10 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 		PollInterval:   options.PollInterval,
 	}
 
+	if err := addNodeOperations(mgr, reconciler, options); err != nil {
+		return err
+	}
+
 	return reconciler.SetupWithManager(ctx, mgr, controller.Options{MaxConcurrentReconciles: options.Concurrency})
 }
 

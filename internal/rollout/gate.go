@@ -3,6 +3,7 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -122,7 +123,7 @@ func secretsThere(p *planner, _ *Machine) *Decision {
 }
 
 func templateThere(p *planner, _ *Machine) *Decision {
-	if problem := p.ControlPlane.TemplateProblem; problem != "" {
+	if problem := cmp.Or(p.ControlPlane.TemplateProblem, p.ControlPlane.JoinProblem); problem != "" {
 		return wait(controlplanev1.PlanWaitingForTemplateReason, "No machine can be made: %s", problem)
 	}
 

@@ -57,7 +57,7 @@ func (p *planner) outdated() []*Machine {
 			continue
 		}
 
-		possible := !slices.ContainsFunc(m.Differences, func(d Difference) bool { return !d.InPlace })
+		possible := allInPlace(m.Differences)
 		asked := slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Field == rolloutAfter })
 
 		switch {
@@ -81,7 +81,7 @@ func (p *planner) outdated() []*Machine {
 			"What cannot be done in place waits for you: delete the Machines one by one, or set spec.rollout.strategy.inPlace.fallback to Replace: %s", described(stuck)))
 	case len(inPlace) > 0:
 		p.hold(wait(controlplanev1.PlanInPlaceReason,
-			"Changes in place are not there yet. Set spec.rollout.strategy.type to RollingUpdate to have the Machines replaced, or to OnDelete to have each replaced when you delete it: %s",
+			"Waiting for node operations to update Machines in place: %s",
 			described(inPlace)))
 	}
 
@@ -91,9 +91,7 @@ func (p *planner) outdated() []*Machine {
 // strategy is the one that the spec says. Machines are replaced when it says none, nor any setting of InPlace.
 func (p *planner) strategy() controlplanev1.RolloutStrategy {
 	strategy := p.ControlPlane.Spec.Rollout.Strategy
-	if strategy.Type == "" && strategy.InPlace == (controlplanev1.InPlaceUpdate{}) {
-		strategy.Type = controlplanev1.RollingUpdateRollout
-	}
+	strategy.Type = StrategyOf(&p.ControlPlane.Spec)
 
 	return strategy
 }

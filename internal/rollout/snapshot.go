@@ -77,6 +77,9 @@ type ControlPlane struct {
 	// TemplateProblem says why no infrastructure machine can be made from the template; empty when one can.
 	TemplateProblem string
 
+	// JoinProblem is why a new Machine's etcd could not join, or empty.
+	JoinProblem string
+
 	// Bootstrap and BundleBootstrap are the records of the bootstrap on the TalosControlPlane and on the Secret with the bundle.
 	Bootstrap, BundleBootstrap BootstrapMark
 

@@ -74,7 +74,7 @@ func (s *session) askEtcd(ctx context.Context, node *Node, view *etcd.View) {
 
 	view.Self, view.Leader = etcd.MemberID(own.GetMemberId()), etcd.MemberID(own.GetLeader())
 	view.Applied, view.Errors, view.Data = own.GetRaftAppliedIndex(), own.GetErrors(), etcd.DataPresent
-	node.Learner = own.GetIsLearner()
+	node.Learner, node.EtcdStorage = own.GetIsLearner(), own.GetStorageVersion()
 
 	// A learner lists no members, and is not to be blamed for it.
 	if list != nil && !node.Learner {

@@ -134,7 +134,7 @@ func kindOf(controlPlane bool) string {
 
 // facts are what a node says of itself.
 type facts struct {
-	version, hostname, nodeName, uuid, bootID string
+	version, platform, hostname, nodeName, uuid, bootID string
 
 	addresses    []netip.Addr
 	controlPlane bool

@@ -55,6 +55,9 @@ type Node struct {
 	// Learner is true while its etcd member has no vote.
 	Learner bool
 
+	// EtcdStorage is the storage version of its etcd member, or empty if etcd is not running.
+	EtcdStorage string
+
 	// Gaps are what it did not say although it answered, in words for people.
 	Gaps []string
 

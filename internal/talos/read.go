@@ -40,6 +40,7 @@ func (s *session) readFacts(ctx context.Context) (facts, error) {
 			response, err := s.conn.machine.Version(ctx, &emptypb.Empty{})
 			if len(response.GetMessages()) > 0 {
 				f.version = response.GetMessages()[0].GetVersion().GetTag()
+				f.platform = response.GetMessages()[0].GetPlatform().GetName()
 			}
 
 			return err

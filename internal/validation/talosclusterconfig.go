@@ -3,6 +3,7 @@
 package validation
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -62,9 +63,20 @@ func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 	}
 
 	r.imageRegistry(path.Child("installer"), spec.Installer)
+	r.bootVersion(path.Child("bootVersion"), spec.BootVersion, spec.Version)
 
 	for i := range spec.Pools {
 		r.pool(path.Child("pools").Key(spec.Pools[i].Name), &spec.Pools[i], talos, contract)
+		r.bootVersion(path.Child("pools").Key(spec.Pools[i].Name).Child("bootVersion"), spec.Pools[i].BootVersion, cmp.Or(spec.Pools[i].Version, spec.Version))
+	}
+}
+
+// bootVersion warns if new Machines could not be upgraded to the desired version. That must not block the upgrade of existing ones.
+func (r *Report) bootVersion(path *field.Path, bootVersion, desired string) {
+	boot := r.talos(path, bootVersion)
+
+	if target, err := version.ParseTalos(desired); err == nil && !boot.IsZero() && version.CheckTalosUpgrade(boot, target) != nil {
+		r.warn(path, fmt.Sprintf("new Machines cannot be upgraded directly from %s to %s; use an image of the same or the previous minor version", boot, target))
 	}
 }
 

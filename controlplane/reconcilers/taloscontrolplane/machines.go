@@ -32,6 +32,10 @@ var (
 // createMachine makes infrastructure machine, TalosConfig and Machine, all of one name. What has been made is removed when a later one
 // cannot be.
 func (r *Reconciler) createMachine(ctx context.Context, seen *observation, action rollout.CreateMachine) error {
+	if err := r.activate(ctx, seen); err != nil {
+		return err
+	}
+
 	name, err := r.freeName(ctx, seen)
 	if err != nil {
 		return err

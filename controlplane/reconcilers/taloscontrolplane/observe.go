@@ -27,6 +27,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -82,6 +83,9 @@ type observation struct {
 
 	// lease is the Cluster's disruption lease. It is nil if the Cluster is missing or being deleted.
 	lease *disruption.Lease
+
+	// operations is the summary of the node operations plan.
+	operations nodeops.Summary
 
 	plane    *plane
 	snapshot rollout.Snapshot
@@ -170,7 +174,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 
 	r.inspect(ctx, seen, false)
 
-	return seen, nil
+	return seen, r.observeNodeOperations(ctx, seen)
 }
 
 func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) error {

@@ -169,7 +169,7 @@ func (r *Reconciler) setStatus(ctx context.Context, seen *observation, decision 
 		problem = fault.Error()
 	}
 
-	setPlan(tcp, decision, problem, seen.snapshot.Now)
+	setPlan(tcp, reportNodeOperations(seen, decision), problem, seen.snapshot.Now)
 	r.setConditions(ctx, seen, decision)
 }
 

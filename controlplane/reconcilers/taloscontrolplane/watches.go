@@ -69,6 +69,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&bootstrapv1.TalosConfig{}, handler.EnqueueRequestsFromMapFunc(r.forConfig), predicate.GenerationChangedPredicate{}).
 		Watches(&bootstrapv1.TalosClusterConfig{}, handler.EnqueueRequestsFromMapFunc(r.forClusterConfig), predicate.GenerationChangedPredicate{}).
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.forSecret)).
+		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.forConfigMap)).
 		WatchesRawSource(r.ClusterCache.GetClusterSource(controllerName, forCluster, clustercache.WatchForProbeFailure(r.GracePeriod))).
 		WithOptions(options).
 		Build(ctx, guard)
@@ -133,6 +134,11 @@ func (r *Reconciler) forMachine(ctx context.Context, object client.Object) []rec
 		return nil
 	}
 
+	return r.forClusterNamed(ctx, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
+}
+
+// forConfigMap handles the disruption lease and the node operations plan.
+func (r *Reconciler) forConfigMap(ctx context.Context, object client.Object) []reconcile.Request {
 	return r.forClusterNamed(ctx, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
 }
 

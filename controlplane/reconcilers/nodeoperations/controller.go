@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/clock"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/controllers/clustercache"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch;create;update
+// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigpatches;talosstorages,verbs=list;watch
+
+const (
+	schedulerName = "nodeoperations-scheduler"
+	executorName  = "nodeoperations-executor"
+
+	// conflictDelay is how long to wait for the cache after another writer was first.
+	conflictDelay = 100 * time.Millisecond
+
+	reconcileTimeout = 2 * time.Minute
+)
+
+// Reconciler runs the node operations of all Clusters that have a TalosControlPlane.
+type Reconciler struct {
+	// Client reads from the cache and writes. APIReader reads live.
+	Client    client.Client
+	APIReader client.Reader
+
+	// Metadata caches the metadata of all Secrets and ConfigMaps.
+	Metadata cache.Cache
+
+	Recorder     events.EventRecorder
+	Secrets      *clustersecrets.Keeper
+	ClusterCache clustercache.ClusterCache
+	Talos        *talos.Pool
+	Clock        clock.PassiveClock
+
+	// Pod is the manager's own Pod, by which it recognizes a self-hosted cluster. It may be empty.
+	Pod corev1.ObjectReference
+
+	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to serve. Empty: all.
+	WatchFilter string
+
+	// HealthInterval is how often a healthy node is probed, and PollInterval how often anything that waits is checked.
+	HealthInterval, PollInterval time.Duration
+
+	inputs              *inputs.Reader
+	memory              *memory
+	tasks               *tasks
+	scheduler, executor trigger
+}
+
+// SetupWithManager adds the scheduler and the executor to the manager. Only the scheduler watches inputs that several Machines share.
+func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
+	r.inputs, r.memory, r.tasks = inputs.NewReader(r.Client, r.APIReader, r.Metadata), newMemory(), newTasks()
+
+	options := func() controller.Options {
+		return controller.Options{
+			MaxConcurrentReconciles: concurrency, ReconciliationTimeout: reconcileTimeout,
+			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](conflictDelay, r.PollInterval),
+		}
+	}
+	machineChanged := builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})
+	specChanged := builder.WithPredicates(predicate.GenerationChangedPredicate{})
+	ownCluster, namespace := handler.EnqueueRequestsFromMapFunc(clusterOf), handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace)
+
+	schedulerErr := ctrl.NewControllerManagedBy(mgr).Named(schedulerName).WithOptions(options()).
+		For(&clusterv1.Cluster{}, builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
+		Watches(&controlplanev1.TalosControlPlane{}, ownCluster).
+		Watches(&clusterv1.Machine{}, ownCluster, machineChanged).
+		Watches(&corev1.ConfigMap{}, ownCluster).
+		Watches(&bootstrapv1.TalosClusterConfig{}, namespace, specChanged).
+		Watches(&bootstrapv1.TalosConfigPatch{}, namespace, specChanged).
+		Watches(&bootstrapv1.TalosStorage{}, namespace, specChanged).
+		WatchesRawSource(r.referenced(machineconfig.KindSecret)).
+		WatchesRawSource(r.referenced(machineconfig.KindConfigMap)).
+		WatchesRawSource(&r.scheduler).
+		Complete(reconcile.Func(r.schedule))
+
+	executorErr := ctrl.NewControllerManagedBy(mgr).Named(executorName).WithOptions(options()).
+		For(&clusterv1.Machine{}, machineChanged).
+		Owns(&bootstrapv1.TalosConfig{}).
+		WatchesRawSource(&r.executor).
+		Complete(reconcile.Func(r.operate))
+
+	return errors.Join(schedulerErr, executorErr, mgr.Add(r.tasks))
+}
+
+// machineChanged ignores the many status updates that do not concern node operations.
+func machineChanged(e event.UpdateEvent) bool {
+	before, beforeOK := e.ObjectOld.(*clusterv1.Machine)
+	after, afterOK := e.ObjectNew.(*clusterv1.Machine)
+
+	return !beforeOK || !afterOK || before.Generation != after.Generation ||
+		!maps.Equal(before.Labels, after.Labels) || !maps.Equal(before.Annotations, after.Annotations) ||
+		before.Status.NodeRef != after.Status.NodeRef || !slices.Equal(before.Status.Addresses, after.Status.Addresses) ||
+		nodeInfo(before).BootID != nodeInfo(after).BootID ||
+		conditions.IsTrue(before, clusterv1.MachineNodeReadyCondition) != conditions.IsTrue(after, clusterv1.MachineNodeReadyCondition)
+}
+
+func nodeInfo(machine *clusterv1.Machine) corev1.NodeSystemInfo {
+	if machine.Status.NodeInfo == nil {
+		return corev1.NodeSystemInfo{}
+	}
+
+	return *machine.Status.NodeInfo
+}
+
+func clusterOf(_ context.Context, object client.Object) []reconcile.Request {
+	name := object.GetLabels()[clusterv1.ClusterNameLabel]
+	if name == "" {
+		return nil
+	}
+
+	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: object.GetNamespace(), Name: name}}}
+}
+
+func (r *Reconciler) clustersInNamespace(_ context.Context, object client.Object) []reconcile.Request {
+	return r.memory.matching(object.GetNamespace(), func(*connection) bool { return true })
+}
+
+// referenced watches the Secrets or ConfigMaps that configs are rendered from.
+func (r *Reconciler) referenced(kind string) source.Source {
+	var object client.Object = &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: kind}}
+
+	return source.Kind(r.Metadata, object, handler.EnqueueRequestsFromMapFunc(func(_ context.Context, changed client.Object) []reconcile.Request {
+		return r.memory.matching(changed.GetNamespace(), func(c *connection) bool {
+			return slices.Contains(c.referenced, machineconfig.ObjectKey{Kind: kind, Name: changed.GetName()})
+		})
+	}))
+}

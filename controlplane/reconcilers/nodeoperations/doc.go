@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package nodeoperations changes running nodes in place. It has two controllers:
+//
+//   - The executor, keyed by Machine, probes the node, assesses it, and runs one step of its operation per reconcile.
+//   - The scheduler, keyed by Cluster, collects the assessments, grants and releases lease entries, and publishes the plan.
+//
+// They share only a cache in memory. The lease and the Machines' annotations are the durable state, and both are written by
+// compare-and-swap, so a manager may be killed at any point or run twice. Package nodeops makes all decisions.
+package nodeoperations

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// operation is one Machine during one reconcile of the executor.
+type operation struct {
+	*scope
+	nodeops.Operation
+
+	machine *clusterv1.Machine
+	config  *bootstrapv1.TalosConfig
+	lease   *disruption.Lease
+
+	result  result
+	safety  safety
+	drain   *workload.Drain
+	pending workload.Pending
+}
+
+// operate reconciles one Machine.
+func (r *Reconciler) operate(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	// Checked before the Machine is read, because a task writes to it as it ends.
+	cancelTask := r.tasks.running(req.NamespacedName)
+
+	o, err := r.operationOf(ctx, req.NamespacedName)
+	if err != nil || o == nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+
+	if o.connection == nil || o.paused() || !o.machine.Status.NodeRef.IsDefined() && !o.Deleting {
+		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
+	}
+
+	if err := o.observe(ctx); err != nil {
+		return ctrl.Result{}, err
+	}
+
+	decision, result := nodeops.Next(o.Operation), ctrl.Result{RequeueAfter: o.interval()}
+
+	switch {
+	case annotations.HasPaused(o.machine):
+		return result, nil
+	case cancelTask == nil:
+		return retryConflict(result, o.execute(ctx, decision))
+	case !decision.State.Running() || decision.State.Record.Step == nodeops.StepRestore:
+		cancelTask()
+	}
+
+	return result, nil
+}
+
+// operationOf returns nil if node operations do not apply to the Machine.
+func (r *Reconciler) operationOf(ctx context.Context, key client.ObjectKey) (_ *operation, err error) {
+	o := &operation{machine: &clusterv1.Machine{}}
+	if err = r.Client.Get(ctx, key, o.machine); err != nil || !covered(o.machine) {
+		return nil, err
+	}
+
+	o.scope, err = r.scopeOf(ctx, r.Client, client.ObjectKey{Namespace: key.Namespace, Name: o.machine.Spec.ClusterName})
+	if err != nil || o.scope == nil || o.deleting() {
+		return nil, err
+	}
+
+	if err = o.readState(ctx, r.Client); err != nil {
+		return nil, err
+	}
+
+	// A stale cache must neither drain a node nor cancel an operation.
+	if record := o.State.Record; o.State.Running() && (!record.Work.Light || o.Granted != record.ID) {
+		o.machine = &clusterv1.Machine{}
+		if err = r.APIReader.Get(ctx, key, o.machine); err == nil {
+			err = o.readState(ctx, r.APIReader)
+		}
+	}
+
+	return o, err
+}
+
+func (o *operation) readState(ctx context.Context, reader client.Reader) (err error) {
+	if o.lease, err = disruption.Read(ctx, reader, o.cluster); err != nil {
+		return err
+	}
+
+	if o.Granted = o.lease.Entries[o.machine.Name].Operation; o.Granted == disruption.Deletion {
+		o.Granted = ""
+	}
+
+	o.Deleting = !o.machine.DeletionTimestamp.IsZero()
+	o.State, err = nodeops.StateOf(o.machine)
+
+	return err
+}
+
+// interval is when to probe again. A step is polled quickly at first, and less often the longer it takes.
+func (o *operation) interval() time.Duration {
+	switch {
+	case o.State.Running():
+		return min(max(o.Now.Sub(o.State.Record.Since)/4, 250*time.Millisecond), o.PollInterval)
+	case !o.result.ready:
+		return min(o.PollInterval, o.HealthInterval)
+	default:
+		return o.HealthInterval
+	}
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// batchDelay lets the scheduler handle the results of many executors in one pass.
+const batchDelay = 50 * time.Millisecond
+
+// probe reads the node, assesses it, and hands the result to the scheduler.
+func (o *operation) probe(ctx context.Context) error {
+	node, err := o.nodes.Probe(ctx, o.machine.Name)
+
+	if err != nil {
+		o.unknown("the node is unreachable: " + messageOf(err))
+	} else {
+		o.Node = node
+
+		if err := o.assess(ctx); err != nil {
+			return err
+		}
+	}
+
+	o.Assessment = o.result.Assessment
+	o.result.ready = o.Unreachable == "" && node.NotReady == ""
+	o.result.revision, o.result.last = o.revision, o.State.History.Last
+
+	if o.shared.remember(o.machine.Name, o.result) {
+		o.scheduler.add(o.key, batchDelay)
+	}
+
+	return nil
+}
+
+// messageOf leaves out the Machine's name, which every report already has.
+func messageOf(err error) string {
+	if nodeErr, ok := errors.AsType[*talos.Error](err); ok {
+		return nodeErr.Message
+	}
+
+	return err.Error()
+}
+
+// assess reuses the last assessment while nothing that it depends on has changed, so that nothing is read live or rendered at rest.
+func (o *operation) assess(ctx context.Context) error {
+	o.config = &bootstrapv1.TalosConfig{}
+
+	err := o.Client.Get(ctx, client.ObjectKey{Namespace: o.key.Namespace, Name: o.machine.Spec.Bootstrap.ConfigRef.Name}, o.config)
+	if client.IgnoreNotFound(err) != nil {
+		return err
+	}
+
+	reboot, rebootRequested := o.machine.Annotations[controlplanev1.RebootAnnotation]
+	key := nodeops.Digest(o.revision, string(o.Node.Active), string(o.Node.Persistent), fmt.Sprint(
+		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
+		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil))
+
+	if o.result = o.shared.result(o.machine.Name); o.result.key == key {
+		return nil
+	}
+
+	o.result = result{key: key}
+	subject := nodeops.Subject{
+		Node: o.Node, History: o.State.History, Revision: o.revision, Annotations: o.machine.Annotations,
+		KubeletVersion: nodeInfo(o.machine).KubeletVersion, ReportConfig: o.Settings.ReportConfig,
+	}
+
+	// After a move, the contract is unknown until the bootstrap provider has restored the status.
+	if o.config.Status.ConfigContract == "" {
+		o.unknown(fmt.Sprintf("TalosConfig %s is missing or has no status.configContract", o.machine.Spec.Bootstrap.ConfigRef.Name))
+
+		return nil
+	}
+
+	if err := o.resolve(ctx, &subject); err != nil {
+		return err
+	}
+
+	o.result.Assessment, o.result.fingerprint = nodeops.Assess(subject), subject.Fingerprint
+
+	return nil
+}
+
+// unknown marks a node that cannot be assessed. Nothing starts on it, and a running operation waits.
+func (o *operation) unknown(why string) {
+	o.Node, o.Unreachable, o.result = nodeops.Node{}, why, result{key: why}
+	o.result.Problem = nodeops.Blocked(controlplanev1.NodesUnknownReason, "%s", why)
+}
+
+// resolve reads the inputs of the desired config. It returns failed reads, and puts the user's errors into the subject.
+func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error {
+	config, machine := o.config, machineconfig.NewMachine(o.machine)
+
+	if o.updatesInPlace() {
+		config = o.config.DeepCopy()
+		config.Spec, machine.KubernetesVersion = o.tcp.Spec.TalosConfigSpec, o.tcp.Spec.Version
+	}
+
+	seen, err := o.inputs.Observe(ctx, inputs.Subject{TalosConfig: config, Cluster: o.cluster, Owner: o.machine, Machine: machine})
+	if err != nil {
+		return err
+	}
+
+	input, resolveErr := o.inputs.Live(o.key.Namespace).Resolve(ctx, seen)
+	if _, failed := errors.AsType[*secrets.ReadError](resolveErr); failed {
+		return resolveErr
+	}
+
+	input.Bundle = o.credentials.Bundle
+	input.Contract, err = machineconfig.SelectContract(config, seen.ClusterConfig, machineconfig.Pins{Machine: config.Status.ConfigContract})
+	subject.Input, o.result.generations = input, seen.Generations
+
+	if subject.InputErr = errors.Join(seen.Err(), resolveErr, err); subject.InputErr == nil {
+		subject.Fingerprint, subject.InputErr = machineconfig.Fingerprint(input)
+	}
+
+	return nil
+}
+
+// updatesInPlace reports whether the desired config follows the TalosControlPlane's spec instead of the Machine's own.
+func (o *operation) updatesInPlace() bool {
+	return metav1.IsControlledBy(o.machine, o.tcp) && rollout.UpdatesInPlace(&o.tcp.Spec, o.machine, o.config, o.Clock.Now())
+}

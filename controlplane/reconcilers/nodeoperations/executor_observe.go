@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// observe reads what the current step decides from. An unreachable node or workload cluster is data, not an error.
+func (o *operation) observe(ctx context.Context) error {
+	o.Now, o.Timing, o.Settings = o.Clock.Now(), nodeops.TimingFor(o.PollInterval), nodeops.SettingsFor(o.tcp, o.machine)
+	o.Proven = o.verified[o.State.Record.Work.Signature]
+
+	if !o.Deleting {
+		if err := o.probe(ctx); err != nil {
+			return err
+		}
+	}
+
+	if !o.State.Running() {
+		return nil
+	}
+
+	if err := o.observeDisruption(ctx); err != nil || o.Deleting {
+		return err
+	}
+
+	switch o.State.Record.Step {
+	case nodeops.StepDrain, nodeops.StepStopStorage:
+		if err := o.observeDrain(ctx); err != nil {
+			o.drain, o.Undrained = nil, err.Error()
+		}
+	case nodeops.StepInstall:
+		o.observeInstaller(ctx)
+	case nodeops.StepTry, nodeops.StepVerify:
+		o.observeHealth(ctx)
+	default:
+	}
+
+	return nil
+}
+
+// observeInstaller waits for the grace period, because the query takes the lock that the recorded call needs.
+func (o *operation) observeInstaller(ctx context.Context) {
+	o.Installing = true
+
+	if o.Now.Sub(o.State.Record.Since) > o.Timing.Grace {
+		installing, err := o.nodes.Installing(ctx, o.machine.Name)
+		o.Installing = installing || err != nil
+	}
+}
+
+// The steps that need a fresh reading of etcd, and of Longhorn.
+var (
+	etcdSteps    = []nodeops.Step{nodeops.StepPrepare, nodeops.StepStopStorage, nodeops.StepRecheck, nodeops.StepApply, nodeops.StepTry, nodeops.StepVerify}
+	storageSteps = []nodeops.Step{
+		nodeops.StepPrepare, nodeops.StepEvict, nodeops.StepDrain, nodeops.StepStopStorage, nodeops.StepRecheck, nodeops.StepHeal,
+	}
+)
+
+func (o *operation) observeDisruption(ctx context.Context) error {
+	record := &o.State.Record
+
+	machines, err := o.machines(ctx)
+	if err != nil {
+		return err
+	}
+
+	var disrupted []string
+
+	for i := range machines {
+		m := &machines[i]
+		entry, leased := o.lease.Entries[m.Name]
+		deleted := !m.DeletionTimestamp.IsZero()
+
+		o.DeletionWaits = o.DeletionWaits || !leased && (deleted || conditions.IsFalse(m, clusterv1.MachineOwnerRemediatedCondition))
+
+		if leased && (deleted || !interruptsNothing(m, entry.Operation)) {
+			disrupted = append(disrupted, entry.Node)
+		}
+	}
+
+	if slices.Contains(storageSteps, record.Step) {
+		if err := o.readWorkload(ctx, &o.safety, o.machine); err != nil {
+			return err
+		}
+	}
+
+	// etcd is read last, so that its verdict is the most recent one before a reboot.
+	if util.IsControlPlaneMachine(o.machine) && slices.Contains(etcdSteps, record.Step) {
+		o.readEtcd(ctx, &o.safety, machines)
+		o.EtcdStorage = o.safety.controlPlanes[o.machine.Name].EtcdStorage
+	}
+
+	o.Disruption = o.disruptionOf(&o.safety, o.machine, &record.Work, disrupted)
+	o.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
+
+	return nil
+}
+
+// interruptsNothing reports whether a lease holder's operation has ended or needs no reboot.
+func interruptsNothing(holder *clusterv1.Machine, id string) bool {
+	state, err := nodeops.StateOf(holder)
+
+	return err == nil && (state.History.Last == id || state.Record.ID == id && !state.Record.Work.Reboot)
+}
+
+func (o *operation) clientset(ctx context.Context) (kubernetes.Interface, error) {
+	config, err := o.ClusterCache.GetRESTConfig(ctx, o.key)
+	if err != nil {
+		return nil, err
+	}
+
+	return kubernetes.NewForConfig(config)
+}
+
+func (o *operation) observeDrain(ctx context.Context) error {
+	clientset, err := o.clientset(ctx)
+	if err != nil {
+		return err
+	}
+
+	var node *corev1.Node
+	if node, err = clientset.CoreV1().Nodes().Get(ctx, o.machine.Status.NodeRef.Name, metav1.GetOptions{}); err != nil {
+		return err
+	}
+
+	policy := o.Disruption.Request.Policy
+	o.drain = &workload.Drain{
+		Client: clientset, Node: node, Since: o.State.Record.Since, Skip: o.Settings.SkipSelectors,
+		OnlyWithVolumes:  o.safety.singleNode || o.Disruption.SoleHost,
+		StorageNamespace: cmp.Or(o.State.Record.StorageNamespace, policy.Namespace), Storage: o.State.Record.Step == nodeops.StepStopStorage,
+		SkipInstanceManagers: policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip,
+	}
+
+	if o.Disruption.SoleHost {
+		o.drain.Keep = o.Pod.UID
+	}
+
+	if !workload.Cordoned(node) {
+		o.Uncordoned, o.Undrained = true, "cordoning the Node"
+
+		return nil
+	}
+
+	o.pending, err = o.drain.Pending(ctx)
+	o.Undrained = o.pending.Message
+
+	return err
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"reflect"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// saveAttempts bounds the retries after unrelated writes to the Machine.
+const saveAttempts = 5
+
+// save replaces the state that the decision was made from. It returns a conflict error if that is no longer the Machine's state, or if
+// the Machine has been deleted meanwhile.
+func (o *operation) save(ctx context.Context, next nodeops.State) error {
+	for attempt := 1; ; attempt++ {
+		changed := o.machine.DeepCopy()
+		changed.Annotations = map[string]string{}
+		maps.Copy(changed.Annotations, o.machine.Annotations)
+
+		if err := errors.Join(next.Store(changed.Annotations), o.describeConfig(changed.Annotations, next)); err != nil {
+			return err
+		}
+
+		if maps.Equal(changed.Annotations, o.machine.Annotations) {
+			return nil
+		}
+
+		err := o.Client.Patch(ctx, changed, client.MergeFromWithOptions(o.machine, client.MergeFromWithOptimisticLock{}))
+		if err == nil {
+			o.announce(ctx, next)
+			o.machine, o.State = changed, next
+		}
+
+		if !apierrors.IsConflict(err) || attempt == saveAttempts || !o.refresh(ctx) {
+			return err
+		}
+	}
+}
+
+// refresh rereads the Machine, and reports whether the decision still holds for it.
+func (o *operation) refresh(ctx context.Context) bool {
+	live := &clusterv1.Machine{}
+	if err := o.APIReader.Get(ctx, client.ObjectKeyFromObject(o.machine), live); err != nil {
+		return false
+	}
+
+	before, _ := nodeops.StateOf(o.machine)
+
+	now, err := nodeops.StateOf(live)
+	if err != nil || !reflect.DeepEqual(before, now) || live.UID != o.machine.UID || live.Generation != o.machine.Generation {
+		return false
+	}
+
+	o.machine = live
+
+	return true
+}
+
+// describeConfig records which config the node runs, for drift detection and for the status of patches and TalosStorages.
+func (o *operation) describeConfig(annotations map[string]string, next nodeops.State) error {
+	switch {
+	case next.Running():
+		return nil
+	case o.Assessment.Drifted && o.tcp.NodeOperationsEnabled():
+		annotations[bootstrapv1.RunningInputsAnnotation] = "[]"
+	case o.Assessment.InSync:
+		inputs := make([]bootstrapv1.RenderedInput, len(o.Assessment.Inputs))
+
+		for i, source := range o.Assessment.Inputs {
+			inputs[i] = bootstrapv1.RenderedInput{Kind: source.Kind, Name: source.Name, Layer: string(source.Layer)}
+
+			// The Cluster's generation is left out, or every pause would write to all Machines.
+			if generation, ok := o.result.generations[machineconfig.ObjectKey{Kind: source.Kind, Name: source.Name}]; ok && source.Kind != machineconfig.KindCluster {
+				inputs[i].Generation = &generation
+			}
+		}
+
+		encoded, err := json.Marshal(inputs)
+		if err != nil {
+			return err
+		}
+
+		annotations[bootstrapv1.RunningInputsAnnotation] = string(encoded)
+		annotations[bootstrapv1.RunningHashAnnotation] = nodeops.Hash(o.Node.Active)
+		annotations[bootstrapv1.RunningFingerprintAnnotation] = o.result.fingerprint
+	}
+
+	return nil
+}
+
+// completeUpdate brings the specs of a control-plane Machine and its TalosConfig up to date once the node runs the new config.
+func (o *operation) completeUpdate(ctx context.Context) error {
+	if !o.Assessment.InSync || !o.updatesInPlace() {
+		return nil
+	}
+
+	config, machine := o.config.DeepCopy(), o.machine.DeepCopy()
+	config.Spec, machine.Spec.Version = o.tcp.Spec.TalosConfigSpec, o.tcp.Spec.Version
+
+	if err := o.Client.Patch(ctx, config, client.MergeFrom(o.config)); err != nil {
+		return err
+	}
+
+	return o.Client.Patch(ctx, machine, client.MergeFrom(o.machine))
+}
+
+// announce reports a stored transition in the log, in events and in metrics.
+func (o *operation) announce(ctx context.Context, next nodeops.State) {
+	before := o.State.Record
+	event := func(eventType, reason, message string) {
+		o.Recorder.Eventf(o.machine, nil, eventType, reason, "Operate", "%s", prose.ShortenTo(message, maxEventNote))
+	}
+
+	if next.Failed() && next.Failure != o.State.Failure {
+		event(corev1.EventTypeWarning, controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)
+	}
+
+	switch {
+	case next.Record.Step == before.Step:
+		return
+	case !o.State.Running():
+		event(corev1.EventTypeNormal, "OperationStarted", "Starting to "+next.Record.Work.Summary)
+	default:
+		stepDuration.WithLabelValues(string(before.Step)).Observe(o.Clock.Since(before.Since).Seconds())
+	}
+
+	if next.Running() {
+		ctrl.LoggerFrom(ctx).Info("Starting a step of the node operation", "operation", next.Record.Work.Summary, "step", next.Record.Step)
+
+		return
+	}
+
+	result := next.Outcome(before.Work)
+	operationsCounter.WithLabelValues(string(before.Work.Kind), result).Inc()
+	ctrl.LoggerFrom(ctx).Info("Node operation ended", "operation", before.Work.Summary, "result", result)
+	event(corev1.EventTypeNormal, "OperationEnded", result+": "+before.Work.Summary)
+}

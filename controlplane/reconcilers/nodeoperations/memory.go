@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// memory is the cache that the scheduler and the executor share. Losing it costs one probe of each node.
+type memory struct {
+	mu       sync.Mutex
+	clusters map[client.ObjectKey]*clusterMemory
+}
+
+func newMemory() *memory { return &memory{clusters: map[client.ObjectKey]*clusterMemory{}} }
+
+// clusterMemory is the part of memory for one Cluster.
+type clusterMemory struct {
+	// connection is nil until the scheduler has run.
+	connection atomic.Pointer[connection]
+
+	mu      sync.Mutex
+	results map[string]result
+
+	// The rest belongs to the scheduler.
+	published   time.Time
+	managerNode string
+
+	// woken holds the last granted operation that each executor was woken for.
+	woken map[string]string
+}
+
+// result is the executor's last assessment of a node.
+type result struct {
+	nodeops.Assessment
+
+	// revision is that of the connection, and last the Machine's last operation, when the node was assessed.
+	revision, last string
+
+	// key covers everything that the assessment depends on. fingerprint is that of the config's inputs.
+	key, fingerprint string
+
+	// generations are those of the config's inputs.
+	generations map[machineconfig.ObjectKey]int64
+
+	// ready is true if the node responded and Talos considers it ready.
+	ready bool
+}
+
+func (m *memory) of(cluster client.ObjectKey) *clusterMemory {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if m.clusters[cluster] == nil {
+		m.clusters[cluster] = &clusterMemory{results: map[string]result{}, woken: map[string]string{}}
+	}
+
+	return m.clusters[cluster]
+}
+
+func (m *memory) forget(cluster client.ObjectKey) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	delete(m.clusters, cluster)
+}
+
+// matching returns requests for the Clusters of a namespace that match or have no connection yet.
+func (m *memory) matching(namespace string, match func(*connection) bool) []reconcile.Request {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	var requests []reconcile.Request
+
+	for key, cluster := range m.clusters {
+		if c := cluster.connection.Load(); key.Namespace == namespace && (c == nil || match(c)) {
+			requests = append(requests, reconcile.Request{NamespacedName: key})
+		}
+	}
+
+	return requests
+}
+
+func (c *clusterMemory) result(machine string) result {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	return c.results[machine]
+}
+
+// remember stores a result and reports whether the scheduler needs to see it.
+func (c *clusterMemory) remember(machine string, now result) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	before := c.results[machine]
+	c.results[machine] = now
+
+	return before.key != now.key || before.ready != now.ready || before.revision != now.revision || before.last != now.last
+}
+
+// resultsOf returns the results of the named Machines and drops all others.
+func (c *clusterMemory) resultsOf(machines map[string]bool) map[string]result {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	maps.DeleteFunc(c.results, func(name string, _ result) bool { return !machines[name] })
+
+	return maps.Clone(c.results)
+}
+
+// trigger is a source through which one controller enqueues work for the other.
+type trigger struct {
+	queue atomic.Pointer[workqueue.TypedRateLimitingInterface[reconcile.Request]]
+}
+
+// Start implements source.Source.
+func (t *trigger) Start(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+	t.queue.Store(&queue)
+
+	return nil
+}
+
+// String keeps the controller's log from printing the queue.
+func (*trigger) String() string { return "node operations trigger" }
+
+// add does nothing before the controller has started, which then reconciles every object anyway.
+func (t *trigger) add(key client.ObjectKey, after time.Duration) {
+	if queue := t.queue.Load(); queue != nil {
+		(*queue).AddAfter(reconcile.Request{NamespacedName: key}, after)
+	}
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+var (
+	nodesGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_nodes",
+		Help: "Nodes of a Cluster, by Talos version and by their reason in the plan.",
+	}, []string{"namespace", "cluster", "talos_version", "reason"})
+
+	operationsCounter = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "ichor_node_operations_total",
+		Help: "Node operations that ended, by kind and result.",
+	}, []string{"kind", "result"})
+
+	stepDuration = prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		Name:    "ichor_node_operation_step_duration_seconds",
+		Help:    "Duration of the steps of node operations.",
+		Buckets: prometheus.ExponentialBuckets(1, 4, 8),
+	}, []string{"step"})
+)
+
+func init() { ctrlmetrics.Registry.MustRegister(nodesGauge, operationsCounter, stepDuration) }
+
+func recordPlan(cluster client.ObjectKey, plan nodeops.Plan) {
+	counts := map[[2]string]float64{}
+	for _, row := range plan.Nodes {
+		counts[[2]string{row.Current.Version, row.Reason}]++
+	}
+
+	forgetMetrics(cluster)
+
+	for labels, count := range counts {
+		nodesGauge.WithLabelValues(cluster.Namespace, cluster.Name, labels[0], labels[1]).Set(count)
+	}
+}
+
+func forgetMetrics(cluster client.ObjectKey) {
+	nodesGauge.DeletePartialMatch(prometheus.Labels{"namespace": cluster.Namespace, "cluster": cluster.Name})
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// safety is a fresh reading of what a disruption could endanger.
+type safety struct {
+	etcd          etcd.Cluster
+	controlPlanes map[string]talos.Node
+
+	storages []bootstrapv1.TalosStorage
+	longhorn *storage.State
+
+	// managerNode is the node that the manager runs on in a self-hosted cluster. soleHost is true if it can run on no other.
+	managerNode string
+	soleHost    bool
+	singleNode  bool
+}
+
+func (s *scope) readEtcd(ctx context.Context, into *safety, machines []clusterv1.Machine) {
+	into.controlPlanes = s.nodes.Observe(ctx)
+
+	var hosts []etcd.Host
+
+	for i := range machines {
+		if m := &machines[i]; util.IsControlPlaneMachine(m) {
+			// The TalosControlPlane reconciler reports an invalid annotation.
+			recorded, _ := rollout.ParseMembers(m.Annotations[controlplanev1.EtcdMembersAnnotation])
+			hosts = append(hosts, etcd.Host{Name: m.Name, NodeName: m.Status.NodeRef.Name, Recorded: recorded, View: into.controlPlanes[m.Name].Etcd})
+		}
+	}
+
+	into.etcd = etcd.Assess(hosts)
+}
+
+// readWorkload reads Longhorn and finds the manager's Pod. An unreachable cluster gives an unreadable storage state.
+func (s *scope) readWorkload(ctx context.Context, into *safety, machine *clusterv1.Machine) error {
+	list := &bootstrapv1.TalosStorageList{}
+	if err := s.Client.List(ctx, list, client.InNamespace(s.key.Namespace)); err != nil {
+		return err
+	}
+
+	into.storages = list.Items
+
+	live, err := s.ClusterCache.GetUncachedClient(ctx, s.key)
+	if err == nil {
+		err = s.findManager(ctx, into, live)
+	}
+
+	policy, _ := s.policy(into, machine) // disruptionOf reports the error
+
+	switch {
+	case err != nil:
+		into.longhorn = storage.Unreadable(err)
+	case s.tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff:
+		into.longhorn = longhorn.Read(ctx, live, policy.Namespace)
+	}
+
+	return nil
+}
+
+func (s *scope) findManager(ctx context.Context, into *safety, live client.Reader) error {
+	nodes, err := s.workloadNodes(ctx)
+	if err != nil {
+		return err
+	}
+
+	into.singleNode = len(nodes) == 1
+
+	var pod *corev1.Pod
+	if pod, err = workload.FindPod(ctx, live, s.Pod); pod != nil {
+		into.managerNode, into.soleHost = pod.Spec.NodeName, !workload.CanMove(pod, nodes)
+	}
+
+	return err
+}
+
+func (s *scope) policy(from *safety, machine *clusterv1.Machine) (storage.Policy, error) {
+	governing, err := storage.Select(s.cluster, from.storages, machine.Labels)
+
+	return storage.PolicyOf(governing), err
+}
+
+func (s *scope) disruptionOf(from *safety, machine *clusterv1.Machine, work *nodeops.Work, disrupted []string) nodeops.Disruption {
+	node := machine.Status.NodeRef.Name
+	policy, err := s.policy(from, machine)
+	allowDowntime := s.tcp.Spec.NodeOperations.AllowDowntime
+
+	d := nodeops.Disruption{
+		Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work,
+		SoleHost: from.soleHost && from.managerNode == node, Etcd: from.etcd, Storage: from.longhorn,
+		Request: storage.Request{
+			Node: node, Disrupted: disrupted, Policy: policy, AllowDowntime: allowDowntime != nil && *allowDowntime,
+		}.WithAnnotations(machine.Annotations),
+	}
+
+	if err != nil {
+		d.Storage = storage.Unreadable(err)
+	}
+
+	return d
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// schedule reconciles one Cluster.
+func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	s, err := r.scopeOf(ctx, r.Client, req.NamespacedName)
+
+	switch {
+	case err != nil:
+		return ctrl.Result{}, err
+	case s == nil:
+		r.memory.forget(req.NamespacedName)
+		r.Talos.Forget(req.NamespacedName)
+		forgetMetrics(req.NamespacedName)
+
+		return ctrl.Result{}, nil
+	case s.paused():
+		return ctrl.Result{}, nil
+	}
+
+	return retryConflict(s.schedule(ctx))
+}
+
+func retryConflict(result ctrl.Result, err error) (ctrl.Result, error) {
+	switch {
+	case apierrors.IsConflict(err):
+		return ctrl.Result{RequeueAfter: conflictDelay}, nil
+	case err != nil:
+		return ctrl.Result{}, err
+	default:
+		return result, nil
+	}
+}
+
+func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
+	poll := ctrl.Result{RequeueAfter: s.PollInterval}
+
+	v, err := s.observeCluster(ctx)
+	if err != nil {
+		return poll, err
+	}
+
+	if err := s.holdDeletions(ctx, v); err != nil || s.deleting() {
+		return poll, err
+	}
+
+	if err := v.lease.Release(ctx, s.Client, v.finished...); err != nil {
+		return poll, err
+	}
+
+	for _, machine := range v.wake {
+		s.executor.add(client.ObjectKey{Namespace: s.key.Namespace, Name: machine}, 0)
+	}
+
+	switch {
+	case v.problem != nil:
+		return poll, s.publish(ctx, nodeops.Plan{Nodes: []nodeops.Row{}, Summary: nodeops.Summary{
+			Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
+		}})
+	case v.stale:
+		return poll, nil // otherwise, a worker that was assessed first would overtake the control plane
+	}
+
+	admissions, err := s.admit(ctx, v)
+	if err != nil {
+		return poll, err
+	}
+
+	if err := s.grant(ctx, v.lease, admissions); err != nil {
+		return poll, err
+	}
+
+	return poll, s.report(ctx, v, nodeops.NewPlan(admissions))
+}
+
+// admit reads gates, etcd and Longhorn only if an operation would otherwise start, and takes a snapshot only if it still would.
+func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission, error) {
+	admissions := nodeops.Admit(v.Cluster)
+	if !slices.ContainsFunc(admissions, func(a nodeops.Admission) bool { return a.Granted }) {
+		return admissions, nil
+	}
+
+	read := &safety{}
+
+	if slices.ContainsFunc(v.Machines, func(m nodeops.Machine) bool { return m.ControlPlane && (m.Work().Reboot || m.Work().Try) }) {
+		s.readEtcd(ctx, read, v.all)
+	}
+
+	if i := slices.IndexFunc(v.Machines, func(m nodeops.Machine) bool { return m.Work().Reboot }); i >= 0 {
+		if err := s.readWorkload(ctx, read, v.objects[v.Machines[i].Name]); err != nil {
+			return nil, err
+		}
+
+		s.shared.managerNode = read.managerNode
+		v.markManager(read.managerNode)
+	}
+
+	v.Checks.Gates = s.checkGates(ctx, v.Spec.Gates)
+	v.Checks.Safety = func(m *nodeops.Machine, disrupted []string) nodeops.Blocker {
+		return s.disruptionOf(read, v.objects[m.Name], m.Work(), disrupted).Check()
+	}
+
+	admissions = nodeops.Admit(v.Cluster)
+
+	if i := slices.IndexFunc(admissions, func(a nodeops.Admission) bool { return a.Granted && a.Machine.NeedsSnapshot() }); i >= 0 {
+		v.Checks.Snapshot = s.checkSnapshot(ctx, admissions[i].Machine)
+		admissions = nodeops.Admit(v.Cluster)
+	}
+
+	return admissions, nil
+}
+
+func (s *scope) checkGates(ctx context.Context, gates []controlplanev1.Gate) nodeops.Blocker {
+	if len(gates) == 0 {
+		return nodeops.Blocker{}
+	}
+
+	live, err := s.ClusterCache.GetUncachedClient(ctx, s.key)
+	if err != nil {
+		return nodeops.Blocked(controlplanev1.GateClosedReason, "gate %s is closed because the workload cluster is unreachable", gates[0].Name)
+	}
+
+	return workload.CheckGates(ctx, live, gates)
+}
+
+func (s *scope) grant(ctx context.Context, lease *disruption.Lease, admissions []nodeops.Admission) error {
+	entries := map[string]disruption.Entry{}
+
+	for _, admission := range admissions {
+		if m := admission.Machine; admission.Granted {
+			entries[m.Name] = disruption.Entry{Operation: nodeops.OperationID(*m.Work(), m.State.History), Node: m.NodeName, ControlPlane: m.ControlPlane}
+		}
+	}
+
+	return lease.Acquire(ctx, s.Client, entries)
+}

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// clusterView is what the scheduler reads from caches.
+type clusterView struct {
+	nodeops.Cluster
+
+	all     []clusterv1.Machine
+	objects map[string]*clusterv1.Machine
+	lease   *disruption.Lease
+
+	// finished names the Machines whose lease entries can be released, and wake those whose executor has something to do.
+	finished, wake []string
+
+	// stale is true if a node's assessment is out of date.
+	stale bool
+
+	// heldDeletion is set if a gate holds the deletion of a Machine.
+	heldDeletion nodeops.Blocker
+
+	// problem is why no node can be assessed.
+	problem error
+}
+
+func (s *scope) observeCluster(ctx context.Context) (_ *clusterView, err error) {
+	v := &clusterView{Cluster: nodeops.Cluster{Now: s.Clock.Now(), Spec: s.tcp.Spec.NodeOperations}, objects: map[string]*clusterv1.Machine{}}
+
+	if v.lease, err = disruption.Read(ctx, s.Client, s.cluster); err != nil {
+		return nil, err
+	}
+
+	if err = v.lease.Prune(ctx, s.Client, s.APIReader); err != nil {
+		return nil, err
+	}
+
+	if v.all, err = s.machines(ctx); err != nil || s.deleting() {
+		return v, err
+	}
+
+	names := make(map[string]bool, len(v.all))
+	for i := range v.all {
+		v.objects[v.all[i].Name], names[v.all[i].Name] = &v.all[i], true
+	}
+
+	// The results are read before the revision, so that none can be newer than the revision that it is compared with.
+	results := s.shared.resultsOf(names)
+
+	if s.connection, v.problem = s.connect(ctx, v.all); v.problem == nil {
+		s.addMachines(ctx, v, results)
+	}
+
+	s.shared.connection.Store(s.connection)
+
+	return v, nil
+}
+
+func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[string]result) {
+	nodes, err := s.workloadNodes(ctx)
+	v.Disconnected, v.ControlPlaneChanging = err != nil, s.controlPlaneChanging(v.all)
+
+	available := make(map[string]bool, len(nodes))
+	for i := range nodes {
+		available[nodes[i].Name] = workload.NodeAvailable(&nodes[i])
+	}
+
+	kubelets := map[string]bool{}
+	for i := range v.all {
+		kubelets[nodeInfo(&v.all[i]).KubeletVersion] = true
+	}
+
+	for i := range v.all {
+		object := &v.all[i]
+		if _, leased := v.lease.Entries[object.Name]; !covered(object) && !leased {
+			continue
+		}
+
+		m := s.machineOf(v, object, results[object.Name])
+		m.Unavailable = !results[m.Name].ready && !m.Deleting || !v.Disconnected && !available[m.NodeName]
+
+		if m.Work().Component != "" {
+			m.Skew = s.checkSkew(object, kubelets)
+		}
+
+		for _, signature := range m.State.History.Verified {
+			s.verified[signature] = true
+		}
+
+		v.Machines = append(v.Machines, m)
+	}
+
+	v.markManager(s.shared.managerNode)
+}
+
+func (v *clusterView) markManager(node string) {
+	for i := range v.Machines {
+		v.Machines[i].RunsManager = node != "" && v.Machines[i].NodeName == node
+	}
+}
+
+func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result) nodeops.Machine {
+	state, err := nodeops.StateOf(object)
+	v.problem = cmp.Or(v.problem, err)
+
+	entry, leased := v.lease.Entries[object.Name]
+	if leased && entry.Operation == state.History.Last {
+		v.finished, leased = append(v.finished, object.Name), false
+	}
+
+	m := nodeops.Machine{
+		Name: object.Name, NodeName: object.Status.NodeRef.Name, Created: object.CreationTimestamp.Time,
+		ControlPlane: util.IsControlPlaneMachine(object), Deleting: !object.DeletionTimestamp.IsZero(), Leased: leased || state.Running(),
+		Settings: nodeops.SettingsFor(s.tcp, object), State: state, Assessment: last.Assessment,
+	}
+
+	switch {
+	case m.Deleting:
+	case m.NodeName == "":
+		m.Assessment = nodeops.Assessment{Problem: nodeops.Blocked(controlplanev1.NodesUnknownReason, "the Machine has no Node yet")}
+	case last.revision != s.revision:
+		v.stale, v.wake = true, append(v.wake, m.Name)
+	case last.last != state.History.Last && !m.Leased:
+		v.stale = true // the change of the Machine wakes its executor
+	case leased && !state.Running() && s.shared.woken[m.Name] != entry.Operation:
+		s.shared.woken[m.Name], v.wake = entry.Operation, append(v.wake, m.Name)
+	case !leased:
+		delete(s.shared.woken, m.Name)
+	}
+
+	return m
+}
+
+func (s *scope) controlPlaneChanging(machines []clusterv1.Machine) bool {
+	replaces, count := rollout.StrategyOf(&s.tcp.Spec) == controlplanev1.RollingUpdateRollout, int32(0)
+
+	for i := range machines {
+		if m := &machines[i]; util.IsControlPlaneMachine(m) {
+			if !m.DeletionTimestamp.IsZero() || replaces && conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) {
+				return true
+			}
+
+			count++
+		}
+	}
+
+	return count != ptr.Deref(s.tcp.Spec.Replicas, 1) || s.tcp.Status.ObservedGeneration != s.tcp.Generation
+}
+
+// checkSkew compares a control plane's new API server with all kubelets, and a worker's new kubelet with the oldest API server.
+func (s *scope) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) nodeops.Blocker {
+	apiServer, versions := s.tcp.Spec.Version, slices.Sorted(maps.Keys(kubelets))
+	if !util.IsControlPlaneMachine(machine) {
+		apiServer, versions = s.tcp.Status.Version, []string{machine.Spec.Version}
+	}
+
+	for _, each := range versions {
+		server, serverErr := version.ParseKubernetes(apiServer)
+		kubelet, kubeletErr := version.ParseKubernetes(each)
+
+		if err := version.CheckSkew(server, kubelet); serverErr == nil && kubeletErr == nil && err != nil {
+			return nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "%v", err)
+		}
+	}
+
+	return nodeops.Blocker{}
+}

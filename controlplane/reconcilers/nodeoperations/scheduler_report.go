@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+const (
+	// publishInterval limits how often the plan is written while only its details change.
+	publishInterval = time.Second
+
+	// maxEventNote is the API server's limit.
+	maxEventNote = 1024
+)
+
+// report adds what concerns the whole cluster to the plan, and publishes it.
+func (s *scope) report(ctx context.Context, v *clusterView, plan nodeops.Plan) error {
+	pools := &clusterv1.MachinePoolList{}
+	if err := s.Client.List(ctx, pools, client.InNamespace(s.key.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: s.key.Name}); err != nil {
+		return err
+	}
+
+	var uncovered []string
+
+	for i := range pools.Items {
+		uncovered = append(uncovered, "MachinePool "+pools.Items[i].Name)
+	}
+
+	for i := range v.all {
+		if m := &v.all[i]; !covered(m) && m.Labels[clusterv1.MachinePoolNameLabel] == "" {
+			uncovered = append(uncovered, "Machine "+m.Name)
+		}
+	}
+
+	if v.heldDeletion.Blocks() {
+		plan.Reason, plan.Message = v.heldDeletion.Reason, v.heldDeletion.Message
+	}
+
+	if plan.Reason != controlplanev1.NodeOperationsDisabledReason && !s.tcp.NodeOperationsEnabled() {
+		plan.Message += "; " + nodeops.ActivationHint(s.tcp)
+	}
+
+	if len(uncovered) > 0 {
+		plan.Message += ". Node operations do not cover " + prose.Names(uncovered)
+	}
+
+	return s.publish(ctx, plan)
+}
+
+func (s *scope) publish(ctx context.Context, plan nodeops.Plan) error {
+	summary, err := disruption.ReadSummary(ctx, s.Client, s.cluster)
+	if err != nil {
+		return err
+	}
+
+	if wait := publishInterval - s.Clock.Since(s.shared.published); wait > 0 && summary.Reason == plan.Reason {
+		s.scheduler.add(s.key, wait)
+
+		return nil
+	}
+
+	recordPlan(s.key, plan)
+
+	// A plan that cannot be decoded is overwritten.
+	if stored, err := disruption.ReadPlan(ctx, s.Client, s.cluster); err == nil && reflect.DeepEqual(stored, plan) {
+		return nil
+	}
+
+	if err := disruption.WritePlan(ctx, s.Client, s.cluster, plan); err != nil {
+		return err
+	}
+
+	s.shared.published = s.Clock.Now()
+
+	if eventType := eventTypeOf(plan.Reason); eventType != "" && summary.Message != plan.Message {
+		s.Recorder.Eventf(s.tcp, nil, eventType, plan.Reason, "Schedule", "%s", prose.ShortenTo(plan.Message, maxEventNote))
+	}
+
+	return nil
+}
+
+// eventTypeOf returns no type for states that pass by themselves. The executor reports progress on the Machines.
+func eventTypeOf(reason string) string {
+	switch reason {
+	case controlplanev1.PlanUpToDateReason, controlplanev1.PlanOperationRunningReason, controlplanev1.OperationQueuedReason, controlplanev1.NodesUnknownReason:
+		return ""
+	case controlplanev1.NodeOperationsDisabledReason, controlplanev1.PlanOnlyReason, controlplanev1.MachineLockedReason, controlplanev1.OutsideWindowReason:
+		return corev1.EventTypeNormal
+	default:
+		return corev1.EventTypeWarning
+	}
+}

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// scope is one Cluster during one reconcile.
+type scope struct {
+	*Reconciler
+	*connection
+
+	key     client.ObjectKey
+	cluster *clusterv1.Cluster
+	tcp     *controlplanev1.TalosControlPlane
+	shared  *clusterMemory
+}
+
+// connection is what the scheduler prepares once for the executors of all Machines of a Cluster. It is immutable.
+type connection struct {
+	nodes       *talos.Nodes
+	credentials talos.Credentials
+
+	// revision identifies the inputs that Machines share. referenced are the Secrets and ConfigMaps among them.
+	revision   string
+	referenced []machineconfig.ObjectKey
+
+	// verified holds the signatures of the changes that some node is healthy with.
+	verified map[string]bool
+}
+
+// scopeOf returns nil if the Cluster does not exist or has no TalosControlPlane that this manager serves.
+func (r *Reconciler) scopeOf(ctx context.Context, reader client.Reader, key client.ObjectKey) (*scope, error) {
+	s := &scope{Reconciler: r, key: key, cluster: &clusterv1.Cluster{}, tcp: &controlplanev1.TalosControlPlane{}}
+
+	if err := reader.Get(ctx, key, s.cluster); err != nil {
+		return nil, client.IgnoreNotFound(err)
+	}
+
+	ref := s.cluster.Spec.ControlPlaneRef
+	if ref.APIGroup != controlplanev1.GroupVersion.Group || ref.Kind != "TalosControlPlane" {
+		return nil, nil
+	}
+
+	if err := reader.Get(ctx, client.ObjectKey{Namespace: key.Namespace, Name: ref.Name}, s.tcp); err != nil {
+		return nil, client.IgnoreNotFound(err)
+	}
+
+	if r.WatchFilter != "" && s.tcp.Labels[clusterv1.WatchLabel] != r.WatchFilter {
+		return nil, nil
+	}
+
+	s.shared = r.memory.of(key)
+	s.connection = s.shared.connection.Load()
+
+	return s, nil
+}
+
+func (s *scope) paused() bool { return annotations.IsPaused(s.cluster, s.tcp) }
+
+func (s *scope) deleting() bool {
+	return !s.cluster.DeletionTimestamp.IsZero() || !s.tcp.DeletionTimestamp.IsZero()
+}
+
+// machines returns the cache's own objects, which must not be modified.
+func (s *scope) machines(ctx context.Context) ([]clusterv1.Machine, error) {
+	list := &clusterv1.MachineList{}
+	err := s.Client.List(ctx, list, client.InNamespace(s.key.Namespace),
+		client.MatchingLabels{clusterv1.ClusterNameLabel: s.key.Name}, client.UnsafeDisableDeepCopy)
+
+	return list.Items, err
+}
+
+// workloadNodes returns the cache's own objects, which must not be modified.
+func (s *scope) workloadNodes(ctx context.Context) ([]corev1.Node, error) {
+	reader, err := s.ClusterCache.GetReader(ctx, s.key)
+	if err != nil {
+		return nil, err
+	}
+
+	list := &corev1.NodeList{}
+	err = reader.List(ctx, list, client.UnsafeDisableDeepCopy)
+
+	return list.Items, err
+}
+
+// covered reports whether a Machine has a TalosConfig of its own. The Machines of a MachinePool do not.
+func covered(machine *clusterv1.Machine) bool {
+	ref := machine.Spec.Bootstrap.ConfigRef
+
+	return ref.APIGroup == bootstrapv1.GroupVersion.Group && ref.Kind == machineconfig.KindTalosConfig
+}
+
+// connect builds the connection for the current Machines and inputs.
+func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*connection, error) {
+	state, err := s.Secrets.State(ctx, s.cluster)
+
+	switch {
+	case err != nil:
+		return nil, err
+	case state.Fault != nil:
+		return nil, state.Fault
+	case state.Bundle == nil:
+		return nil, errors.New("the secrets bundle does not exist yet")
+	}
+
+	c := &connection{verified: map[string]bool{}}
+	if c.revision, c.referenced, err = s.inputs.Revision(ctx, s.key.Namespace); err != nil {
+		return nil, err
+	}
+
+	c.revision = nodeops.Digest(c.revision, fmt.Sprint(s.cluster.Generation, s.cluster.Labels, s.tcp.Generation, inputs.ContentVersion(state.Bundle)))
+
+	config, err := s.clusterConfig(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	if s.connection != nil && s.revision == c.revision {
+		c.credentials = s.credentials
+	} else if c.credentials, err = s.readCredentials(ctx, state.Bundle, config.AcceptedCAsSecretRef); err != nil {
+		return nil, err
+	}
+
+	opened, err := s.Talos.Open(s.key, c.credentials)
+	if err != nil {
+		return nil, err
+	}
+
+	known := make([]talos.Machine, len(machines))
+	for i := range machines {
+		known[i] = talos.MachineOf(&machines[i])
+	}
+
+	c.nodes = opened.Nodes(talos.Reach{API: config.TalosAPI, Endpoint: s.cluster.Spec.ControlPlaneEndpoint.Host}, known)
+
+	return c, nil
+}
+
+func (s *scope) clusterConfig(ctx context.Context) (bootstrapv1.TalosClusterConfigSpec, error) {
+	list := &bootstrapv1.TalosClusterConfigList{}
+	if err := s.Client.List(ctx, list, client.InNamespace(s.key.Namespace)); err != nil {
+		return bootstrapv1.TalosClusterConfigSpec{}, err
+	}
+
+	config, err := machineconfig.SelectClusterConfig(s.cluster, list.Items)
+	if config == nil {
+		return bootstrapv1.TalosClusterConfigSpec{}, err
+	}
+
+	return config.Spec, err
+}
+
+func (s *scope) readCredentials(ctx context.Context, bundleSecret *corev1.Secret, acceptedCAs *corev1.LocalObjectReference) (talos.Credentials, error) {
+	bundle, err := s.Secrets.Read(bundleSecret)
+	if err != nil || acceptedCAs == nil {
+		return talos.Credentials{Bundle: bundle}, err
+	}
+
+	secret := &corev1.Secret{}
+	if err := s.APIReader.Get(ctx, client.ObjectKey{Namespace: s.key.Namespace, Name: acceptedCAs.Name}, secret); client.IgnoreNotFound(err) != nil {
+		return talos.Credentials{}, &secrets.ReadError{Object: "Secret " + acceptedCAs.Name, Err: err}
+	}
+
+	return talos.Credentials{Bundle: bundle, AcceptedCAs: secret.Data[bootstrapv1.TalosCAKey]}, nil
+}

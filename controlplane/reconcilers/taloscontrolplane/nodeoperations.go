@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloscontrolplane
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// activate enables node operations before a new cluster gets its first Machine. Existing clusters wait for the user, so that
+// upgrading Ichor reboots nothing.
+func (r *Reconciler) activate(ctx context.Context, seen *observation) error {
+	meta := seen.controlPlane.ObjectMeta
+	if len(seen.machines) > 0 || metav1.HasAnnotation(meta, controlplanev1.NodeOperationsAnnotation) || metav1.HasAnnotation(meta, controlplanev1.EtcdLostAnnotation) {
+		return nil
+	}
+
+	return r.annotate(ctx, seen, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+}
+
+// observeNodeOperations reads the scheduler's summary. A difference whose config change turned out to be impossible is left to the
+// fallback of the InPlace strategy.
+func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observation) (err error) {
+	if seen.cluster == nil {
+		return nil
+	}
+
+	if seen.operations, err = disruption.ReadSummary(ctx, r.Client, seen.cluster); err != nil {
+		return err
+	}
+
+	for i := range seen.snapshot.Machines {
+		if m := &seen.snapshot.Machines[i]; len(m.Differences) > 0 && seen.controlPlane.NodeOperationsEnabled() && slices.Contains(seen.operations.Unapplied, m.Name) {
+			m.Differences[0].InPlace = false
+		}
+	}
+
+	seen.snapshot.ControlPlane.JoinProblem = r.joinProblem(ctx, seen)
+
+	return nil
+}
+
+// joinProblem reports a bootVersion whose etcd is too old for the cluster's data.
+func (r *Reconciler) joinProblem(ctx context.Context, seen *observation) string {
+	// The bootstrap provider reports invalid settings.
+	config, _ := r.clusterConfig(ctx, seen.cluster)
+	settings, _ := machineconfig.TalosFor(config, labelsFor(seen.controlPlane, seen.clusterName))
+
+	boot, err := version.ParseTalos(settings.BootVersion)
+	if err != nil {
+		return ""
+	}
+
+	for _, m := range seen.machines {
+		if stored := seen.plane.views[m.object.UID].node.EtcdStorage; !version.EtcdReads(boot, stored) {
+			return fmt.Sprintf("bootVersion %s has etcd %s, which cannot join a cluster with storage version %s; use a newer boot image and update bootVersion in TalosClusterConfig %s",
+				boot, version.EtcdOf(boot), stored, config.Name)
+		}
+	}
+
+	return ""
+}
+
+// reportNodeOperations sets the NodeOperations condition and status.nodes. It returns the decision that status.plan shows: that of the
+// scheduler, unless the control plane has something more urgent to report.
+func reportNodeOperations(seen *observation, decision rollout.Decision) rollout.Decision {
+	tcp, summary := seen.controlPlane, seen.operations
+	condition := metav1.Condition{
+		Type: controlplanev1.NodeOperationsCondition, Status: metav1.ConditionFalse,
+		Reason: cmp.Or(summary.Reason, controlplanev1.NodesUnknownReason), Message: cmp.Or(summary.Message, "The nodes have not been assessed yet"),
+	}
+
+	switch condition.Reason {
+	case controlplanev1.PlanUpToDateReason:
+		condition.Status = metav1.ConditionTrue
+	case controlplanev1.NodesUnknownReason:
+		condition.Status = metav1.ConditionUnknown
+	}
+
+	say(tcp, condition, maxMessage)
+
+	tcp.Status.Nodes = controlplanev1.NodesStatus{}
+	if summary.Total > 0 {
+		tcp.Status.Nodes = controlplanev1.NodesStatus{TalosVersion: summary.TalosVersion, Progress: fmt.Sprintf("%d/%d", summary.UpToDate, summary.Total)}
+	}
+
+	idle := decision.Reason == controlplanev1.PlanUpToDateReason || decision.Reason == controlplanev1.PlanInPlaceReason
+	expected := (decision.Reason == controlplanev1.PlanMachineUnhealthyReason || decision.Reason == controlplanev1.PlanWaitingForMachineReason) &&
+		slices.ContainsFunc(seen.snapshot.Machines, func(m rollout.Machine) bool { return m.Operation != "" })
+
+	if condition.Status != metav1.ConditionFalse || !idle && !expected {
+		return decision
+	}
+
+	return rollout.Decision{Action: rollout.Wait{}, Reason: condition.Reason, Message: condition.Message}
+}

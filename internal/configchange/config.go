@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configchange
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// legacyKind is the name that Ichor gives Talos' v1alpha1 document, which has no kind.
+const legacyKind = "Config"
+
+// Config is a parsed machine config. It is untyped, so that a node's config can be read even if it has fields that this build lacks.
+type Config struct {
+	source    []byte
+	documents []document
+}
+
+type document struct {
+	kind, name string
+	fields     map[string]any
+}
+
+// Parse reads a multi-document machine config.
+func Parse(source []byte) (Config, error) {
+	config, decoder := Config{source: source}, yaml.NewDecoder(bytes.NewReader(source))
+
+	for {
+		var fields map[string]any
+
+		switch err := decoder.Decode(&fields); {
+		case errors.Is(err, io.EOF):
+			return config, nil
+		case err != nil:
+			return Config{}, errors.New("the machine config is not valid YAML")
+		case len(fields) > 0:
+			kind, _ := fields["kind"].(string)
+			name, _ := fields["name"].(string)
+			config.documents = append(config.documents, document{cmp.Or(kind, legacyKind), name, fields})
+		}
+	}
+}
+
+// InstallerImage returns the installer image, or an empty string if the config has none.
+func (c Config) InstallerImage() string {
+	return cmp.Or(c.text("UnattendedInstallConfig", "installer", "image"), c.text(legacyKind, "machine", "install", "image"))
+}
+
+// HasKernelArgs reports whether the config sets kernel arguments that only Talos' legacy Upgrade call passes to the installer.
+func (c Config) HasKernelArgs() bool {
+	install, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "install"}).(map[string]any)
+	arguments, _ := install["extraKernelArgs"].([]any)
+	fromUKI, _ := install["grubUseUKICmdline"].(bool)
+
+	return len(arguments) > 0 && !fromUKI
+}
+
+func (c Config) text(kind string, path ...string) string {
+	value, _ := lookup(c.fields(kind, ""), path).(string)
+
+	return value
+}
+
+func (c Config) index(kind, name string) int {
+	return slices.IndexFunc(c.documents, func(d document) bool { return d.kind == kind && d.name == name })
+}
+
+func (c Config) fields(kind, name string) map[string]any {
+	if i := c.index(kind, name); i >= 0 {
+		return c.documents[i].fields
+	}
+
+	return nil
+}
+
+func lookup(value any, path []string) any {
+	for _, key := range path {
+		fields, _ := value.(map[string]any)
+		value = fields[key]
+	}
+
+	return value
+}
+
+func (c Config) encode() ([]byte, error) {
+	encoded := make([][]byte, len(c.documents))
+
+	for i, d := range c.documents {
+		var err error
+		if encoded[i], err = yaml.Marshal(d.fields); err != nil {
+			return nil, errors.New("failed to encode document " + d.kind)
+		}
+	}
+
+	return bytes.Join(encoded, []byte("---\n")), nil
+}

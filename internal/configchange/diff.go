@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configchange
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// Type is the way in which a document or field differs.
+type Type string
+
+// Types of changes.
+const (
+	Added     Type = "Added"
+	Removed   Type = "Removed"
+	Modified  Type = "Modified"
+	Reordered Type = "Reordered"
+)
+
+// Change is one difference between two configs. A list is compared as a whole.
+type Change struct {
+	// Kind and Name identify the document.
+	Kind, Name string
+
+	// Path is the field, or empty for the whole document.
+	Path []string
+
+	Type   Type
+	Effect Effect
+
+	// Component is the Kubernetes component whose image changes, if any.
+	Component Component
+}
+
+// String returns the location in the form that the explain command accepts: "SysctlConfig:/params/vm.swappiness".
+func (c Change) String() string {
+	location := c.Kind
+	if c.Name != "" {
+		location += "/" + c.Name
+	}
+
+	if len(c.Path) > 0 {
+		location += ":" + c.pointer()
+	}
+
+	return location
+}
+
+var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
+
+func (c Change) pointer() string {
+	var pointer strings.Builder
+	for _, key := range c.Path {
+		pointer.WriteString("/" + pointerEscapes.Replace(key))
+	}
+
+	return pointer.String()
+}
+
+// Changes are the differences between two configs.
+type Changes []Change
+
+// Effect returns the strongest effect of the changes.
+func (c Changes) Effect() Effect {
+	effect := Immediate
+	for _, change := range c {
+		effect = max(effect, change.Effect)
+	}
+
+	return effect
+}
+
+// With returns the changes that have an effect.
+func (c Changes) With(effect Effect) Changes {
+	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return change.Effect != effect })
+}
+
+// Paths returns the locations of the changes.
+func (c Changes) Paths() []string {
+	paths := make([]string, len(c))
+	for i, change := range c {
+		paths[i] = change.String()
+	}
+
+	return paths
+}
+
+// Diff returns the changes from the running to the desired config, with their effects on a node of a Talos version.
+func Diff(running, desired Config, talos version.Talos) Changes {
+	var changes Changes
+
+	last := map[string]int{}
+
+	for _, d := range desired.documents {
+		i := running.index(d.kind, d.name)
+		if i < 0 {
+			changes = append(changes, Change{Kind: d.kind, Name: d.name, Type: Added})
+
+			continue
+		}
+
+		// Talos evaluates authorizers and link aliases in document order.
+		if i < last[d.kind] && (d.kind == "KubeAuthorizerConfig" || d.kind == "LinkAliasConfig") {
+			changes = append(changes, Change{Kind: d.kind, Name: d.name, Type: Reordered})
+		}
+
+		last[d.kind] = i
+		changes = compare(changes, Change{Kind: d.kind, Name: d.name}, running.documents[i].fields, d.fields)
+	}
+
+	for _, d := range running.documents {
+		if desired.index(d.kind, d.name) < 0 {
+			changes = append(changes, Change{Kind: d.kind, Name: d.name, Type: Removed})
+		}
+	}
+
+	for i := range changes {
+		changes[i].Effect, changes[i].Component = effectOf(changes[i], talos), componentOf(changes[i])
+	}
+
+	return changes
+}
+
+// compare descends into added and removed maps too, because the effect depends on the innermost field. An empty map equals none:
+// Talos' encoders disagree on whether to write one.
+func compare(changes Changes, at Change, before, after any) Changes {
+	beforeFields, beforeIsMap := before.(map[string]any)
+	afterFields, afterIsMap := after.(map[string]any)
+
+	switch {
+	case reflect.DeepEqual(before, after):
+		return changes
+	case (beforeIsMap || before == nil) && (afterIsMap || after == nil):
+		keys := slices.AppendSeq(slices.Collect(maps.Keys(beforeFields)), maps.Keys(afterFields))
+		slices.Sort(keys)
+
+		for _, key := range slices.Compact(keys) {
+			child := at
+			child.Path = append(slices.Clip(at.Path), key)
+			changes = compare(changes, child, beforeFields[key], afterFields[key])
+		}
+
+		return changes
+	case before == nil:
+		at.Type = Added
+	case after == nil:
+		at.Type = Removed
+	default:
+		at.Type = Modified
+	}
+
+	return append(changes, at)
+}

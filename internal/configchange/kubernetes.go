@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configchange
+
+import "slices"
+
+// Component is a Kubernetes component. Components are upgraded in the order of their values.
+type Component int
+
+// The components of a Kubernetes upgrade.
+const (
+	NoComponent Component = iota
+	APIServer
+	ControllerManager
+	Scheduler
+	Proxy
+	Kubelet
+)
+
+var components = [...]struct {
+	name   string
+	images []string
+}{
+	APIServer:         {"kube-apiserver", []string{"/cluster/apiServer/image", "KubeAPIServerConfig/image"}},
+	ControllerManager: {"kube-controller-manager", []string{"/cluster/controllerManager/image", "KubeControllerManagerConfig/image"}},
+	Scheduler:         {"kube-scheduler", []string{"/cluster/scheduler/image", "KubeSchedulerConfig/image"}},
+	Proxy:             {"kube-proxy", []string{"/cluster/proxy/image", "KubeProxyConfig/image"}},
+	Kubelet:           {"kubelet", []string{"/machine/kubelet/image", "KubeletConfig/image"}},
+}
+
+func (c Component) String() string { return components[c].name }
+
+func componentOf(change Change) Component {
+	for i, component := range components {
+		if change.Type == Modified && change.under(component.images...) {
+			return Component(i)
+		}
+	}
+
+	return NoComponent
+}
+
+// NextComponent returns the first component whose image changes.
+func (c Changes) NextComponent() Component {
+	next := NoComponent
+
+	for _, change := range c {
+		if change.Component != NoComponent && (next == NoComponent || change.Component < next) {
+			next = change.Component
+		}
+	}
+
+	return next
+}
+
+// Images returns the new images of the components that change. A disabled kube-proxy needs none.
+func (c Changes) Images(desired Config) map[Component]string {
+	images := map[Component]string{}
+
+	for _, change := range c {
+		if change.Component != NoComponent {
+			images[change.Component] = desired.text(change.Kind, change.Path...)
+		}
+	}
+
+	disabled, _ := lookup(desired.fields(legacyKind, ""), []string{"cluster", "proxy", "disabled"}).(bool)
+	if enabled, set := desired.fields("KubeProxyConfig", "")["enabled"].(bool); disabled || set && !enabled {
+		delete(images, Proxy)
+	}
+
+	return images
+}
+
+// manifests are the IDs of Talos' own bootstrap manifests, with the settings that they are rendered from. Inline and extra manifests
+// are left out, because tools such as Helm often take their objects over. Source: Talos' k8s.ManifestController.
+var manifests = []struct{ ids, settings []string }{
+	{ids: []string{
+		"01-csr-node-bootstrap", "01-csr-approver-role-binding", "01-csr-renewal-role-binding", "11-kube-config-in-cluster",
+		"11-talos-node-rbac-template", "13-talos-service-account-crd",
+	}},
+	{[]string{"05-flannel"}, []string{"/cluster/network/cni/flannel", "KubeFlannelCNIConfig"}},
+	{[]string{"10-kube-proxy"}, []string{"/cluster/proxy", "KubeProxyConfig"}},
+	{[]string{"11-core-dns", "11-core-dns-svc"}, []string{"/cluster/coreDNS", "KubeCoreDNSConfig"}},
+}
+
+// Manifests returns the IDs of the manifests to apply after the changes reach a control-plane node: Talos creates their objects but
+// never updates them. The kubelet is the last stage of a Kubernetes upgrade, so it brings all of them.
+func (c Changes) Manifests() []string {
+	var ids []string
+
+	for _, m := range manifests {
+		if slices.ContainsFunc(c, func(change Change) bool { return change.Component == Kubelet || change.under(m.settings...) }) {
+			ids = append(ids, m.ids...)
+		}
+	}
+
+	return ids
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+// Action is one change to a node or to the workload cluster.
+//
+//sumtype:decl
+type Action interface{ isAction() }
+
+// These actions can be repeated. The executor stores the Decision's state after they succeed.
+type (
+	// Pull pulls the images of the work.
+	Pull struct{}
+
+	// EvictReplicas asks Longhorn to move the node's replicas.
+	EvictReplicas struct{}
+
+	// Drain cordons the Node and evicts the pods that are due.
+	Drain struct{}
+
+	// Apply applies and persists the config without a reboot.
+	Apply struct{}
+
+	// SyncManifests applies the Talos manifests of the work.
+	SyncManifests struct{}
+
+	// Restore undoes the changes to the Node and to Longhorn.
+	Restore struct{}
+)
+
+// These actions must not be repeated. The executor stores the Decision's state first, and only the manager whose write succeeds calls
+// the node.
+type (
+	// Install installs the image for the next boot.
+	Install struct{}
+
+	// Reboot stages the config, if any, and reboots the node. For legacy work it calls Upgrade.
+	Reboot struct{}
+
+	// Try applies the config in try mode.
+	Try struct{}
+
+	// Rollback boots the previous image. A second call would boot the new one again.
+	Rollback struct{}
+)
+
+func (Pull) isAction()          {}
+func (EvictReplicas) isAction() {}
+func (Drain) isAction()         {}
+func (Apply) isAction()         {}
+func (SyncManifests) isAction() {}
+func (Restore) isAction()       {}
+func (Install) isAction()       {}
+func (Reboot) isAction()        {}
+func (Try) isAction()           {}
+func (Rollback) isAction()      {}

@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/configchange"
+)
+
+// Cluster is everything that Admit decides from.
+type Cluster struct {
+	Now      time.Time
+	Spec     controlplanev1.NodeOperationsSpec
+	Machines []Machine
+
+	// Disconnected is true if the workload cluster's Nodes could not be read.
+	Disconnected bool
+
+	// ControlPlaneChanging is true while control-plane Machines are being added, removed or replaced.
+	ControlPlaneChanging bool
+
+	// Checks are the results of reading other systems. The zero value blocks nothing, which shows whether they are worth reading.
+	Checks Checks
+}
+
+// Checks are the verdicts of the user's gates, the etcd snapshot, etcd and Longhorn.
+type Checks struct {
+	Gates, Snapshot Blocker
+
+	// Safety returns the verdict on disrupting a Machine while other nodes are disrupted.
+	Safety func(m *Machine, disrupted []string) Blocker
+}
+
+// Machine is one Machine of a Cluster.
+type Machine struct {
+	Name, NodeName string
+	Created        time.Time
+
+	ControlPlane, Deleting bool
+
+	// Unavailable is true if the Node is missing, not ready or about to be deleted.
+	Unavailable bool
+
+	// RunsManager is true if the manager's own Pod runs on the node.
+	RunsManager bool
+
+	// Leased is true if the Machine has a lease entry.
+	Leased bool
+
+	// Skew is set if the version skew policy forbids the Machine's Kubernetes upgrade.
+	Skew Blocker
+
+	Settings   Settings
+	State      State
+	Assessment Assessment
+}
+
+// Work returns the running work, or else the next.
+func (m *Machine) Work() *Work {
+	if m.State.Running() {
+		return &m.State.Record.Work
+	}
+
+	return &m.Assessment.Work
+}
+
+// Admission is the decision for one Machine.
+type Admission struct {
+	Machine *Machine
+
+	// Granted is true if the Machine gets a lease entry now.
+	Granted bool
+
+	// Blocker is why its work waits.
+	Blocker Blocker
+}
+
+// Admit returns a decision for each Machine, in the order in which they will go.
+func Admit(cluster Cluster) []Admission {
+	s := newScheduler(&cluster)
+	admissions := make([]Admission, len(s.queue))
+
+	for i, m := range s.queue {
+		admissions[i].Machine = m.Machine
+
+		if m.Leased || m.Deleting || !m.Work().Pending() {
+			continue
+		}
+
+		for _, g := range gates {
+			if admissions[i].Blocker = g.check(s, m); admissions[i].Blocker.Blocks() {
+				break
+			}
+		}
+
+		if !admissions[i].Blocker.Blocks() {
+			admissions[i].Granted = true
+
+			s.hold(m)
+		}
+	}
+
+	return admissions
+}
+
+// Tiers order the Machines. Each pool of order.pools has its own tier from tierPools on.
+const (
+	tierControlPlane = iota
+	tierCanary
+	tierPools
+)
+
+type queued struct {
+	*Machine
+
+	tier int
+}
+
+// class groups the work that goes in one order. Classes do not wait for each other, so that a config change can unblock a reboot.
+type class struct {
+	kind   Kind
+	reboot bool
+}
+
+// proof states that a worker of a pool is healthy with a change.
+type proof struct{ pool, signature string }
+
+// usage counts the workers of the cluster or of a pool.
+type usage struct {
+	workers, holders int
+
+	// unavailable are the unavailable workers without a lease entry.
+	unavailable []string
+}
+
+// scheduler is a Cluster with the indexes that keep Admit linear.
+type scheduler struct {
+	*Cluster
+
+	queue []queued
+
+	// first is the Machine of the lowest tier with unfinished work, for each class.
+	first map[class]queued
+
+	// stopped is a Machine with a failed or stuck operation, for each kind.
+	stopped map[Kind]*Machine
+
+	// verified holds the signatures that any node is healthy with.
+	verified map[string]bool
+	proofs   map[proof]bool
+
+	// slowest is the control-plane Machine that needs the earliest Kubernetes component.
+	slowest *Machine
+
+	// Names of Machines that block others.
+	controlPlaneHolder, controlPlaneDown, configHolder string
+
+	all       usage
+	pools     map[string]*usage
+	light     int
+	disrupted []string
+	windows   map[string]Blocker
+}
+
+func newScheduler(cluster *Cluster) *scheduler {
+	s := &scheduler{
+		Cluster: cluster, queue: make([]queued, len(cluster.Machines)), first: map[class]queued{}, stopped: map[Kind]*Machine{},
+		verified: map[string]bool{}, proofs: map[proof]bool{}, pools: map[string]*usage{}, windows: map[string]Blocker{},
+	}
+
+	for i := range s.Machines {
+		m := &s.Machines[i]
+
+		for _, signature := range m.State.History.Verified {
+			s.verified[signature] = true
+
+			if !m.ControlPlane {
+				s.proofs[proof{m.Settings.Pool, signature}] = true
+			}
+		}
+	}
+
+	for i := range s.Machines {
+		s.queue[i] = queued{&s.Machines[i], s.tierOf(&s.Machines[i])}
+	}
+
+	slices.SortFunc(s.queue, inOrder)
+
+	for _, m := range s.queue {
+		s.count(m)
+
+		if !m.Deleting {
+			s.indexOrder(m)
+			s.indexBlockers(m)
+		}
+	}
+
+	return s
+}
+
+func (s *scheduler) tierOf(m *Machine) int {
+	switch {
+	case m.ControlPlane:
+		return tierControlPlane
+	case s.Spec.Order.Canary == controlplanev1.CanaryPerPool && !s.proofs[proof{m.Settings.Pool, m.Work().Signature}]:
+		return tierCanary
+	default:
+		return tierPools + m.Settings.PoolRank
+	}
+}
+
+// inOrder puts repairs first and the manager's own node last in its group. The newest Machine goes first, so that one that booted an
+// older image is upgraded before it fills with workloads.
+func inOrder(a, b queued) int {
+	return cmp.Or(
+		trueFirst(a.Leased, b.Leased), trueFirst(a.Work().Pending(), b.Work().Pending()), trueFirst(a.Unavailable, b.Unavailable),
+		cmp.Compare(a.tier, b.tier), cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
+		cmp.Compare(a.Assessment.Component, b.Assessment.Component),
+		trueFirst(b.RunsManager, a.RunsManager), b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name),
+	)
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	default:
+		return 1
+	}
+}
+
+func (s *scheduler) usages(m queued) [2]*usage {
+	if s.pools[m.Settings.Pool] == nil {
+		s.pools[m.Settings.Pool] = &usage{}
+	}
+
+	return [2]*usage{&s.all, s.pools[m.Settings.Pool]}
+}
+
+func (s *scheduler) count(m queued) {
+	if m.Leased {
+		s.hold(m)
+	}
+
+	if m.ControlPlane {
+		return
+	}
+
+	for _, u := range s.usages(m) {
+		u.workers++
+
+		if m.Unavailable && !m.Leased {
+			u.unavailable = append(u.unavailable, m.Name)
+		}
+	}
+}
+
+// hold accounts for a lease entry.
+func (s *scheduler) hold(m queued) {
+	work := m.Work()
+
+	if m.Deleting || work.Reboot {
+		s.disrupted = append(s.disrupted, m.NodeName)
+	}
+
+	if work.Kind == KindConfig && !m.Deleting {
+		s.configHolder = m.Name
+	}
+
+	switch {
+	case m.ControlPlane:
+		s.controlPlaneHolder = m.Name
+	case work.Light && !m.Deleting && m.tier != tierCanary:
+		s.light++
+	default:
+		for _, u := range s.usages(m) {
+			u.holders++
+		}
+	}
+}
+
+func (s *scheduler) indexOrder(m queued) {
+	enter := func(c class) {
+		if first, ok := s.first[c]; !ok || m.tier < first.tier {
+			s.first[c] = m
+		}
+	}
+
+	work, active := m.Work(), m.Work().Pending() && !m.Settings.Hold.Blocks()
+	if active {
+		enter(class{work.Kind, work.Reboot})
+	}
+
+	// Workers never run a newer Talos than the control plane is able to get, even if that is locked.
+	if m.Assessment.Outdated() && (active || m.ControlPlane) {
+		enter(class{KindUpgrade, true})
+	}
+}
+
+func (s *scheduler) indexBlockers(m queued) {
+	if m.State.Record.Stuck {
+		s.stopped[m.State.Record.Work.Kind] = m.Machine
+	}
+
+	if m.State.Failed() {
+		s.stopped[m.State.Failure.Kind] = m.Machine
+	}
+
+	if !m.ControlPlane {
+		return
+	}
+
+	if m.Unavailable || m.Assessment.Current.Version == "" {
+		s.controlPlaneDown = m.Name
+	}
+
+	if needs := m.Assessment.Component; needs != configchange.NoComponent && (s.slowest == nil || needs < s.slowest.Assessment.Component) {
+		s.slowest = m.Machine
+	}
+}

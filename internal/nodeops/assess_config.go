@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"bytes"
+	"fmt"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// config returns the next config change that the node needs, or why it cannot have it.
+func (a *assessor) config() (Work, Blocker) {
+	rendered, err := a.render(a.running)
+	if err != nil {
+		// Other nodes must not get ahead of this one in a Kubernetes upgrade.
+		a.Component = configchange.APIServer
+
+		return Work{}, Blocked(controlplanev1.ConfigInvalidReason, "failed to render the config for Talos %s: %v", a.running, err)
+	}
+
+	a.Goals[KindConfig], a.Inputs = Digest(rendered.Hash), rendered.Inputs
+
+	sameInputs := a.Annotations[bootstrapv1.RunningFingerprintAnnotation] == a.Fingerprint
+	asApplied := a.Annotations[bootstrapv1.RunningHashAnnotation] == Hash(a.Node.Active)
+	nothingStaged := bytes.Equal(a.Node.Active, a.Node.Persistent)
+
+	// A new Ichor release may render the same inputs differently. That alone applies nothing.
+	if a.InSync = nothingStaged && (sameInputs && asApplied || bytes.Equal(a.Node.Active, rendered.Bytes)); a.InSync {
+		return Work{}, Blocker{}
+	}
+
+	desired, err := a.compare(rendered.Bytes)
+	if err != nil {
+		return Work{}, Blocked(controlplanev1.ConfigInvalidReason, "failed to compare the configs: %v", err)
+	}
+
+	a.InSync, a.Component = len(a.changes) == 0, a.changes.NextComponent()
+	a.Drifted = sameInputs && !a.InSync
+
+	switch impossible := a.changes.With(configchange.Impossible); {
+	case a.InSync:
+		return Work{}, Blocker{}
+	case len(impossible) > 0:
+		return Work{}, Blocked(controlplanev1.ConfigNotApplicableReason,
+			"%s cannot be changed on a running node, so no config change is applied; revert the change or replace the Machine", prose.Names(impossible.Paths()))
+	case a.ReportConfig:
+		return Work{}, Blocked(controlplanev1.PlanOnlyReason, "would %s, but configChanges is Report; set it to Apply", a.summary(a.changes))
+	}
+
+	work, err := a.stage(desired)
+	if err != nil {
+		return Work{}, Blocked(controlplanev1.ConfigNotApplicableReason, "cannot %s: %v", a.summary(a.changes), err)
+	}
+
+	return work, Blocker{}
+}
+
+// compare sets the changes. If only the persistent config differs, for example after a staged change was withdrawn, overwriting it
+// interrupts nothing.
+func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
+	desired, err := configchange.Parse(rendered)
+	if err != nil {
+		return desired, err
+	}
+
+	if a.changes = configchange.Diff(a.active, desired, a.running); len(a.changes) > 0 {
+		return desired, nil
+	}
+
+	persistent, err := configchange.Parse(a.Node.Persistent)
+	if err != nil {
+		return desired, err
+	}
+
+	for _, change := range configchange.Diff(persistent, desired, a.running) {
+		change.Effect, change.Component = configchange.Immediate, configchange.NoComponent
+		a.changes = append(a.changes, change)
+	}
+
+	return desired, nil
+}
+
+func (a *assessor) stage(desired configchange.Config) (Work, error) {
+	now, config, err := configchange.NextStage(a.active, desired, a.changes)
+	if err != nil {
+		return Work{}, err
+	}
+
+	a.Config = config
+	effect, hash := now.Effect(), Hash(config)
+	work := Work{
+		Kind: KindConfig, Goal: a.Goals[KindConfig], Key: Digest(hash, effect.String()), ConfigHash: hash,
+		Signature: Digest(append(now.Paths(), a.Revision)...), Summary: a.summary(now),
+		Reboot: effect >= configchange.Reboot, Try: effect == configchange.Try, Light: effect == configchange.Immediate,
+	}
+
+	if a.Input.Machine.ControlPlane {
+		work.Manifests = now.Manifests()
+	}
+
+	if component := now.NextComponent(); component != configchange.NoComponent {
+		work.Component, work.Images = component.String(), map[string]string{}
+		work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", component, a.Input.Machine.KubernetesVersion)
+
+		for each, image := range a.changes.Images(desired) {
+			work.Images[each.String()] = image
+		}
+	}
+
+	if effect == configchange.Reinstall {
+		work.Legacy, work.Target = true, a.Current
+		work.Installer, err = a.installer(config, &work.Target)
+	}
+
+	return work, err
+}
+
+func (a *assessor) summary(changes configchange.Changes) string {
+	summary := "apply config changes at "
+	if a.Drifted {
+		summary = "repair config drift at "
+	}
+
+	summary += prose.Names(changes.Paths())
+
+	if changes.Effect() >= configchange.Reboot {
+		summary += " with a reboot"
+	}
+
+	return summary
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// upgrade returns the Talos upgrade that the node needs, or why it cannot have it.
+func (a *assessor) upgrade() (Work, Blocker) {
+	settings, err := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels)
+	if err != nil {
+		return Work{}, Blocked(controlplanev1.ConfigInvalidReason, "%v", err)
+	}
+
+	a.Target = System{Version: cmp.Or(settings.Version, a.Node.Version), Schematic: cmp.Or(settings.SchematicID, a.Node.Schematic)}
+	goal := Digest(settings.Version, settings.SchematicID)
+
+	if a.InputErr == nil {
+		a.Goals[KindUpgrade] = goal
+	}
+
+	if !a.Outdated() {
+		return Work{}, Blocker{}
+	}
+
+	target, err := a.checkPath()
+	if err != nil {
+		return Work{}, Blocked(controlplanev1.UpgradeUnsupportedReason, "cannot upgrade Talos: %v", err)
+	}
+
+	rendered, err := a.render(target)
+	if err != nil {
+		return Work{}, Blocked(controlplanev1.ConfigInvalidReason, "cannot upgrade Talos until the config is valid for %s: %v", target, err)
+	}
+
+	installer, err := a.installer(rendered.Bytes, &a.Target)
+	if err != nil {
+		return Work{}, Blocked(controlplanev1.UpgradeUnsupportedReason, "cannot upgrade Talos: %v", err)
+	}
+
+	if !a.Outdated() {
+		return Work{}, Blocker{} // the Machine's own installer image overrides the schematic
+	}
+
+	return Work{
+		Kind: KindUpgrade, Goal: goal, Key: Digest(installer), Signature: goal, Reboot: true,
+		Summary:   fmt.Sprintf("upgrade Talos from %s to %s", a.Current, a.Target),
+		Installer: installer, Target: a.Target, Legacy: !a.running.Contract().AtLeast(13) || a.active.HasKernelArgs(),
+	}, Blocker{}
+}
+
+// checkPath verifies what installers before Talos 1.14 do not.
+func (a *assessor) checkPath() (version.Talos, error) {
+	target, err := version.ParseTalos(a.Target.Version)
+	if err != nil {
+		return target, err
+	}
+
+	if err := version.CheckTalosUpgrade(a.running, target); err != nil {
+		return target, err
+	}
+
+	if kubelet, err := version.ParseKubernetes(a.KubeletVersion); err == nil {
+		return target, version.CheckKubernetes(target, kubelet)
+	}
+
+	return target, nil
+}
+
+// installerReference extracts the schematic, if there is one, and the Talos version from an installer image.
+var installerReference = regexp.MustCompile(`(?:/([0-9a-f]{64}))?:(v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)[^/]*$`)
+
+// installer returns the image that installs a target. The node keeps its platform, Secure Boot state and, unless one is specified,
+// its schematic. An image that the user put into the config overrides all of these, and with them the target's schematic.
+func (a *assessor) installer(config []byte, target *System) (string, error) {
+	desired, err := configchange.Parse(config)
+	if err != nil {
+		return "", err
+	}
+
+	settings, err := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels)
+	if err != nil {
+		return "", err
+	}
+
+	derived, _ := settings.InstallerImage() // empty if the settings are incomplete
+
+	switch own := desired.InstallerImage(); {
+	case a.Node.Platform == "container":
+		return "", errors.New("a container has no installer; replace the Machine")
+	case own != "" && own != derived:
+		parts := installerReference.FindStringSubmatch(own)
+		if parts == nil || parts[2] != target.Version {
+			return "", fmt.Errorf("the config sets installer image %s, which is not tagged %s; update or remove that image", own, target.Version)
+		}
+
+		target.Schematic = parts[1]
+
+		return own, nil
+	case target.Schematic == "" && a.Node.HasExtensions:
+		return "", errors.New("the node has system extensions but no schematic, and would lose them; set spec.talos.schematicID in the TalosClusterConfig")
+	}
+
+	settings.Version, settings.SchematicID, settings.Installer.Platform = target.Version, target.Schematic, a.Node.Platform
+	if a.Node.SecureBoot {
+		settings.Installer.SecureBoot = bootstrapv1.Enabled
+	}
+
+	return settings.InstallerImage()
+}

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package nodeops decides on in-place operations: Talos upgrades, config changes, Kubernetes upgrades and requested reboots.
+//
+//   - Assess compares one node with its desired state and returns the next piece of work.
+//   - Admit decides which Machines of a cluster may start now, and why the others wait.
+//   - Next returns the next step of one running operation.
+//
+// It is pure. The control-plane provider's reconcilers and the CLI import it.
+package nodeops

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// MaxLightOperations is how many workers apply a change at once that interrupts nothing.
+const MaxLightOperations = 16
+
+// gates must all pass before an operation starts. The first that blocks is reported. An unavailable node skips those that its own
+// repair would otherwise wait for.
+var gates = []struct {
+	why   string
+	check func(*scheduler, queued) Blocker
+}{
+	{"Activation, mode, strategy and the lock label can limit Ichor to reporting.", func(_ *scheduler, m queued) Blocker { return m.Settings.Hold }},
+	{"A change that failed on one node reaches no other.", (*scheduler).notStopped},
+	{"Without the Kubernetes API, only a config change that may repair the control plane starts.", (*scheduler).connected},
+	{"An operation that was undone is not retried at once.", (*scheduler).notPostponed},
+	{"Operations start only in a maintenance window.", (*scheduler).inWindow},
+	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
+	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
+	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
+	{"One control-plane node at a time, and no disruption while the control plane is degraded.", (*scheduler).controlPlaneStable},
+	{"Workers that are unavailable for any reason count against maxUnavailableWorkers.", (*scheduler).withinBudget},
+	{"The user's gates are open.", func(s *scheduler, _ queued) Blocker { return s.Checks.Gates }},
+	{"etcd and all volumes survive if the node never returns.", (*scheduler).safe},
+	{"A requested etcd snapshot precedes an upgrade of the control plane.", (*scheduler).snapshotTaken},
+}
+
+func queuedBehind(format string, args ...any) Blocker {
+	return Blocked(controlplanev1.OperationQueuedReason, format, args...)
+}
+
+func (s *scheduler) notStopped(m queued) Blocker {
+	if stopped := s.stopped[m.Work().Kind]; stopped != nil {
+		return queuedBehind("the rollout is stopped at Machine %s", stopped.Name)
+	}
+
+	return Blocker{}
+}
+
+func (s *scheduler) connected(m queued) Blocker {
+	if s.Disconnected && (!m.ControlPlane || !m.Unavailable || m.Work().Reboot) {
+		return Blocked(controlplanev1.NodesUnavailableReason, "the workload cluster's API server is unreachable")
+	}
+
+	return Blocker{}
+}
+
+func (s *scheduler) notPostponed(m queued) Blocker {
+	if p := m.State.History.Postponed; p != nil && p.Key == m.Work().Key && s.Now.Before(p.Until) {
+		return Blocked(controlplanev1.OperationPostponedReason, "%s; retrying at %s", p.Message, p.Until.UTC().Format(time.RFC3339))
+	}
+
+	return Blocker{}
+}
+
+func (s *scheduler) inWindow(m queued) Blocker {
+	blocker, known := s.windows[m.Settings.Pool]
+	if !known {
+		blocker = CheckWindows(m.Settings.Windows, s.Now)
+		s.windows[m.Settings.Pool] = blocker
+	}
+
+	return blocker
+}
+
+func (s *scheduler) componentInOrder(m queued) Blocker {
+	switch {
+	case m.Work().Component == "":
+		return Blocker{}
+	case s.slowest != nil && s.slowest.Assessment.Component < m.Assessment.Component:
+		return queuedBehind("%s on Machine %s goes first", s.slowest.Assessment.Component, s.slowest.Name)
+	default:
+		return m.Skew
+	}
+}
+
+func (s *scheduler) inTurn(m queued) Blocker {
+	switch first := s.first[class{m.Work().Kind, m.Work().Reboot}]; {
+	case m.Unavailable:
+		return Blocker{}
+	case first.tier < m.tier:
+		return queuedBehind("Machine %s goes first", first.Name)
+	case m.tier == tierCanary && s.pools[m.Settings.Pool].holders > 0:
+		return queuedBehind("the pool's canary goes first")
+	default:
+		return Blocker{}
+	}
+}
+
+func (s *scheduler) provenOrAlone(m queued) Blocker {
+	if m.Work().Kind == KindConfig && !s.verified[m.Work().Signature] && s.configHolder != "" {
+		return queuedBehind("Machine %s goes first", s.configHolder)
+	}
+
+	return Blocker{}
+}
+
+func (s *scheduler) controlPlaneStable(m queued) Blocker {
+	switch {
+	case m.ControlPlane && s.controlPlaneHolder != "":
+		return queuedBehind("control-plane Machine %s holds the disruption lease", s.controlPlaneHolder)
+	case m.Unavailable || m.Work().Light:
+		return Blocker{}
+	case s.controlPlaneDown != "":
+		return Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is unavailable; repair or delete it", s.controlPlaneDown)
+	case m.ControlPlane && s.ControlPlaneChanging && (m.Work().Reboot || m.Work().Component != ""):
+		return queuedBehind("control-plane Machines are being added, removed or replaced")
+	default:
+		return Blocker{}
+	}
+}
+
+func (s *scheduler) withinBudget(m queued) Blocker {
+	if m.ControlPlane {
+		return Blocker{}
+	}
+
+	if m.Work().Light {
+		if s.light >= MaxLightOperations {
+			return queuedBehind("other workers go first")
+		}
+
+		return Blocker{}
+	}
+
+	if blocker := s.all.admits(m, s.Spec.MaxUnavailableWorkers); blocker.Blocks() || m.Settings.PoolMaxUnavailable == nil {
+		return blocker
+	}
+
+	return s.pools[m.Settings.Pool].admits(m, m.Settings.PoolMaxUnavailable)
+}
+
+func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) Blocker {
+	const named = 5
+
+	limit, _ := intstr.GetScaledValueFromIntOrPercent(maxUnavailable, u.workers, false) // unset gives 0
+	limit = max(limit, 1)
+
+	switch {
+	case u.holders >= limit:
+		return queuedBehind("other workers go first (maxUnavailableWorkers is %d)", limit)
+	case !m.Unavailable && u.holders+len(u.unavailable) >= limit:
+		return Blocked(controlplanev1.NodesUnavailableReason,
+			"maxUnavailableWorkers is %d, with %d already unavailable (%s); repair or delete those Machines, or raise the limit",
+			limit, len(u.unavailable), prose.Names(u.unavailable[:min(len(u.unavailable), named)]))
+	default:
+		return Blocker{}
+	}
+}
+
+func (s *scheduler) safe(m queued) Blocker {
+	if s.Checks.Safety == nil {
+		return Blocker{}
+	}
+
+	return s.Checks.Safety(m.Machine, s.disrupted)
+}
+
+func (s *scheduler) snapshotTaken(m queued) Blocker {
+	if m.NeedsSnapshot() {
+		return s.Checks.Snapshot
+	}
+
+	return Blocker{}
+}
+
+// NeedsSnapshot reports whether the Machine's work upgrades Talos or Kubernetes on the control plane.
+func (m *Machine) NeedsSnapshot() bool {
+	return m.ControlPlane && (m.Work().Kind == KindUpgrade || m.Work().Component != "")
+}

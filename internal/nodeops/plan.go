@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// Plan reports the node operations of a cluster. Its JSON form is the output of the plan command.
+type Plan struct {
+	Summary
+
+	// Nodes are in the order in which they will go.
+	Nodes []Row `json:"nodes"`
+}
+
+// Summary is the part of a Plan that the TalosControlPlane's status shows.
+type Summary struct {
+	Reason  string `json:"reason"`
+	Message string `json:"message"`
+
+	// TalosVersion is the oldest version that a node runs.
+	TalosVersion string `json:"talosVersion,omitempty"`
+
+	UpToDate int `json:"upToDate"`
+	Total    int `json:"total"`
+
+	// Unapplied names the control-plane Machines with a config change that is impossible in place.
+	Unapplied []string `json:"unapplied,omitempty"`
+}
+
+// Row reports one node.
+type Row struct {
+	Machine      string `json:"machine"`
+	Node         string `json:"node,omitempty"`
+	ControlPlane bool   `json:"controlPlane"`
+
+	Current System `json:"current"`
+	Target  System `json:"target"`
+
+	// Operation is the kind of the running or next operation, and Description its summary.
+	Operation   Kind   `json:"operation,omitempty"`
+	Description string `json:"description,omitempty"`
+	Step        Step   `json:"step,omitempty"`
+
+	Blocker
+}
+
+// NewPlan reports the admissions of a cluster.
+func NewPlan(admissions []Admission) Plan {
+	plan := Plan{Nodes: make([]Row, 0, len(admissions))}
+
+	var oldest version.Talos
+
+	for _, admission := range admissions {
+		if admission.Machine.Deleting {
+			continue
+		}
+
+		row := rowOf(admission)
+		row.Message = prose.Shorten(row.Message)
+		plan.Nodes = append(plan.Nodes, row)
+
+		if row.Reason == controlplanev1.PlanUpToDateReason {
+			plan.UpToDate++
+		}
+
+		if row.ControlPlane && row.Reason == controlplanev1.ConfigNotApplicableReason {
+			plan.Unapplied = append(plan.Unapplied, row.Machine)
+		}
+
+		if talos, err := version.ParseTalos(row.Current.Version); err == nil && (oldest.IsZero() || talos.Compare(oldest) < 0) {
+			oldest = talos
+		}
+	}
+
+	plan.Total, plan.TalosVersion = len(plan.Nodes), oldest.String()
+	plan.Reason, plan.Message = controlplanev1.PlanUpToDateReason, "All nodes are up to date"
+
+	if plan.Total == 0 {
+		plan.Reason, plan.Message = controlplanev1.NodesUnknownReason, "The Cluster has no Machines"
+	}
+
+	if plan.UpToDate < plan.Total {
+		row := slices.MinFunc(plan.Nodes, func(a, b Row) int { return cmp.Compare(urgency[a.Reason], urgency[b.Reason]) })
+		plan.Reason, plan.Message = row.Reason, row.Sentence()
+	}
+
+	return plan
+}
+
+// urgency selects the row that a summary reports. All other reasons have the urgency 0.
+var urgency = map[string]int{
+	controlplanev1.OperationFailedReason:      -3,
+	controlplanev1.OperationStuckReason:       -2,
+	controlplanev1.PlanOperationRunningReason: -1,
+	controlplanev1.OperationQueuedReason:      1,
+	controlplanev1.NodesUnknownReason:         2,
+	controlplanev1.PlanUpToDateReason:         3,
+}
+
+func rowOf(admission Admission) Row {
+	m := admission.Machine
+	record := &m.State.Record
+	row := Row{
+		Machine: m.Name, Node: m.NodeName, ControlPlane: m.ControlPlane, Current: m.Assessment.Current, Target: m.Assessment.Target,
+		Operation: m.Work().Kind, Description: m.Work().Summary, Step: record.Step,
+	}
+
+	if m.State.Running() && row.Current.Version == "" {
+		row.Current, row.Target = record.Before.System, cmp.Or(record.Work.Target, record.Before.System)
+	}
+
+	switch {
+	case record.Stuck:
+		row.Blocker = Blocker{controlplanev1.OperationStuckReason, record.Message}
+	case m.Leased || admission.Granted:
+		row.Blocker = Blocker{controlplanev1.PlanOperationRunningReason, record.Message}
+	case m.State.Failed():
+		row.Blocker = Blocked(controlplanev1.OperationFailedReason,
+			"%s. The rollout is stopped: change the target, or remove annotation %s from the Machine to retry",
+			m.State.Failure.Message, controlplanev1.OperationFailedAnnotation)
+	default:
+		row.Blocker = cmp.Or(admission.Blocker, m.Assessment.Problem, Blocker{Reason: controlplanev1.PlanUpToDateReason})
+	}
+
+	return row
+}
+
+// Sentence describes the row for a condition or an event.
+func (r Row) Sentence() string {
+	sentence := "Machine " + r.Machine
+
+	switch {
+	case r.Step != "":
+		sentence = fmt.Sprintf("Machine %s: %s, step %s", r.Machine, r.Description, r.Step)
+	case r.Reason == controlplanev1.PlanOperationRunningReason:
+		sentence = fmt.Sprintf("Machine %s: %s", r.Machine, cmp.Or(r.Description, "finishing its operation"))
+	case r.Description != "" && r.Reason != controlplanev1.OperationFailedReason:
+		sentence = fmt.Sprintf("Waiting to %s on Machine %s", r.Description, r.Machine)
+	}
+
+	if r.Message != "" {
+		sentence += ": " + r.Message
+	}
+
+	return sentence
+}

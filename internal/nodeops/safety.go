@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"cmp"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+// Disruption is a piece of work on a Machine, with the state of everything that it could endanger. The scheduler checks it before it
+// grants the lease, and the executor again before the cordon, the install and the reboot.
+type Disruption struct {
+	Machine      string
+	ControlPlane bool
+	Work         *Work
+
+	// SoleHost is true if no other node can run the manager.
+	SoleHost bool
+
+	Etcd etcd.Cluster
+
+	// Storage is nil under storageSafety: Off.
+	Storage *storage.State
+	Request storage.Request
+}
+
+// Check returns what the disruption would endanger.
+func (d Disruption) Check() Blocker {
+	return cmp.Or(d.CheckEtcd(), d.checkManager(), d.checkStorage())
+}
+
+// CheckEtcd is the part of Check that protects quorum.
+func (d Disruption) CheckEtcd() Blocker {
+	if !d.ControlPlane || !d.Work.Reboot && !d.Work.Try {
+		return Blocker{}
+	}
+
+	switch verdict := d.Etcd.MayReboot(d.Machine); {
+	case verdict.OK:
+		return Blocker{}
+	case verdict.Reason != etcd.LastMember:
+		return Blocked(controlplanev1.EtcdUnsafeReason, "%s", verdict.Message)
+	default:
+		return d.downtime("it runs the only etcd member")
+	}
+}
+
+func (d Disruption) checkManager() Blocker {
+	if d.SoleHost {
+		return d.downtime("no other node can run Ichor's manager")
+	}
+
+	return Blocker{}
+}
+
+func (d Disruption) downtime(why string) Blocker {
+	if d.Request.AllowDowntime || !d.Work.Reboot {
+		return Blocker{}
+	}
+
+	return Blocked(controlplanev1.DowntimeNotAllowedReason, "%s; add nodes, or set spec.nodeOperations.allowDowntime to accept the outage", why)
+}
+
+func (d Disruption) checkStorage() Blocker {
+	if d.Storage == nil || !d.Work.Reboot || d.Request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
+		return Blocker{}
+	}
+
+	if limit := d.Request.Policy.MaxConcurrentDisruptions; !d.Request.Drained && d.Storage.HoldsData(d.Request.Node) && d.otherStorageNodes() >= limit {
+		return queuedBehind("other storage nodes go first (maxConcurrentDisruptions is %d)", limit)
+	}
+
+	verdict := d.Storage.Reboot(d.Request)
+
+	if d.Evicts() {
+		evacuation := d.Storage.Evacuation(d.Request)
+
+		switch {
+		case !d.Request.Drained && evacuation.Eviction == storage.EvictionFeasible:
+			return Blocker{}
+		case !evacuation.OK():
+			verdict = evacuation
+		}
+	}
+
+	if verdict.OK() {
+		return Blocker{}
+	}
+
+	return Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
+}
+
+// Evicts reports whether replicas are moved off the node before the reboot. Longhorn cannot do that for an unready node.
+func (d Disruption) Evicts() bool {
+	return d.Storage != nil && d.Storage.Installed() && d.Storage.Reachable(d.Request.Node) &&
+		d.Request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyEvict
+}
+
+func (d Disruption) otherStorageNodes() int {
+	count := 0
+
+	for _, node := range d.Request.Disrupted {
+		if node != d.Request.Node && d.Storage.HoldsData(node) {
+			count++
+		}
+	}
+
+	return count
+}

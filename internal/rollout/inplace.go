@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rollout
+
+import (
+	"slices"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+// StrategyOf returns the type of a control plane's rollout strategy, with the default applied.
+func StrategyOf(spec *controlplanev1.TalosControlPlaneSpec) controlplanev1.RolloutStrategyType {
+	switch strategy := spec.Rollout.Strategy; {
+	case strategy.Type != "":
+		return strategy.Type
+	case strategy.InPlace != controlplanev1.InPlaceUpdate{}:
+		return controlplanev1.InPlaceRollout
+	default:
+		return controlplanev1.RollingUpdateRollout
+	}
+}
+
+// UpdatesInPlace reports whether a control-plane Machine differs from the spec, and node operations are to remove the difference.
+func UpdatesInPlace(spec *controlplanev1.TalosControlPlaneSpec, machine *clusterv1.Machine, config *bootstrapv1.TalosConfig, now time.Time) bool {
+	differences := Differences(spec, Stored{Machine: machine, Config: config}, now)
+
+	return StrategyOf(spec) == controlplanev1.InPlaceRollout && len(differences) > 0 && allInPlace(differences)
+}
+
+// ConfigChangesInPlace reports whether a running node can go from one TalosConfig spec to another.
+func ConfigChangesInPlace(current, desired *bootstrapv1.TalosConfigSpec) bool {
+	return current.ConfigContract == desired.ConfigContract &&
+		allInPlace(configDifferences(desired, Stored{Config: &bootstrapv1.TalosConfig{Spec: *current}}))
+}
+
+func allInPlace(differences []Difference) bool {
+	return !slices.ContainsFunc(differences, func(d Difference) bool { return !d.InPlace })
+}

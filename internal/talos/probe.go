@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	cosiapi "github.com/cosi-project/runtime/api/v1alpha1"
+	"github.com/cosi-project/runtime/pkg/safe"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	configapi "github.com/siderolabs/talos/pkg/machinery/api/resource/config"
+	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
+	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// Probe reads what node operations need to know about a node. It uses a new connection, so it also proves that the node accepts one.
+func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error) {
+	var node nodeops.Node
+
+	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		node.Version, node.Platform, node.GoingDown, node.NotReady = s.facts.version, s.facts.platform, s.facts.goingDown(), s.facts.notReady()
+
+		var reads errgroup.Group
+
+		reads.Go(func() (err error) { node.BootID, err = s.bootID(ctx); return err })
+		reads.Go(func() (err error) { node.Active, node.Persistent, err = s.configs(ctx); return err })
+		reads.Go(func() error { return s.readExtensions(ctx, &node) })
+		reads.Go(func() error {
+			return read(ctx, s, runtimeres.NewSecurityStateSpec(runtimeres.NamespaceName), func(r *runtimeres.SecurityState) {
+				node.SecureBoot = r.TypedSpec().SecureBoot
+			})
+		})
+
+		return reads.Wait()
+	})
+	if err != nil {
+		return nodeops.Node{}, err
+	}
+
+	return node, nil
+}
+
+func (f facts) goingDown() bool {
+	return f.stage != runtimeres.MachineStageRunning.String() && f.stage != runtimeres.MachineStageBooting.String()
+}
+
+// notReady leaves out Talos' reasons, which may change with every probe.
+func (f facts) notReady() string {
+	var unmet []string
+	for _, condition := range f.unmet {
+		unmet = append(unmet, condition.Name)
+	}
+
+	slices.Sort(unmet)
+
+	switch {
+	case len(unmet) > 0:
+		return "Talos reports unmet conditions: " + strings.Join(unmet, ", ")
+	case !f.ready || f.stage != runtimeres.MachineStageRunning.String():
+		return "Talos is in stage " + f.stage
+	default:
+		return ""
+	}
+}
+
+// bootID reads the kernel's file on Talos before 1.14, which has no resource for it.
+func (s *session) bootID(ctx context.Context) (string, error) {
+	if s.facts.bootID != "" {
+		return s.facts.bootID, nil
+	}
+
+	var content []byte
+
+	err := s.ask(ctx, func(ctx context.Context) error {
+		stream, err := s.conn.machine.Read(ctx, &machineapi.ReadRequest{Path: "/proc/sys/kernel/random/boot_id"})
+		if err != nil {
+			return err
+		}
+
+		for {
+			chunk, err := stream.Recv()
+			if errors.Is(err, io.EOF) && len(content) > 0 {
+				return nil
+			} else if err != nil {
+				return err
+			}
+
+			content = append(content, chunk.GetBytes()...)
+		}
+	})
+
+	return strings.TrimSpace(string(content)), err
+}
+
+// configs returns the node's configs without decoding them. A node that booted from its disk has no separate persistent config.
+func (s *session) configs(ctx context.Context) (active, persistent []byte, err error) {
+	get := func(id string) ([]byte, error) {
+		spec := &configapi.MachineConfigSpec{}
+
+		err := s.ask(ctx, func(ctx context.Context) error {
+			response, err := cosiapi.NewStateClient(s.conn.grpc).Get(ctx,
+				&cosiapi.GetRequest{Namespace: configres.NamespaceName, Type: configres.MachineConfigType, Id: id})
+			if err != nil {
+				return err
+			}
+
+			return proto.Unmarshal(response.GetResource().GetSpec().GetProtoSpec(), spec)
+		})
+
+		return spec.GetYamlMarshalled(), err
+	}
+
+	if active, err = get(configres.ActiveID); err != nil {
+		return nil, nil, err
+	}
+
+	if persistent, err = get(configres.PersistentID); errors.Is(err, ErrNotFound) {
+		return active, active, nil
+	}
+
+	return active, persistent, err
+}
+
+// readExtensions reads the schematic, which the Image Factory adds as the version of a virtual extension.
+func (s *session) readExtensions(ctx context.Context, node *nodeops.Node) error {
+	return s.ask(ctx, func(ctx context.Context) error {
+		extensions, err := safe.StateListAll[*runtimeres.ExtensionStatus](ctx, s.conn.state)
+		if err != nil {
+			return err
+		}
+
+		for extension := range extensions.All() {
+			if metadata := extension.TypedSpec().Metadata; metadata.Name == "schematic" {
+				node.Schematic = metadata.Version
+			} else {
+				node.HasExtensions = true
+			}
+		}
+
+		return nil
+	})
+}

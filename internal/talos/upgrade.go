@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"google.golang.org/grpc/codes"
+)
+
+// imageTimeout bounds a pull or an install. Talos itself retries a pull for 20 minutes.
+const imageTimeout = 25 * time.Minute
+
+// Once guards a call that must not be repeated.
+type Once struct {
+	// BootID is the boot for which the call was decided. It is not made in another one.
+	BootID string
+
+	// Claim stores the write-ahead record. It runs when the connection is ready, immediately before the call, and its error prevents
+	// the call.
+	Claim func(context.Context) error
+}
+
+func (o Once) claim(ctx context.Context, s *session) error {
+	id, err := s.bootID(ctx)
+
+	switch {
+	case err != nil:
+		return err
+	case id != o.BootID || s.facts.goingDown():
+		return &nodeError{ErrNotReady, "the node is rebooting or has rebooted"}
+	}
+
+	if err := o.Claim(ctx); err != nil {
+		return &nodeError{ErrStopped, "failed to record the call, so it was not made: " + err.Error()}
+	}
+
+	return nil
+}
+
+// Rejected reports whether the node responded that a call failed. After any other error, its outcome is unknown.
+func Rejected(err error) bool {
+	return errors.Is(err, ErrPrecondition) || errors.Is(err, ErrFailed) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrUnsupported)
+}
+
+// imageStore is the containerd instance for Talos' own images (installer, kubelet) or for those of pods.
+func imageStore(system bool) *common.ContainerdInstance {
+	if system {
+		return &common.ContainerdInstance{Driver: common.ContainerDriver_CRI, Namespace: common.ContainerdNamespace_NS_SYSTEM}
+	}
+
+	return &common.ContainerdInstance{Driver: common.ContainerDriver_CRI, Namespace: common.ContainerdNamespace_NS_CRI}
+}
+
+// Pull pulls an image with the node's registry settings. System selects the store of the installer and the kubelet.
+func (n *Nodes) Pull(ctx context.Context, machine, image string, system bool) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		_, err := s.pull(ctx, image, imageStore(system))
+		if !errors.Is(err, ErrUnsupported) {
+			return err
+		}
+
+		return s.call(ctx, imageTimeout, func(ctx context.Context) error {
+			//nolint:staticcheck // It is the only pull of Talos 1.12.
+			_, err := s.conn.machine.ImagePull(ctx, &machineapi.ImagePullRequest{Namespace: imageStore(system).GetNamespace(), Reference: image})
+
+			return err
+		})
+	})
+}
+
+// pull returns the name under which the node stores the image.
+func (s *session) pull(ctx context.Context, image string, store *common.ContainerdInstance) (name string, err error) {
+	err = s.call(ctx, imageTimeout, func(ctx context.Context) error {
+		stream, err := machineapi.NewImageServiceClient(s.conn.grpc).Pull(ctx, &machineapi.ImageServicePullRequest{Containerd: store, ImageRef: image})
+
+		for err == nil && name == "" {
+			var response *machineapi.ImageServicePullResponse
+
+			response, err = stream.Recv()
+			name = response.GetName()
+		}
+
+		return err
+	})
+
+	return name, err
+}
+
+// Install installs an image for the next boot, on Talos 1.13 or later. It pulls the image again, because Talos deletes unused images
+// after an hour. The installer's output may quote the config and is dropped.
+func (n *Nodes) Install(ctx context.Context, machine, image string, once Once) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		name, err := s.pull(ctx, image, imageStore(true))
+		if err != nil {
+			return err
+		}
+
+		if err := once.claim(ctx, s); err != nil {
+			return err
+		}
+
+		return s.call(ctx, imageTimeout, func(ctx context.Context) error { return s.install(ctx, name) })
+	})
+}
+
+func (s *session) install(ctx context.Context, name string) error {
+	stream, err := machineapi.NewLifecycleServiceClient(s.conn.grpc).Upgrade(ctx, &machineapi.LifecycleServiceUpgradeRequest{
+		Containerd: imageStore(true), Source: &machineapi.InstallArtifactsSource{ImageName: name},
+	})
+	if err != nil {
+		return err
+	}
+
+	for started := false; ; started = true {
+		response, err := stream.Recv()
+		exit, ended := response.GetProgress().GetResponse().(*machineapi.LifecycleServiceInstallProgress_ExitCode)
+
+		switch {
+		case err != nil && started:
+			return &nodeError{ErrUnreachable, "the installer's stream was lost"}
+		case err != nil:
+			return err
+		case ended && exit.ExitCode != 0:
+			return &nodeError{ErrFailed, fmt.Sprintf("the installer exited with code %d; see talosctl logs machined", exit.ExitCode)}
+		case ended:
+			return nil
+		}
+	}
+}
+
+// Installing reports whether an installer is running. Talos checks that before it rejects an Upgrade without an image.
+func (n *Nodes) Installing(ctx context.Context, machine string) (installing bool, err error) {
+	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		return s.ask(ctx, func(ctx context.Context) error {
+			err := s.install(ctx, "")
+			if installing = codeOf(err) == codes.FailedPrecondition; installing || codeOf(err) == codes.InvalidArgument {
+				return nil
+			}
+
+			return err
+		})
+	})
+
+	return installing, err
+}
+
+// RebootOptions describe a reboot.
+type RebootOptions struct {
+	PowerCycle bool
+
+	// Config, if set, takes effect with the reboot.
+	Config []byte
+
+	// Installer, if set, is installed through Talos' legacy Upgrade call.
+	Installer string
+}
+
+// Reboot reboots a node. It does not drain it.
+func (n *Nodes) Reboot(ctx context.Context, machine string, options RebootOptions, once Once) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := once.claim(ctx, s); err != nil {
+			return err
+		}
+
+		if options.Config != nil {
+			request := &machineapi.ApplyConfigurationRequest{Data: options.Config, Mode: machineapi.ApplyConfigurationRequest_STAGED}
+			if options.Installer != "" {
+				request.Mode = machineapi.ApplyConfigurationRequest_NO_REBOOT // the installer reads the active config
+			}
+
+			if err := s.apply(ctx, request); err != nil {
+				return err
+			}
+		}
+
+		if options.Installer != "" {
+			return s.legacyUpgrade(ctx, options)
+		}
+
+		request := &machineapi.RebootRequest{}
+		if options.PowerCycle {
+			request.Mode = machineapi.RebootRequest_POWERCYCLE
+		}
+
+		return s.call(ctx, operationBound, func(ctx context.Context) error {
+			_, err := s.conn.machine.Reboot(ctx, request)
+
+			return err
+		})
+	})
+}
+
+// legacyUpgrade sets neither force nor preserve, because both skip Talos' own etcd check.
+func (s *session) legacyUpgrade(ctx context.Context, options RebootOptions) error {
+	request := &machineapi.UpgradeRequest{Image: options.Installer}
+	if options.PowerCycle {
+		request.RebootMode = machineapi.UpgradeRequest_POWERCYCLE
+	}
+
+	return s.call(ctx, imageTimeout, func(ctx context.Context) error {
+		_, err := s.conn.machine.Upgrade(ctx, request) //nolint:staticcheck // Talos 1.12 has no other, and no other passes kernel arguments.
+
+		return err
+	})
+}
+
+// Rollback reboots a node into its other image.
+func (n *Nodes) Rollback(ctx context.Context, machine string, once Once) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := once.claim(ctx, s); err != nil {
+			return err
+		}
+
+		return s.call(ctx, operationBound, func(ctx context.Context) error {
+			_, err := s.conn.machine.Rollback(ctx, &machineapi.RollbackRequest{})
+
+			return err
+		})
+	})
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package version
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/blang/semver/v4"
+)
+
+// maxKubeletSkew is how many minor versions a kubelet may be older than the API server. Source: Kubernetes version skew policy.
+const maxKubeletSkew = 3
+
+// CheckTalosUpgrade returns an error with the path to take if a node cannot go directly from one release to another. Talos tests
+// upgrades only between adjacent minor versions.
+func CheckTalosUpgrade(from, to Talos) error {
+	if to.Compare(from) < 0 {
+		return fmt.Errorf("%s to %s is a downgrade; set the version to %s or later, run talosctl rollback, or replace the Machine", from, to, from)
+	}
+
+	var skipped []string
+	for minor := from.version.Minor + 1; minor < to.version.Minor; minor++ {
+		skipped = append(skipped, fmt.Sprintf("v%d.%d", talosMajor, minor))
+	}
+
+	if len(skipped) > 0 {
+		return fmt.Errorf("%s to %s skips a minor version; first upgrade to the latest patch release of %s", from, to, strings.Join(skipped, ", then "))
+	}
+
+	return nil
+}
+
+// CheckSkew returns an error if a kubelet is not supported with an API server.
+func CheckSkew(apiServer, kubelet Kubernetes) error {
+	switch {
+	case kubelet.Minor() > apiServer.Minor():
+		return fmt.Errorf("kubelet %s must not be newer than API server %s; upgrade the control plane first", kubelet, apiServer)
+	case kubelet.Minor()+maxKubeletSkew < apiServer.Minor():
+		return fmt.Errorf("kubelet %s is too old for API server %s; upgrade the workers first", kubelet, apiServer)
+	default:
+		return nil
+	}
+}
+
+// EtcdReads reports whether the etcd of a Talos release can read data of a storage version such as "3.7.0". An unknown version is
+// assumed to be readable.
+func EtcdReads(talos Talos, storageVersion string) bool {
+	own, ownErr := semver.ParseTolerant(EtcdOf(talos))
+	stored, storedErr := semver.ParseTolerant(storageVersion)
+
+	return ownErr != nil || storedErr != nil || stored.Minor <= own.Minor
+}
