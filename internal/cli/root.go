@@ -121,6 +121,7 @@ Secrets are never shown unless --show-secrets is given.`,
 		newConvertCommand(streams),
 		newStorageCommand(streams),
 		newUninstallHooksCommand(streams),
+		newPlanCommand(streams),
 		newVersionCommand(version, streams),
 	)
 

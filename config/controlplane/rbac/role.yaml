@@ -47,16 +47,11 @@ rules:
   - bootstrap.ichor.maesh.dev
   resources:
   - talosclusterconfigs
+  - talosconfigpatches
   - talosstorages
   verbs:
   - list
   - watch
-- apiGroups:
-  - bootstrap.ichor.maesh.dev
-  resources:
-  - talosconfigpatches
-  verbs:
-  - list
 - apiGroups:
   - bootstrap.ichor.maesh.dev
   resources:

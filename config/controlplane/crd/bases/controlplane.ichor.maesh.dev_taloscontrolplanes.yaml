@@ -58,6 +58,14 @@ spec:
       jsonPath: .status.plan.reason
       name: Plan
       type: string
+    - description: Oldest Talos version of any node
+      jsonPath: .status.nodes.talosVersion
+      name: Talos
+      type: string
+    - description: Up-to-date nodes out of all nodes
+      jsonPath: .status.nodes.progress
+      name: Progress
+      type: string
     - description: Whether the API server has answered
       jsonPath: .status.initialization.controlPlaneInitialized
       name: Initialized
@@ -313,6 +321,11 @@ spec:
                   included, may be disturbed.
                 minProperties: 1
                 properties:
+                  allowDowntime:
+                    description: |-
+                      allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
+                      with its sole replicas. It never covers two-member etcd or a deletion. Unset: false.
+                    type: boolean
                   configChanges:
                     description: configChanges Apply, the default, brings a node's
                       config to what is rendered for it. Report says what differs.
@@ -472,6 +485,13 @@ spec:
                       description: Gate is a condition that an object of the workload
                         cluster must meet before an operation begins.
                       properties:
+                        deletions:
+                          description: 'deletions set to Hold also holds the drain
+                            of deleted Machines while the gate is closed. Unset: Ignore.'
+                          enum:
+                          - Ignore
+                          - Hold
+                          type: string
                         expression:
                           description: 'expression is CEL over the object, as the
                             variable "object": `object.status.phase == "Healthy"`.
@@ -510,16 +530,66 @@ spec:
                               minLength: 1
                               type: string
                             namespace:
-                              description: namespace of the object. Unset for kinds
-                                without one.
+                              description: namespace of the object. Unset for cluster-scoped
+                                kinds, or to apply selector to all namespaces.
                               maxLength: 63
                               minLength: 1
                               type: string
+                            selector:
+                              description: selector selects objects by label. At least
+                                one must match, and the expression must be true for
+                                all of them.
+                              properties:
+                                matchExpressions:
+                                  description: matchExpressions is a list of label
+                                    selector requirements. The requirements are ANDed.
+                                  items:
+                                    description: |-
+                                      A label selector requirement is a selector that contains values, a key, and an operator that
+                                      relates the key and values.
+                                    properties:
+                                      key:
+                                        description: key is the label key that the
+                                          selector applies to.
+                                        type: string
+                                      operator:
+                                        description: |-
+                                          operator represents a key's relationship to a set of values.
+                                          Valid operators are In, NotIn, Exists and DoesNotExist.
+                                        type: string
+                                      values:
+                                        description: |-
+                                          values is an array of string values. If the operator is In or NotIn,
+                                          the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                                          the values array must be empty. This array is replaced during a strategic
+                                          merge patch.
+                                        items:
+                                          type: string
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  description: |-
+                                    matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                                    map is equivalent to an element of matchExpressions, whose key field is "key", the
+                                    operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                  type: object
+                              type: object
+                              x-kubernetes-map-type: atomic
                           required:
                           - apiVersion
                           - kind
-                          - name
                           type: object
+                          x-kubernetes-validations:
+                          - message: set exactly one of name and selector
+                            rule: has(self.name) != has(self.selector)
                       required:
                       - expression
                       - message
@@ -737,6 +807,13 @@ spec:
                           format: int32
                           minimum: 60
                           type: integer
+                        rebootMode:
+                          description: rebootMode overrides nodeOperations.rebootMode
+                            for the pool.
+                          enum:
+                          - Default
+                          - PowerCycle
+                          type: string
                         strategy:
                           description: |-
                             strategy InPlace, the default, changes the nodes that exist. Replace leaves them alone until the user rolls their
@@ -808,6 +885,13 @@ spec:
                     format: int32
                     minimum: 60
                     type: integer
+                  rebootMode:
+                    description: 'rebootMode is Default, which uses kexec where possible,
+                      or PowerCycle, which boots through the firmware. Unset: Default.'
+                    enum:
+                    - Default
+                    - PowerCycle
+                    type: string
                   storageSafety:
                     description: storageSafety Auto, the default, disturbs no node
                       whose volumes that would endanger. Off asks no storage system.
@@ -1192,6 +1276,24 @@ spec:
                 - machine
                 - retryCount
                 - time
+                type: object
+              nodes:
+                description: nodes summarizes the Talos version and the progress of
+                  node operations.
+                minProperties: 1
+                properties:
+                  progress:
+                    description: progress is the number of up-to-date nodes and the
+                      number of all nodes, for example "3/8".
+                    maxLength: 32
+                    minLength: 3
+                    type: string
+                  talosVersion:
+                    description: talosVersion is the oldest Talos version that a node
+                      runs.
+                    maxLength: 64
+                    minLength: 1
+                    type: string
                 type: object
               observedGeneration:
                 description: observedGeneration is the generation that the status

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// clusterPlan is the output of the plan command.
+type clusterPlan struct {
+	Cluster   string `json:"cluster"`
+	Namespace string `json:"namespace"`
+	Paused    bool   `json:"paused"`
+
+	nodeops.Plan
+
+	// ControlPlane is the TalosControlPlane's status.plan, which also covers scaling, rollouts and remediation.
+	ControlPlane nodeops.Blocker `json:"controlPlane"`
+}
+
+func newPlanCommand(streams genericiooptions.IOStreams) *cobra.Command {
+	var (
+		name   string
+		watch  bool
+		output outputFlag
+	)
+
+	command := &cobra.Command{
+		Use:   "plan",
+		Short: "Show pending node operations and what blocks them",
+		Long: `Show each node of a Cluster with its current and target Talos version, its running step and its blocker, in the order in
+which the nodes will go. The plan is read from the management cluster.`,
+		Args: cobra.NoArgs,
+	}
+
+	command.Flags().StringVar(&name, "cluster", "", "name of the Cluster; optional if the namespace has only one")
+	command.Flags().BoolVarP(&watch, "watch", "w", false, "print the plan again whenever it changes")
+	output.addTo(command)
+	flags := addConnectionFlags(command)
+
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		if err := output.validate(); err != nil {
+			return err
+		}
+
+		c, namespace, err := flags.connect()
+		if err != nil {
+			return err
+		}
+
+		var last *clusterPlan
+
+		return wait.PollUntilContextCancel(command.Context(), time.Second, true, func(ctx context.Context) (bool, error) {
+			switch plan, err := readPlan(ctx, c, namespace, name); {
+			case err != nil && last != nil: // a self-hosted cluster's API server goes down during the upgrade
+				_, err = fmt.Fprintf(streams.ErrOut, "Failed to read the plan; retrying: %v\n", err)
+
+				return false, err
+			case err != nil || reflect.DeepEqual(plan, last):
+				return false, err
+			default:
+				last = plan
+
+				return !watch, output.write(streams.Out, plan, plan.writeTable)
+			}
+		})
+	}
+
+	return command
+}
+
+// findControlPlane returns the named Cluster, or else the only one of the namespace, with its TalosControlPlane.
+func findControlPlane(ctx context.Context, c client.Reader, namespace, name string) (*clusterv1.Cluster, *controlplanev1.TalosControlPlane, error) {
+	list := &clusterv1.ClusterList{}
+	if err := c.List(ctx, list, client.InNamespace(namespace)); err != nil {
+		return nil, nil, fmt.Errorf("list Clusters: %w", err)
+	}
+
+	clusters := slices.DeleteFunc(list.Items, func(cluster clusterv1.Cluster) bool {
+		return cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group || name != "" && cluster.Name != name
+	})
+
+	switch {
+	case len(clusters) == 0:
+		return nil, nil, usagef("namespace %s has no matching Cluster with a TalosControlPlane; check --namespace and --cluster", namespace)
+	case len(clusters) > 1:
+		return nil, nil, usagef("namespace %s has %d Clusters; select one with --cluster", namespace, len(clusters))
+	}
+
+	tcp := &controlplanev1.TalosControlPlane{}
+	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: clusters[0].Spec.ControlPlaneRef.Name}, tcp); err != nil {
+		return nil, nil, fmt.Errorf("read the TalosControlPlane of Cluster %s: %w", clusters[0].Name, err)
+	}
+
+	return &clusters[0], tcp, nil
+}
+
+func readPlan(ctx context.Context, c client.Reader, namespace, name string) (*clusterPlan, error) {
+	cluster, tcp, err := findControlPlane(ctx, c, namespace, name)
+	if err != nil {
+		return nil, err
+	}
+
+	plan, err := disruption.ReadPlan(ctx, c, cluster)
+
+	return &clusterPlan{
+		Cluster: cluster.Name, Namespace: namespace, Paused: annotations.IsPaused(cluster, tcp), Plan: plan,
+		ControlPlane: nodeops.Blocker{Reason: tcp.Status.Plan.Reason, Message: tcp.Status.Plan.Message},
+	}, err
+}
+
+func (p *clusterPlan) writeTable(out io.Writer) error {
+	text := fmt.Sprintf("Cluster %s/%s: %d of %d nodes are up to date\n%s\n", p.Namespace, p.Cluster, p.UpToDate, p.Total,
+		prose.InLine(cmp.Or(p.Message, "The nodes have not been assessed yet")))
+
+	switch own := p.ControlPlane; {
+	case p.Paused:
+		text += "The Cluster is paused. This is the last plan before the pause; unpause it to continue\n"
+	case own.Blocks() && own.Reason != p.Reason && own.Reason != controlplanev1.PlanUpToDateReason:
+		text += "Control plane: " + prose.InLine(own.Message) + "\n"
+	}
+
+	lines := []string{text, "MACHINE\tNODE\tCURRENT\tTARGET\tOPERATION\tSTEP\tBLOCKER"}
+
+	for _, row := range p.Nodes {
+		cells := []string{row.Machine, row.Node, row.Current.String(), row.Target.String(), string(row.Operation), string(row.Step), row.Message}
+		for i := range cells {
+			cells[i] = prose.InLine(cmp.Or(cells[i], "-"))
+		}
+
+		lines = append(lines, strings.Join(cells, "\t"))
+	}
+
+	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+	if _, err := fmt.Fprintln(table, strings.Join(lines, "\n")+"\n"); err != nil {
+		return err
+	}
+
+	return table.Flush()
+}

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations_test
+
+import (
+	"bytes"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/onsi/gomega/types"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+)
+
+// configured waits until the running config of each node matches, and the cluster is up to date.
+func (c *cluster) configured(matcher types.GomegaMatcher, names ...string) {
+	c.t.Helper()
+
+	for _, name := range names {
+		c.eventually(func(g Gomega) { g.Expect(matcher.Match(string(c.Node(name).Config()))).To(BeTrue(), name) })
+	}
+
+	c.upToDate()
+}
+
+// tamper replaces text in a node's config, as an administrator with talosctl would.
+func (c *cluster) tamper(machine, from, to string, mode machineapi.ApplyConfigurationRequest_Mode) {
+	talosctl, err := stage.Talos(c.Ctx, c.Client, c.Key(scenario.Cluster), c.Node(machine).Address())
+	c.Expect(err).NotTo(HaveOccurred())
+
+	config := bytes.Replace(c.Node(machine).Config(), []byte(from), []byte(to), 1)
+	c.Expect(talosctl.ApplyConfiguration(c.Ctx, &machineapi.ApplyConfigurationRequest{Data: config, Mode: mode})).Error().NotTo(HaveOccurred())
+	c.Expect(talosctl.Close()).To(Succeed())
+}
+
+func (c *cluster) applied(patch string, count int) {
+	c.t.Helper()
+	c.eventually(func(g Gomega) {
+		object := &bootstrapv1.TalosConfigPatch{}
+		g.Expect(c.Client.Get(c.Ctx, c.Key(patch), object)).To(Succeed())
+		g.Expect(object.Status.Machines.Applied).To(HaveValue(BeEquivalentTo(count)))
+	})
+}
+
+func TestConfigChanges(t *testing.T) {
+	c := parallel(t, shape{controlPlanes: 3, workers: 2, talos: talos114})
+
+	c.Step("apply a sysctl", func() {
+		c.Create(builder.Patch(scenario.Cluster, "sysctl", builder.Sysctl("vm.max_map_count", "262145")))
+		c.configured(ContainSubstring("262145"), c.all()...)
+		c.applied("sysctl", 5)
+		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "NO_REBOOT")))
+	})
+	c.Step("report and repair drift", func() {
+		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ReportConfigChanges })
+		c.tamper("w1", "262145", "1", machineapi.ApplyConfigurationRequest_NO_REBOOT)
+		c.tamper("w2", "262145", "1", machineapi.ApplyConfigurationRequest_STAGED)
+		c.reports(controlplanev1.PlanOnlyReason, "config drift at SysctlConfig:/params/vm.max_map_count")
+		c.applied("sysctl", 3)
+		c.Expect(c.changes()).To(HaveLen(2))
+
+		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ApplyConfigChanges })
+		c.configured(ContainSubstring("262145"), "w1")
+		c.applied("sysctl", 5)
+		c.Expect(c.changes()).To(ConsistOf(each(c.workers, "NO_REBOOT")))
+	})
+	c.Step("revert the sysctl", func() {
+		c.Delete(&bootstrapv1.TalosConfigPatch{}, "sysctl")
+		c.configured(Not(ContainSubstring("262145")), c.all()...)
+		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "NO_REBOOT")))
+	})
+	c.Step("apply a change that needs a reboot", func() {
+		c.Create(c.patch("env", `{kind: EnvironmentConfig, environmentConfig: {variables: {SITE: north}}}`))
+		c.configured(ContainSubstring("SITE: north"), c.all()...)
+		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "STAGED", "Reboot")))
+	})
+	c.Step("change the install disk", func() {
+		config := &bootstrapv1.TalosConfig{}
+		c.Patch(config, c.machine("w1").Spec.Bootstrap.ConfigRef.Name, func() {
+			config.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/sdb", Image: "registry.example.com/installer:" + talos114}
+		})
+		c.reports(controlplanev1.ConfigNotApplicableReason, "UnattendedInstallConfig cannot be changed on a running node", "replace the Machine")
+		c.Steady()
+		c.Expect(c.changes()).To(BeEmpty())
+	})
+}
+
+func TestChangeThatCutsTheNodeOff(t *testing.T) {
+	c := parallel(t, shape{workers: 2, talos: talos114})
+
+	c.Create(c.patch("firewall", `{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}}`).Role(bootstrapv1.MachineRoleWorker))
+	c.reports(controlplanev1.OperationFailedReason, "NetworkDefaultActionConfig", "Talos undid the change")
+	c.Expect(c.changes()).To(HaveExactElements(HaveSuffix(" TRY")))
+
+	c.Create(c.patch("apid", `{kind: NetworkRuleConfig, networkRuleConfig: {name: apid, portSelector: {ports: [50000], protocol: tcp}, ingress: [{subnet: 127.0.0.0/8}]}}`).
+		Role(bootstrapv1.MachineRoleWorker))
+	c.configured(ContainSubstring("ingress: block"), c.workers...)
+	c.Expect(c.changes()).To(ConsistOf(each(c.workers, "TRY", "NO_REBOOT")))
+}
+
+// The invariant after each step searches all objects, events and logs for the password.
+func TestRegistryPasswordRotation(t *testing.T) {
+	scenario.OnlyLong(t)
+	t.Parallel()
+
+	for talos, calls := range map[string][]string{talos113: {"STAGED", "Reboot"}, talos114: {"NO_REBOOT"}} {
+		t.Run(talos, func(t *testing.T) {
+			c := parallel(t, shape{controlPlanes: 3, workers: 1, talos: talos})
+			secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "registry"}, StringData: map[string]string{"password": "first-Zq8vN2xL7wK4pT9m"}}
+
+			c.Step("add the registry", func() {
+				c.Create(builder.These{secret})
+				c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) {
+					spec.Registries = []bootstrapv1.Registry{{Host: "registry.example.com", Username: "robot", AuthSecretRef: &corev1.LocalObjectReference{Name: "registry"}}}
+				})
+				c.configured(ContainSubstring("first-Zq8v"), c.all()...)
+				c.changes()
+			})
+			c.Step("rotate the password", func() {
+				c.Patch(secret, "registry", func() { secret.Data["password"] = []byte("second-Hj5sR3bY6cD1fG0a") })
+				c.configured(ContainSubstring("second-Hj5s"), c.all()...)
+				c.Expect(c.changes()).To(ConsistOf(each(c.all(), calls...)))
+			})
+		})
+	}
+}

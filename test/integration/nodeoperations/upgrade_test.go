@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations_test
+
+import (
+	"encoding/json"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func TestUpgrade(t *testing.T) {
+	c := parallel(t, shape{controlPlanes: 3, workers: 2, talos: talos112})
+
+	c.Step("skip a minor version", func() {
+		c.setVersion(talos114)
+		c.reports(controlplanev1.UpgradeUnsupportedReason, "first upgrade to the latest patch release of v1.13")
+		c.Plans(controlplanev1.UpgradeUnsupportedReason)
+	})
+
+	for _, step := range []struct{ version, call string }{{talos113, "Upgrade"}, {talos114, "Reboot"}} {
+		c.Step("upgrade to "+step.version, func() {
+			c.setVersion(step.version)
+			c.upgraded(step.version, c.all()...)
+
+			calls := c.changes()
+			c.Expect(calls).To(ConsistOf(each(c.all(), step.call)))
+			c.Expect(calls[:3]).To(ConsistOf(each(c.controlPlanes, step.call)), "the control plane goes first")
+		})
+	}
+
+	c.Step("report the result", func() {
+		c.eventually(func(g Gomega) {
+			g.Expect(c.ControlPlane().Status.Nodes).To(Equal(controlplanev1.NodesStatus{TalosVersion: talos114, Progress: "5/5"}))
+		})
+		c.Steady()
+	})
+	c.Step("downgrade", func() {
+		c.setVersion(talos113)
+		c.reports(controlplanev1.UpgradeUnsupportedReason, "is a downgrade", "replace the Machine")
+		c.Expect(c.changes()).To(BeEmpty())
+	})
+}
+
+// A cluster from a release without node operations has neither the activation annotation nor a record of its running configs.
+func TestActivation(t *testing.T) {
+	c := parallel(t, shape{workers: 1})
+	tcp := &controlplanev1.TalosControlPlane{}
+
+	c.Patch(tcp, "cp", func() { delete(tcp.Annotations, controlplanev1.NodeOperationsAnnotation) })
+	c.reports(controlplanev1.PlanUpToDateReason, "not activated")
+	c.edit("w1", func(meta *metav1.ObjectMeta) { meta.Annotations, meta.Labels[controlplanev1.LockLabel] = nil, "" })
+	c.upgradeWorkers()
+	c.reports(controlplanev1.NodeOperationsDisabledReason, "upgrade Talos from v1.13.9 to v1.14.1 on Machine w1", "kubectl annotate", "node-operations=Enabled")
+	c.Plans(controlplanev1.NodeOperationsDisabledReason)
+	c.Steady()
+
+	var plan nodeops.Plan
+
+	c.Expect(json.Unmarshal([]byte(c.run("plan", "-o", "json")), &plan)).To(Succeed())
+	c.Expect(plan).To(Equal(c.plan()))
+	c.Expect(c.run("plan", "--cluster", scenario.Cluster)).To(MatchRegexp(`BLOCKER\nw1 +\S+ +v1.13.9 +v1.14.1 +Upgrade +- +node operations are not activated`))
+
+	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.PlanOnlyMode })
+	c.Patch(tcp, "cp", func() { tcp.Annotations[controlplanev1.NodeOperationsAnnotation] = controlplanev1.NodeOperationsEnabledValue })
+	c.reports(controlplanev1.PlanOnlyReason)
+	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.AutomaticMode })
+	c.reports(controlplanev1.MachineLockedReason, controlplanev1.LockLabel)
+	c.Expect(c.changes()).To(BeEmpty())
+	c.Expect(c.installs("w1")).To(BeZero())
+
+	c.edit("w1", func(meta *metav1.ObjectMeta) { delete(meta.Labels, controlplanev1.LockLabel) })
+	c.upgraded(talos114, "w1")
+}
+
+func TestPauseAndChangedTarget(t *testing.T) {
+	c := parallel(t, shape{workers: 1})
+	object := &clusterv1.Cluster{}
+
+	c.Node("w1").SetFaults(talossim.Faults{InstallHeld: true})
+	c.setTarget(nodeops.System{Version: "v1.14.0"}, "w1")
+	c.atStep("w1", nodeops.StepInstall)
+
+	c.Patch(object, scenario.Cluster, func() { object.Spec.Paused = new(true) })
+	c.Plans(controlplanev1.PlanPausedReason)
+	c.upgradeWorkers()
+	c.Node("w1").SetFaults(talossim.Faults{})
+	c.atStep("w1", nodeops.StepRecheck)
+	c.Steady()
+	c.Expect(c.changes()).To(BeEmpty())
+	c.Expect(c.run("plan")).To(ContainSubstring("unpause it to continue"))
+
+	c.Patch(object, scenario.Cluster, func() { object.Spec.Paused = nil })
+	c.upgraded(talos114, "w1")
+	c.Expect(c.changes()).To(Equal([]string{"w1 Reboot", "w1 Reboot"}), "the installed image boots before the next is installed")
+	c.Expect(c.installs("w1")).To(Equal(2))
+}
+
+func TestBootVersion(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{})
+	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
+	c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Talos.Version, spec.Talos.BootVersion = talos114, talos113 })
+	c.upgraded(talos114, c.all()...)
+
+	c.Create(worker("w1").On(builder.Sim{MachineSpec: infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + talos113}}))
+	c.Machines(2)
+	c.workers = []string{"w1"}
+	c.upgraded(talos114, "w1")
+
+	tcp := &controlplanev1.TalosControlPlane{}
+	c.Patch(tcp, "cp", func() { tcp.Spec.Replicas = new(int32(3)) })
+	c.Plans(controlplanev1.PlanWaitingForTemplateReason, "bootVersion v1.13.9 has etcd 3.6", "use a newer boot image")
+	c.Expect(c.ControlPlaneMachines()).To(HaveLen(1))
+}
