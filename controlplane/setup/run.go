@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -16,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/extension"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/taloscontrolplane"
 	"github.com/maesh-dev/ichor/controlplane/webhooks"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
@@ -49,10 +51,19 @@ func Run(ctx context.Context, version string, args []string, out io.Writer) erro
 // NewManager returns a manager with all webhooks and reconcilers, ready to be started. Each of change may alter what controller-runtime
 // is given.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
+	hooks, err := extension.New()
+	if err != nil {
+		return nil, fmt.Errorf("create the runtime extension: %w", err)
+	}
+
+	change = append(slices.Clip(change), hooks.Attach)
+
 	mgr, err := launch.Manager{Name: managerName, Scheme: NewScheme(), Kind: &controlplanev1.TalosControlPlane{}, Objects: cached()}.New(ctx, restConfig, &options.Options, change...)
 	if err != nil {
 		return nil, err
 	}
+
+	hooks.Client = mgr.GetClient()
 
 	if err := webhooks.SetupWithManager(mgr); err != nil {
 		return nil, err

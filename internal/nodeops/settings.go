@@ -38,7 +38,7 @@ type Settings struct {
 
 	DrainTimeout, ReadyTimeout time.Duration
 
-	ReportConfig, PowerCycle bool
+	Replace, ReportConfig, PowerCycle bool
 }
 
 // SettingsFor returns the settings for a Machine.
@@ -56,6 +56,7 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 		Hold: holdOf(tcp, pool, machine), Windows: spec.Windows, SkipSelectors: drain.SkipSelectors,
 		DrainTimeout: time.Duration(cmp.Or(drain.TimeoutSeconds, defaultDrainTimeoutSeconds)) * time.Second,
 		ReadyTimeout: time.Duration(cmp.Or(pool.ReadyTimeoutSeconds, spec.ReadyTimeoutSeconds, defaultReadyTimeoutSeconds)) * time.Second,
+		Replace:      pool.Strategy == controlplanev1.ReplacePool,
 		ReportConfig: cmp.Or(pool.ConfigChanges, spec.ConfigChanges) == controlplanev1.ReportConfigChanges,
 		PowerCycle:   cmp.Or(pool.RebootMode, spec.RebootMode) == controlplanev1.PowerCycleReboot,
 	}

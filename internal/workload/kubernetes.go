@@ -30,9 +30,10 @@ func StaticPodProblem(ctx context.Context, reader client.Reader, node, component
 		return component + " has no pod", nil
 	case err != nil:
 		return "", err
-	case pod.Annotations[constants.AnnotationStaticPodConfigVersion] != configVersion,
-		!slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Image == image }):
-		return component + " has not restarted with its new config", nil
+	case pod.Annotations[constants.AnnotationStaticPodConfigVersion] != configVersion:
+		return fmt.Sprintf("%s runs config version %q instead of %q", component, pod.Annotations[constants.AnnotationStaticPodConfigVersion], configVersion), nil
+	case !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Image == image }):
+		return component + " does not run " + image, nil
 	case !podutils.IsPodReady(pod):
 		return component + " is not ready", nil
 	default:

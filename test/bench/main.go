@@ -41,6 +41,9 @@ type sizes struct {
 
 	planMachines, planRounds int
 
+	// workers is the size of the part operations, and fleet that of the part fleet.
+	workers, fleet int
+
 	// clusters are those of the part clusters, which are watched for so many intervals of the manager when they are at rest. Zero: not at all.
 	clusters, steadyIntervals int
 
@@ -67,6 +70,9 @@ var parts = []part{
 	{"hostile", inWorld(scale.Options{}, measureHostile)},
 	{"plan", measurePlan},
 	{"storage", measureStorage},
+	{"admit", measureAdmit},
+	{"operations", measureOperations},
+	{"fleet", measureFleet},
 	{"clusters", measureClusters},
 	{"nodes", measureNodes},
 	{"scenario", measureScenario},
@@ -103,6 +109,8 @@ func main() {
 	flag.StringVar(&s.profiles, "profiles", "", "directory for heap profiles of the part memory, for go tool pprof")
 	flag.IntVar(&s.planMachines, "plan-machines", 1000, "Machines of the part plan")
 	flag.IntVar(&s.planRounds, "plan-rounds", 25, "rounds of the part plan")
+	flag.IntVar(&s.workers, "workers", 100, "workers of the part operations")
+	flag.IntVar(&s.fleet, "fleet", 1000, "nodes of the part fleet")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters of the part clusters")
 	flag.IntVar(&s.steadyIntervals, "steady", 2, "minutes for which the clusters at rest are watched; 0: they are not")
 	flag.IntVar(&s.lightNodes, "nodes", 200, "light nodes of the part nodes")

@@ -90,11 +90,12 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		}
 	}
 	machineChanged := builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})
-	specChanged := builder.WithPredicates(predicate.GenerationChangedPredicate{})
+	specChanged := builder.WithPredicates(predicate.Or[client.Object](
+		predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
 	ownCluster, namespace := handler.EnqueueRequestsFromMapFunc(clusterOf), handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace)
 
 	schedulerErr := ctrl.NewControllerManagedBy(mgr).Named(schedulerName).WithOptions(options()).
-		For(&clusterv1.Cluster{}, builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
+		For(&clusterv1.Cluster{}, specChanged).
 		Watches(&controlplanev1.TalosControlPlane{}, ownCluster).
 		Watches(&clusterv1.Machine{}, ownCluster, machineChanged).
 		Watches(&corev1.ConfigMap{}, ownCluster).

@@ -56,7 +56,7 @@ func (r *Reconciler) operate(ctx context.Context, req ctrl.Request) (ctrl.Result
 	case annotations.HasPaused(o.machine):
 		return result, nil
 	case cancelTask == nil:
-		return retryConflict(result, o.execute(ctx, decision))
+		return retryConflict(result, client.IgnoreNotFound(o.execute(ctx, decision)))
 	case !decision.State.Running() || decision.State.Record.Step == nodeops.StepRestore:
 		cancelTask()
 	}

@@ -39,7 +39,7 @@ func (r *Reader) Revision(ctx context.Context, namespace string) (string, []mach
 	}
 
 	for _, patch := range all.patches {
-		versions = append(versions, fmt.Sprint(specVersion(patch.Object())))
+		versions = append(versions, fmt.Sprint(PatchVersion(patch.Object())))
 
 		for i := range patch.Object().Spec.Documents {
 			for _, reference := range patch.Object().Spec.Documents[i].References() {

@@ -82,10 +82,8 @@ func TestConfigChanges(t *testing.T) {
 		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "STAGED", "Reboot")))
 	})
 	c.Step("change the install disk", func() {
-		config := &bootstrapv1.TalosConfig{}
-		c.Patch(config, c.machine("w1").Spec.Bootstrap.ConfigRef.Name, func() {
-			config.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/sdb", Image: "registry.example.com/installer:" + talos114}
-		})
+		c.Create(c.patch("disk", `{kind: UnattendedInstallConfig, unattendedInstallConfig: {
+installer: {image: "registry.example.com/installer:v1.14.1"}, provisioning: {diskSelector: {match: 'disk.dev_path == "/dev/sdb"'}}}}`))
 		c.reports(controlplanev1.ConfigNotApplicableReason, "UnattendedInstallConfig cannot be changed on a running node", "replace the Machine")
 		c.Steady()
 		c.Expect(c.changes()).To(BeEmpty())

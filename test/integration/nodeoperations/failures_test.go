@@ -70,7 +70,9 @@ func TestNodeNeverReturns(t *testing.T) {
 	c.Node("w1").SetFaults(talossim.Faults{BootHangs: ":" + talos114})
 	c.upgradeWorkers()
 	c.reports(controlplanev1.OperationStuckReason, "has not returned", "delete the Machine")
-	c.eventually(func(g Gomega) { g.Expect(conditions.IsTrue(c.machine("w1"), clusterv1.MachineNodeReadyCondition)).To(BeFalse()) })
+	c.eventually(func(g Gomega) {
+		g.Expect(conditions.IsTrue(c.machine("w1"), clusterv1.MachineNodeReadyCondition)).To(BeFalse())
+	})
 	c.Steady()
 	c.Expect(conditions.Has(c.machine("w1"), clusterv1.MachineOwnerRemediatedCondition)).To(BeFalse())
 	c.Expect(c.changes()).To(Equal([]string{"w1 Reboot"}))

@@ -52,7 +52,10 @@ var (
 
 func TestMain(m *testing.M) {
 	harness.Parallel(6)
-	scenario.Main(m, &suite, stage.Options{Machines: machines.Options{Schematics: map[string][]string{schematic: {"iscsi-tools"}}}})
+	scenario.Main(m, &suite, stage.Options{
+		Machines:         machines.Options{Schematics: map[string][]string{schematic: {"iscsi-tools"}}},
+		CAPIFeatureGates: map[string]bool{"ClusterTopology": true, "RuntimeSDK": true, "InPlaceUpdates": true},
+	})
 }
 
 // shape describes a test cluster. The defaults are one control-plane Machine, Talos 1.13 and the in-memory Kubernetes API.

@@ -72,7 +72,9 @@ func TestActivation(t *testing.T) {
 	c.Expect(c.run("plan", "--cluster", scenario.Cluster)).To(MatchRegexp(`BLOCKER\nw1 +\S+ +v1.13.9 +v1.14.1 +Upgrade +- +node operations are not activated`))
 
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.PlanOnlyMode })
-	c.Patch(tcp, "cp", func() { tcp.Annotations[controlplanev1.NodeOperationsAnnotation] = controlplanev1.NodeOperationsEnabledValue })
+	c.Patch(tcp, "cp", func() {
+		tcp.Annotations[controlplanev1.NodeOperationsAnnotation] = controlplanev1.NodeOperationsEnabledValue
+	})
 	c.reports(controlplanev1.PlanOnlyReason)
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.AutomaticMode })
 	c.reports(controlplanev1.MachineLockedReason, controlplanev1.LockLabel)
@@ -111,7 +113,9 @@ func TestBootVersion(t *testing.T) {
 
 	c := parallel(t, shape{})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
-	c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Talos.Version, spec.Talos.BootVersion = talos114, talos113 })
+	c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) {
+		spec.Talos.Version, spec.Talos.BootVersion = talos114, talos113
+	})
 	c.upgraded(talos114, c.all()...)
 
 	c.Create(worker("w1").On(builder.Sim{MachineSpec: infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + talos113}}))

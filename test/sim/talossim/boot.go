@@ -280,13 +280,14 @@ func (b *boot) up() error {
 	if err := b.announceKubernetes(); err != nil {
 		return fmt.Errorf("node %s: %w", n.Name(), err)
 	}
-	b.startEtcd()
 	if n.world.kubernetes() {
+		// Before etcd starts, because static pods carry the versions of their config resources.
 		if err := b.show(); err != nil {
 			return fmt.Errorf("node %s: %w", n.Name(), err)
 		}
 		b.tasks.Go(b.runKubelet)
 	}
+	b.startEtcd()
 	return b.serveConfigured()
 }
 

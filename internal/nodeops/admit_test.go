@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+var (
+	now            = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
+	before, target = nodeops.System{Version: "v1.13.9"}, nodeops.System{Version: "v1.14.1"}
+
+	upgrade = nodeops.Work{Kind: nodeops.KindUpgrade, Goal: "goal", Key: "key", Signature: "upgrade", Reboot: true, Installer: "image", Target: target}
+	sysctl  = nodeops.Work{Kind: nodeops.KindConfig, Signature: "sysctl", Light: true}
+)
+
+// fleet has the Machines cp1, cp2, a1, a2, b1 and b2. The workers are in the pools a and b, and need an upgrade.
+type fleet struct{ nodeops.Cluster }
+
+func newFleet() *fleet {
+	f := &fleet{nodeops.Cluster{Now: now}}
+
+	for _, name := range []string{"cp1", "cp2", "a1", "a2", "b1", "b2"} {
+		f.Machines = append(f.Machines, nodeops.Machine{Name: name, NodeName: name, ControlPlane: name[0] == 'c', Settings: nodeops.Settings{Pool: name[:1]}})
+	}
+
+	f.needs("", upgrade)
+	f.needs("cp", nodeops.Work{})
+
+	return f
+}
+
+func (f *fleet) each(prefix string, change func(*nodeops.Machine)) {
+	for i := range f.Machines {
+		if strings.HasPrefix(f.Machines[i].Name, prefix) {
+			change(&f.Machines[i])
+		}
+	}
+}
+
+func (f *fleet) get(name string) (found *nodeops.Machine) {
+	f.each(name, func(m *nodeops.Machine) { found = m })
+
+	return found
+}
+
+func (f *fleet) needs(prefix string, work nodeops.Work) {
+	f.each(prefix, func(m *nodeops.Machine) {
+		if m.Assessment = (nodeops.Assessment{Current: target, Target: target, Work: work}); work.Kind == nodeops.KindUpgrade {
+			m.Assessment.Current = before
+		}
+	})
+}
+
+func (f *fleet) finished(name string, work nodeops.Work) {
+	f.needs(name, nodeops.Work{})
+	f.get(name).State.History.Verified = map[nodeops.Kind]string{work.Kind: work.Signature}
+}
+
+func (f *fleet) allow(workers string) { f.Spec.MaxUnavailableWorkers = new(intstr.Parse(workers)) }
+
+func (f *fleet) canaries() { f.allow("100%"); f.Spec.Order.Canary = controlplanev1.CanaryPerPool }
+
+func TestAdmit(t *testing.T) {
+	blocked := nodeops.Blocked("Reason", "the blocker")
+
+	tests := map[string]struct {
+		change           func(*fleet)
+		granted, message string
+	}{
+		"one worker by default":    {func(*fleet) {}, "a1", ""},
+		"percentage rounds down":   {func(f *fleet) { f.allow("70%") }, "a1 a2", ""},
+		"control plane first":      {func(f *fleet) { f.allow("4"); f.needs("cp", upgrade) }, "cp1", ""},
+		"newest first":             {func(f *fleet) { f.get("b1").Created = now }, "b1", ""},
+		"manager last":             {func(f *fleet) { f.get("a1").RunsManager = true }, "a2", ""},
+		"locked worker is skipped": {func(f *fleet) { f.get("a1").Settings.Hold = blocked }, "a2", ""},
+		"locked control plane":     {func(f *fleet) { f.needs("cp1", upgrade); f.get("cp1").Settings.Hold = blocked }, "", "the blocker"},
+		"control plane is scaling": {func(f *fleet) { f.needs("cp", upgrade); f.ControlPlaneChanging = true }, "", "being added"},
+		"control plane is down":    {func(f *fleet) { f.get("cp2").Unavailable = true }, "", "cp2 is unavailable"},
+		"unavailable worker":       {func(f *fleet) { f.finished("b2", upgrade); f.get("b2").Unavailable = true }, "", "already unavailable (b2)"},
+		"repairs go one at a time": {func(f *fleet) { f.each("b", func(m *nodeops.Machine) { m.Unavailable = true }) }, "b1", ""},
+		"deletion holds the lease": {func(f *fleet) { f.get("b2").Deleting, f.get("b2").Leased = true, true }, "", "other workers go first"},
+		"disconnected":             {func(f *fleet) { f.Disconnected = true }, "", "API server is unreachable"},
+		"closed gate":              {func(f *fleet) { f.Checks.Gates = blocked }, "", "the blocker"},
+		"no snapshot":              {func(f *fleet) { f.needs("cp", upgrade); f.Checks.Snapshot = blocked }, "", "the blocker"},
+		"canaries":                 {(*fleet).canaries, "a1 b1", ""},
+		"one canary done":          {func(f *fleet) { f.canaries(); f.finished("a1", upgrade) }, "b1", ""},
+		"all canaries done":        {func(f *fleet) { f.canaries(); f.finished("a1", upgrade); f.finished("b1", upgrade) }, "a2 b2", ""},
+		"pool order":               {func(f *fleet) { f.allow("4"); f.each("a", func(m *nodeops.Machine) { m.Settings.PoolRank = 1 }) }, "b1 b2", ""},
+		"unproven config":          {func(f *fleet) { f.needs("a", sysctl); f.needs("b", sysctl) }, "a1", ""},
+		"proven config":            {func(f *fleet) { f.needs("", sysctl); f.finished("cp", sysctl) }, "a1 a2 b1 b2", ""},
+		"pool limit": {func(f *fleet) {
+			f.allow("4")
+			f.each("a", func(m *nodeops.Machine) { m.Settings.PoolMaxUnavailable = new(intstr.FromInt32(1)) })
+		}, "a1 b1 b2", ""},
+		"failed canary": {func(f *fleet) {
+			f.canaries()
+			f.get("b1").State.Failure = nodeops.Failure{Kind: nodeops.KindUpgrade, Message: "it broke"}
+		}, "", "Machine b1: it broke. The rollout is stopped"},
+		"stuck operation": {func(f *fleet) {
+			f.allow("4")
+			f.get("b1").Leased, f.get("b1").State.Record = true, nodeops.Record{ID: "id", Work: upgrade, Stuck: true, Message: "it hangs"}
+		}, "", "it hangs"},
+		"storage counts grants of the same pass": {func(f *fleet) {
+			f.allow("4")
+			f.Checks.Safety = func(_ *nodeops.Machine, disrupted []string) nodeops.Blocker {
+				return map[bool]nodeops.Blocker{true: blocked}[len(disrupted) == 2]
+			}
+		}, "a1 a2", ""},
+		"kubelets wait for all API servers": {func(f *fleet) {
+			f.needs("", nodeops.Work{Kind: nodeops.KindConfig, Component: "kubelet"})
+			f.each("", func(m *nodeops.Machine) { m.Assessment.Component = configchange.Kubelet })
+			f.get("cp2").Assessment.Component, f.get("cp2").Settings.Hold = configchange.APIServer, blocked
+		}, "", "the blocker"},
+	}
+
+	for name, test := range tests {
+		f := newFleet()
+		test.change(f)
+
+		var granted []string
+
+		admissions := nodeops.Admit(f.Cluster)
+		for _, admission := range admissions {
+			if admission.Granted {
+				granted = append(granted, admission.Machine.Name)
+			}
+		}
+
+		if got, plan := strings.Join(granted, " "), nodeops.NewPlan(admissions); got != test.granted || !strings.Contains(plan.Message, test.message) {
+			t.Errorf("%s: granted %q with message %q, want %q and %q", name, got, plan.Message, test.granted, test.message)
+		}
+	}
+}
+
+func TestWindows(t *testing.T) {
+	// Berlin skips 02:00 to 03:00 on 29 March 2026, and repeats it on 25 October.
+	for _, test := range []struct{ cron, now, want string }{
+		{"0 4 * * *", "2026-03-28T03:00:00Z", ""},
+		{"0 4 * * *", "2026-03-28T03:30:00Z", "opens at 2026-03-29T04:00:00+02:00"},
+		{"0 4 * * *", "2026-03-29T02:29:59Z", ""},
+		{"45 1 * * *", "2026-03-29T03:10:00+02:00", ""},
+		{"15 2 * * *", "2026-03-29T03:20:00+02:00", "opens at 2026-03-30T02:15:00+02:00"},
+		{"15 2 * * *", "2026-10-25T02:20:00+02:00", ""},
+		{"15 2 * * *", "2026-10-25T02:50:00+02:00", "opens at 2026-10-25T02:15:00+01:00"},
+		{"15 2 * * *", "2026-10-25T02:20:00+01:00", ""},
+		{"0 0 30 2 *", "2026-03-01T00:00:00Z", "correct the cron expression"},
+	} {
+		windows := []controlplanev1.MaintenanceWindow{{Name: "night", Cron: test.cron, DurationMinutes: 30, TimeZone: "Europe/Berlin"}}
+
+		if got := nodeops.CheckWindows(windows, must(time.Parse(time.RFC3339, test.now))); got.Blocks() != (test.want != "") || !strings.HasSuffix(got.Message, test.want) {
+			t.Errorf("%q at %s: got %q, want %q", test.cron, test.now, got.Message, test.want)
+		}
+	}
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+
+	return value
+}

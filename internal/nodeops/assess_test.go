@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"bytes"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/siderolabs/talos/pkg/machinery/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/yaml"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// upToDate returns a bare-metal worker that runs its desired config.
+func upToDate(bundle *secrets.Bundle) *nodeops.Subject {
+	s := &nodeops.Subject{Node: nodeops.Node{System: before, Platform: "metal", BootID: "first"}, Fingerprint: "inputs", Input: machineconfig.Input{
+		Cluster: &clusterv1.Cluster{
+			ObjectMeta: metav1.ObjectMeta{Name: "c"},
+			Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "c.example.com", Port: 6443}},
+		},
+		Machine: machineconfig.Machine{Name: "w", Kind: machineconfig.KindMachine, KubernetesVersion: "v1.35.4"},
+		Bundle:  bundle, Contract: must(version.ParseContract("v1.13")),
+		TalosConfig: &bootstrapv1.TalosConfig{Spec: bootstrapv1.TalosConfigSpec{Install: bootstrapv1.InstallSpec{Disk: "/dev/sda"}}},
+		ClusterConfig: &bootstrapv1.TalosClusterConfig{Spec: bootstrapv1.TalosClusterConfigSpec{
+			Talos: bootstrapv1.TalosSpec{Version: before.Version, Installer: bootstrapv1.InstallerSpec{Platform: "metal"}},
+		}},
+	}}
+	s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
+	s.Node.Persistent = s.Node.Active
+
+	return s
+}
+
+func TestAssess(t *testing.T) {
+	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13))
+	own := strings.Repeat("a", 64)
+
+	raise := func(s *nodeops.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }
+	record := func(s *nodeops.Subject) {
+		s.Annotations = map[string]string{bootstrapv1.RunningFingerprintAnnotation: "inputs", bootstrapv1.RunningHashAnnotation: nodeops.Hash(s.Node.Active)}
+	}
+	differ := func(s *nodeops.Subject) {
+		s.Node.Active = bytes.Replace(s.Node.Active, []byte("debug: false"), []byte("debug: true"), 1)
+		s.Node.Persistent = s.Node.Active
+	}
+
+	tests := map[string]struct {
+		change        func(*nodeops.Subject)
+		work, problem string
+	}{
+		"up to date":            {func(*nodeops.Subject) {}, "", ""},
+		"renderer changed":      {func(s *nodeops.Subject) { differ(s); record(s) }, "", ""},
+		"inputs changed":        {func(s *nodeops.Subject) { differ(s); record(s); s.Fingerprint = "new" }, "apply config changes at Config:/debug", ""},
+		"drift":                 {func(s *nodeops.Subject) { record(s); differ(s) }, "repair config drift at Config:/debug", ""},
+		"upgrade":               {raise, "factory.talos.dev/metal-installer/" + machineconfig.VanillaSchematic + ":v1.14.1", ""},
+		"config before upgrade": {func(s *nodeops.Subject) { raise(s); differ(s) }, "apply config changes", ""},
+		"unknown extensions":    {func(s *nodeops.Subject) { raise(s); s.Node.HasExtensions = true }, "", "set spec.talos.schematicID"},
+		"kubelet too old":       {func(s *nodeops.Subject) { raise(s); s.KubeletVersion = "v1.31.0" }, "", "v1.31.0"},
+		"own image":             {func(s *nodeops.Subject) { raise(s); s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.14.1" }, "r.example/own:v1.14.1", ""},
+		"outdated own image":    {func(s *nodeops.Subject) { raise(s); s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.13.9" }, "", "not tagged v1.14.1"},
+		"install disk":          {func(s *nodeops.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }, "", "/machine/install/disk cannot be changed"},
+		"kernel arguments":      {func(s *nodeops.Subject) { s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"} }, ":v1.13.9", ""},
+		"node keeps its image's properties": {func(s *nodeops.Subject) {
+			raise(s)
+			s.Node.Platform, s.Node.SecureBoot, s.Node.Schematic = "nocloud", true, own
+		}, "nocloud-installer-secureboot/" + own, ""},
+		"upgrade before a config that needs it": {func(s *nodeops.Subject) {
+			raise(s)
+			s.Input.Machine.KubernetesVersion = "v1.37.0"
+		}, "upgrade Talos", "failed to render the config for Talos v1.13.9"},
+	}
+
+	for name, test := range tests {
+		subject := upToDate(bundle)
+		test.change(subject)
+
+		got := nodeops.Assess(*subject)
+		if work := got.Work.Summary + " " + got.Work.Installer; got.Work.Pending() != (test.work != "") || !strings.Contains(work, test.work) {
+			t.Errorf("%s: work %q, want %q", name, work, test.work)
+		}
+
+		if got.Problem.Blocks() != (test.problem != "") || !strings.Contains(got.Problem.Message, test.problem) {
+			t.Errorf("%s: problem %q, want %q", name, got.Problem.Message, test.problem)
+		}
+	}
+}
+
+// TestGateRecipes evaluates the gates of the manual.
+func TestGateRecipes(t *testing.T) {
+	_, recipes, _ := strings.Cut(string(must(os.ReadFile("../../docs/how-to/upgrade-controls.md"))), "```yaml\ngates:")
+	recipes, _, _ = strings.Cut(recipes, "```")
+
+	var gates []controlplanev1.Gate
+
+	must(0, yaml.UnmarshalStrict([]byte(recipes), &gates))
+
+	const (
+		ceph, postgres = 0, 1
+		healthy        = "spec: {instances: 3}\nstatus: {phase: Cluster in healthy state, readyInstances: 3, currentPrimary: a, targetPrimary: a}"
+	)
+
+	for _, test := range []struct {
+		gate    int
+		objects []string
+		open    bool
+	}{
+		{ceph, []string{"status: {ceph: {health: HEALTH_OK}}"}, true},
+		{ceph, []string{"status: {ceph: {health: HEALTH_WARN}}"}, false},
+		{ceph, []string{"status: {phase: Progressing}"}, false},
+		{postgres, []string{healthy, healthy}, true},
+		{postgres, []string{healthy, strings.Replace(healthy, "readyInstances: 3", "readyInstances: 2", 1)}, false},
+		{postgres, []string{strings.Replace(healthy, "targetPrimary: a", "targetPrimary: b", 1)}, false},
+		{postgres, nil, false},
+	} {
+		objects := make([]unstructured.Unstructured, len(test.objects))
+		for i, text := range test.objects {
+			must(0, yaml.Unmarshal([]byte("kind: Any\n"+text), &objects[i]))
+		}
+
+		if got := nodeops.CheckGate(gates[test.gate], objects); got.Blocks() == test.open {
+			t.Errorf("gate %s on %q: got %q", gates[test.gate].Name, test.objects, got.Message)
+		}
+	}
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+type event func(*nodeops.Operation)
+
+func late(o *nodeops.Operation)        { o.Now = o.Now.Add(time.Hour) }
+func soon(o *nodeops.Operation)        { o.Now = o.Now.Add(2 * time.Minute) }
+func unhealthy(o *nodeops.Operation)   { o.Unhealthy = "its Node is not ready" }
+func undrained(o *nodeops.Operation)   { o.Undrained = "waiting for pod x" }
+func unreadable(o *nodeops.Operation)  { o.Disruption.Storage = storage.Unreadable(errors.New("forbidden")) }
+func rebooted(o *nodeops.Operation)    { o.Node.BootID = "second" }
+func unconfirmed(o *nodeops.Operation) { o.State.Record.Unconfirmed = true }
+func armed(o *nodeops.Operation)       { o.State.History.Armed = &nodeops.Armed{BootID: "first", Work: upgrade} }
+func upgraded(o *nodeops.Operation)    { rebooted(o); o.Node.System, o.Assessment.Work = target, nodeops.Work{} }
+func retargeted(o *nodeops.Operation) {
+	o.Assessment.Goals[nodeops.KindUpgrade], o.Assessment.Work = "other", nodeops.Work{Kind: nodeops.KindUpgrade, Key: "other"}
+}
+
+func unreachable(o *nodeops.Operation) {
+	o.Unreachable, o.Node, o.Assessment = "unreachable", nodeops.Node{}, nodeops.Assessment{}
+}
+
+// members makes the node the first of some etcd members, of which those marked with "-" are down.
+func members(states string) event {
+	return func(o *nodeops.Operation) {
+		list, hosts := make([]etcd.Member, len(states)), make([]etcd.Host, len(states))
+
+		for i, state := range states {
+			list[i] = etcd.Member{ID: etcd.MemberID(i + 1), Name: fmt.Sprint("cp", i)}
+			hosts[i] = etcd.Host{Name: list[i].Name, Recorded: []etcd.MemberID{list[i].ID}}
+
+			if state == '+' {
+				hosts[i].View = etcd.View{Answered: true, Data: etcd.DataPresent, Self: list[i].ID, Members: list, Leader: etcd.MemberID(strings.Index(states, "+") + 1)}
+			}
+		}
+
+		o.Disruption.Machine, o.Disruption.ControlPlane, o.Disruption.Etcd = "cp0", true, etcd.Assess(hosts)
+	}
+}
+
+func etcdStorage(version string) event { return func(o *nodeops.Operation) { o.EtcdStorage = version } }
+func downtime(o *nodeops.Operation)    { o.Disruption.Request.AllowDowntime = true }
+
+func upgradeAt(step nodeops.Step) *nodeops.Operation {
+	o := &nodeops.Operation{
+		Now: now, Timing: nodeops.TimingFor(20 * time.Second), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
+		Granted: nodeops.OperationID(upgrade, nodeops.History{}), Node: nodeops.Node{System: before, BootID: "first"},
+		Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]string{nodeops.KindUpgrade: upgrade.Goal}},
+		Disruption: nodeops.Disruption{Work: &upgrade, Request: storage.Request{Policy: storage.PolicyOf(nil)}},
+	}
+
+	if step != "" {
+		o.State.Record = nodeops.Record{
+			ID: o.Granted, Work: upgrade, Step: step, Since: now, Before: nodeops.Before{System: before, BootID: "first", Ready: true, EtcdStorage: "3.6.0"},
+		}
+	}
+
+	return o
+}
+
+// describe returns the next step with its action and flags, and all messages.
+func describe(d nodeops.Decision) (outcome, messages string) {
+	outcome, messages = string(d.State.Record.Step), d.State.Record.Message+d.State.Failure.Message
+
+	if d.Action != nil {
+		outcome += " " + strings.TrimPrefix(fmt.Sprintf("%T()", d.Action), "nodeops.")
+	}
+
+	if postponed := d.State.History.Postponed; postponed != nil {
+		outcome, messages = outcome+" postponed", messages+postponed.Message
+	}
+
+	outcome += map[bool]string{true: " stuck"}[d.State.Record.Stuck] + map[bool]string{true: " failed"}[d.State.Failed()]
+
+	return strings.TrimSpace(outcome), messages
+}
+
+func TestNext(t *testing.T) {
+	tests := map[string]struct {
+		step          nodeops.Step
+		events        []event
+		want, message string
+	}{
+		"granted":                   {"", nil, "Pull", ""},
+		"granted for other work":    {"", []event{retargeted}, "", ""},
+		"grant already used":        {"", []event{func(o *nodeops.Operation) { o.State.History.Last = o.Granted }}, "", ""},
+		"rolled back later":         {"", []event{func(o *nodeops.Operation) { o.State.History.Upgraded = upgrade.Goal }}, "failed", "now runs v1.13.9"},
+		"Longhorn unreadable":       {"Prepare", []event{unreadable}, "postponed", "forbidden"},
+		"draining":                  {"Drain", []event{undrained}, "Drain Drain()", "pod x"},
+		"drain times out":           {"Drain", []event{undrained, late}, "Restore postponed", "drain.timeoutSeconds"},
+		"target changes":            {"Drain", []event{retargeted}, "Restore", ""},
+		"lease lost":                {"Drain", []event{func(o *nodeops.Operation) { o.Granted = "" }}, "Restore", ""},
+		"drained":                   {"StopStorage", nil, "Install Install()", ""},
+		"already installed":         {"StopStorage", []event{armed}, "Reboot Reboot()", ""},
+		"unsafe keeps storage pods": {"StopStorage", []event{undrained, unreadable}, "StopStorage", "not safe"},
+		"timeout is no permission":  {"StopStorage", []event{unreadable, late}, "Restore postponed", "drain was undone"},
+		"install may be in flight":  {"Install", nil, "Install", ""},
+		"installer still runs":      {"Install", []event{soon, func(o *nodeops.Operation) { o.Installing = true }}, "Install", ""},
+		"stream lost":               {"Install", []event{soon}, "Recheck", ""},
+		"deleted":                   {"Install", []event{func(o *nodeops.Operation) { o.Deleting = true }}, "Restore", ""},
+		"etcd healthy":              {"Recheck", []event{members("+++")}, "Reboot Reboot()", ""},
+		"own member down":           {"Recheck", []event{members("-++")}, "Reboot Reboot()", ""},
+		"other member down":         {"Recheck", []event{armed, members("++++-")}, "Recheck", "the next boot starts Talos v1.14.1"},
+		"two members":               {"Recheck", []event{members("++"), downtime}, "Recheck", "scale the control plane to 3"},
+		"one member":                {"Recheck", []event{members("+")}, "Recheck", "allowDowntime"},
+		"one member with downtime":  {"Recheck", []event{members("+"), downtime}, "Reboot Reboot()", ""},
+		"manager's only node":       {"Recheck", []event{func(o *nodeops.Operation) { o.Disruption.SoleHost = true }}, "Recheck", "allowDowntime"},
+		"yields to a deletion":      {"Recheck", []event{members("++-"), soon, func(o *nodeops.Operation) { o.DeletionWaits = true }}, "Restore postponed", ""},
+		"reboot call lost":          {"Reboot", []event{soon}, "Recheck", ""},
+		"never returns":             {"Reboot", []event{unreachable, late}, "Reboot stuck", "delete the Machine"},
+		"reboot hangs":              {"Reboot", []event{late, func(o *nodeops.Operation) { o.Node.GoingDown = true }}, "Reboot stuck", "power-cycle"},
+		"verified":                  {"Verify", []event{upgraded}, "Restore", ""},
+		"rolled back":               {"Verify", []event{rebooted}, "Verify failed", "rolled back"},
+		"install call lost":         {"Verify", []event{rebooted, unconfirmed}, "Verify", ""},
+		"not ready yet":             {"Verify", []event{upgraded, unhealthy, soon}, "Verify", "waiting"},
+		"never ready":               {"Verify", []event{upgraded, unhealthy, late}, "Rollback Rollback() failed", "Node is not ready"},
+		"withdrawn while unready":   {"Verify", []event{upgraded, unhealthy, retargeted, soon}, "Rollback Rollback() failed", ""},
+		"health unreadable":         {"Verify", []event{upgraded, late, func(o *nodeops.Operation) { o.Unverifiable = "x" }}, "Verify stuck", ""},
+		"etcd storage unchanged":    {"Verify", []event{upgraded, unhealthy, late, members("+++"), etcdStorage("3.6.0")}, "Rollback Rollback() failed", ""},
+		"etcd storage rose":         {"Verify", []event{upgraded, unhealthy, late, members("+++"), etcdStorage("3.7.0")}, "Verify stuck", "storage version"},
+		"etcd storage unknown":      {"Verify", []event{upgraded, unhealthy, late, members("-++")}, "Verify stuck", "storage version"},
+		"rollback risks quorum":     {"Verify", []event{upgraded, unhealthy, late, members("++-"), etcdStorage("3.6.0")}, "Verify stuck", "must be healthy"},
+		"rollback is not repeated":  {"Rollback", []event{late}, "Rollback stuck", "talosctl rollback"},
+		"uncordon before healing":   {"Restore", []event{func(o *nodeops.Operation) { o.State.Record.Storage = &storage.Baseline{} }}, "Heal Restore()", ""},
+	}
+
+	for name, test := range tests {
+		o := upgradeAt(test.step)
+		for _, happen := range test.events {
+			happen(o)
+		}
+
+		if got, message := describe(nodeops.Next(*o)); got != test.want || !strings.Contains(message, test.message) {
+			t.Errorf("%s: got %q with message %q, want %q and %q", name, got, message, test.want, test.message)
+		}
+	}
+}
+
+func TestStateSuspendsRemediation(t *testing.T) {
+	state := upgradeAt(nodeops.StepDrain).State
+
+	for _, own := range []map[string]string{{}, {clusterv1.MachineSkipRemediationAnnotation: ""}} {
+		machine := &clusterv1.Machine{}
+		machine.Annotations = maps.Clone(own)
+		must(0, state.Store(machine.Annotations))
+
+		if _, suspended := machine.Annotations[clusterv1.MachineSkipRemediationAnnotation]; !suspended || !cmp.Equal(must(nodeops.StateOf(machine)), state) {
+			t.Errorf("during the operation: %v", machine.Annotations)
+		}
+
+		if must(0, nodeops.State{}.Store(machine.Annotations)); !maps.Equal(own, machine.Annotations) {
+			t.Errorf("after the operation: got %v, want %v", machine.Annotations, own)
+		}
+	}
+}

@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
+	"golang.org/x/sync/errgroup"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/scale"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+const (
+	maxSecondsPerUpgrade = 2
+	maxPatchRatio        = 3
+
+	operationsTimeout = 20 * time.Minute
+)
+
+// operations is one cluster with the in-memory Kubernetes API, and the control-plane manager as a process with its default flags.
+type operations struct {
+	*stage.Stage
+
+	key     client.ObjectKey
+	workers []*talossim.Node
+}
+
+func withOperations(ctx context.Context, workers int, measure func(*operations) ([]result, error)) (results []result, err error) {
+	program, err := harness.BuildProvider(ctx, "controlplane")
+	if err != nil {
+		return nil, err
+	}
+
+	o := &operations{key: client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "c"}}
+	if o.Stage, err = stage.Start(ctx, stage.Options{Audit: true, ControlPlaneProgram: program}); err != nil {
+		return nil, err
+	}
+
+	defer func() { err = errors.Join(err, o.Stop()) }()
+
+	objects := []builder.Builder{builder.Cluster(o.key.Name).InMemory().ControlPlane(builder.ControlPlane(o.key.Name, "cp", 1))}
+	for i := range workers {
+		objects = append(objects, builder.Machine(o.key.Name, fmt.Sprint("w", i)).Label("role", "worker"))
+	}
+
+	if err := o.create(ctx, builder.Objects(objects...)...); err != nil {
+		return nil, err
+	}
+
+	if err := o.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == workers+1 }); err != nil {
+		return nil, err
+	}
+
+	o.workers = slices.DeleteFunc(o.Farm.World(o.key).Nodes(), (*talossim.Node).ControlPlane)
+	progress("%d workers have joined", workers)
+
+	return measure(o)
+}
+
+func (o *operations) create(ctx context.Context, objects ...client.Object) error {
+	for _, object := range objects {
+		object.SetNamespace(o.key.Namespace)
+
+		if err := o.Client.Create(ctx, object); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+func (o *operations) meta() metav1.ObjectMeta {
+	return metav1.ObjectMeta{Namespace: o.key.Namespace, Name: o.key.Name}
+}
+
+func (o *operations) awaitPlan(ctx context.Context, done func(nodeops.Summary) bool) error {
+	var summary nodeops.Summary
+
+	err := wait.PollUntilContextTimeout(ctx, clusterPoll, operationsTimeout, true, func(ctx context.Context) (bool, error) {
+		latest, err := disruption.ReadSummary(ctx, o.Client, &clusterv1.Cluster{ObjectMeta: o.meta()})
+		if err == nil {
+			summary = latest
+		}
+
+		return done(summary), err
+	})
+	if err != nil {
+		return fmt.Errorf("wait for the plan, which is %+v: %w", summary, err)
+	}
+
+	return nil
+}
+
+// awaitWorkers returns the time until a change has reached all workers, and then waits for the last operation to end.
+func (o *operations) awaitWorkers(ctx context.Context, reached func(*talossim.Node) bool) (time.Duration, error) {
+	begin, remaining := time.Now(), slices.Clone(o.workers)
+
+	err := wait.PollUntilContextTimeout(ctx, 20*time.Millisecond, operationsTimeout, true, func(context.Context) (bool, error) {
+		remaining = slices.DeleteFunc(remaining, reached)
+
+		return len(remaining) == 0, nil
+	})
+	took := time.Since(begin)
+
+	return took, errors.Join(err, o.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == s.Total }))
+}
+
+func measureOperations(ctx context.Context, s sizes) ([]result, error) {
+	return withOperations(ctx, s.workers, func(o *operations) ([]result, error) {
+		patch, err := o.measurePatch(ctx)
+		if err != nil {
+			return nil, err
+		}
+
+		progress("the patch took %s", patch.note)
+
+		upgrade, err := o.measureUpgrade(ctx)
+
+		return []result{patch, upgrade}, err
+	})
+}
+
+func (o *operations) sysctlPatch() []client.Object {
+	return builder.Patch(o.key.Name, "sysctl", builder.Sysctl("vm.max_map_count", "262145")).Role(bootstrapv1.MachineRoleWorker).Objects()
+}
+
+func (o *operations) measurePatch(ctx context.Context) (result, error) {
+	if err := o.create(ctx, o.sysctlPatch()...); err != nil {
+		return result{}, err
+	}
+
+	took, err := o.awaitWorkers(ctx, func(n *talossim.Node) bool { return bytes.Contains(n.Config(), []byte("262145")) })
+	if err != nil {
+		return result{}, err
+	}
+
+	bare, err := o.bareApply(ctx)
+
+	return limited(fmt.Sprintf("patch on %d workers", len(o.workers)), float64(took)/float64(bare), times, maxPatchRatio,
+		fmt.Sprintf("%v, bare apply loop %v", took.Round(time.Millisecond), bare.Round(time.Millisecond))), err
+}
+
+// bareApply connects to each worker and applies its config, with the manager's concurrency.
+func (o *operations) bareApply(ctx context.Context) (time.Duration, error) {
+	clients := make([]*talosclient.Client, len(o.workers))
+
+	for i, node := range o.workers {
+		var err error
+		if clients[i], err = stage.Talos(ctx, o.Client, o.key, node.Address()); err != nil {
+			return 0, err
+		}
+	}
+
+	var group errgroup.Group
+
+	group.SetLimit(nodeops.MaxLightOperations)
+
+	begin := time.Now()
+
+	for i, node := range o.workers {
+		group.Go(func() error {
+			_, err := clients[i].ApplyConfiguration(ctx, &machineapi.ApplyConfigurationRequest{Data: node.Config(), Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT})
+
+			return errors.Join(err, clients[i].Close())
+		})
+	}
+
+	err := group.Wait()
+
+	return time.Since(begin), err
+}
+
+// measureUpgrade upgrades one worker at a time. The result includes the simulated nodes' own time, so it is an upper bound.
+func (o *operations) measureUpgrade(ctx context.Context) (result, error) {
+	const (
+		version = "v1.14.2"
+		pool    = `{"spec":{"talos":{"pools":[{"name":"workers","machineSelector":{"matchLabels":{"role":"worker"}},"version":"` + version + `"}]}}}`
+	)
+
+	before, err := scale.ProcessorTime(o.ControlPlane.PID())
+	if err := errors.Join(err, o.Client.Patch(ctx, &bootstrapv1.TalosClusterConfig{ObjectMeta: o.meta()}, client.RawPatch(types.MergePatchType, []byte(pool)))); err != nil {
+		return result{}, err
+	}
+
+	took, waitErr := o.awaitWorkers(ctx, func(n *talossim.Node) bool { return n.Version() == version })
+	after, err := scale.ProcessorTime(o.ControlPlane.PID())
+	count := float64(len(o.workers))
+
+	return limited(fmt.Sprintf("upgrade of %d workers, per node", len(o.workers)), took.Seconds()/count, second, maxSecondsPerUpgrade,
+		fmt.Sprintf("%.2f s of the manager's CPU time", (after-before).Seconds()/count)), errors.Join(waitErr, err)
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations_test
+
+import (
+	"context"
+	"encoding/base64"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+const nextKubernetes = "v1.36.1"
+
+func manifests(g Gomega, path string) []*unstructured.Unstructured {
+	content, err := os.ReadFile("../../../" + path)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	objects, err := harness.DecodeYAML(content)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	return objects
+}
+
+// registerExtension applies the shipped ExtensionConfig with the address of the running manager in place of its Service.
+func (c *cluster) registerExtension() {
+	webhooks := &admissionv1.ValidatingWebhookConfiguration{}
+	c.Expect(c.Client.Get(c.Ctx, client.ObjectKey{Name: "ichor-controlplane-validating-webhook-configuration"}, webhooks)).To(Succeed())
+
+	served := webhooks.Webhooks[0].ClientConfig
+	address, err := url.Parse(*served.URL)
+	c.Expect(err).NotTo(HaveOccurred())
+
+	config := manifests(c, "config/extension/extensionconfig.yaml")[0]
+	config.SetAnnotations(nil)
+	config.Object["spec"].(map[string]any)["clientConfig"] = map[string]any{
+		"url": "https://" + address.Host, "caBundle": base64.StdEncoding.EncodeToString(served.CABundle),
+	}
+	c.Expect(c.Apply(c.Ctx, config)).To(Succeed())
+}
+
+// runKubernetes reports whether the Machines have finished their update to a version.
+func (c *cluster) runKubernetes(version string, names ...string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool {
+		m := c.machine(name)
+
+		return m.Spec.Version != version || m.Status.NodeInfo.KubeletVersion != version || metav1.HasAnnotation(m.ObjectMeta, clusterv1.UpdateInProgressAnnotation)
+	})
+}
+
+func TestKubernetesUpgrade(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{full: true})
+	node, tcp := c.Node(c.controlPlanes[0]), &controlplanev1.TalosControlPlane{}
+
+	node.SetFaults(talossim.Faults{ImageMissing: "kubelet:" + nextKubernetes})
+	c.Patch(tcp, "cp", func() {
+		tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = nextKubernetes, controlplanev1.InPlaceRollout
+	})
+	c.reports(controlplanev1.OperationPostponedReason, "failed to pull", "kubelet:"+nextKubernetes)
+	c.Expect(c.changes()).To(BeEmpty())
+
+	node.SetFaults(talossim.Faults{})
+	c.eventually(func(g Gomega) { g.Expect(c.runKubernetes(nextKubernetes, c.all()...)).To(BeTrue()) })
+	c.Settled(1)
+	c.Expect(c.changes()).To(And(HaveLen(5), HaveEach(HaveSuffix(" NO_REBOOT"))))
+
+	proxy := &appsv1.DaemonSet{}
+	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "kube-proxy"}, proxy)).To(Succeed())
+	c.Expect(proxy.Spec.Template.Spec.Containers[0].Image).To(HaveSuffix(nextKubernetes))
+}
+
+func TestKubernetesUpgradeThroughClusterClass(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	created := suite.New(t)
+
+	for _, object := range manifests(created, "templates/clusterclass-ichor.yaml") {
+		if object.GetKind() == "ClusterClass" {
+			created.Expect(unstructured.SetNestedField(object.Object, "cp", "spec", "controlPlane", "naming", "template")).To(Succeed())
+		}
+
+		created.Create(builder.These{object})
+	}
+
+	// Without surge, Cluster API creates no extra Machine for an in-place update.
+	workers := clusterv1.MachineDeploymentTopology{Class: "worker", Name: "workers", Replicas: new(int32(5))}
+	workers.Rollout.Strategy.Type = clusterv1.RollingUpdateMachineDeploymentStrategyType
+	workers.Rollout.Strategy.RollingUpdate.MaxSurge, workers.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(0)), new(intstr.FromInt32(2))
+
+	created.Create(builder.Cluster(scenario.Cluster).Topology(clusterv1.Topology{
+		ClassRef: clusterv1.ClusterClassRef{Name: "ichor"}, Version: kubernetesVersion, ControlPlane: clusterv1.ControlPlaneTopology{Replicas: new(int32(3))},
+		Workers:   clusterv1.WorkersTopology{MachineDeployments: []clusterv1.MachineDeploymentTopology{workers}},
+		Variables: []clusterv1.ClusterVariable{{Name: "rolloutStrategy", Value: apiextensionsv1.JSON{Raw: []byte(`"InPlace"`)}}},
+	}))
+
+	c := await(t, created, shape{controlPlanes: 3, workers: 5})
+
+	// Each applied config has one more new image than the node's previous one.
+	newImages := make(chan int, 100)
+
+	for _, name := range c.controlPlanes {
+		c.Node(name).OnCall(func(_ context.Context, _ string, request any) {
+			if apply, ok := request.(*machineapi.ApplyConfigurationRequest); ok {
+				newImages <- strings.Count(string(apply.GetData()), ":"+nextKubernetes)
+			}
+		})
+	}
+
+	c.Step("upgrade while the manager is killed at each step", func() {
+		object := &clusterv1.Cluster{}
+		steps := c.killAtEachStep(
+			func() { c.Patch(object, scenario.Cluster, func() { object.Spec.Topology.Version = nextKubernetes }) },
+			func() bool { return c.runKubernetes(nextKubernetes, c.all()...) }, c.registerExtension)
+
+		c.Expect(steps).To(ContainElements(each([]string{"cp kube-apiserver", "cp kube-proxy", "cp kubelet", "worker kubelet"}, "Pull", "Apply", "Verify")))
+		c.Settled(3)
+		c.Machines(8)
+		c.Expect(c.changes()).To(And(HaveLen(3*5+5), HaveEach(HaveSuffix(" NO_REBOOT"))))
+
+		for i := range 15 {
+			c.Expect(newImages).To(Receive(Equal(i/3 + 1)))
+		}
+	})
+}

@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+	"github.com/maesh-dev/ichor/test/tools"
+)
+
+// The tests of this file replace the manager that all tests share, so they are not parallel.
+
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return f(request) }
+
+func (c *cluster) restartManager(wrap func(http.RoundTripper) http.RoundTripper) {
+	_ = suite.StopControlPlane() // a manager without an API server does not stop cleanly
+
+	c.Expect(suite.StartControlPlane(context.WithoutCancel(c.Ctx), wrap)).To(Succeed())
+}
+
+var (
+	stepPattern      = regexp.MustCompile(`\\"step\\":\\"(\w+)`)
+	componentPattern = regexp.MustCompile(`\\"component\\":\\"([\w-]+)`)
+)
+
+// transition names the step that a request records: "cp Drain", "worker kubelet Apply", "worker end" or "lease".
+func transition(request *http.Request, body []byte) string {
+	name := "worker "
+	if strings.Contains(request.URL.Path, "/machines/cp-") {
+		name = "cp "
+	}
+
+	if component := componentPattern.FindSubmatch(body); component != nil {
+		name += string(component[1]) + " "
+	}
+
+	switch step := stepPattern.FindSubmatch(body); {
+	case bytes.Contains(body, []byte("-disruption-lease")):
+		return "lease"
+	case !strings.Contains(request.URL.Path, "/machines/"):
+		return ""
+	case bytes.Contains(body, []byte(`/operation":null`)):
+		return name + "end"
+	case step != nil:
+		return name + string(step[1])
+	default:
+		return ""
+	}
+}
+
+// killAtEachStep kills the manager the first time that it records each step, before it sees the response. At the install step, it
+// kills it during the install. It returns the steps once done is true.
+func (c *cluster) killAtEachStep(start func(), done func() bool, restarted func()) []string {
+	var (
+		dead atomic.Bool
+		seen sync.Map
+	)
+
+	killed := make(chan string, 100)
+	kill := func(step string) bool {
+		if _, again := seen.LoadOrStore(step, true); again || step == "" {
+			return false
+		}
+
+		dead.Store(true)
+		killed <- step
+
+		return true
+	}
+
+	for _, name := range c.all() {
+		c.Node(name).SetFaults(talossim.Faults{InstallTakes: 2 * time.Second})
+		c.Node(name).OnCall(func(_ context.Context, method string, _ any) {
+			if method == "LifecycleService/Upgrade" {
+				kill(name[:1] + " Install")
+			}
+		})
+	}
+
+	wrap := func(next http.RoundTripper) http.RoundTripper {
+		return roundTripper(func(request *http.Request) (*http.Response, error) {
+			if request.Body == nil {
+				return next.RoundTrip(request)
+			}
+
+			body, err := io.ReadAll(request.Body)
+			if err != nil || dead.Load() {
+				return nil, errors.New("killed")
+			}
+
+			request.Body = io.NopCloser(bytes.NewReader(body))
+			response, err := next.RoundTrip(request)
+
+			if step := transition(request, body); err == nil && response.StatusCode < 300 && !strings.HasSuffix(step, "Install") && kill(step) {
+				return nil, errors.Join(errors.New("killed"), response.Body.Close())
+			}
+
+			return response, err
+		})
+	}
+
+	defer c.restartManager(nil)
+
+	var steps []string
+
+	for {
+		_ = suite.StopControlPlane()
+
+		dead.Store(false)
+		c.restartManager(wrap)
+		restarted()
+
+		if steps == nil {
+			start()
+		}
+
+		c.eventually(func(g Gomega) { g.Expect(len(killed) > 0 || done()).To(BeTrue(), "after %v", steps) })
+
+		if len(killed) == 0 {
+			return steps
+		}
+
+		steps = append(steps, <-killed)
+	}
+}
+
+// upgradedOnce checks that each node was installed and rebooted exactly once.
+func (c *cluster) upgradedOnce(names ...string) {
+	c.upgraded(talos114, names...)
+	c.Expect(c.changes()).To(ConsistOf(each(names, "Reboot")))
+
+	for _, name := range names {
+		c.Expect(c.installs(name)).To(Equal(1), name)
+		c.Expect(c.Node(name).Boots()).To(Equal(2), name)
+	}
+}
+
+func TestManagerKilledAtEachStep(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := newCluster(t, shape{controlPlanes: 3, workers: 1})
+	c.Step("upgrade", func() {
+		steps := c.killAtEachStep(func() { c.setVersion(talos114) }, func() bool {
+			plan := c.plan()
+
+			return plan.TalosVersion == talos114 && plan.UpToDate == plan.Total
+		}, func() {})
+
+		c.Expect(steps).To(ContainElements(append(
+			each([]string{"cp", "worker"}, "Pull", "Prepare", "Drain", "StopStorage", "Recheck", "Reboot", "Verify", "Restore", "end"),
+			"lease", "c Install", "w Install")))
+		c.upgradedOnce(c.all()...)
+	})
+}
+
+func TestTwoManagers(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := newCluster(t, shape{controlPlanes: 3, workers: 2})
+
+	components, err := installation.ControlPlane.Read(c.Ctx, "../../..")
+	c.Expect(err).NotTo(HaveOccurred())
+
+	stop, err := components.Start(c.Ctx, suite.ManagementCluster, nil)
+	c.Expect(err).NotTo(HaveOccurred())
+
+	defer func() {
+		c.restartManager(nil) // takes the webhooks back
+		c.Expect(stop()).To(Succeed())
+	}()
+
+	c.Step("upgrade", func() {
+		c.setVersion(talos114)
+		c.upgradedOnce(c.all()...)
+	})
+}
+
+func TestMoveDuringInstall(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := newCluster(t, shape{workers: 2})
+	c.first("w1")
+
+	target, err := stage.Start(context.WithoutCancel(c.Ctx), stage.Options{Farm: suite.Farm})
+	c.Expect(err).NotTo(HaveOccurred())
+
+	defer func() { c.Expect(target.Stop()).To(Succeed()) }()
+
+	c.Node("w1").SetFaults(talossim.Faults{InstallHeld: true})
+	c.upgradeWorkers()
+	c.atStep("w1", nodeops.StepInstall)
+
+	c.Expect(installation.LabelCRDs(c.Ctx, suite.ManagementCluster.Client())).To(Succeed())
+	c.Expect(installation.LabelCRDs(c.Ctx, target.ManagementCluster.Client())).To(Succeed())
+
+	move, err := tools.ClusterctlCommand(c.Ctx, t.TempDir(), "move", "-n", c.Namespace, "--kubeconfig", c.KubeconfigPath(), "--to-kubeconfig", target.KubeconfigPath())
+	c.Expect(err).NotTo(HaveOccurred())
+
+	output, err := move.CombinedOutput()
+	c.Expect(err).NotTo(HaveOccurred(), "%s", output)
+
+	moved := *c
+	moved.Scenario = c.At(target)
+	moved.Node("w1").SetFaults(talossim.Faults{})
+	moved.upgradedOnce(c.workers...)
+}
+
+func TestManagerEvictedByItsOwnDrain(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := newCluster(t, shape{workers: 2, full: true})
+	runOn := func(node string) *corev1.Pod {
+		pod := c.addPod("manager-"+node, node)
+		t.Setenv("POD_NAMESPACE", pod.Namespace)
+		t.Setenv("POD_NAME", pod.Name)
+		t.Setenv("POD_UID", string(pod.UID))
+		c.restartManager(nil)
+
+		return pod
+	}
+
+	pod := runOn("w1")
+	c.Node("w1").SetFaults(talossim.Faults{PodsLinger: true})
+	c.upgradeWorkers()
+	c.eventually(func(g Gomega) {
+		g.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod)).To(Succeed())
+		g.Expect(pod.DeletionTimestamp).NotTo(BeNil())
+	})
+	c.Expect(c.Node("w2").Version()).To(Equal(talos114), "the manager's node goes last")
+
+	runOn("w2")
+	c.Node("w1").SetFaults(talossim.Faults{})
+	c.upgradedOnce(c.workers...)
+	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod)).To(Satisfy(apierrors.IsNotFound))
+}

@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations_test
+
+import (
+	"strconv"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func (c *cluster) installLonghorn() *longhornsim.Sim {
+	config, err := stage.KubernetesConfig(c.Ctx, c.Client, c.Key(scenario.Cluster))
+	c.Expect(err).NotTo(HaveOccurred())
+
+	sim, err := longhornsim.Start(c.Ctx, longhornsim.Options{Config: config, Machines: c.World(), Pace: model.Pace{RebuildBytes: 1 << 30}})
+	c.Expect(err).NotTo(HaveOccurred())
+	c.t.Cleanup(func() { _ = sim.Stop() })
+
+	for _, name := range c.all() {
+		c.Eventually(c.longhornNode).WithArguments(sim, name).Should(HaveField("Status.DiskStatus", HaveLen(1)))
+	}
+
+	return sim
+}
+
+func (c *cluster) longhornNode(sim *longhornsim.Sim, name string) (*lh.Node, error) {
+	node := &lh.Node{}
+
+	return node, sim.Client().Get(c.Ctx, client.ObjectKey{Namespace: sim.Namespace(), Name: name}, node)
+}
+
+// addVolume creates a volume with a claim of the same name. If user is set, a pod on that node mounts it.
+func (c *cluster) addVolume(sim *longhornsim.Sim, name, user string, replicas ...string) {
+	c.Expect(sim.Create(c.Ctx, longhornsim.NewVolume(name).Size(256<<20, 64<<20).On(replicas...).Claim(metav1.NamespaceDefault, name))).To(Succeed())
+
+	if user == "" {
+		return
+	}
+
+	c.Eventually(func() (*corev1.Pod, error) { return sim.Workload(c.Ctx, metav1.NamespaceDefault, name, user, name) }).ShouldNot(BeNil())
+	c.Eventually(func(g Gomega) {
+		state, err := sim.State(c.Ctx)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(state.Volumes[name].Status.State).To(Equal(lh.VolumeAttached))
+	}).Should(Succeed())
+}
+
+// intact checks that no volume was ever without a usable replica, and that each has all of them.
+func (c *cluster) intact(sim *longhornsim.Sim) {
+	c.Expect(sim.Violations()).To(BeEmpty())
+
+	state, err := sim.State(c.Ctx)
+	c.Expect(err).NotTo(HaveOccurred())
+
+	for name, volume := range state.Volumes {
+		c.Expect(state.UsableCopies(name)).To(HaveLen(volume.Spec.NumberOfReplicas), name)
+	}
+}
+
+func (c *cluster) addPod(name, node string) *corev1.Pod {
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name, Labels: map[string]string{"app": name}},
+		Spec:       corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: name, Image: name}}},
+	}
+
+	c.Eventually(func() error { return c.kubernetes.Create(c.Ctx, pod) }).Should(Succeed())
+	c.Eventually(func() (*corev1.Pod, error) {
+		return pod, c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod)
+	}).Should(HaveField("Status.Phase", corev1.PodRunning))
+
+	return pod
+}
+
+// Real etcd members and API servers. The scenario checks quorum ten times a second.
+func TestUpgradeWithVolumes(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := newCluster(t, shape{controlPlanes: 3, workers: 5, talos: talos112, full: true})
+	sim := c.installLonghorn()
+	c.addVolume(sim, "detached", "", "w4", "w5")
+
+	for suffix, version := range []string{talos113, talos114} {
+		c.Step("upgrade to "+version, func() {
+			c.addVolume(sim, "on-control-planes-"+strconv.Itoa(suffix), "w1", c.controlPlanes...)
+			c.addVolume(sim, "on-workers-"+strconv.Itoa(suffix), "w5", "w1", "w2", "w3")
+			c.setVersion(version)
+			c.upgraded(version, c.all()...)
+			c.Expect(c.changes()).To(HaveLen(8))
+			c.intact(sim)
+		})
+	}
+
+	c.Step("change the schematic of one pool", func() {
+		c.setTarget(nodeops.System{Schematic: schematic}, "w1", "w2")
+		c.reports(controlplanev1.PlanOperationRunningReason, "schematic aaaaaaaa")
+		c.upToDate()
+		c.Expect(c.changes()).To(ConsistOf("w1 Reboot", "w2 Reboot"))
+		c.intact(sim)
+	})
+}
+
+func TestDrainAndStorageObstacles(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{workers: 2, full: true})
+	sim := c.installLonghorn()
+	c.addVolume(sim, "data", c.controlPlanes[0], "w1", "w2")
+
+	pod := c.addPod("guarded", "w1")
+	budget := &policyv1.PodDisruptionBudget{
+		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: "guard"},
+		Spec:       policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: pod.Labels}},
+	}
+	stall := func(stall bool) {
+		c.Expect(sim.SetFaults(c.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = stall })).To(Succeed())
+	}
+
+	c.Step("a PodDisruptionBudget blocks the drain", func() {
+		c.Expect(c.kubernetes.Create(c.Ctx, budget)).To(Succeed())
+		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.TimeoutSeconds = 5 })
+		c.setTarget(nodeops.System{Version: talos114}, "w1")
+		c.reports(controlplanev1.OperationPostponedReason, "the drain timed out", "PodDisruptionBudget", "default/guarded", "drain.skipSelectors")
+		c.Expect(c.cordoned("w1")).To(BeFalse())
+	})
+	c.Step("a pod is slow to terminate", func() {
+		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.TimeoutSeconds = 600 })
+		c.Node("w1").SetFaults(talossim.Faults{PodsLinger: true})
+		c.Expect(c.kubernetes.Delete(c.Ctx, budget)).To(Succeed())
+		c.reports(controlplanev1.PlanOperationRunningReason, "waiting for pods to terminate: default/guarded")
+	})
+	c.Step("a volume degrades during the drain", func() {
+		stall(true)
+		c.Expect(sim.FailReplica(c.Ctx, "data", "w2")).To(Succeed())
+		c.Node("w1").SetFaults(talossim.Faults{})
+		c.reports(controlplanev1.OperationPostponedReason, "the reboot became unsafe", "default/data")
+		c.Expect(c.cordoned("w1")).To(BeFalse())
+		c.Expect(c.installs("w1")).To(BeZero())
+	})
+	c.Step("a webhook rejects the uncordon", func() {
+		c.Node("w1").SetFaults(talossim.Faults{InstallHeld: true})
+		stall(false)
+		c.atStep("w1", nodeops.StepInstall)
+
+		webhook := c.breakNodeUpdates()
+		c.Node("w1").SetFaults(talossim.Faults{})
+		c.reports(controlplanev1.PlanOperationRunningReason, "failed to uncordon Node w1", "validator.longhorn.io")
+		c.Expect(c.kubernetes.Delete(c.Ctx, webhook)).To(Succeed())
+		c.upgraded(talos114, "w1")
+		c.intact(sim)
+	})
+	c.Step("Longhorn is unreadable", func() {
+		crd := &apiextensionsv1.CustomResourceDefinition{ObjectMeta: metav1.ObjectMeta{Name: "replicas.longhorn.io"}}
+		c.Expect(sim.Client().Patch(c.Ctx, crd,
+			client.RawPatch(types.JSONPatchType, []byte(`[{"op":"replace","path":"/spec/versions/0/served","value":false}]`)))).To(Succeed())
+		c.Eventually(func() error { return sim.Client().List(c.Ctx, &lh.ReplicaList{}) }).ShouldNot(Succeed())
+		c.upgradeWorkers()
+		c.reports(controlplanev1.StorageUnsafeReason, "Machine w2", "Longhorn")
+		c.Expect(c.cordoned("w2")).To(BeFalse())
+	})
+}
+
+// breakNodeUpdates registers a webhook without a server that fails closed for changes to a Node's spec.
+func (c *cluster) breakNodeUpdates() client.Object {
+	webhook := &unstructured.Unstructured{}
+	c.Expect(yaml.Unmarshal([]byte(`
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: nodes}
+webhooks:
+- name: validator.longhorn.io
+  admissionReviewVersions: [v1]
+  sideEffects: None
+  clientConfig: {service: {namespace: default, name: missing}}
+  matchConditions: [{name: spec, expression: object.spec != oldObject.spec}]
+  rules: [{apiGroups: [""], apiVersions: [v1], resources: [nodes], operations: [UPDATE]}]`), webhook)).To(Succeed())
+	c.Expect(c.kubernetes.Create(c.Ctx, webhook)).To(Succeed())
+
+	return webhook
+}
+
+func TestRebootStrategyEvict(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{workers: 1, full: true})
+	sim := c.installLonghorn()
+	c.addVolume(sim, "single", "", "w1")
+
+	c.upgradeWorkers()
+	c.reports(controlplanev1.StorageUnsafeReason, "default/single")
+
+	storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
+	storage.Spec.ClusterName, storage.Spec.Preset = scenario.Cluster, bootstrapv1.StoragePresetLonghornV1
+	storage.Spec.Volume.Type, storage.Spec.Reboot.Strategy = bootstrapv1.StorageVolumeDirectory, bootstrapv1.StorageStrategyEvict
+	c.Create(builder.These{storage})
+
+	c.upgraded(talos114, "w1")
+	c.intact(sim)
+	c.Expect(c.longhornNode(sim, "w1")).To(And(HaveField("Spec.AllowScheduling", true), HaveField("Spec.EvictionRequested", false)))
+	c.Says(storage, "longhorn", "Ready", metav1.ConditionTrue)
+}
+
+func TestSingleNode(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{full: true})
+	node, sim := c.controlPlanes[0], c.installLonghorn()
+	c.addVolume(sim, "data", node, node)
+	stateless := c.addPod("stateless", node)
+
+	c.setVersion(talos114)
+	c.reports(controlplanev1.DowntimeNotAllowedReason, "spec.nodeOperations.allowDowntime")
+
+	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
+	c.upgraded(talos114, node)
+	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(stateless), stateless)).To(Succeed())
+	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "data"}, &corev1.Pod{})).To(Satisfy(apierrors.IsNotFound))
+
+	state, err := sim.State(c.Ctx)
+	c.Expect(err).NotTo(HaveOccurred())
+	c.Expect(state.UsableCopies("data")).To(ConsistOf(node))
+}
