@@ -25,6 +25,15 @@ const clusterFiles = "testdata/cluster"
 // convertFiles are Talos documents to be converted.
 const convertFiles = "testdata/convert"
 
+// TestMain keeps commands without -f away from the developer's own cluster.
+func TestMain(m *testing.M) {
+	if err := os.Setenv("KUBECONFIG", os.DevNull); err != nil {
+		panic(err)
+	}
+
+	m.Run()
+}
+
 // outcome is what a user sees of a command.
 type outcome struct {
 	code        int
@@ -89,6 +98,8 @@ var commands = map[string][]string{
 	"render-missing-config":   {"render", "-f", "testdata/missing.yaml", "--machine", "w-2"},
 	"render-beside-missing":   {"render", "-f", "testdata/missing.yaml", "--machine", "w-1"},
 	"explain-missing-config":  {"explain", "-f", "testdata/missing.yaml", "--machine", "w-2"},
+	"images":                  {"images", "-f", clusterFiles},
+	"images-json":             {"images", "-f", clusterFiles, "-o", "json"},
 	"render-without-machines": {"render", "-f", clusterFiles + "/talos.yaml"},
 
 	"explain-all":             {"explain", "-f", clusterFiles, "--machine", "w-1"},

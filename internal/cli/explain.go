@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -95,7 +96,7 @@ func newExplainCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &explainOptions{inputOptions: inputOptions{IOStreams: streams}}
 
 	command := &cobra.Command{
-		Use:   "explain -f FILE... --machine NAME [PATH]",
+		Use:   "explain [-f FILE...] --machine NAME [PATH]",
 		Short: "Show which layer and object set each value of a machine's config, and what it overrode",
 		Long: `Show which layer and object set each value of a machine's config, and what it overrode.
 
@@ -127,7 +128,7 @@ The text format omits apiVersion, kind and name; the other formats include them.
 				return err
 			}
 
-			return o.run()
+			return o.run(command.Context())
 		},
 	}
 
@@ -155,8 +156,8 @@ func (o *explainOptions) validate(command *cobra.Command) error {
 	return o.output.validate()
 }
 
-func (o *explainOptions) run() error {
-	set, err := o.load()
+func (o *explainOptions) run(ctx context.Context) error {
+	set, err := o.load(ctx)
 	if err != nil {
 		return err
 	}

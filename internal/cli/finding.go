@@ -140,8 +140,9 @@ func (fs *findings) addProblems() {
 			finding.Object = nil
 		}
 
-		location := problem.Object.At(problem.Field)
-		finding.Location = &location
+		if location := problem.Object.At(problem.Field); location.File != "" {
+			finding.Location = &location
+		}
 
 		fs.add(finding, "")
 	}

@@ -3,11 +3,13 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
@@ -22,23 +24,26 @@ const filesHelp = `FILE is a manifest with one or more YAML or JSON documents, a
 are read: Cluster, Machine, MachinePool, MachineDeployment and MachineSet of Cluster API; TalosConfig, TalosConfigTemplate,
 TalosClusterConfig, TalosConfigPatch, TalosStorage and TalosControlPlane; Secret and ConfigMap. A TalosControlPlane, MachineDeployment or
 MachineSet represents the machine that it would create, named NAME-template; a TalosControlPlaneTemplate is checked by itself. In messages,
-documents are counted from 0.`
+documents are counted from 0.
+
+Without -f, these kinds are read from a namespace of the management cluster, selected with kubectl's flags.`
 
 // inputOptions are the flags of commands that read manifests.
 type inputOptions struct {
 	genericiooptions.IOStreams
 
-	files     []string
-	recursive bool
-	namespace string
-	verbose   bool
+	files      []string
+	recursive  bool
+	namespace  string
+	verbose    bool
+	connection connection
 }
 
 func (o *inputOptions) addTo(command *cobra.Command) {
 	flags := command.Flags()
 	flags.StringArrayVarP(&o.files, "file", "f", nil, `manifest, directory, or "-" for standard input; may be repeated`)
 	flags.BoolVarP(&o.recursive, "recursive", "R", false, "read subdirectories too")
-	flags.StringVarP(&o.namespace, "namespace", "n", "default", "default namespace for objects")
+	o.connection = addConnectionFlags(command)
 	flags.BoolVarP(&o.verbose, "verbose", "v", false, "report ignored objects")
 }
 
@@ -55,7 +60,15 @@ func (o *inputOptions) validate(command *cobra.Command, args []string) error {
 			return noArguments(command, args)
 		}
 
-		return usagef("-f is required: specify the manifests to read (see '%s --help')", command.CommandPath())
+		// Without any kubeconfig, kubectl's libraries would try localhost:8080.
+		if config, err := o.connection.ToRawKubeConfigLoader().RawConfig(); err == nil && len(config.Clusters) == 0 && *o.connection.APIServer == "" {
+			return usagef("-f is required without a kubeconfig: specify the manifests to read (see '%s --help')", command.CommandPath())
+		}
+	}
+
+	o.namespace = metav1.NamespaceDefault
+	if command.Flags().Changed("namespace") {
+		o.namespace = *o.connection.Namespace
 	}
 
 	if errs := validation.IsDNS1123Label(o.namespace); len(errs) > 0 {
@@ -71,7 +84,16 @@ var loadRules = sync.OnceValues(func() (*admission.Rules, error) {
 })
 
 // load reads the files. An error means that they could not be read; what is wrong with objects is in the set.
-func (o *inputOptions) load() (*manifest.Set, error) {
+func (o *inputOptions) load(ctx context.Context) (*manifest.Set, error) {
+	if len(o.files) == 0 {
+		c, namespace, err := o.connection.connect()
+		if err != nil {
+			return nil, err
+		}
+
+		return manifest.LoadLive(ctx, c, namespace, o.printNote)
+	}
+
 	rules, err := loadRules()
 	if err != nil {
 		return nil, fmt.Errorf("load embedded CRDs: %w", err)

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 
@@ -81,7 +82,7 @@ func newRenderCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &renderOptions{inputOptions: inputOptions{IOStreams: streams}}
 
 	command := &cobra.Command{
-		Use:   "render -f FILE...",
+		Use:   "render [-f FILE...]",
 		Short: "Print the machine config that each machine would get",
 		Long: `Print the machine config that each machine would get, with secrets masked.
 
@@ -89,7 +90,7 @@ func newRenderCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 Without the cluster's secrets bundle (Secret CLUSTER-talos) in the input, a throwaway bundle is generated and a note is printed.`,
 		Example: `  clusterctl ichor render -f cluster/ --machine worker-1
-  kubectl get cluster-api -o yaml | clusterctl ichor render -f - -f secrets.yaml`,
+  clusterctl ichor render --context management -n fleet --machine worker-1`,
 		RunE: func(command *cobra.Command, args []string) error {
 			o.complete(args)
 
@@ -97,7 +98,7 @@ Without the cluster's secrets bundle (Secret CLUSTER-talos) in the input, a thro
 				return err
 			}
 
-			return o.run()
+			return o.run(command.Context())
 		},
 	}
 
@@ -117,26 +118,33 @@ func (o *renderOptions) validate(command *cobra.Command, args []string) error {
 	return o.output.validate()
 }
 
-func (o *renderOptions) run() error {
-	set, err := o.load()
+// selectMachines loads the input and returns the machines to render.
+func (o *renderOptions) selectMachines(ctx context.Context) (*findings, []*inventory.Subject, error) {
+	set, err := o.load(ctx)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 
 	found := &findings{set: set}
 	found.addProblems()
 
 	if set.Failed() {
-		return found.tellAll(&o.inputOptions)
+		return nil, nil, found.tellAll(&o.inputOptions)
 	}
 
 	subjects, err := o.chosen(set, found)
+
+	return found, subjects, err
+}
+
+func (o *renderOptions) run(ctx context.Context) error {
+	found, subjects, err := o.selectMachines(ctx)
 	if err != nil {
 		return err
 	}
 
 	result := RenderResult{Machines: []RenderedMachine{}}
-	renderer := inventory.NewRenderer(set)
+	renderer := inventory.NewRenderer(found.set)
 	throwaways := newThrowaways(&o.inputOptions)
 
 	for _, subject := range subjects {
@@ -149,7 +157,7 @@ func (o *renderOptions) run() error {
 
 		throwaways.tell(subject, rendered)
 
-		machine, err := o.machineOf(set, subject, rendered)
+		machine, err := o.machineOf(found.set, subject, rendered)
 		if err != nil {
 			return err
 		}

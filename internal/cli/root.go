@@ -93,7 +93,7 @@ func NewCommand(program, version string, streams genericiooptions.IOStreams) *co
 	command := &cobra.Command{
 		Use:   "clusterctl-ichor",
 		Short: "Inspect and validate the Talos machine configs that Ichor generates",
-		Long: `Inspect and validate the Talos machine configs that Ichor generates, from manifests in files and without a cluster.
+		Long: `Inspect and validate the Talos machine configs that Ichor generates, from files or from a management cluster.
 
 Exit status: 0 success, 1 problems found, 2 usage error or unreadable input.
 Secrets are never shown unless --show-secrets is given.`,
@@ -117,6 +117,7 @@ Secrets are never shown unless --show-secrets is given.`,
 		newRenderCommand(streams),
 		newExplainCommand(streams),
 		newValidateCommand(streams),
+		newImagesCommand(streams),
 		newPatchCommand(streams),
 		newConvertCommand(streams),
 		newStorageCommand(streams),

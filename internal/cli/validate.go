@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -42,7 +43,7 @@ func newValidateCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &validateOptions{inputOptions: inputOptions{IOStreams: streams}}
 
 	command := &cobra.Command{
-		Use:   "validate -f FILE...",
+		Use:   "validate [-f FILE...]",
 		Short: "Check manifests for admission errors, rendering errors and likely mistakes",
 		Long: `Check manifests for admission errors, rendering errors and likely mistakes. Suitable for CI.
 
@@ -59,7 +60,7 @@ are often added later.`,
 				return err
 			}
 
-			return o.run()
+			return o.run(command.Context())
 		},
 	}
 
@@ -78,8 +79,8 @@ func (o *validateOptions) validate(command *cobra.Command, args []string) error 
 	return o.output.validate()
 }
 
-func (o *validateOptions) run() error {
-	set, err := o.load()
+func (o *validateOptions) run(ctx context.Context) error {
+	set, err := o.load(ctx)
 	if err != nil {
 		return err
 	}

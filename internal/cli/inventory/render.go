@@ -112,7 +112,7 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 		Patches:       r.patches[subject.Ref.Namespace],
 		Credentials:   credentials,
 		Provenance:    provenance,
-		Strict:        true,
+		Strict:        !r.set.Live,
 	}
 
 	result.StandIns = append(result.StandIns, r.resolve(&input)...)

@@ -59,6 +59,9 @@ type Set struct {
 	// Ignored are the objects that play no part.
 	Ignored []*Object
 
+	// Live is set if the objects come from a cluster. They have no locations, and Object does not return them.
+	Live bool
+
 	objects map[Ref]*Object
 	files   []string
 }

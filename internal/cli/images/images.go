@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package images finds the container images that a machine config needs. It does no I/O, and only the CLI imports it.
+package images
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/siderolabs/talos/pkg/machinery/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"k8s.io/apimachinery/pkg/util/sets"
+	utilyaml "sigs.k8s.io/cluster-api/util/yaml"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+)
+
+// List accumulates the images of machines, and warnings about what may be missing.
+type List struct {
+	Images, Warnings sets.Set[string]
+}
+
+// NewList returns an empty list.
+func NewList() List { return List{sets.New[string](), sets.New[string]()} }
+
+// Add adds the images of a rendered config, for the Talos version that the machine boots and the one that it should run.
+func (l List) Add(rendered []byte, cluster *bootstrapv1.TalosClusterConfig, machineLabels map[string]string) error {
+	c, err := configloader.NewFromBytes(rendered)
+	if err != nil {
+		return errors.New("the rendered config cannot be loaded") // The loader's error may quote secrets.
+	}
+
+	talos, err := machineconfig.TalosFor(cluster, machineLabels)
+	if err != nil {
+		return err
+	}
+
+	installer, err := talos.InstallerImage()
+	if err != nil {
+		l.Warnings.Insert("the installer image for upgrades is not listed: " + err.Error())
+	}
+
+	l.Images.Insert(installer, c.Machine().Install().Image())
+	l.addNode(c)
+
+	for _, version := range []string{talos.Version, cmp.Or(talos.BootVersion, talos.Version)} {
+		defaults, exact := releaseOf(version)
+		if !exact {
+			l.Warnings.Insert(fmt.Sprintf("the default images of Talos version %q are unknown, so those of v1.%d.%d are listed: "+
+				"compare with 'talosctl image k8s-bundle' of your version", version, defaults.minor, defaults.lastPatch))
+		}
+
+		l.Images.Insert("registry.k8s.io/pause:" + defaults.pause)
+
+		if c.Machine().Type().IsControlPlane() {
+			l.addControlPlane(c, defaults)
+			l.addManifests(c)
+		}
+	}
+
+	l.Images.Delete("")
+
+	return nil
+}
+
+func (l List) addNode(c config.Provider) {
+	l.addComponents(c.K8sKubeletConfig())
+
+	if install := c.UnattendedInstallConfig(); install != nil {
+		l.Images.Insert(install.InstallerImage())
+	}
+
+	for _, container := range c.ContainerConfigs() {
+		l.Images.Insert(container.Image())
+	}
+
+	for _, pod := range c.K8sStaticPodConfigs() {
+		l.addContainers(pod.Pod(), "")
+	}
+}
+
+// addComponents adds those that are configured and not disabled.
+func (l List) addComponents(components ...interface{ Image() string }) {
+	for _, component := range components {
+		if optional, ok := component.(interface{ Enabled() bool }); component != nil && (!ok || optional.Enabled()) {
+			l.Images.Insert(component.Image())
+		}
+	}
+}
+
+func (l List) addControlPlane(c config.Provider, defaults release) {
+	l.addComponents(c.K8sAPIServerConfig(), c.K8sControllerManagerConfig(), c.K8sSchedulerConfig(), c.K8sProxyConfig())
+
+	// Machinery's accessors would fill in the defaults of its own version, not the node's.
+	if etcd := c.RawV1Alpha1().ClusterConfig.EtcdConfig; etcd != nil {
+		l.Images.Insert(cmp.Or(etcd.ContainerImage, constants.EtcdImage+":"+defaults.etcd))
+	}
+
+	if dns := c.K8sCoreDNSConfig(); dns != nil && dns.Enabled() {
+		l.Images.Insert(cmp.Or(explicitCoreDNSImage(c), constants.CoreDNSImage+":"+defaults.coreDNS))
+	}
+
+	if flannel := c.K8sFlannelCNIConfig(); flannel != nil {
+		l.Images.Insert("ghcr.io/siderolabs/flannel:" + defaults.flannel)
+
+		if flannel.KubeNetworkPoliciesEnabled() {
+			l.Images.Insert("registry.k8s.io/networking/kube-network-policies:" + defaults.networkPolicies)
+		}
+	}
+}
+
+func explicitCoreDNSImage(c config.Provider) string {
+	if document, ok := c.K8sCoreDNSConfig().(*k8s.KubeCoreDNSConfigV1Alpha1); ok {
+		return document.PodImage
+	}
+
+	if legacy := c.RawV1Alpha1().ClusterConfig.CoreDNSConfig; legacy != nil { //nolint:staticcheck // Contracts before v1.14 use it.
+		return legacy.CoreDNSImage
+	}
+
+	return ""
+}
+
+func (l List) addManifests(c config.Provider) {
+	// The URLs are not printed because they may hold tokens.
+	if len(c.K8sExternalManifestConfigs()) > 0 || len(c.Cluster().ExternalCloudProvider().ManifestURLs()) > 0 {
+		l.Warnings.Insert("manifests that Talos downloads from URLs are not inspected: mirror them and their images too")
+	}
+
+	for _, inline := range c.K8sInlineManifestConfigs() {
+		objects, err := utilyaml.ToUnstructured([]byte(inline.Contents()))
+		if err != nil {
+			l.Warnings.Insert(fmt.Sprintf("inline manifest %s is not a valid Kubernetes manifest: its images are not listed", inline.Name()))
+		}
+
+		for _, object := range objects {
+			l.addContainers(object.Object, "")
+		}
+	}
+}
+
+// addContainers adds the images of the containers anywhere in the value of a field.
+func (l List) addContainers(value any, field string) {
+	switch value := value.(type) {
+	case []any:
+		for _, item := range value {
+			l.addContainers(item, field)
+		}
+	case map[string]any:
+		if image, ok := value["image"].(string); ok && (field == "containers" || field == "initContainers") {
+			l.Images.Insert(image)
+		}
+
+		for key, child := range value {
+			l.addContainers(child, key)
+		}
+	}
+}

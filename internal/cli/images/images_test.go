@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package images
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+)
+
+const controlPlane = `
+version: v1alpha1
+machine:
+  type: controlplane
+  pods: [{metadata: {name: static}, spec: {containers: [{image: "example.com/static:v1"}]}}]
+cluster:
+  etcd: {}
+  proxy: {disabled: true}
+  network: {cni: {name: flannel}}
+  extraManifests: ["https://example.com/addon.yaml"]
+  inlineManifests:
+  - name: app
+    contents: '{apiVersion: batch/v1, kind: Job, spec: {image: other, template: {spec: {initContainers: [{image: "example.com/init:v1"}]}}}}'
+`
+
+func TestAdd(t *testing.T) {
+	g, list := NewWithT(t), NewList()
+	cluster := &bootstrapv1.TalosClusterConfig{}
+	cluster.Spec.Talos.Version, cluster.Spec.Talos.BootVersion, cluster.Spec.Talos.Installer.Platform = "v1.13.99", "v1.12.5", "metal"
+
+	g.Expect(list.Add([]byte(controlPlane), cluster, nil)).To(Succeed())
+	g.Expect(list.Images.UnsortedList()).To(ContainElements(
+		"registry.k8s.io/etcd:v3.6.8", "registry.k8s.io/etcd:v3.6.12", "registry.k8s.io/coredns/coredns:v1.13.2", "ghcr.io/siderolabs/flannel:0.28.8",
+		"example.com/static:v1", "example.com/init:v1", MatchRegexp(`metal-installer/.*:v1.13.99`),
+	))
+	g.Expect(list.Images).NotTo(HaveKey(Or(ContainSubstring("kube-proxy"), Equal("other"), BeEmpty())))
+	g.Expect(list.Warnings.UnsortedList()).To(ConsistOf(ContainSubstring("those of v1.13.9 are listed"), ContainSubstring("downloads from URLs")))
+}
+
+func TestNewestReleaseMatchesMachinery(t *testing.T) {
+	r := releases[len(releases)-1]
+	NewWithT(t).Expect([]string{r.coreDNS, r.etcd, r.flannel, r.networkPolicies}).To(Equal([]string{
+		constants.DefaultCoreDNSVersion, constants.DefaultEtcdVersion, constants.FlannelVersion, constants.KubeNetworkPoliciesVersion,
+	}), "add the new Talos release to releases.go")
+}

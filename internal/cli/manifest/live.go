@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package manifest
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+// liveKinds are the kinds that machine configs are rendered from.
+var liveKinds = []struct {
+	version schema.GroupVersion
+	kinds   []string
+}{
+	{clusterv1.GroupVersion, []string{"Cluster", "Machine", "MachinePool", "MachineSet", "MachineDeployment"}},
+	{bootstrapv1.GroupVersion, []string{"TalosConfig", "TalosConfigTemplate", "TalosClusterConfig", "TalosConfigPatch", "TalosStorage"}},
+	{controlplanev1.GroupVersion, []string{"TalosControlPlane", "TalosControlPlaneTemplate"}},
+	{corev1.SchemeGroupVersion, []string{"Secret", "ConfigMap"}},
+}
+
+// LoadLive reads a namespace of a management cluster. If Secrets may not be listed, it calls note and treats them as absent.
+func LoadLive(ctx context.Context, c client.Reader, namespace string, note func(message string)) (*Set, error) {
+	set := &Set{Live: true}
+
+	for _, group := range liveKinds {
+		for _, kind := range group.kinds {
+			list := &unstructured.UnstructuredList{}
+			list.SetGroupVersionKind(group.version.WithKind(kind + "List"))
+
+			switch err := c.List(ctx, list, client.InNamespace(namespace)); {
+			case meta.IsNoMatchError(err) && group.version == controlplanev1.GroupVersion:
+				// The control-plane provider is optional.
+			case apierrors.IsForbidden(err) && kind == "Secret":
+				note("no permission to list Secrets in namespace " + namespace + ": continuing without them")
+			case err != nil:
+				return nil, unreadable("list %ss in namespace %s: %w; check that the kubeconfig is for the management cluster, or use -f", kind, namespace, err)
+			}
+
+			for i := range list.Items {
+				set.addLive(&list.Items[i])
+			}
+		}
+	}
+
+	return set, nil
+}
+
+// addLive skips admission, which a stored object has passed.
+func (s *Set) addLive(item *unstructured.Unstructured) {
+	// These get no new configs, and what they refer to may be gone. A MachineDeployment represents its MachineSets.
+	if item.GetKind() == "MachineSet" && metav1.GetControllerOf(item) != nil || item.GetKind() == "Machine" && item.GetDeletionTimestamp() != nil {
+		return
+	}
+
+	object := &Object{Ref: Ref{item.GetKind(), item.GetNamespace(), item.GetName()}, GVK: item.GroupVersionKind(), content: item.Object}
+	into, _ := s.target(object)
+	s.decode(object, into, false)
+}

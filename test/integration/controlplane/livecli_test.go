@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane_test
+
+import (
+	"slices"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+)
+
+func TestLiveCLI(t *testing.T) {
+	s := newScenario(t)
+	t.Parallel()
+
+	s.Create(builder.Patch("c", "maps", builder.Sysctl("vm.max_map_count", "262144")), clusterOf(infrav1.FidelityLight, 1), builder.Workers("c", "workers", 0))
+	s.comesUp()
+
+	name := s.machineList()[0].Name
+	run := func(exit int, args ...string) string {
+		streams, _, out, messages := genericiooptions.NewTestIOStreams()
+		args = slices.Concat([]string{"clusterctl-ichor"}, args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.namespace})
+		s.Expect(cli.Main(args, "test", streams)).To(Equal(exit), "%s%s", messages, out)
+
+		return messages.String() + out.String()
+	}
+
+	s.Expect(run(0, "render", "--machine", name, "--show-secrets")).To(HaveSuffix(s.configOf(name)))
+	s.Expect(run(0, "render", "--machine", name)).NotTo(HaveSuffix(s.configOf(name)), "secrets are masked")
+	s.Expect(run(0, "explain", "--machine", name, "SysctlConfig")).To(ContainSubstring("TalosConfigPatch " + s.namespace + "/maps"))
+	s.Expect(run(0, "validate")).To(And(ContainSubstring("0 errors"), ContainSubstring("3 machine configs valid")))
+	s.Expect(run(0, "images")).To(ContainSubstring("kube-apiserver:" + builder.KubernetesVersion))
+	s.Expect(run(cli.ExitUsage, "validate", "--as", "nobody")).To(ContainSubstring("list Clusters in namespace"))
+	s.deleteCluster()
+}
