@@ -5,6 +5,7 @@ version: "2"
 run:
   relative-path-mode: cfg
   modules-download-mode: readonly
+  build-tags: [e2e]
   allow-serial-runners: true
 
 linters:

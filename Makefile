@@ -53,16 +53,16 @@ help: ## Show this help
 		/^[a-z][a-z0-9-]*:.*## / {printf "  %-24s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
 
 .PHONY: clean
-clean: ## Remove what the targets below have built
+clean: ## Remove build output
 	rm -rf $(BIN) _artifacts
 
 ##@ Generate
 
 .PHONY: generate
-generate: generate-documents generate-deepcopy generate-crds generate-rbac generate-webhooks generate-metrics generate-infrastructure generate-longhorn ## Regenerate everything that is generated
+generate: generate-documents generate-deepcopy generate-crds generate-rbac generate-webhooks generate-metrics generate-infrastructure generate-longhorn ## Regenerate all generated files
 
 .PHONY: generate-documents
-generate-documents: ## Typed Talos documents, their reference and first versions, from the source of Talos machinery
+generate-documents: ## Generate the typed Talos documents and their reference from Talos machinery
 	go run ./internal/codegen
 
 .PHONY: generate-deepcopy
@@ -77,13 +77,13 @@ generate-crds-%: generate-deepcopy
 	$(CONTROLLER_GEN) crd:generateEmbeddedObjectMeta=true paths=./api/$*/... output:crd:dir=config/$*/crd/bases
 
 .PHONY: generate-rbac
-generate-rbac: $(MANAGERS:%=generate-rbac-%) ## Roles, from the markers beside the code that needs them
+generate-rbac: $(MANAGERS:%=generate-rbac-%) ## RBAC roles, from kubebuilder markers
 
 generate-rbac-%: generate-deepcopy
 	$(CONTROLLER_GEN) rbac:roleName=manager-role paths=./$*/... output:rbac:dir=config/$*/rbac
 
 .PHONY: generate-webhooks
-generate-webhooks: $(WEBHOOKS:%=generate-webhooks-%) ## Webhook configurations, from the markers beside the webhooks
+generate-webhooks: $(WEBHOOKS:%=generate-webhooks-%) ## Webhook configurations, from kubebuilder markers
 
 generate-webhooks-%: generate-deepcopy
 	$(CONTROLLER_GEN) webhook paths=./$*/webhooks/... output:webhook:dir=config/$*/webhook
@@ -111,7 +111,7 @@ lint: $(GOLANGCI_LINT) ## Run all linters
 	$(GOLANGCI_LINT) fmt --diff
 
 .PHONY: lint-fix
-lint-fix: $(GOLANGCI_LINT) ## Run all linters and let them mend what they can
+lint-fix: $(GOLANGCI_LINT) ## Run all linters and apply their fixes
 	$(GOLANGCI_LINT) fmt
 	$(GOLANGCI_LINT) run --fix ./...
 
@@ -135,25 +135,25 @@ verify: ## Regenerate, check modules, links and lint rules, lint; fail if the tr
 verify-tidy: ## Check that go.mod and go.sum of every module are tidy
 	@for dir in $(MODULE_DIRS); do \
 		echo "go mod tidy -diff in $$dir"; \
-		go -C "$$dir" mod tidy -diff || { echo "to mend it: go -C $$dir mod tidy"; exit 1; }; \
+		go -C "$$dir" mod tidy -diff || { echo "to fix it: go -C $$dir mod tidy"; exit 1; }; \
 	done
 	@$(MAKE) tidy-tools TIDY=-diff
 
 # tools.mod lies beside no package of its own, so tidy must not see those of this module.
 .PHONY: tidy-tools
-tidy-tools: ## Tidy internal/tools/tools.mod, which go mod tidy -modfile would fill with our own needs
+tidy-tools: ## Tidy internal/tools/tools.mod
 	@tmp=$$(mktemp -d); trap 'rm -rf "$$tmp"' EXIT; \
 	cp internal/tools/tools.mod "$$tmp/go.mod"; cp internal/tools/tools.sum "$$tmp/go.sum"; \
 	echo "go mod tidy $(TIDY) for internal/tools/tools.mod"; \
-	go -C "$$tmp" mod tidy $(TIDY) || { echo "to mend it: make tidy-tools"; exit 1; }; \
+	go -C "$$tmp" mod tidy $(TIDY) || { echo "to fix it: make tidy-tools"; exit 1; }; \
 	if [ -z "$(TIDY)" ]; then cp "$$tmp/go.mod" internal/tools/tools.mod; cp "$$tmp/go.sum" internal/tools/tools.sum; fi
 
 .PHONY: verify-docs
-verify-docs: ## Check that links between the Markdown files lead somewhere
+verify-docs: ## Check the links between Markdown files
 	go run ./internal/tools/doclinks
 
 .PHONY: verify-lint-rules
-verify-lint-rules: $(GOLANGCI_LINT) ## Prove on fixtures that each lint rule of ours can fail
+verify-lint-rules: $(GOLANGCI_LINT) ## Test the custom lint rules against fixtures
 	go -C $(GOLANGCI_LINT_DIR) test -count=1 ./rules
 
 .PHONY: verify-clean
@@ -161,7 +161,7 @@ verify-clean:
 	@dirty=$$(git status --porcelain --untracked-files=all); [ -z "$$dirty" ] || { \
 		printf '%s\n' "the tree is dirty:" "$$dirty"; \
 		git --no-pager diff --stat; \
-		echo "to mend it: run make generate, look at the changes, commit them"; exit 1; }
+		echo "to fix it: run make generate, look at the changes, commit them"; exit 1; }
 
 ##@ Test
 
@@ -204,12 +204,17 @@ test-long: test-tools ## Run all tests, including chaos, many-seed and full-fide
 	$(GO_TEST) -count=1 -timeout 0 ./test/stress -turmoil $(TURMOIL) -seeds $(SEEDS) $(TESTFLAGS)
 
 .PHONY: test-tools
-test-tools: ## Build the real API server, etcd and CAPI that the tests run (cached; some minutes at first)
+test-tools: ## Build and cache the Kubernetes, etcd and Cluster API binaries for the tests
 	go run ./test/tools/build
 
 .PHONY: test-e2e
-test-e2e: test-tools ## Install with clusterctl, scale a MachineDeployment on the infrastructure provider E2E_INFRA (capd, sim), crash sim
-	E2E_INFRA=$(E2E_INFRA) go test -count=1 -timeout 60m -v ./test/e2e -machines $(E2E_MACHINES)
+test-e2e: test-tools test-e2e-upstream ## Run Cluster API's specs, the clusterctl life cycle, and scaling on E2E_INFRA (capd or sim)
+	ICHOR_TEST_LONG=1 $(GO_TEST) -tags e2e -p 1 -count=1 -timeout 60m -v ./test/e2e/upgrade ./test/framework/clusterctl
+	E2E_INFRA=$(E2E_INFRA) $(GO_TEST) -count=1 -timeout 60m -v ./test/e2e -long -machines $(E2E_MACHINES)
+
+.PHONY: test-e2e-upstream
+test-e2e-upstream: ## Run only Cluster API's specs; E2EFLAGS selects specs or your own management cluster
+	$(GO_TEST) -tags e2e -count=1 -timeout 0 -v ./test/e2e/upstream -ginkgo.v -ginkgo.timeout 12h $(E2EFLAGS)
 
 .PHONY: fuzz
 fuzz: ## Run each fuzz target for FUZZTIME
@@ -220,7 +225,7 @@ fuzz: ## Run each fuzz target for FUZZTIME
 	done
 
 .PHONY: bench
-bench: test-tools ## Measure what is promised of speed, writes and memory; BENCHFLAGS='-run machines' for a part
+bench: test-tools ## Measure speed, API writes and memory; BENCHFLAGS='-run machines' selects a part
 	go run ./test/bench $(BENCHFLAGS)
 
 ##@ Demo
@@ -230,7 +235,7 @@ demo: ## Make a cluster of simulated machines with real Kubernetes from a templa
 	DEMO_CONTROL_PLANES=$(DEMO_CONTROL_PLANES) go run ./test/demo up
 
 .PHONY: demo-down
-demo-down: ## End what make demo has started
+demo-down: ## Stop the demo
 	go run ./test/demo down
 
 ##@ Build
@@ -250,6 +255,14 @@ $(BIN)/ichor-bootstrap-manager:
 $(BIN)/ichor-controlplane-manager:
 	go build -ldflags '$(LDFLAGS)' -o $@ ./controlplane
 
+INSTALL_DIR ?= $(or $(shell go env GOBIN),$(shell go env GOPATH)/bin)
+
+.PHONY: install
+install: $(BIN)/clusterctl-ichor ## Install the clusterctl and kubectl plugin into INSTALL_DIR (default: Go's bin directory)
+	mkdir -p '$(INSTALL_DIR)'
+	install -m 755 $< '$(INSTALL_DIR)'
+	ln -sf clusterctl-ichor '$(INSTALL_DIR)/kubectl-ichor'
+
 ##@ Release
 
 # A release is named by its tag: make release-manifests VERSION=v0.1.0 REGISTRY=registry.example.com/ichor
@@ -260,9 +273,30 @@ REGISTRY ?=
 REPOSITORY_VERSION ?= $(if $(filter v%,$(VERSION)),$(VERSION),$(shell sed -n 's/.*"nextVersion": "\(.*\)".*/\1/p' clusterctl-settings.json))
 
 .PHONY: release-manifests
-release-manifests: ## Write the files of release VERSION, with images of REGISTRY, into _artifacts/release
+release-manifests: ## Write the manifests of release VERSION for images in REGISTRY into _artifacts/release
 	go run ./internal/tools/release/cmd -version '$(VERSION)' -registry '$(REGISTRY)' -output '$(RELEASE_DIR)'
 
 .PHONY: local-repository
-local-repository: ## Write a repository for clusterctl, with images of REGISTRY, and its clusterctl.yaml into _artifacts/repository
+local-repository: ## Write a clusterctl repository for images in REGISTRY into _artifacts/repository
 	go run ./internal/tools/release/cmd -repository -version '$(REPOSITORY_VERSION)' -registry '$(REGISTRY)' -output '$(REPOSITORY_DIR)'
+
+IMAGE_PLATFORMS ?= linux_amd64 linux_arm64
+CLI_PLATFORMS ?= linux_amd64 linux_arm64 darwin_amd64 darwin_arm64
+
+# $(call cross-build,DIRECTORY,PLATFORMS,BINARY,PACKAGE) builds a static, reproducible binary for each platform.
+cross-build = for platform in $(2); do \
+	CGO_ENABLED=0 GOOS=$${platform%_*} GOARCH=$${platform\#*_} \
+	go build -trimpath -ldflags '-s -w -X main.version=$(REPOSITORY_VERSION)' -o $(1)/$$platform/$(3) $(4); done
+
+.PHONY: images
+images: ## Build the manager images as OCI layouts in _artifacts/images, without Docker; PUSH=true pushes them to REGISTRY
+	rm -rf $(BIN)/images _artifacts/images
+	$(call cross-build,$(BIN)/images,$(IMAGE_PLATFORMS),ichor-bootstrap-manager,./bootstrap)
+	$(call cross-build,$(BIN)/images,$(IMAGE_PLATFORMS),ichor-controlplane-manager,./controlplane)
+	go run ./internal/tools/release/cmd -images $(BIN)/images -push=$(or $(PUSH),false) -version '$(REPOSITORY_VERSION)' -registry '$(REGISTRY)' -output _artifacts/images
+
+.PHONY: cli-archives
+cli-archives: ## Write the CLI archives and their checksums into _artifacts/release
+	rm -rf $(BIN)/archives
+	$(call cross-build,$(BIN)/archives,$(CLI_PLATFORMS),clusterctl-ichor,./cmd/clusterctl-ichor)
+	go run ./internal/tools/release/cmd -archives $(BIN)/archives -version '$(REPOSITORY_VERSION)' -output '$(RELEASE_DIR)'

@@ -32,7 +32,7 @@ func TestInfrastructureWarnings(t *testing.T) {
 			for i := range test.names {
 				in.ClusterConfig.Spec.Registries = append(in.ClusterConfig.Spec.Registries, bootstrapv1.Registry{
 					Host:      fmt.Sprintf("r%d.example.com", i),
-					Endpoints: []bootstrapv1.RegistryEndpoint{{URL: "https://mirror.example.com/" + strings.Repeat("a", 200)}},
+					Endpoints: []bootstrapv1.RegistryEndpoint{{URL: "https://r0.example.com/" + strings.Repeat("a", 200)}},
 				})
 			}
 

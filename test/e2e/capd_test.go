@@ -3,16 +3,10 @@
 package e2e
 
 import (
-	"crypto/rand"
-	"crypto/rsa"
-
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/util/cert"
-	"k8s.io/client-go/util/keyutil"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/certs"
 
 	"github.com/maesh-dev/ichor/test/framework/builder"
 )
@@ -35,18 +29,12 @@ func capdCluster(w *world) []builder.Builder {
 func authority(w *world, name string) *corev1.Secret {
 	w.t.Helper()
 
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	w.Expect(err).NotTo(HaveOccurred())
-
-	certificate, err := cert.NewSelfSignedCACert(cert.Config{CommonName: name}, key)
-	w.Expect(err).NotTo(HaveOccurred())
-
-	encoded, err := keyutil.MarshalPrivateKeyToPEM(key)
+	certificate, encoded, err := builder.RSAAuthority(name)
 	w.Expect(err).NotTo(HaveOccurred())
 
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: "c"}},
 		Type:       clusterv1.ClusterSecretType,
-		Data:       map[string][]byte{corev1.TLSCertKey: certs.EncodeCertPEM(certificate), corev1.TLSPrivateKeyKey: encoded},
+		Data:       map[string][]byte{corev1.TLSCertKey: certificate, corev1.TLSPrivateKeyKey: encoded},
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // infraVariable names the infrastructure provider that a MachineDeployment scales on. Without it, it is CAPD.
@@ -104,15 +105,16 @@ func run(m *testing.M) (code int, err error) {
 		return 1, err
 	}
 
+	infra.options.FastRetry = !tier.Long()
 	if home, err = clusterctl.Start(ctx, infra.options); err != nil {
 		return 1, err
 	}
 
 	defer func() { err = errors.Join(err, home.Stop()) }()
 
-	installed := []string{sim}
-	if infra.provider != sim {
-		installed = append(installed, infra.provider)
+	installed := []string{infra.provider}
+	if infra.provider != sim && tier.Long() {
+		installed = append(installed, sim)
 	}
 
 	if err := home.Init(ctx, installed...); err != nil {

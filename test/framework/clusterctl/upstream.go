@@ -36,6 +36,10 @@ func upstream(options Options) []provider {
 		components: tools.CAPICoreComponents, tool: tools.CAPICore, imageName: "cluster-api-controller",
 	}}
 
+	if options.FastRetry {
+		providers[0].tool = tools.CAPICoreFastRetry
+	}
+
 	if options.CAPD {
 		providers = append(providers, provider{
 			label: "infrastructure-docker", name: "docker", kind: "InfrastructureProvider",

@@ -4,9 +4,11 @@ package clusterctl
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,6 +38,12 @@ type Options struct {
 
 	// Earlier adds the earlier version of Ichor, to upgrade from.
 	Earlier bool
+
+	// EarlierCheckout is a checkout of an older Ichor, which is published unmodified as EarlierVersion. Do not combine it with Earlier.
+	EarlierCheckout string
+
+	// FastRetry runs tools.CAPICoreFastRetry instead of the stock core manager.
+	FastRetry bool
 }
 
 // World is a management cluster, empty at first, with a clusterctl.
@@ -66,13 +74,13 @@ func Start(ctx context.Context, options Options) (*World, error) {
 func (w *World) start(ctx context.Context, options Options) error {
 	providers := upstream(options)
 
-	entries, err := w.addIchor(ctx, options.versions())
+	entries, err := w.addIchor(ctx, options)
 	if err != nil {
 		return err
 	}
 
 	for _, provider := range providers {
-		entry, err := provider.addTo(ctx, w.repository())
+		entry, err := provider.addTo(ctx, w.Repository())
 		if err != nil {
 			return err
 		}
@@ -84,7 +92,7 @@ func (w *World) start(ctx context.Context, options Options) error {
 		return err
 	}
 
-	images, err := w.images(ctx, providers, options.versions())
+	images, err := w.images(ctx, providers, options)
 	if err != nil {
 		return err
 	}
@@ -104,48 +112,51 @@ func (w *World) Stop() error {
 	return errors.Join(err, scratch.Remove(w.dir))
 }
 
-func (w *World) repository() string { return filepath.Join(w.dir, "repository") }
+// Repository is the directory of the local clusterctl repository.
+func (w *World) Repository() string { return filepath.Join(w.dir, "repository") }
 
-// versions of Ichor, this checkout's last.
-func (o Options) versions() []string {
-	if o.Earlier {
-		return []string{EarlierVersion, Version}
+// checkouts returns the source directory of each version of Ichor.
+func (o Options) checkouts() (map[string]string, error) {
+	root, err := tools.RepositoryRoot()
+
+	checkouts := map[string]string{Version: root}
+	if o.Earlier || o.EarlierCheckout != "" {
+		checkouts[EarlierVersion] = cmp.Or(o.EarlierCheckout, root)
 	}
 
-	return []string{Version}
+	return checkouts, err
 }
 
 // addIchor puts versions of Ichor's providers into the repository.
-func (w *World) addIchor(ctx context.Context, versions []string) ([]release.Entry, error) {
-	root, err := tools.RepositoryRoot()
+func (w *World) addIchor(ctx context.Context, options Options) ([]release.Entry, error) {
+	checkouts, err := options.checkouts()
 	if err != nil {
 		return nil, err
 	}
 
-	options := release.Options{Root: root, Registry: registry, Output: w.repository()}
-
-	for _, options.Version = range versions {
-		if err := release.WriteRepository(ctx, options); err != nil {
+	// The newest version goes last, because each one overwrites the list of providers.
+	for _, version := range slices.Sorted(maps.Keys(checkouts)) {
+		if err := release.WriteRepository(ctx, release.Options{Root: checkouts[version], Version: version, Registry: registry, Output: w.Repository()}); err != nil {
 			return nil, err
 		}
 	}
 
-	providers, err := release.Providers(root)
+	providers, err := release.Providers(checkouts[Version])
 	if err != nil {
 		return nil, err
 	}
 
-	if slices.Contains(versions, EarlierVersion) {
-		if err := makeAllEarlier(w.repository(), providers); err != nil {
+	if options.Earlier {
+		if err := makeAllEarlier(w.Repository(), providers); err != nil {
 			return nil, err
 		}
 	}
 
-	return release.ReadConfig(filepath.Join(w.repository(), release.ConfigFile))
+	return release.ReadConfig(filepath.Join(w.Repository(), release.ConfigFile))
 }
 
 // images are what the harness runs of what can be installed.
-func (w *World) images(ctx context.Context, providers []provider, versions []string) (map[string]pods.Image, error) {
+func (w *World) images(ctx context.Context, providers []provider, options Options) (map[string]pods.Image, error) {
 	images := map[string]pods.Image{}
 
 	for _, provider := range providers {
@@ -157,21 +168,21 @@ func (w *World) images(ctx context.Context, providers []provider, versions []str
 		images[provider.imageName] = pods.Image{Program: program, ExclusivePorts: provider.exclusivePorts}
 	}
 
-	root, err := tools.RepositoryRoot()
+	checkouts, err := options.checkouts()
 	if err != nil {
 		return nil, err
 	}
 
-	own, err := release.Providers(root)
-	if err != nil {
-		return nil, err
-	}
+	for version, root := range checkouts {
+		own, err := release.Providers(root)
+		if err != nil {
+			return nil, err
+		}
 
-	for _, provider := range own {
-		for _, version := range versions {
+		for _, provider := range own {
 			image := pods.Image{}
 
-			if image.Program, err = harness.BuildProviderVersion(ctx, provider.Package, version); err != nil {
+			if image.Program, err = harness.BuildProviderVersion(ctx, root, provider.Package, version); err != nil {
 				return nil, err
 			}
 

@@ -26,15 +26,15 @@ const providerTimeout = 2 * time.Minute
 // BuildProvider builds the manager in a directory of the checkout, such as "bootstrap", and returns its path. The path is the same for all
 // suites, so the go command links the manager again only when its source has changed.
 func BuildProvider(ctx context.Context, provider string) (string, error) {
-	return BuildProviderVersion(ctx, provider, "")
-}
-
-// BuildProviderVersion is BuildProvider for a manager that says that it is of a version.
-func BuildProviderVersion(ctx context.Context, provider, version string) (string, error) {
 	root, err := tools.RepositoryRoot()
 	if err != nil {
 		return "", err
 	}
+	return BuildProviderVersion(ctx, root, provider, "")
+}
+
+// BuildProviderVersion is BuildProvider for the checkout in root, with a version stamped in.
+func BuildProviderVersion(ctx context.Context, root, provider, version string) (string, error) {
 	path := filepath.Join(root, "bin", "test-managers", version, "ichor-"+filepath.Base(provider)+"-manager")
 	flags := "-s -w"
 	if version != "" {

@@ -193,7 +193,7 @@ func (p *Process) Tail(lines int) string {
 // minimalEnvironment keeps the caller's settings, such as KUBECONFIG or a proxy, away from the components.
 func minimalEnvironment() []string {
 	var env []string
-	for _, name := range []string{"PATH", "HOME", "TMPDIR"} {
+	for _, name := range []string{"GOGC", "PATH", "HOME", "TMPDIR"} {
 		if value, ok := os.LookupEnv(name); ok {
 			env = append(env, name+"="+value)
 		}

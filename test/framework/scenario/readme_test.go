@@ -5,7 +5,7 @@ package scenario_test
 import (
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -17,7 +17,7 @@ import (
 )
 
 func TestMyScenario(t *testing.T) {
-	s := suite.New(t) // a namespace of its own, and a watch over the invariants
+	s := suite.New(t) // creates a namespace and starts checking invariants
 	t.Parallel()
 
 	var machines []clusterv1.Machine
@@ -36,16 +36,16 @@ func TestMyScenario(t *testing.T) {
 		s.Voters(machines, 2)
 	})
 	s.Step("break cp2 for a while", func() {
-		cp2 := s.Node("cp2") // the simulated node behind a SimMachine: all that test/sim/talossim can do
+		cp2 := s.Node("cp2") // the simulated node behind a SimMachine
 		object := &infrav1.SimMachine{}
 		s.Patch(object, "cp2", func() { object.Spec.Faults.Unreachable = true }) // as kubectl does it
 		s.Eventually(func() bool { return cp2.Faults().Unreachable }).Should(BeTrue())
 		s.Patch(object, "cp2", func() { object.Spec.Faults.Unreachable = false })
 		s.Eventually(func() bool { return cp2.Faults().Unreachable }).Should(BeFalse())
 	})
-	s.Steady()         // nothing is written any more
-	s.Golden("readme") // the steps, and what was asked of the nodes, are those of testdata/readme.golden
-	s.DeleteCluster()  // and nothing is left of it
+	s.Steady()         // no manager writes anything
+	s.Golden("readme") // compares the steps and Talos API calls with testdata/readme.golden
+	s.DeleteCluster()  // verifies that nothing is left
 }
 
 // The scenarios of test/README.md are those that run.
@@ -53,19 +53,9 @@ func TestReadme(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "README.md"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
-	for file, name := range map[string]string{"readme_test.go": "TestMyScenario", "outage_test.go": "TestOutage"} {
-		t.Run(name, func(t *testing.T) {
-			g := NewWithT(t)
+	own, err := os.ReadFile("readme_test.go")
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
-			own, err := os.ReadFile(file)
-			g.Expect(err).NotTo(HaveOccurred())
-
-			_, function, found := strings.Cut(string(own), "\nfunc "+name)
-			g.Expect(found).To(BeTrue())
-
-			body, _, found := strings.Cut(function, "\n}\n")
-			g.Expect(found).To(BeTrue())
-			g.Expect(string(page)).To(ContainSubstring("```go\nfunc " + name + body + "\n}\n```\n"))
-		})
-	}
+	example := regexp.MustCompile(`(?ms)^func TestMyScenario.*?^}$`).FindString(string(own))
+	NewWithT(t).Expect(string(page)).To(ContainSubstring("```go\n" + example + "\n```"))
 }

@@ -1,59 +1,59 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command release writes the files of a release, or a repository for clusterctl that has them.
+// Command release writes the files of a release: manifests, a clusterctl repository, container images or CLI archives.
 package main
 
 import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"syscall"
 
 	"github.com/maesh-dev/ichor/internal/tools/release"
+	"github.com/maesh-dev/ichor/internal/tools/release/packaging"
+)
+
+var (
+	repository = flag.Bool("repository", false, "write a clusterctl repository and its clusterctl.yaml")
+	images     = flag.String("images", "", "write container images from the binaries in this directory")
+	push       = flag.Bool("push", false, "push the images to the registry")
+	archives   = flag.String("archives", "", "write CLI archives from the binaries in this directory")
 )
 
 func main() {
 	options := release.Options{Root: "."}
-	repository := flag.Bool("repository", false, "write a repository for clusterctl, and a configuration that leads there")
-	flag.StringVar(&options.Version, "version", "", "version of the release, for instance v0.1.0")
-	flag.StringVar(&options.Registry, "registry", "", "what comes before the names of the images, for instance registry.example.com/ichor")
-	flag.StringVar(&options.Output, "output", "", "directory to write to")
+	flag.StringVar(&options.Version, "version", "", "release version, such as v0.1.0")
+	flag.StringVar(&options.Registry, "registry", "", "image name prefix, such as registry.example.com/ichor")
+	flag.StringVar(&options.Output, "output", "", "output directory")
 	flag.Parse()
 
-	if err := run(os.Stdout, options, *repository); err != nil {
+	if err := run(options); err != nil {
 		fmt.Fprintf(os.Stderr, "error: %v\n", err)
 		os.Exit(1)
 	}
+
+	fmt.Fprintf(os.Stdout, "wrote %s\n", options.Output)
+
+	if *repository {
+		fmt.Fprintf(os.Stdout, "use it with: clusterctl init --config %s --bootstrap ichor ...\n", filepath.Join(options.Output, release.ConfigFile))
+	}
 }
 
-func run(out io.Writer, options release.Options, repository bool) error {
+func run(options release.Options) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
-	if !repository {
-		if err := release.Write(ctx, options); err != nil {
-			return err
-		}
-
-		_, err := fmt.Fprintf(out, "wrote %s\n", options.Output)
-
-		return err
+	switch {
+	case *repository:
+		return release.WriteRepository(ctx, options)
+	case *images != "":
+		return packaging.WriteImages(ctx, *images, options, *push)
+	case *archives != "":
+		return packaging.WriteArchives(*archives, options)
+	default:
+		return release.Write(ctx, options)
 	}
-
-	if err := release.WriteRepository(ctx, options); err != nil {
-		return err
-	}
-
-	config, err := filepath.Abs(filepath.Join(options.Output, release.ConfigFile))
-	if err != nil {
-		return err
-	}
-
-	_, err = fmt.Fprintf(out, "wrote %s\nuse it with: clusterctl init --config %s --bootstrap ichor ...\n", options.Output, config)
-
-	return err
 }

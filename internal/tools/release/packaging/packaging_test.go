@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package packaging
+
+import (
+	"io"
+	"log"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/registry"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/layout"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/tools/release"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+	"github.com/maesh-dev/ichor/test/tools"
+)
+
+// The tests package binaries built with default flags: a static or cross build would recompile every dependency.
+const hostPlatform = "linux_" + runtime.GOARCH
+
+func newOptions(t *testing.T) release.Options {
+	t.Helper()
+
+	root, err := tools.RepositoryRoot()
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+
+	return release.Options{Root: root, Version: "v0.1.1", Output: t.TempDir()}
+}
+
+// run executes a command in dir and returns its output.
+func run(t *testing.T, dir string, command ...string) string {
+	t.Helper()
+
+	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
+	cmd.Dir = dir
+	output, err := cmd.CombinedOutput()
+	NewWithT(t).Expect(err).NotTo(HaveOccurred(), "%s", output)
+
+	return string(output)
+}
+
+func TestImages(t *testing.T) {
+	g, o, binaries := NewWithT(t), newOptions(t), t.TempDir()
+	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
+	t.Cleanup(server.Close)
+
+	g.Expect(WriteImages(t.Context(), binaries, o, true)).To(MatchError(ContainSubstring("set REGISTRY")))
+	g.Expect(WriteImages(t.Context(), binaries, o, false)).To(MatchError(ContainSubstring("build it first")))
+
+	providers := []string{"bootstrap", "controlplane"}
+	for _, provider := range providers {
+		manager, err := harness.BuildProviderVersion(t.Context(), o.Root, provider, o.Version)
+		g.Expect(err).NotTo(HaveOccurred())
+
+		// The second platform holds no executable, so the test fails if the index mixes them up.
+		for platform, source := range map[string]string{hostPlatform: manager, "linux_386": filepath.Join(o.Root, "LICENSE")} {
+			g.Expect(os.MkdirAll(filepath.Join(binaries, platform), 0o755)).To(Succeed())
+			g.Expect(os.Symlink(source, filepath.Join(binaries, platform, filepath.Base(manager)))).To(Succeed())
+		}
+	}
+
+	o.Registry = server.Listener.Addr().String() + "/ichor"
+	g.Expect(WriteImages(t.Context(), binaries, o, true)).To(Succeed())
+
+	for _, provider := range providers {
+		manager := "ichor-" + provider + "-manager"
+		g.Expect(layout.ImageIndexFromPath(filepath.Join(o.Output, manager))).NotTo(BeNil())
+
+		tag, err := name.NewTag(o.Registry + "/" + manager + ":" + o.Version)
+		g.Expect(err).NotTo(HaveOccurred())
+
+		image, err := remote.Image(tag, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: runtime.GOARCH}))
+		g.Expect(err).NotTo(HaveOccurred())
+
+		file, err := image.ConfigFile()
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(file.Config.User).To(Equal("65532:65532"))
+
+		extract := exec.CommandContext(t.Context(), "tar", "-x")
+		extract.Dir, extract.Stdin = t.TempDir(), mutate.Extract(image)
+		g.Expect(extract.Run()).To(Succeed())
+		g.Expect(run(t, extract.Dir, "."+file.Config.Entrypoint[0], "--help")).To(ContainSubstring(manager))
+	}
+}
+
+func TestCLIOutsideTheCheckout(t *testing.T) {
+	g, o, binaries, elsewhere := NewWithT(t), newOptions(t), t.TempDir(), t.TempDir()
+
+	// A clone has another path, so Ichor's packages are compiled again.
+	source := o.Root
+	if tier.Long() {
+		source = t.TempDir()
+		run(t, source, "git", "clone", o.Root, ".")
+	}
+
+	installed := filepath.Join(binaries, hostPlatform)
+	run(t, source, "make", "install", "VERSION="+o.Version, "INSTALL_DIR="+installed)
+	g.Expect(WriteArchives(binaries, o)).To(Succeed())
+
+	archive := cli + "_" + o.Version + "_" + hostPlatform + ".tar.gz"
+	g.Expect(run(t, o.Output, "sha256sum", "--check", cli+"_SHA256SUMS")).To(ContainSubstring(archive))
+	run(t, elsewhere, "tar", "-xzf", filepath.Join(o.Output, archive))
+	g.Expect(os.CopyFS(filepath.Join(elsewhere, "cluster"), os.DirFS(filepath.Join(o.Root, "cmd", cli, "testdata", "cluster")))).To(Succeed())
+
+	for _, binary := range []string{"./" + cli, filepath.Join(installed, cli), filepath.Join(installed, "kubectl-ichor")} {
+		g.Expect(run(t, elsewhere, binary, "version")).To(ContainSubstring(o.Version))
+		run(t, elsewhere, binary, "validate", "-f", "cluster")
+	}
+}
