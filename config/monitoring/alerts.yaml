@@ -1,0 +1,65 @@
+# For the Prometheus Operator. Without it, use the content of spec as a rule file.
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: ichor
+spec:
+  groups:
+  - name: ichor
+    rules:
+    - alert: IchorConfigRenderFailing
+      expr: sum by (reason) (ichor_bootstrap_object_conditions{kind="TalosConfig",condition="ConfigRendered",status="False",reason!="WaitingForInputs"}) > 0
+      for: 10m
+      labels:
+        severity: warning
+      annotations:
+        summary: Machine configs cannot be rendered ({{ $labels.reason }}). Check the conditions of the TalosConfigs.
+    - alert: IchorSecretsBundleUnusable
+      expr: ichor_bootstrap_secrets_bundle_state{state=~"Missing|Invalid|Mismatch"} == 1
+      for: 5m
+      labels:
+        severity: critical
+      annotations:
+        summary: The secrets bundle of Cluster {{ $labels.cluster }} is in state {{ $labels.state }}. New machines get no config until you restore or fix it.
+    - alert: IchorCertificateExpiring
+      expr: ichor_bootstrap_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+      for: 1h
+      labels:
+        severity: warning
+      annotations:
+        summary: Certificate {{ $labels.certificate }} of Cluster {{ $labels.cluster }} expires within 30 days.
+    - alert: IchorBootstrapDataDeleted
+      expr: increase(ichor_bootstrap_data_secrets_written_total{action="Recreated"}[1h]) > 0
+      for: 0m
+      labels:
+        severity: info
+      annotations:
+        summary: Bootstrap data Secrets are being deleted before their machines join.
+    - alert: IchorRenderingSlow
+      expr: histogram_quantile(0.99, rate(ichor_bootstrap_render_duration_seconds_bucket[10m])) > 0.25
+      for: 15m
+      labels:
+        severity: info
+      annotations:
+        summary: Rendering a machine config takes more than 250 ms. Look for a large TalosConfigPatch.
+    - alert: IchorControlPlaneActionFailing
+      expr: sum by (action) (rate(ichor_controlplane_actions_total{result="Failure"}[5m])) > 0
+      for: 15m
+      labels:
+        severity: warning
+      annotations:
+        summary: Control-plane action {{ $labels.action }} keeps failing. Check status.plan of the TalosControlPlanes and the controller logs.
+    - alert: IchorNodeOperationFailed
+      expr: ichor_nodes{reason=~"OperationFailed|OperationStuck"} > 0
+      for: 5m
+      labels:
+        severity: critical
+      annotations:
+        summary: A node operation in Cluster {{ $labels.cluster }} has failed or is stuck. Run clusterctl ichor plan.
+    - alert: IchorNodeOperationBlocked
+      expr: ichor_nodes{reason=~"EtcdUnsafe|StorageUnsafe|UpgradeUnsupported|ConfigInvalid"} > 0
+      for: 2h
+      labels:
+        severity: warning
+      annotations:
+        summary: Node operations in Cluster {{ $labels.cluster }} are blocked ({{ $labels.reason }}). Run clusterctl ichor plan.

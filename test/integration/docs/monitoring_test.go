@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package docs_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/prometheus/client_golang/prometheus"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
+	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/bootstrap/metrics"
+	_ "github.com/maesh-dev/ichor/controlplane/setup" // registers the control-plane manager's metrics
+)
+
+var (
+	descriptor  = regexp.MustCompile(`fqName: "(\w+)".*variableLabels: \{(.*?)\}`)
+	queryMetric = regexp.MustCompile(`(ichor_\w+?)(?:_bucket)?\b`)
+	queryLabels = regexp.MustCompile(`by \((.*?)\)|(\w+)(?:=~?|!=)"`)
+)
+
+// exportedMetrics returns the labels of each metric of both managers.
+func exportedMetrics(g Gomega) map[string][]string {
+	labels := map[string][]string{}
+
+	for _, metric := range metrics.Table() {
+		labels[metric.Name] = nil
+		for _, label := range metric.Labels {
+			labels[metric.Name] = append(labels[metric.Name], label.Name)
+		}
+	}
+
+	registry, ok := ctrlmetrics.Registry.(prometheus.Collector)
+	g.Expect(ok).To(BeTrue())
+
+	descriptors := make(chan *prometheus.Desc)
+
+	go func() {
+		registry.Describe(descriptors)
+		close(descriptors)
+	}()
+
+	for d := range descriptors {
+		match := descriptor.FindStringSubmatch(d.String())
+		labels[match[1]] = strings.Split(match[2], ",")
+	}
+
+	return labels
+}
+
+func TestMonitoringUsesExistingMetrics(t *testing.T) {
+	g := NewWithT(t)
+	exported := exportedMetrics(g)
+
+	for _, file := range []string{"alerts.yaml", "dashboard.json"} {
+		content, err := os.ReadFile(filepath.Join(root, "config", "monitoring", file))
+		g.Expect(err).NotTo(HaveOccurred())
+
+		var document struct {
+			Spec struct {
+				Groups []struct{ Rules []struct{ Expr string } }
+			}
+			Panels []struct{ Targets []struct{ Expr string } }
+		}
+
+		g.Expect(yaml.Unmarshal(content, &document)).To(Succeed())
+
+		var queries []struct{ Expr string }
+
+		for _, group := range document.Spec.Groups {
+			queries = append(queries, group.Rules...)
+		}
+
+		for _, panel := range document.Panels {
+			queries = append(queries, panel.Targets...)
+		}
+
+		g.Expect(queries).NotTo(BeEmpty(), file)
+
+		for _, query := range queries {
+			name := queryMetric.FindStringSubmatch(query.Expr)[1]
+			g.Expect(exported).To(HaveKey(name), file)
+
+			for _, match := range queryLabels.FindAllStringSubmatch(query.Expr, -1) {
+				g.Expect(append(exported[name], "le")).To(ContainElements(strings.Split(match[1]+match[2], ", ")), query.Expr)
+			}
+		}
+	}
+}
