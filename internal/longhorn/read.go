@@ -25,6 +25,8 @@ const (
 	csiDriver = "driver.longhorn.io"
 )
 
+var instanceManagerPods = client.MatchingLabels{ComponentLabel: "instance-manager"}
+
 // Read returns the storage state of a cluster. The reader must be uncached. Errors become a state whose verdicts are unknown.
 //
 // If Longhorn is not in the namespace, Read searches the others, so that a wrong namespace never looks like a cluster without volumes.
@@ -42,7 +44,7 @@ func Read(ctx context.Context, reader client.Reader, namespace string) *storage.
 
 	// Pods come first: a new pod then implies that the other objects were read after its creation.
 	if err := forEach(ctx, reader, corev1.SchemeGroupVersion.WithKind("Pod"), appendTo(&objects.InstanceManagerPods),
-		client.InNamespace(found), client.MatchingLabels{ComponentLabel: "instance-manager"}); err != nil {
+		client.InNamespace(found), instanceManagerPods); err != nil {
 		return storage.Unreadable(err)
 	}
 

@@ -63,6 +63,9 @@ type Step struct {
 	// Acquire is true if the Machine must hold a lease entry before the action.
 	Acquire bool
 
+	// SkipInstanceManagers is true if the drain may proceed but Longhorn will not release the node's instance manager pods.
+	SkipInstanceManagers bool
+
 	// Reason and Message are those of the Machine's StorageEvacuated condition.
 	Reason, Message string
 
@@ -117,12 +120,12 @@ func (q *deletionQueue) next(d Deletion) Step {
 
 		return step
 	case !held && verdict.OK() && !q.disrupts(d):
-		return proceed(d, verdict)
+		return q.proceed(d, verdict)
 	case !held && q.exhausted(d):
 		return q.enqueue(d)
 	}
 
-	step := proceed(d, verdict)
+	step := q.proceed(d, verdict)
 	step.Acquire = true
 
 	return step
@@ -185,7 +188,7 @@ func (q *deletionQueue) enqueue(d Deletion) Step {
 	}
 }
 
-func proceed(d Deletion, verdict Verdict) Step {
+func (q *deletionQueue) proceed(d Deletion, verdict Verdict) Step {
 	if !verdict.OK() {
 		return Step{
 			Action: StepEvict, Reason: controlplanev1.StorageEvacuatingReason, Message: verdict.Message(),
@@ -196,6 +199,8 @@ func proceed(d Deletion, verdict Verdict) Step {
 	step := Step{
 		Action: StepAllowDrain, Reason: controlplanev1.StorageEvacuatedReason,
 		Message: prose.InOrder(append([]string{verdict.Message()}, verdict.Warnings...)),
+		SkipInstanceManagers: !q.state.Reachable(d.Request.Node) ||
+			slices.ContainsFunc(verdict.Volumes, func(v VolumeVerdict) bool { return v.Reason == ReasonDataLossAccepted }),
 	}
 	if d.Terminating {
 		step.Action = StepAllowTermination

@@ -127,7 +127,7 @@ func (p pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage
 		}
 	}
 
-	if err := p.updateLonghorn(ctx, d.Request, step.Action); apierrors.IsConflict(err) {
+	if err := p.updateLonghorn(ctx, d.Request, step); apierrors.IsConflict(err) {
 		return err
 	} else if err != nil {
 		step = storage.Step{Reason: controlplanev1.StorageEvacuationBlockedReason, Message: "Retrying after an error; if it persists, check longhorn-manager: " + err.Error()}
@@ -151,14 +151,18 @@ func (p pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage
 	}
 }
 
-func (p pass) updateLonghorn(ctx context.Context, request storage.Request, action storage.StepAction) error {
-	switch {
+func (p pass) updateLonghorn(ctx context.Context, request storage.Request, step storage.Step) error {
+	switch action := step.Action; {
 	case !p.state.Installed() || request.Node == "" || action == storage.StepWait:
 		return nil
 	case action == storage.StepEvict:
 		return longhorn.RequestEviction(ctx, p.remote, p.state.Namespace(), request.Node)
 	case action == storage.StepYield:
 		return longhorn.Restore(ctx, p.remote, p.state.Namespace(), request.Node)
+	case step.SkipInstanceManagers:
+		if err := longhorn.SkipInstanceManagers(ctx, p.remote, p.state.Namespace(), request.Node); err != nil {
+			return err
+		}
 	}
 
 	err := longhorn.DisableScheduling(ctx, p.remote, p.state.Namespace(), request.Node)

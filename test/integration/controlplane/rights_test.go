@@ -58,12 +58,29 @@ func TestRights(t *testing.T) {
 	})
 	s.Eventually(func(g Gomega) { g.Expect(s.machineList()[0].Labels).To(HaveKey("tier")) }).Should(Succeed())
 
+	s.protectStorage()
 	s.orphan()
 	s.deleteCluster()
 
 	unfit, err := s.UnfitRights()
 	s.Expect(err).NotTo(HaveOccurred())
 	s.Expect(unfit).To(BeEmpty())
+}
+
+// protectStorage uses the permissions of the storage controllers: status, hooks, the drain rule and the lease.
+func (s *scenario) protectStorage() {
+	s.t.Helper()
+
+	storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
+	storage.Spec.ClusterName, storage.Spec.Preset = play.Cluster, bootstrapv1.StoragePresetLonghornV1
+	storage.Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"pool": "storage"}}
+
+	s.Create(builder.These{storage}, builder.Machine(play.Cluster, "worker").Label("pool", "storage"))
+	s.Says(storage, storage.Name, bootstrapv1.TalosStorageReadyCondition, metav1.ConditionFalse, "worker")
+	s.Eventually(func() error {
+		return s.Client.Get(s.ctx, s.key(play.Cluster+"-longhorn"), &clusterv1.MachineDrainRule{})
+	}).Should(Succeed())
+	s.Delete(&clusterv1.Machine{}, "worker")
 }
 
 // refuseMachines has an admission policy refuse Machines in the namespace, or no more.

@@ -4,6 +4,7 @@ package evacuation_test
 
 import (
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +14,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -135,6 +137,7 @@ func TestDrainedBeforeDeletion(t *testing.T) {
 	e.Create(workerStorage(), builder.Cluster(cluster).On(builder.Sim{Fidelity: "Full"}), builder.ControlPlaneMachine(cluster, "cp1"), workers("w1", "w2", "w3", "w4"))
 	e.WriteKubeconfig()
 	e.Bootstrap(e.Machines(5))
+	e.must(stage.WaitForNodeRefs(e.Ctx, e.Client, e.Key(cluster), 4*time.Minute))
 	_, w := e.joined(5)
 	e.installLonghorn(true, w...)
 	e.must(e.longhorn.SetSetting(e.Ctx, model.SettingNodeDrainPolicy, model.DrainAllowIfStopped),
