@@ -231,7 +231,7 @@ bench: test-tools ## Measure speed, API writes and memory; BENCHFLAGS='-run mach
 ##@ Demo
 
 .PHONY: demo
-demo: ## Make a cluster of simulated machines with real Kubernetes from a template, say what happens and why, scale it, explain a patch
+demo: ## Create a simulated cluster with Longhorn, upgrade Talos in place, and evacuate a worker
 	DEMO_CONTROL_PLANES=$(DEMO_CONTROL_PLANES) go run ./test/demo up
 
 .PHONY: demo-down

@@ -1,4 +1,4 @@
-# For its workers that are made from now on; those that are there keep what they have booted from.
+# For the workers of the demo cluster. The Role layer overrides the Cluster layer of every-machine.yaml.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata:

@@ -4,11 +4,10 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -17,98 +16,75 @@ import (
 )
 
 const (
-	// clusterTimeout bounds the wait for a control plane to be as it should, on a busy machine.
-	clusterTimeout = 6 * time.Minute
+	// stepTimeout bounds each wait, with room for a busy machine.
+	stepTimeout = 10 * time.Minute
 
-	lookPeriod = time.Second
+	pollPeriod = 200 * time.Millisecond
 )
 
-// follow prints the plan of the control plane each time that it changes, until there are so many machines, all is as the spec wants it, and so many
-// workers are available. With less than zero workers it does not wait for any.
-func (s *show) follow(replicas, workers int) error {
-	ctx, cancel := context.WithTimeout(s.ctx, clusterTimeout)
-	defer cancel()
+// follow polls a status until it is done, and prints each distinct line once.
+func (s *show) follow(status func(context.Context) (line string, done bool, err error)) error {
+	begin, last, printed := time.Now(), "", map[string]bool{"": true}
 
-	w, err := s.client.Watch(ctx, &controlplanev1.TalosControlPlaneList{}, client.InNamespace(namespace),
-		client.MatchingFieldsSelector{Selector: fields.OneTermEqualSelector("metadata.name", controlPlane)})
+	fmt.Fprintln(out)
+	defer fmt.Fprintln(out)
+
+	err := wait.PollUntilContextTimeout(s.ctx, pollPeriod, stepTimeout, true, func(ctx context.Context) (done bool, err error) {
+		if last, done, err = status(ctx); !printed[last] {
+			printed[last] = true
+			fmt.Fprintf(out, "%4.0f s  %s\n", time.Since(begin).Seconds(), last)
+		}
+
+		return done, err
+	})
 	if err != nil {
-		return fmt.Errorf("watch TalosControlPlane %s: %w", controlPlane, err)
+		return fmt.Errorf("%w; last status: %s", err, last)
 	}
-	defer w.Stop()
 
-	var (
-		begin  = time.Now()
-		last   string
-		object *controlplanev1.TalosControlPlane
-		look   = time.NewTicker(lookPeriod)
-	)
-	defer look.Stop()
+	return nil
+}
 
-	for {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the control plane is not as it should be: %w; its plan: %s", ctx.Err(), last)
-		case event, open := <-w.ResultChan():
-			next, ok := event.Object.(*controlplanev1.TalosControlPlane)
-			if !open || !ok {
-				return errors.Join(errors.New("the watch of the control plane has ended"), ctx.Err())
-			}
-
-			object = next
-			if plan := planOf(object); plan != "" && plan != last {
-				last = plan
-				fmt.Fprintf(out, "%6.1f s  %s\n", time.Since(begin).Seconds(), plan)
-			}
-		case <-look.C:
+// followPlan follows status.plan of the TalosControlPlane.
+func (s *show) followPlan(done func(*controlplanev1.TalosControlPlane) bool) error {
+	return s.follow(func(ctx context.Context) (string, bool, error) {
+		tcp := &controlplanev1.TalosControlPlane{}
+		if err := s.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: controlPlane}, tcp); err != nil {
+			return "", false, err
 		}
 
-		if object == nil || !settled(object, replicas) {
-			continue
+		// Just after a change, the plan still reports the previous state.
+		if tcp.Status.Plan.Reason == controlplanev1.PlanUpToDateReason {
+			return "", done(tcp), nil
 		}
 
-		available, err := s.availableWorkers(ctx)
-		if err != nil {
-			return err
-		}
+		return tcp.Status.Plan.Message, done(tcp), nil
+	})
+}
 
-		if workers < 0 || available == workers {
-			return nil
-		}
+func (s *show) upToDate(talos string) func(*controlplanev1.TalosControlPlane) bool {
+	want := controlplanev1.NodesStatus{TalosVersion: talos, Progress: fmt.Sprintf("%d/%[1]d", s.controlPlanes+workers)}
+
+	return func(tcp *controlplanev1.TalosControlPlane) bool {
+		return tcp.Status.Nodes == want && tcp.Status.Plan.Reason == controlplanev1.PlanUpToDateReason &&
+			int(ptr.Deref(tcp.Status.ReadyReplicas, 0)) == s.controlPlanes
 	}
 }
 
-// planOf is what the control plane does, and why; nothing as long as the plan is one for an earlier spec.
-func planOf(object *controlplanev1.TalosControlPlane) string {
-	plan := object.Status.Plan
-	if plan.Action == "" || object.Status.ObservedGeneration != object.Generation {
-		return ""
+// machineNames returns the sorted names of the matching Machines. Their Nodes have the same names.
+func machineNames(ctx context.Context, c client.Reader, labels client.MatchingLabels) ([]string, error) {
+	list := &clusterv1.MachineList{}
+	if err := c.List(ctx, list, client.InNamespace(namespace), labels); err != nil {
+		return nil, err
 	}
 
-	text := plan.Action + " " + plan.Reason
-	if plan.Message != "" {
-		text += ": " + plan.Message
+	names := make([]string, len(list.Items))
+	for i := range list.Items {
+		names[i] = list.Items[i].Name
 	}
 
-	return text
+	return names, nil
 }
 
-// settled says whether there are so many machines, and nothing to do.
-func settled(object *controlplanev1.TalosControlPlane, replicas int) bool {
-	status := object.Status
-	for _, count := range []*int32{status.Replicas, status.ReadyReplicas, status.UpToDateReplicas} {
-		if int(ptr.Deref(count, -1)) != replicas {
-			return false
-		}
-	}
-
-	return status.ObservedGeneration == object.Generation && status.Plan.Action == "None"
-}
-
-func (s *show) availableWorkers(ctx context.Context) (int, error) {
-	object := &clusterv1.MachineDeployment{}
-	if err := s.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: deployment}, object); err != nil {
-		return 0, err
-	}
-
-	return int(ptr.Deref(object.Status.AvailableReplicas, 0)), nil
+func workerNames(ctx context.Context, c client.Reader) ([]string, error) {
+	return machineNames(ctx, c, client.MatchingLabels{clusterv1.MachineDeploymentNameLabel: deployment})
 }

@@ -18,10 +18,10 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 )
 
-// serveCommand runs the demo's world until it is told to stop.
+// serveCommand runs the demo's background process.
 const serveCommand = "serve"
 
-// serve starts everything and stays. The file "ready" appears when all of it answers.
+// serve runs all components until ctx ends. It creates the file "ready" once they respond.
 func serve(ctx context.Context, s state) (err error) {
 	ctrl.SetLogger(harness.NewLogger(os.Stderr)) // of the infrastructure provider, into world.log
 
@@ -32,18 +32,11 @@ func serve(ctx context.Context, s state) (err error) {
 
 	defer func() { err = errors.Join(err, os.Remove(s.path("pid"))) }()
 
-	bootstrap, err := installation.Bootstrap.Read(ctx, s.root)
-	if err != nil {
-		return err
-	}
-
-	controlPlane, err := installation.ControlPlane.Read(ctx, s.root)
-	if err != nil {
-		return err
-	}
+	bootstrap, bootstrapErr := installation.Bootstrap.Read(ctx, s.root)
+	controlPlane, controlPlaneErr := installation.ControlPlane.Read(ctx, s.root)
 
 	infrastructure, err := inprocess.Read(ctx, s.root)
-	if err != nil {
+	if err = errors.Join(bootstrapErr, controlPlaneErr, err); err != nil {
 		return err
 	}
 
@@ -69,12 +62,13 @@ func serve(ctx context.Context, s state) (err error) {
 		return err
 	}
 
-	controlPlaneManager, err := controlPlane.StartProcess(ctx, cluster, s.path("bin/"+installation.ControlPlane.Account))
+	controlPlaneManager, err := controlPlane.StartProcess(ctx, cluster, s.path("bin/"+installation.ControlPlane.Account),
+		"--poll-interval=2s", "--health-interval=10s") // Simulated nodes boot in seconds.
 	if err != nil {
 		return err
 	}
 
-	provider, err := inprocess.Start(ctx, infrastructure, cluster, machines.Options{Full: true, Dir: s.path("machines")})
+	provider, err := inprocess.Start(ctx, infrastructure, cluster, machines.Options{Full: true, Dir: s.path("machines"), Schematics: schematics})
 	if err != nil {
 		return err
 	}
@@ -85,14 +79,19 @@ func serve(ctx context.Context, s state) (err error) {
 		return err
 	}
 
-	// Until the demo is told to end, or a part of it has ended by itself. The cluster's Stop ends what still runs.
+	go func() {
+		if err := serveLonghorn(ctx, s, provider.Machines); err != nil {
+			ctrl.Log.Error(err, "Failed to start the simulated Longhorn")
+		}
+	}()
+
 	select {
 	case <-ctx.Done():
 		return nil
 	case <-bootstrapManager.Done():
-		return fmt.Errorf("%s has ended: see its log in %s", installation.Bootstrap.Account, s.path("logs"))
+		return fmt.Errorf("%s exited: see its log in %s", installation.Bootstrap.Account, s.path("logs"))
 	case <-controlPlaneManager.Done():
-		return fmt.Errorf("%s has ended: see its log in %s", installation.ControlPlane.Account, s.path("logs"))
+		return fmt.Errorf("%s exited: see its log in %s", installation.ControlPlane.Account, s.path("logs"))
 	}
 }
 

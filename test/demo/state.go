@@ -53,7 +53,7 @@ func (s state) pid() (int, bool) {
 		return 0, false
 	}
 
-	// The number may have gone to another process since.
+	// The process ID may have been reused.
 	executable, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 	if err == nil && !strings.HasPrefix(executable, s.dir) {
 		return 0, false
@@ -80,10 +80,10 @@ func down(ctx context.Context, s state) error {
 		return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH), nil
 	})
 	if err != nil {
-		return fmt.Errorf("process %d does not end; see %s: %w", pid, s.path("world.log"), err)
+		return fmt.Errorf("process %d did not exit; see %s: %w", pid, s.path("world.log"), err)
 	}
 
-	fmt.Fprintln(out, "The demo has ended.")
+	fmt.Fprintln(out, "Stopped the demo.")
 
 	return os.RemoveAll(s.dir)
 }

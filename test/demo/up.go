@@ -31,7 +31,7 @@ var programs = map[string]string{
 
 func up(ctx context.Context, s state) error {
 	if pid, running := s.pid(); running {
-		return fmt.Errorf("a demo is running already (process %d): end it with `make demo-down`, or look at it:\n\n%s", pid, further(s))
+		return fmt.Errorf("a demo is already running (process %d); stop it with `make demo-down`, or explore it:\n\n%s", pid, nextSteps(s))
 	}
 
 	controlPlanes, err := wantedControlPlanes()
@@ -43,7 +43,7 @@ func up(ctx context.Context, s state) error {
 		return err
 	}
 
-	section("Build Ichor and the test tools (the first time takes minutes, and is kept)")
+	section("Build Ichor and the test tools (the first build takes several minutes; later runs use the cache)")
 
 	if err = build(ctx, s); err != nil {
 		return err
@@ -51,25 +51,25 @@ func up(ctx context.Context, s state) error {
 
 	begin := time.Now()
 
-	section("Start a management cluster: etcd, API server, controllers, Cluster API, Ichor's two managers, and the provider of simulated machines")
+	section("Start a management cluster with Cluster API, Ichor and the simulated infrastructure provider")
 
 	if err = startWorld(ctx, s); err != nil {
 		return err
 	}
 
-	show := &show{ctx: ctx, state: s, kubectl: s.path("bin/kubectl"), controlPlanes: controlPlanes}
+	show := &show{ctx: ctx, state: s, controlPlanes: controlPlanes}
 	if err = show.run(); err != nil {
-		return fmt.Errorf("%w\nThe demo still runs: its logs are in %s; `make demo-down` ends it", err, s.path("logs"))
+		return fmt.Errorf("%w\nThe demo is still running. Its logs are in %s; stop it with `make demo-down`", err, s.path("logs"))
 	}
 
-	section("Look further")
-	fmt.Fprintf(out, "  All that took %s, without the builds.\n\n", time.Since(begin).Round(time.Second))
-	fmt.Fprint(out, further(s))
+	section("Next steps")
+	fmt.Fprintf(out, "  The demo took %s, excluding builds.\n\n", time.Since(begin).Round(time.Second))
+	fmt.Fprint(out, nextSteps(s))
 
 	return nil
 }
 
-// controlPlanesVariable says how many control-plane machines the demo begins with.
+// controlPlanesVariable sets the number of control-plane Machines.
 const controlPlanesVariable = "DEMO_CONTROL_PLANES"
 
 func wantedControlPlanes() (int, error) {
@@ -79,11 +79,11 @@ func wantedControlPlanes() (int, error) {
 	case "3":
 		return 3, nil
 	default:
-		return 0, fmt.Errorf("%s=%s: say 1 or 3", controlPlanesVariable, value)
+		return 0, fmt.Errorf("%s=%s: must be 1 or 3", controlPlanesVariable, value)
 	}
 }
 
-// build builds what is missing of the test tools, and Ichor.
+// build builds Ichor and any missing test tools.
 func build(ctx context.Context, s state) error {
 	builder, err := tools.NewBuilder(os.Stderr)
 	if err != nil {
@@ -98,7 +98,7 @@ func build(ctx context.Context, s state) error {
 		}
 	}
 
-	// Under the names that users know.
+	// Link the tools under their usual names.
 	for name, tool := range map[string]string{"kubectl": tools.Kubectl, "clusterctl": tools.Clusterctl} {
 		path, err := builder.Path(ctx, tool)
 		if err != nil {
@@ -111,7 +111,7 @@ func build(ctx context.Context, s state) error {
 	}
 
 	for name, pkg := range programs {
-		command := exec.CommandContext(ctx, "go", "build", "-o", s.path("bin/"+name), pkg)
+		command := exec.CommandContext(ctx, "go", "build", "-ldflags=-s -w", "-o", s.path("bin/"+name), pkg)
 		command.Dir = s.root
 
 		if out, err := command.CombinedOutput(); err != nil {
@@ -122,7 +122,7 @@ func build(ctx context.Context, s state) error {
 	return nil
 }
 
-// startWorld leaves a process behind that holds the management cluster: its parts end when it does.
+// startWorld starts the background process that runs the management cluster.
 func startWorld(ctx context.Context, s state) error {
 	log, err := os.Create(s.path("world.log"))
 	if err != nil {
@@ -145,7 +145,7 @@ func startWorld(ctx context.Context, s state) error {
 	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, worldTimeout, true, func(context.Context) (bool, error) {
 		select {
 		case err := <-ended:
-			return false, fmt.Errorf("the management cluster has ended: %w\n%s", err, tail(s.path("world.log")))
+			return false, fmt.Errorf("the management cluster exited: %w\n%s", err, tail(s.path("world.log")))
 		default:
 		}
 
@@ -162,7 +162,7 @@ func startWorld(ctx context.Context, s state) error {
 	})
 }
 
-// tail is the end of a log, for an error.
+// tail returns the last lines of a log.
 func tail(path string) string {
 	data, err := os.ReadFile(path)
 	if err != nil {

@@ -118,8 +118,12 @@ func (e *env) installLonghorn(labeled bool, nodes ...string) {
 		options.Settings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
 	}
 
-	e.longhorn, err = longhornsim.Start(e.Ctx, options)
-	e.must(err)
+	// The endpoint of a cluster that has just started can still drop connections.
+	e.Eventually(func() (err error) {
+		e.longhorn, err = longhornsim.Start(e.Ctx, options)
+
+		return err
+	}).Should(Succeed())
 
 	for _, name := range nodes {
 		e.Eventually(e.longhornNode).WithArguments(name).Should(HaveField("Status.DiskStatus", HaveLen(1)))
