@@ -242,6 +242,7 @@ linters:
             - "${base-path}/internal/controller/inputs/**"
             - "${base-path}/internal/longhorn/**"
             - "${base-path}/internal/disruption/**"
+            - "${base-path}/internal/snapshot/**"
             - "${base-path}/internal/talos/**"
             - "${base-path}/internal/workload/**"
           deny:
@@ -449,7 +450,7 @@ linters:
       # Types of others: omitzero writes none, and an empty one means the same as none or is refused by its own markers.
       - path: ^api/controlplane/
         linters: [kubeapilinter]
-        text: "^(optional|required)fields: field (RolloutSpec.After|LastRemediationStatus.Time|PlanStatus.Since|\\w+.TalosConfigSpec|\\w+.InfrastructureRef) has a valid zero value"
+        text: "^(optional|required)fields: field (RolloutSpec.After|LastRemediationStatus.Time|PlanStatus.Since|EtcdSnapshotStatus.LastSuccessTime|\\w+.TalosConfigSpec|\\w+.InfrastructureRef) has a valid zero value"
       # An empty spec or metadata means the same as none, and omitzero writes none. The linter cannot see CAPI's
       # own markers on its ObjectMeta.
       - path: ^api/(bootstrap|controlplane)/

@@ -5,6 +5,7 @@ package setup
 import (
 	"fmt"
 
+	_ "golang.org/x/crypto/x509roots/fallback" // the image has no CA bundle for S3 endpoints
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
@@ -22,7 +23,7 @@ func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, o
 
 	reconciler := &nodeoperations.Reconciler{
 		Client: shared.Client, APIReader: shared.APIReader, Metadata: shared.Metadata, Recorder: shared.Recorder, Secrets: shared.Secrets,
-		ClusterCache: shared.ClusterCache, Talos: pool, Clock: shared.Clock, Pod: options.Pod,
+		ClusterCache: shared.ClusterCache, Talos: pool, Clock: shared.Clock, Pod: options.Pod, SnapshotRoot: options.SnapshotRoot,
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
 	}
 

@@ -36,6 +36,9 @@ type Options struct {
 	// nothing watches.
 	HealthInterval, PollInterval time.Duration
 
+	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
+	SnapshotRoot string
+
 	// Pod is the manager's own Pod, from the environment variables POD_NAMESPACE, POD_NAME and POD_UID.
 	Pod corev1.ObjectReference
 
@@ -78,6 +81,8 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 		"How often the nodes of a control plane are looked at when all is well.")
 	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval,
 		"How often the nodes of a control plane are looked at while something is awaited of them. New ones are looked at more often.")
+	set.StringVar(&o.SnapshotRoot, "etcd-snapshot-root", o.SnapshotRoot,
+		"Absolute path of the directory that TalosControlPlanes may store etcd snapshots in. If unset, only S3 is allowed.")
 	set.IntVar(&o.ClusterCacheConcurrency, "clustercache-concurrency", o.ClusterCacheConcurrency,
 		"Number of workload clusters that are connected to at the same time.")
 	set.Float32Var(&o.ClusterCacheQPS, "clustercache-client-qps", o.ClusterCacheQPS,

@@ -14,6 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
@@ -40,7 +41,8 @@ func (c connection) connect() (client.WithWatch, string, error) {
 	scheme := runtime.NewScheme()
 
 	namespace, _, err := c.ToRawKubeConfigLoader().Namespace()
-	if err := errors.Join(err, clientgoscheme.AddToScheme(scheme), clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme)); err != nil {
+	if err := errors.Join(err, clientgoscheme.AddToScheme(scheme), clusterv1.AddToScheme(scheme),
+		bootstrapv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme)); err != nil {
 		return nil, "", err
 	}
 

@@ -123,6 +123,8 @@ Secrets are never shown unless --show-secrets is given.`,
 		newStorageCommand(streams),
 		newUninstallHooksCommand(streams),
 		newPlanCommand(streams),
+		newDiffCommand(streams),
+		newEtcdCommand(streams),
 		newVersionCommand(version, streams),
 	)
 

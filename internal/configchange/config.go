@@ -60,6 +60,15 @@ func (c Config) HasKernelArgs() bool {
 	return len(arguments) > 0 && !fromUKI
 }
 
+// Value returns the field or document that a change concerns, or nil. Call it only on a masked config.
+func (c Config) Value(change Change) any {
+	if fields := c.fields(change.Kind, change.Name); fields != nil {
+		return lookup(fields, change.Path)
+	}
+
+	return nil
+}
+
 func (c Config) text(kind string, path ...string) string {
 	value, _ := lookup(c.fields(kind, ""), path).(string)
 

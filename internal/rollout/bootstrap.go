@@ -118,6 +118,12 @@ func (p *planner) callAgain(record BootstrapRecord, complete bool) *Decision {
 		return d
 	}
 
+	if p.ControlPlane.Restoring {
+		return wait(controlplanev1.PlanWaitingForRestoreReason,
+			"Waiting for clusterctl ichor etcd restore to upload the snapshot to Machine %s. To bootstrap an empty etcd instead, remove annotation %s from TalosControlPlane %s",
+			m.Name, controlplanev1.EtcdRestoreAnnotation, p.ControlPlane.Name)
+	}
+
 	if !m.BootstrapCalled.IsZero() {
 		return do(Bootstrap{m.Name}, controlplanev1.PlanBootstrappingReason,
 			"Machine %s was asked to bootstrap etcd more than %s ago and says that it has no etcd data, as every other that has had an address: it is asked again", m.Name, minutes(BootstrapWait))

@@ -77,6 +77,9 @@ type ControlPlane struct {
 	// TemplateProblem says why no infrastructure machine can be made from the template; empty when one can.
 	TemplateProblem string
 
+	// Restoring is true while the etcd restore command is to bootstrap etcd.
+	Restoring bool
+
 	// JoinProblem is why a new Machine's etcd could not join, or empty.
 	JoinProblem string
 

@@ -40,6 +40,13 @@ func (r *Report) nodeOperations(path *field.Path, spec *controlplanev1.NodeOpera
 	snapshot := path.Child("etcdSnapshot")
 	r.secretReference(snapshot.Child("s3", "credentialsSecretRef"), spec.EtcdSnapshot.S3.CredentialsSecretRef)
 
+	if schedule := spec.EtcdSnapshot.Schedule; schedule != "" {
+		// The parser panics on a lone time zone, which this turns into a syntax error.
+		if _, err := cron.ParseStandard("TZ=UTC " + schedule); err != nil {
+			r.fail(snapshot.Child("schedule"), `must be a five-field cron expression without a time zone, such as "0 */6 * * *"`)
+		}
+	}
+
 	if spec.EtcdSnapshot.Mode == controlplanev1.SnapshotOff && (spec.EtcdSnapshot.Directory != "" || spec.EtcdSnapshot.S3.Bucket != "") {
 		r.warn(snapshot.Child("mode"), "is Off, and etcdSnapshot says where to put a snapshot: set BeforeUpgrade to have one taken")
 	}

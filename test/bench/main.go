@@ -73,6 +73,7 @@ var parts = []part{
 	{"admit", measureAdmit},
 	{"operations", measureOperations},
 	{"fleet", measureFleet},
+	{"snapshot", measureSnapshot},
 	{"clusters", measureClusters},
 	{"nodes", measureNodes},
 	{"scenario", measureScenario},

@@ -2,7 +2,10 @@
 
 package v1alpha1
 
-import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+)
 
 const (
 	// NodeOperationsAnnotation on a TalosControlPlane activates node operations when its value is NodeOperationsEnabledValue. The
@@ -111,4 +114,36 @@ type NodesStatus struct {
 	// +kubebuilder:validation:MinLength=3
 	// +kubebuilder:validation:MaxLength=32
 	Progress string `json:"progress,omitempty"`
+}
+
+// TalosControlPlane annotations of etcd snapshots.
+const (
+	// EtcdSnapshotAnnotation records the last etcd snapshot, as JSON, so that it survives a move.
+	EtcdSnapshotAnnotation = "controlplane.ichor.maesh.dev/etcd-snapshot"
+
+	// EtcdRestoreAnnotation keeps the controller from bootstrapping an empty etcd while the etcd restore command runs.
+	EtcdRestoreAnnotation = "controlplane.ichor.maesh.dev/etcd-restore"
+)
+
+// PlanWaitingForRestoreReason means that a Machine is ready to receive the snapshot from the etcd restore command.
+const PlanWaitingForRestoreReason = "WaitingForRestore"
+
+// EtcdSnapshotStatus reports the etcd snapshots that the controller takes.
+// +kubebuilder:validation:MinProperties=1
+type EtcdSnapshotStatus struct {
+	// name is the file or object name of the last successful snapshot.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	Name string `json:"name,omitempty"`
+
+	// lastSuccessTime is when that snapshot was started.
+	// +optional
+	LastSuccessTime metav1.Time `json:"lastSuccessTime,omitempty,omitzero"`
+
+	// failure is the error of the last attempt, if it had one.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=2048
+	Failure string `json:"failure,omitempty"`
 }

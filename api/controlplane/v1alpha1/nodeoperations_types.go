@@ -352,12 +352,26 @@ const (
 
 // EtcdSnapshotSpec says whether, and to where, a snapshot of etcd is taken.
 // +kubebuilder:validation:XValidation:rule="self.mode != 'BeforeUpgrade' || has(self.directory) != has(self.s3)",message="mode BeforeUpgrade needs exactly one of directory and s3"
+// +kubebuilder:validation:XValidation:rule="self.mode != 'Scheduled' || has(self.schedule) && has(self.directory) != has(self.s3)",message="mode Scheduled needs schedule and exactly one of directory and s3"
+// +kubebuilder:validation:XValidation:rule="self.mode != 'Off' || !has(self.schedule)",message="schedule needs mode Scheduled or BeforeUpgrade"
 type EtcdSnapshotSpec struct {
-	// mode BeforeUpgrade takes one before control-plane nodes are upgraded; an upgrade does not begin without it. Off takes none.
+	// mode BeforeUpgrade takes one before control-plane nodes are upgraded; an upgrade does not begin without it. Scheduled takes
+	// only those of schedule. Off takes none.
 	// +required
 	Mode EtcdSnapshotMode `json:"mode,omitempty"`
 
-	// directory that is mounted into the manager, as an absolute path.
+	// schedule is a five-field cron expression in UTC for regular snapshots, for example "0 */6 * * *". Unset: none.
+	// +optional
+	// +kubebuilder:validation:MinLength=9
+	// +kubebuilder:validation:MaxLength=128
+	Schedule string `json:"schedule,omitempty"`
+
+	// retention is how many snapshots are kept. Older ones are deleted after a new one is stored. Unset: 10.
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	Retention int32 `json:"retention,omitempty"`
+
+	// directory is an absolute path inside the manager's --etcd-snapshot-root. Snapshots are stored in NAMESPACE/CLUSTER below it.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="self.startsWith('/') && !self.contains('..')",message="directory must be an absolute path"
 	// +kubebuilder:validation:MinLength=2
@@ -370,12 +384,15 @@ type EtcdSnapshotSpec struct {
 }
 
 // EtcdSnapshotMode says when a snapshot of etcd is taken.
-// +kubebuilder:validation:Enum=BeforeUpgrade;Off
+// +kubebuilder:validation:Enum=BeforeUpgrade;Scheduled;Off
 type EtcdSnapshotMode string
 
 const (
 	// SnapshotBeforeUpgrade takes one before control-plane nodes are upgraded.
 	SnapshotBeforeUpgrade EtcdSnapshotMode = "BeforeUpgrade"
+
+	// SnapshotScheduled takes only scheduled snapshots.
+	SnapshotScheduled EtcdSnapshotMode = "Scheduled"
 
 	// SnapshotOff takes none.
 	SnapshotOff EtcdSnapshotMode = "Off"

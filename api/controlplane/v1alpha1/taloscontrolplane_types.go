@@ -112,6 +112,10 @@ type TalosControlPlaneStatus struct {
 	// +optional
 	LastRemediation LastRemediationStatus `json:"lastRemediation,omitempty,omitzero"`
 
+	// etcdSnapshot reports the last etcd snapshot.
+	// +optional
+	EtcdSnapshot EtcdSnapshotStatus `json:"etcdSnapshot,omitempty,omitzero"`
+
 	// nodes summarizes the Talos version and the progress of node operations.
 	// +optional
 	Nodes NodesStatus `json:"nodes,omitempty,omitzero"`

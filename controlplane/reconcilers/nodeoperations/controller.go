@@ -67,6 +67,9 @@ type Reconciler struct {
 	// Pod is the manager's own Pod, by which it recognizes a self-hosted cluster. It may be empty.
 	Pod corev1.ObjectReference
 
+	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
+	SnapshotRoot string
+
 	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to serve. Empty: all.
 	WatchFilter string
 

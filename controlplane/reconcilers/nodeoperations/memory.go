@@ -30,6 +30,9 @@ type clusterMemory struct {
 	// connection is nil until the scheduler has run.
 	connection atomic.Pointer[connection]
 
+	// snapshotEnded is when the last attempt at an etcd snapshot ended.
+	snapshotEnded atomic.Pointer[time.Time]
+
 	mu      sync.Mutex
 	results map[string]result
 

@@ -21,6 +21,11 @@ var (
 		Help: "Node operations that ended, by kind and result.",
 	}, []string{"kind", "result"})
 
+	snapshotGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_etcd_snapshot_last_success_timestamp_seconds",
+		Help: "Time of a Cluster's last successful etcd snapshot.",
+	}, []string{"namespace", "cluster"})
+
 	stepDuration = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "ichor_node_operation_step_duration_seconds",
 		Help:    "Duration of the steps of node operations.",
@@ -28,7 +33,9 @@ var (
 	}, []string{"step"})
 )
 
-func init() { ctrlmetrics.Registry.MustRegister(nodesGauge, operationsCounter, stepDuration) }
+func init() {
+	ctrlmetrics.Registry.MustRegister(nodesGauge, operationsCounter, snapshotGauge, stepDuration)
+}
 
 func recordPlan(cluster client.ObjectKey, plan nodeops.Plan) {
 	counts := map[[2]string]float64{}

@@ -27,6 +27,7 @@ func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Resul
 		r.memory.forget(req.NamespacedName)
 		r.Talos.Forget(req.NamespacedName)
 		forgetMetrics(req.NamespacedName)
+		snapshotGauge.DeleteLabelValues(req.Namespace, req.Name)
 
 		return ctrl.Result{}, nil
 	case s.paused():
@@ -62,6 +63,8 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 	if err := v.lease.Release(ctx, s.Client, v.finished...); err != nil {
 		return poll, err
 	}
+
+	s.snapshotOnSchedule(ctx)
 
 	for _, machine := range v.wake {
 		s.executor.add(client.ObjectKey{Namespace: s.key.Namespace, Name: machine}, 0)

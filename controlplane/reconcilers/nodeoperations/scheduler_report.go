@@ -96,7 +96,8 @@ func eventTypeOf(reason string) string {
 	switch reason {
 	case controlplanev1.PlanUpToDateReason, controlplanev1.PlanOperationRunningReason, controlplanev1.OperationQueuedReason, controlplanev1.NodesUnknownReason:
 		return ""
-	case controlplanev1.NodeOperationsDisabledReason, controlplanev1.PlanOnlyReason, controlplanev1.MachineLockedReason, controlplanev1.OutsideWindowReason:
+	case controlplanev1.NodeOperationsDisabledReason, controlplanev1.PlanOnlyReason, controlplanev1.WaitingForSnapshotReason,
+		controlplanev1.MachineLockedReason, controlplanev1.OutsideWindowReason:
 		return corev1.EventTypeNormal
 	default:
 		return corev1.EventTypeWarning

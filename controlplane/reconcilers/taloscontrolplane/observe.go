@@ -333,6 +333,7 @@ func (o *observation) controlPlaneOf() rollout.ControlPlane {
 		Bootstrap:   rollout.ParseBootstrapMark(record, set),
 
 		TemplateProblem: o.missing,
+		Restoring:       metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation),
 	}
 
 	if o.cluster != nil {

@@ -60,6 +60,9 @@ func NewRenderer(set *manifest.Set) *Renderer {
 	return r
 }
 
+// ShareBundles makes the renderer use the secrets bundles of another, so that two throwaway bundles do not show up as a difference.
+func (r *Renderer) ShareBundles(other *Renderer) { r.bundles = other.bundles }
+
 // AllPatches are the patches by namespace, ready to be merged.
 func (r *Renderer) AllPatches() map[string][]*machineconfig.Patch { return r.patches }
 

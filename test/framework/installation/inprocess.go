@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -49,6 +50,8 @@ func newControlPlaneManager(ctx context.Context, config *rest.Config, set func(*
 	// written again before a scenario calls the state steady.
 	options.PollInterval, options.HealthInterval = time.Second, time.Second
 	options.ClusterCacheRetryInterval = time.Second
+
+	options.SnapshotRoot = os.TempDir()
 
 	return controlplanesetup.NewManager(ctx, config, options, change)
 }

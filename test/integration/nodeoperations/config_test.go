@@ -64,6 +64,7 @@ func TestConfigChanges(t *testing.T) {
 		c.tamper("w2", "262145", "1", machineapi.ApplyConfigurationRequest_STAGED)
 		c.reports(controlplanev1.PlanOnlyReason, "config drift at SysctlConfig:/params/vm.max_map_count")
 		c.applied("sysctl", 3)
+		c.Expect(c.run("diff")).To(MatchRegexp(`(?s)w1: Immediate\s+Modified SysctlConfig:/params/vm.max_map_count \(Immediate\)\s+\+ "262145".*1 of 5 change`))
 		c.Expect(c.changes()).To(HaveLen(2))
 
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ApplyConfigChanges })
@@ -122,7 +123,11 @@ func TestRegistryPasswordRotation(t *testing.T) {
 				c.changes()
 			})
 			c.Step("rotate the password", func() {
+				c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.PlanOnlyMode })
 				c.Patch(secret, "registry", func() { secret.Data["password"] = []byte("second-Hj5sR3bY6cD1fG0a") })
+				c.reports(controlplanev1.PlanOnlyReason, "/password")
+				c.Expect(c.run("diff") + c.run("plan")).To(And(ContainSubstring("4 of 4 change"), Not(MatchRegexp("first-|second-"))))
+				c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.AutomaticMode })
 				c.configured(ContainSubstring("second-Hj5s"), c.all()...)
 				c.Expect(c.changes()).To(ConsistOf(each(c.all(), calls...)))
 			})

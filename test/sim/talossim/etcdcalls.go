@@ -4,8 +4,11 @@ package talossim
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
@@ -228,6 +231,13 @@ func (s *machineService) EtcdSnapshot(_ *machine.EtcdSnapshotRequest, stream mac
 	etcd, err := s.etcdOf("etcd snapshot")
 	if err != nil {
 		return err
+	}
+	if size := s.boot.node.Faults().SnapshotBytes; size > 0 {
+		hash := sha256.New()
+		if _, err := io.CopyN(io.MultiWriter(chunks{stream}, hash), rand.Reader, size); err != nil {
+			return err
+		}
+		return stream.Send(&common.Data{Bytes: hash.Sum(nil)})
 	}
 	return etcdError(etcd.snapshot(stream.Context(), chunks{stream}))
 }

@@ -50,6 +50,8 @@ type Faults struct {
 	PullFails string
 	// ImageMissing fails pulls with NotFound if the reference contains it.
 	ImageMissing string
+	// SnapshotBytes replaces etcd snapshots with this many random bytes and their checksum. They cannot be restored.
+	SnapshotBytes int64
 	// PrivateRegistry rejects pulls unless the machine config has its password.
 	PrivateRegistry Registry
 	// DrainFails is the error of the drain in a legacy upgrade, shutdown or graceful reset.

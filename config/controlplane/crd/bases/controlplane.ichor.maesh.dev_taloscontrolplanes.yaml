@@ -407,8 +407,9 @@ spec:
                       not.'
                     properties:
                       directory:
-                        description: directory that is mounted into the manager, as
-                          an absolute path.
+                        description: directory is an absolute path inside the manager's
+                          --etcd-snapshot-root. Snapshots are stored in NAMESPACE/CLUSTER
+                          below it.
                         maxLength: 512
                         minLength: 2
                         type: string
@@ -416,13 +417,20 @@ spec:
                         - message: directory must be an absolute path
                           rule: self.startsWith('/') && !self.contains('..')
                       mode:
-                        description: mode BeforeUpgrade takes one before control-plane
-                          nodes are upgraded; an upgrade does not begin without it.
-                          Off takes none.
+                        description: |-
+                          mode BeforeUpgrade takes one before control-plane nodes are upgraded; an upgrade does not begin without it. Scheduled takes
+                          only those of schedule. Off takes none.
                         enum:
                         - BeforeUpgrade
+                        - Scheduled
                         - "Off"
                         type: string
+                      retention:
+                        description: 'retention is how many snapshots are kept. Older
+                          ones are deleted after a new one is stored. Unset: 10.'
+                        format: int32
+                        minimum: 1
+                        type: integer
                       s3:
                         description: s3 is a bucket of a service that speaks S3.
                         properties:
@@ -471,6 +479,13 @@ spec:
                         - credentialsSecretRef
                         - endpoint
                         type: object
+                      schedule:
+                        description: 'schedule is a five-field cron expression in
+                          UTC for regular snapshots, for example "0 */6 * * *". Unset:
+                          none.'
+                        maxLength: 128
+                        minLength: 9
+                        type: string
                     required:
                     - mode
                     type: object
@@ -479,6 +494,12 @@ spec:
                         s3
                       rule: self.mode != 'BeforeUpgrade' || has(self.directory) !=
                         has(self.s3)
+                    - message: mode Scheduled needs schedule and exactly one of directory
+                        and s3
+                      rule: self.mode != 'Scheduled' || has(self.schedule) && has(self.directory)
+                        != has(self.s3)
+                    - message: schedule needs mode Scheduled or BeforeUpgrade
+                      rule: self.mode != 'Off' || !has(self.schedule)
                   gates:
                     description: gates must all hold before an operation begins.
                     items:
@@ -1243,6 +1264,27 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              etcdSnapshot:
+                description: etcdSnapshot reports the last etcd snapshot.
+                minProperties: 1
+                properties:
+                  failure:
+                    description: failure is the error of the last attempt, if it had
+                      one.
+                    maxLength: 2048
+                    minLength: 1
+                    type: string
+                  lastSuccessTime:
+                    description: lastSuccessTime is when that snapshot was started.
+                    format: date-time
+                    type: string
+                  name:
+                    description: name is the file or object name of the last successful
+                      snapshot.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                type: object
               initialization:
                 description: initialization provides observations of the control plane's
                   initialization, as the Cluster API contract wants them.

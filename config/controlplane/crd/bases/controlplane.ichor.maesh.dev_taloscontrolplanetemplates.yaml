@@ -308,8 +308,9 @@ spec:
                               Unset: it is not.'
                             properties:
                               directory:
-                                description: directory that is mounted into the manager,
-                                  as an absolute path.
+                                description: directory is an absolute path inside
+                                  the manager's --etcd-snapshot-root. Snapshots are
+                                  stored in NAMESPACE/CLUSTER below it.
                                 maxLength: 512
                                 minLength: 2
                                 type: string
@@ -317,13 +318,21 @@ spec:
                                 - message: directory must be an absolute path
                                   rule: self.startsWith('/') && !self.contains('..')
                               mode:
-                                description: mode BeforeUpgrade takes one before control-plane
-                                  nodes are upgraded; an upgrade does not begin without
-                                  it. Off takes none.
+                                description: |-
+                                  mode BeforeUpgrade takes one before control-plane nodes are upgraded; an upgrade does not begin without it. Scheduled takes
+                                  only those of schedule. Off takes none.
                                 enum:
                                 - BeforeUpgrade
+                                - Scheduled
                                 - "Off"
                                 type: string
+                              retention:
+                                description: 'retention is how many snapshots are
+                                  kept. Older ones are deleted after a new one is
+                                  stored. Unset: 10.'
+                                format: int32
+                                minimum: 1
+                                type: integer
                               s3:
                                 description: s3 is a bucket of a service that speaks
                                   S3.
@@ -374,6 +383,13 @@ spec:
                                 - credentialsSecretRef
                                 - endpoint
                                 type: object
+                              schedule:
+                                description: 'schedule is a five-field cron expression
+                                  in UTC for regular snapshots, for example "0 */6
+                                  * * *". Unset: none.'
+                                maxLength: 128
+                                minLength: 9
+                                type: string
                             required:
                             - mode
                             type: object
@@ -382,6 +398,12 @@ spec:
                                 and s3
                               rule: self.mode != 'BeforeUpgrade' || has(self.directory)
                                 != has(self.s3)
+                            - message: mode Scheduled needs schedule and exactly one
+                                of directory and s3
+                              rule: self.mode != 'Scheduled' || has(self.schedule)
+                                && has(self.directory) != has(self.s3)
+                            - message: schedule needs mode Scheduled or BeforeUpgrade
+                              rule: self.mode != 'Off' || !has(self.schedule)
                           gates:
                             description: gates must all hold before an operation begins.
                             items:
