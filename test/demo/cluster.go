@@ -27,7 +27,6 @@ const (
 	newTalos   = "v1.14.1"
 
 	manifests = ".demo/cluster.yaml"
-	liveFile  = ".demo/live.yaml"
 )
 
 var clusterKey = client.ObjectKey{Namespace: namespace, Name: cluster}
@@ -89,18 +88,5 @@ func (s *show) explain() error {
 		return err
 	}
 
-	const kinds = "clusters,machines,talosconfigs,talosclusterconfigs,talosconfigpatches,talosstorages"
-
-	fmt.Fprintf(out, "$ kubectl get %s -o yaml > %s\n", kinds, liveFile)
-
-	content, err := s.program("kubectl", "get", kinds, "-o", "yaml").Output()
-	if err != nil {
-		return fmt.Errorf("kubectl get: %w", err)
-	}
-
-	if err := os.WriteFile(s.state.path("live.yaml"), content, 0o600); err != nil {
-		return err
-	}
-
-	return s.command("clusterctl-ichor", "explain", "-f", liveFile, "--machine", names[0], "SysctlConfig:/params/vm.max_map_count")
+	return s.command("clusterctl-ichor", "explain", "--machine", names[0], "SysctlConfig:/params/vm.max_map_count")
 }

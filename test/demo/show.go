@@ -43,15 +43,7 @@ func (s *show) run() error {
 	return nil
 }
 
-// program prepares one of the demo's binaries to run against the management cluster.
-func (s *show) program(name string, args ...string) *exec.Cmd {
-	command := exec.CommandContext(s.ctx, s.state.path("bin/"+name), args...)
-	command.Dir, command.Stderr, command.Env = s.state.root, out, append(os.Environ(), "KUBECONFIG="+s.state.kubeconfig())
-
-	return command
-}
-
-// command prints a command line and runs it.
+// command prints a command line and runs it against the management cluster.
 func (s *show) command(name string, args ...string) error {
 	words := []string{"$", name}
 
@@ -65,8 +57,9 @@ func (s *show) command(name string, args ...string) error {
 
 	fmt.Fprintln(out, strings.Join(words, " "))
 
-	command := s.program(name, args...)
-	command.Stdout = out
+	command := exec.CommandContext(s.ctx, s.state.path("bin/"+name), args...)
+	command.Dir, command.Env = s.state.root, append(os.Environ(), "KUBECONFIG="+s.state.kubeconfig())
+	command.Stdout, command.Stderr = out, out
 
 	if err := command.Run(); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
