@@ -217,7 +217,7 @@ func (w *clusters) load(ctx context.Context) (load, error) {
 		return load{}, err
 	}
 
-	memory, err := scale.Settled(ctx, w.ControlPlane.PID(), restFactor*w.settling, func() error {
+	memory, err := scale.Settled(ctx, w.ControlPlane.PID(), w.settling, func() error {
 		_, err := w.diagnostics.Get(ctx, w.ControlPlane, scale.CollectPath)
 
 		return err

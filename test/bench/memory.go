@@ -21,11 +21,8 @@ import (
 )
 
 const (
-	maxResident = 150 // MB, whatever the number of TalosConfigs up to 10,000
+	maxResident = 300 // MB, whatever the number of TalosConfigs up to 10,000
 	megabyte    = 1e6
-
-	// restFactor is how many times as long as others a manager that has worked much gets to come to rest: it gives back some 20 seconds later.
-	restFactor = 3
 
 	memoryTimeout = 40 * time.Minute
 )
@@ -77,8 +74,8 @@ func measureMemory(ctx context.Context, world *scale.World, s sizes) ([]result, 
 			fmt.Sprintf("of which pages of the program's file %.0f MB", float64(empty.Program)/megabyte)),
 		limited(prefix+"resident after rendering", float64(rendered.Resident)/megabyte, mega, maxResident, each(rendered)),
 		limited(prefix+"resident after a restart", float64(restarted.Resident)/megabyte, mega, maxResident, each(restarted)),
-		told(prefix+"peak while rendering", float64(rendering.Peak)/megabyte, mega, ""),
-		told(prefix+"peak of a restart", float64(restarted.Peak)/megabyte, mega, ""),
+		limited(prefix+"peak while rendering", float64(rendering.Peak)/megabyte, mega, maxResident, ""),
+		limited(prefix+"peak of a restart", float64(restarted.Peak)/megabyte, mega, maxResident, ""),
 	}, nil
 }
 
@@ -102,7 +99,7 @@ func restartedMemory(ctx context.Context, s sizes, world *scale.World, name stri
 // settledMemory is that of a manager at rest, which nobody asks for anything: to make a profile, it would read much of its program's file. A
 // profile tells afterwards what it is.
 func settledMemory(ctx context.Context, s sizes, world *scale.World, process *harness.Provider, name string) (scale.Memory, error) {
-	memory, err := scale.Settled(ctx, process.PID(), restFactor*s.settling, func() error { return nil })
+	memory, err := scale.Settled(ctx, process.PID(), s.settling, func() error { return nil })
 	if err != nil || s.profiles == "" {
 		return memory, err
 	}

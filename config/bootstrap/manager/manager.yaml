@@ -25,6 +25,10 @@ spec:
         - "--leader-elect"
         - "--diagnostics-address=${CAPI_DIAGNOSTICS_ADDRESS:=:8443}"
         - "--insecure-diagnostics=${CAPI_INSECURE_DIAGNOSTICS:=false}"
+        env:
+        # About 80% of the memory limit below. Change the two together.
+        - name: GOMEMLIMIT
+          value: 400MiB
         ports:
         - containerPort: 9440
           name: healthz

@@ -25,7 +25,7 @@ spec:
         - "--leader-elect"
         - "--diagnostics-address=${CAPI_DIAGNOSTICS_ADDRESS:=:8443}"
         - "--insecure-diagnostics=${CAPI_INSECURE_DIAGNOSTICS:=false}"
-        # By these the manager knows the cluster that it runs in, which may be one of those that it operates.
+        # The POD_ variables let the manager detect that it runs in a cluster that it manages.
         env:
         - name: POD_NAMESPACE
           valueFrom:
@@ -39,6 +39,9 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.uid
+        # About 80% of the memory limit below. Change the two together.
+        - name: GOMEMLIMIT
+          value: 400MiB
         ports:
         - containerPort: 9440
           name: healthz
