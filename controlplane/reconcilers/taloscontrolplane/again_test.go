@@ -59,20 +59,20 @@ func TestAgain(t *testing.T) {
 				}
 
 				want = append(want, pause)
-				got = append(got, r.again(t.Context(), key, test.result, test.fault).RequeueAfter)
+				got = append(got, r.nextReconcile(key, test.result, test.fault).RequeueAfter)
 			}
 
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Error(diff)
 			}
 
-			if pause := r.again(t.Context(), other, ctrl.Result{}, fault).RequeueAfter; pause != retryPause {
+			if pause := r.nextReconcile(other, ctrl.Result{}, fault).RequeueAfter; pause != retryPause {
 				t.Errorf("another control plane waits for %s", pause)
 			}
 
-			r.again(t.Context(), key, test.result, nil)
+			r.nextReconcile(key, test.result, nil)
 
-			if pause := r.again(t.Context(), key, ctrl.Result{}, fault).RequeueAfter; pause != retryPause {
+			if pause := r.nextReconcile(key, ctrl.Result{}, fault).RequeueAfter; pause != retryPause {
 				t.Errorf("it is the first failure since all was well, and it waits for %s", pause)
 			}
 		})

@@ -132,8 +132,15 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	}
 
 	result, err := r.step(ctx, cluster, tcp)
+	result = r.nextReconcile(req.NamespacedName, result, err)
 
-	return r.again(ctx, req.NamespacedName, result, err), nil
+	if _, waiting := errors.AsType[*notYetError](err); waiting {
+		ctrl.LoggerFrom(ctx).Info("Action is not possible yet, retrying", "reason", err.Error())
+
+		return result, nil
+	}
+
+	return result, err
 }
 
 // retryPause is how long to wait after the first failure. Each further one doubles it, up to the interval at which nodes are polled.
@@ -144,19 +151,13 @@ func newRetries(longest time.Duration) workqueue.TypedRateLimiter[client.ObjectK
 	return workqueue.NewTypedItemExponentialFailureRateLimiter[client.ObjectKey](min(retryPause, longest), longest)
 }
 
-// again is when to look again. A failure brings that forward and never puts it off for longer than nodes are polled at: one label that cannot
-// be written must not keep health and rollouts from going on. So it is not for the queue, which would wait ever longer.
-func (r *Reconciler) again(ctx context.Context, key client.ObjectKey, result ctrl.Result, fault error) ctrl.Result {
+// nextReconcile sets the latest time of the next reconcile. After a failure that is at most the poll interval, so that one
+// failing write cannot stall health checks and rollouts. retry.Capped enforces it when Reconcile returns an error.
+func (r *Reconciler) nextReconcile(key client.ObjectKey, result ctrl.Result, fault error) ctrl.Result {
 	if fault == nil {
 		r.retries.Forget(key)
 
 		return result
-	}
-
-	if _, waits := errors.AsType[*notYetError](fault); waits {
-		ctrl.LoggerFrom(ctx).Info("It is tried again", "why", fault.Error())
-	} else {
-		ctrl.LoggerFrom(ctx).Error(fault, "Something failed, and is tried again")
 	}
 
 	pause := r.retries.When(key)

@@ -298,3 +298,16 @@ func TestTwoClusterConfigs(t *testing.T) {
 		t.Errorf("%s is %q, want Unknown and %q", controlplanev1.MachineTalosHealthyCondition, found, want)
 	}
 }
+
+// A failed step must reach controller-runtime, which counts it in controller_runtime_reconcile_errors_total.
+func TestFailedStepIsReturned(t *testing.T) {
+	_, p := grown(t)
+
+	failure := errors.New("connection refused")
+	p.Client = failing{Client: p.Client, list: func(string) error { return failure }}
+
+	result, err := p.Reconcile(p.ctx, ctrl.Request{NamespacedName: lifeKey})
+	if !errors.Is(err, failure) || result.RequeueAfter != retryPause {
+		t.Errorf("got %v, %v; want the error and a retry within %s", result, err, retryPause)
+	}
+}

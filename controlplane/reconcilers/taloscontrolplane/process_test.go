@@ -242,7 +242,7 @@ func (p *process) reconcile() time.Duration {
 		p.life.say("%s: %s %s: %s (%v)", p.name, plan.Action, plan.Reason, plan.Message, err)
 	}
 
-	if err != nil {
+	if err != nil && result.IsZero() {
 		return retryPause
 	}
 

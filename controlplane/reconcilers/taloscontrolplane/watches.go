@@ -24,6 +24,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
@@ -59,7 +60,8 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	scheme, log := mgr.GetScheme(), ctrl.LoggerFrom(ctx).WithValues("controller", controllerName)
 
-	guard := consistency.NewGuard(mgr, r)
+	capped := retry.Within(r.PollInterval, r)
+	guard := consistency.NewGuard(mgr, capped)
 
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&controlplanev1.TalosControlPlane{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(scheme, log, r.WatchFilter))).
@@ -71,6 +73,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.forSecret)).
 		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.forConfigMap)).
 		WatchesRawSource(r.ClusterCache.GetClusterSource(controllerName, forCluster, clustercache.WatchForProbeFailure(r.GracePeriod))).
+		WatchesRawSource(capped.Source()).
 		WithOptions(options).
 		Build(ctx, guard)
 	if err != nil {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package reporting
+package retry
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// What fails comes again after the pause, though the queue would wait for an hour, and a fault that a user must mend does not.
+// Failures are retried within the limit although the queue would wait an hour. Terminal errors are not retried.
 func TestRetry(t *testing.T) {
 	limiter := workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](time.Hour, time.Hour)
 	queues := map[string]func() queue{
@@ -31,8 +31,7 @@ func TestRetry(t *testing.T) {
 
 			var fault error
 
-			retried := Retry(reconcile.Func(func(context.Context, ctrl.Request) (ctrl.Result, error) { return ctrl.Result{}, fault }))
-			retried.pause = 50 * time.Millisecond
+			retried := Within(50*time.Millisecond, reconcile.Func(func(context.Context, ctrl.Request) (ctrl.Result, error) { return ctrl.Result{}, fault }))
 
 			if err := retried.Source().Start(t.Context(), q); err != nil {
 				t.Fatal(err)
@@ -78,5 +77,28 @@ func TestRetry(t *testing.T) {
 				q.Done(got)
 			}
 		})
+	}
+}
+
+func TestRequeueAfterLowersTheLimit(t *testing.T) {
+	q := priorityqueue.New[reconcile.Request]("sooner")
+	defer q.ShutDown()
+	defer time.AfterFunc(10*time.Second, q.ShutDown).Stop()
+
+	failure := errors.New("connection refused")
+	capped := Within(time.Hour, reconcile.Func(func(context.Context, ctrl.Request) (ctrl.Result, error) {
+		return ctrl.Result{RequeueAfter: time.Millisecond}, failure
+	}))
+
+	if err := capped.Source().Start(t.Context(), q); err != nil {
+		t.Fatal(err)
+	}
+
+	if result, err := capped.Reconcile(t.Context(), ctrl.Request{}); !errors.Is(err, failure) || !result.IsZero() {
+		t.Errorf("got %v, %v; want only the error", result, err)
+	}
+
+	if _, timedOut := q.Get(); timedOut {
+		t.Error("the request was not requeued")
 	}
 }
