@@ -50,6 +50,10 @@ func NewOptions() *Options {
 	options := &Options{Options: *launch.NewOptions(), Settle: settle}
 	options.Concurrency = concurrency
 
+	// Concurrency already bounds the requests in flight, and API Priority and Fairness protects the server. These limits
+	// only stop a runaway loop; at 100 requests per second they would dominate a large scale-up.
+	options.KubeAPIQPS, options.KubeAPIBurst = 500, 1000
+
 	return options
 }
 

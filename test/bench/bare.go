@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -132,17 +131,8 @@ func (l *bareLoop) input(ctx context.Context, namespace string) (machineconfig.I
 	return in, err
 }
 
-// machine makes the three writes and the render for one machine.
+// machine renders one config and performs the two necessary writes: the Secret and the status.
 func (l *bareLoop) machine(ctx context.Context, in machineconfig.Input, config *bootstrapv1.TalosConfig, machine *clusterv1.Machine) error {
-	before := config.DeepCopy()
-	conditions.Set(config, metav1.Condition{
-		Type: clusterv1.PausedCondition, Status: metav1.ConditionFalse, Reason: clusterv1.NotPausedReason, ObservedGeneration: config.Generation,
-	})
-
-	if err := l.writer.Status().Patch(ctx, config, client.MergeFrom(before)); err != nil {
-		return err
-	}
-
 	in.Machine, in.TalosConfig = machineconfig.NewMachine(machine), config
 
 	rendered, err := machineconfig.Render(in)
@@ -168,7 +158,7 @@ func (l *bareLoop) machine(ctx context.Context, in machineconfig.Input, config *
 		return err
 	}
 
-	before = config.DeepCopy()
+	before := config.DeepCopy()
 	l.status.DeepCopyInto(&config.Status)
 	config.Status.RenderedHash, config.Status.DataSecretName = rendered.Hash, config.Name
 

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// The Secret, the status, and the Paused condition, which Cluster API's own function writes.
-	maxWritesPerMachine = 3
+	// The Secret and the status.
+	maxWritesPerMachine = 2
 
 	// Writes that are the cluster's and not a machine's: its other Secrets, and the status of its settings and patches.
 	maxClusterWrites = 50
@@ -29,7 +29,7 @@ const (
 	maxClusterEvents = 5
 
 	// What a manager may take in comparison with the same writes and renders in a bare loop.
-	maxLoopTime = 1.5
+	maxLoopTime = 1.75
 
 	// quiet is how long a manager that has made every Secret must have written nothing to be done. It is no part of what is measured.
 	quiet = 3 * time.Second

@@ -52,7 +52,7 @@ func checkMachines(t *testing.T, world *scale.World) {
 
 	results, err := measureMachines(t.Context(), world, small)
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(named(results, "10 Machines: writes for a Machine, the most").measured).To(Equal(3.0))
+	g.Expect(named(results, "10 Machines: writes for a Machine, the most").measured).To(Equal(2.0))
 	g.Expect(named(results, "10 Machines: time").measured).To(BeNumerically(">", 0))
 
 	for _, each := range results {

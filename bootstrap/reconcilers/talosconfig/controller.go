@@ -98,12 +98,13 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 		return ctrl.Result{}, fmt.Errorf("observe: %w", err)
 	}
 
+	before := config.DeepCopy()
+
 	if stop, err := r.ensurePaused(ctx, seen.cluster, config); err != nil || stop {
 		return ctrl.Result{}, err
 	}
 
 	ctx = ctrl.LoggerInto(ctx, ctrl.LoggerFrom(ctx).WithValues(seen.logValues()...))
-	before := config.DeepCopy()
 
 	next, done, fault := r.act(ctx, seen)
 

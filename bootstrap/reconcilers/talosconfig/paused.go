@@ -6,8 +6,10 @@ import (
 	"context"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -15,16 +17,22 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// ensurePaused keeps the Paused condition, and says whether to stop here. Until the changed TalosConfig comes back from the cache, the next
-// reconcile is held back: with the old TalosConfig it would write the condition once more, since Secrets of the cluster that are made at the
-// same time wake all TalosConfigs that wait.
+// ensurePaused maintains the Paused condition and reports whether to stop. Normally the condition is only set in memory and
+// is written with the rest of the status. Pausing and unpausing are written immediately, and the next reconcile waits for
+// the cache so that it does not repeat the write.
 func (r *Reconciler) ensurePaused(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosConfig) (bool, error) {
+	paused := annotations.HasPaused(config) || cluster != nil && annotations.IsPaused(cluster, config)
+	if !paused && !conditions.IsTrue(config, clusterv1.PausedCondition) {
+		conditions.Set(config, metav1.Condition{Type: clusterv1.PausedCondition, Status: metav1.ConditionFalse, Reason: clusterv1.NotPausedReason})
+
+		return false, nil
+	}
+
 	stop, version, err := pausing.Ensure(ctx, r.Client, cluster, config, &config.Status.ObservedGeneration)
 	if version != "" {
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(config, configKind, version)
 	}
 
-	// The first thing that is written to a TalosConfig.
 	if secrets.IsRefusal(err) {
 		r.recordUnwritten(config, err)
 	}

@@ -130,7 +130,7 @@ func (w *world) events(name string) func() []string {
 	}
 }
 
-// A TalosConfig with everything it needs costs three writes: Cluster API's Paused condition, the Secret, the status.
+// A TalosConfig with everything it needs costs two writes: the Secret and the status.
 // Nothing costs anything after that.
 func TestWrites(t *testing.T) {
 	w := newWorldAlone(t)
@@ -164,7 +164,6 @@ spec:
 
 	// A request is noted when it has been answered, which may be after what it has written is seen.
 	w.Eventually(func() []string { return traffic.in(w.namespace)[before:] }).Should(Equal([]string{
-		"PATCH talosconfigs/second/status",
 		// What is there live: the caches may not have seen it yet.
 		"GET talosclusterconfigs",
 		"GET talosstorages",

@@ -20,6 +20,9 @@ import (
 const (
 	pollInterval = 100 * time.Millisecond
 
+	// memoryLimit matches config/bootstrap/manager/manager.yaml.
+	memoryLimit = "GOMEMLIMIT=400MiB"
+
 	// diagnosticsTimeout bounds the start of an endpoint on a busy machine.
 	diagnosticsTimeout = time.Minute
 )
@@ -145,7 +148,7 @@ func (w *World) StartManager(ctx context.Context, name string, flags ...string) 
 func (w *World) ManagerOptions(name string, webhooks harness.WebhookServer, flags ...string) harness.ProviderOptions {
 	return harness.ProviderOptions{
 		Name: name, Program: w.program, Kubeconfig: w.kubeconfig, Webhooks: webhooks,
-		Args: append([]string{"--kube-api-qps=-1"}, flags...),
+		Args: flags, Env: []string{memoryLimit},
 	}
 }
 
