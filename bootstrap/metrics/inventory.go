@@ -59,7 +59,7 @@ func (i *Inventory) Start(ctx context.Context) error {
 	if err := ctrlmetrics.Registry.Register(i); err != nil {
 		// A second manager in one process has the objects of the first.
 		if _, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
-			ctrl.LoggerFrom(ctx).V(4).Info("Another manager of this process reports the inventory")
+			ctrl.LoggerFrom(ctx).V(4).Info("Inventory metrics are already registered in this process")
 
 			return nil
 		}
@@ -123,7 +123,7 @@ func (i *Inventory) Collect(to chan<- prometheus.Metric) {
 	}
 
 	if err := errors.Join(faults...); err != nil {
-		ctrl.Log.WithName("metrics").Error(err, "Some of the inventory cannot be read")
+		ctrl.Log.WithName("metrics").Error(err, "Failed to collect some inventory metrics")
 	}
 }
 

@@ -39,22 +39,22 @@ var (
 		Name: "ichor_bootstrap_renders_total", Type: Counter,
 		Labels: []Label{
 			{"result", "`Success` or `Failure`"},
-			{"reason", "`Rendered`, the reason of the condition that the failure became, or `Error` for what is tried again"},
+			{"reason", "`Rendered`, the condition reason of the failure, or `Error` for a failure that is retried"},
 		},
-		Help: "Machine configs that were to be rendered.",
+		Help: "Attempts to render a machine config.",
 	}
 	renderDuration = Metric{
 		Name: "ichor_bootstrap_render_duration_seconds", Type: Histogram,
-		Help: "Time that rendering and validating one machine config took, without reading its inputs.",
+		Help: "Time to render and validate one machine config, excluding reading its inputs.",
 	}
 	dataSecrets = Metric{
 		Name: "ichor_bootstrap_data_secrets_written_total", Type: Counter,
 		Labels: []Label{{"action", "`Created`, `Recreated` after a deletion, `Regenerated` for a MachinePool, `Claimed` after a move or restore"}},
-		Help:   "Writes of Secrets with a machine config.",
+		Help:   "Writes of bootstrap data Secrets.",
 	}
 	bundlesCreated = Metric{
 		Name: "ichor_bootstrap_secrets_bundles_created_total", Type: Counter,
-		Help: "Secrets bundles that were created. A cluster gets one in its life.",
+		Help: "Secrets bundles created. Each cluster gets exactly one.",
 	}
 	conditions = Metric{
 		Name: "ichor_bootstrap_object_conditions", Type: Gauge,
@@ -64,15 +64,15 @@ var (
 			{"status", "`True`, `False` or `Unknown`"},
 			{"reason", "reason of the condition; `NotYetReported` for objects without a Ready condition"},
 		},
-		Help: "Objects by what their conditions say.",
+		Help: "Number of objects by condition.",
 	}
 	bundleState = Metric{
 		Name: "ichor_bootstrap_secrets_bundle_state", Type: Gauge,
 		Labels: []Label{
 			namespaceLabel, clusterLabel,
-			{"state", "`Available`, `Awaited` before the first machine is rendered, or the reason of a fault: `Missing` though machines have them, `Invalid`, `Mismatch`"},
+			{"state", "`Available`, `Awaited` (before the first render), `Missing` (machines already use the secrets), `Invalid` or `Mismatch`"},
 		},
-		Help: "1 for the state of the secrets of a cluster that has TalosConfigs: its bundle, and what must agree with it.",
+		Help: "1 for the current state of the secrets bundle and derived Secrets of each cluster that has TalosConfigs.",
 	}
 	certificateExpiry = Metric{
 		Name: "ichor_bootstrap_certificate_expiry_timestamp_seconds", Type: Gauge,
@@ -80,7 +80,7 @@ var (
 			namespaceLabel, clusterLabel,
 			{"certificate", "`talosconfig`, `talos-ca`, `kubernetes-ca`, `etcd-ca` or `aggregator-ca`"},
 		},
-		Help: "When the certificate expires, in seconds since 1970.",
+		Help: "Certificate expiry as a Unix timestamp.",
 	}
 )
 

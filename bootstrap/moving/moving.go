@@ -134,13 +134,13 @@ func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, objec
 		case last.refused == "":
 			return lack{
 				bootstrapv1.MoveLabelRemovedReason,
-				"the label " + label + " was set and has been taken away again: set it where the object comes from, or a move leaves the object behind",
+				"the label " + label + " was removed after Ichor set it: add it to the object's source manifest, or clusterctl move will skip the object",
 			}, nil
 		}
 	}
 
 	if paused {
-		return lack{bootstrapv1.MovePausedReason, "has no label " + label + ": it is set when no Cluster is paused"}, nil
+		return lack{bootstrapv1.MovePausedReason, "has no label " + label + ": it will be set once no Cluster is paused"}, nil
 	}
 
 	return l.write(ctx, key, object)
@@ -168,7 +168,7 @@ func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, objec
 			return lack{}, err
 		}
 
-		return lack{bootstrapv1.MoveLabelNotSetReason, fmt.Sprintf("has no label %s, which cannot be set: %s; it is tried again", label, said)}, err
+		return lack{bootstrapv1.MoveLabelNotSetReason, fmt.Sprintf("has no label %s, and setting it failed: %s; retrying", label, said)}, err
 	}
 
 	l.failing.Passed(object.UID)
@@ -183,5 +183,5 @@ func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, objec
 
 func refused(answer string) lack {
 	return lack{bootstrapv1.MoveLabelRefusedReason, fmt.Sprintf(
-		"has no label %s, and the API server refuses that the manager sets it (%s): set it, or a move leaves the object behind", label, answer)}
+		"has no label %s, and the API server rejected the update (%s): set it yourself, or clusterctl move will skip the object", label, answer)}
 }

@@ -190,7 +190,7 @@ func TestLabelGoesOnToFail(t *testing.T) {
 		got, err = try()
 		w.Expect(err).To(MatchError(ContainSubstring("Secret s: set the label")))
 		w.Expect(got).To(And(HaveField("Status", metav1.ConditionFalse), HaveField("Reason", bootstrapv1.MoveLabelNotSetReason)))
-		w.Expect(got.Message).To(Equal("Secret s: has no label " + label + ", which cannot be set: " + reporting.Unanswered + "; it is tried again"))
+		w.Expect(got.Message).To(Equal("Secret s: has no label " + label + ", and setting it failed: " + reporting.Unanswered + "; retrying"))
 	}
 
 	w.Expect(w.writes).To(Equal(3))

@@ -35,7 +35,7 @@ func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, ob
 
 	before, ok := object.DeepCopyObject().(client.Object)
 	if !ok {
-		return true, noting.version, fmt.Errorf("%T is no object", object)
+		return true, noting.version, fmt.Errorf("%T is not an object", object)
 	}
 
 	*observed = object.GetGeneration()

@@ -31,7 +31,7 @@ const (
 )
 
 // Unanswered is what is said of errors that end by themselves. It is the same for all of them: what fails may be something else each time.
-const Unanswered = "the API server has not answered as it should for some time, and the manager's log says what was asked"
+const Unanswered = "API server requests keep failing (see the controller logs)"
 
 // timeToTell is what a look leaves of the time that Cluster API's controller gives a reconcile.
 const timeToTell = 10 * time.Second

@@ -26,7 +26,7 @@ func TestFailing(t *testing.T) {
 	down := apierrors.NewInternalError(errors.New("hunter2"))
 	slow := fmt.Errorf("read: %w", context.DeadlineExceeded)
 
-	const right = "the API server does not let the manager read Secret registry (Forbidden): give its ServiceAccount the rights back that it was installed with"
+	const right = "the controller is not allowed to read Secret registry (Forbidden): restore the RBAC permissions of its ServiceAccount"
 
 	type try struct {
 		after time.Duration
@@ -43,7 +43,7 @@ func TestFailing(t *testing.T) {
 		"by turns, soon":       {{0, down, ""}, {time.Second, denied, right}, {time.Second, down, right}, {time.Second, denied, right}},
 		"changed by another":   {{0, apierrors.NewConflict(resource, "x", nil), ""}, {2 * Patience, apierrors.NewConflict(resource, "x", nil), ""}},
 		"the manager ends":     {{0, down, ""}, {Patience, fmt.Errorf("read: %w", context.Canceled), ""}},
-		"a request of no name": {{0, apierrors.NewForbidden(resource, "x", errors.New("hunter2")), strings.Replace(right, "read Secret registry", "make a request that this needs", 1)}},
+		"a request of no name": {{0, apierrors.NewForbidden(resource, "x", errors.New("hunter2")), strings.Replace(right, "read Secret registry", "send a required request", 1)}},
 	}
 
 	for name, tries := range tests {

@@ -24,7 +24,7 @@ func NoCluster(target bootstrapv1.ClusterTargeting, namespace string, clusters [
 		names[i] = clusters[i].Name
 	}
 
-	message := fmt.Sprintf("spec.clusterName: no Cluster %q is in namespace %s", target.ClusterName, namespace)
+	message := fmt.Sprintf("spec.clusterName: Cluster %q does not exist in namespace %s", target.ClusterName, namespace)
 
 	if near := suggest.Nearest(target.ClusterName, names); near != "" {
 		return fmt.Sprintf("%s: did you mean %q?", message, near)
@@ -35,7 +35,7 @@ func NoCluster(target bootstrapv1.ClusterTargeting, namespace string, clusters [
 	}
 
 	if len(names) == 0 {
-		return message + ", nor any other"
+		return message + ", which has no Clusters"
 	}
 
 	return fmt.Sprintf("%s; there are %s", message, prose.Names(names))

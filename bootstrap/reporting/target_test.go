@@ -29,9 +29,9 @@ func TestNoCluster(t *testing.T) {
 		clusters []clusterv1.Cluster
 		want     string
 	}{
-		"a letter too many": {by("prodd"), named("prod", "test"), `spec.clusterName: no Cluster "prodd" is in namespace ns: did you mean "prod"?`},
-		"another name":      {by("lab"), named("prod", "test"), `spec.clusterName: no Cluster "lab" is in namespace ns; there are prod, test`},
-		"no Cluster":        {by("lab"), nil, `spec.clusterName: no Cluster "lab" is in namespace ns, nor any other`},
+		"a letter too many": {by("prodd"), named("prod", "test"), `spec.clusterName: Cluster "prodd" does not exist in namespace ns: did you mean "prod"?`},
+		"another name":      {by("lab"), named("prod", "test"), `spec.clusterName: Cluster "lab" does not exist in namespace ns; there are prod, test`},
+		"no Cluster":        {by("lab"), nil, `spec.clusterName: Cluster "lab" does not exist in namespace ns, which has no Clusters`},
 		"a selector":        {selector, named("prod"), "spec.clusterSelector selects none of the 1 Clusters in namespace ns"},
 	}
 

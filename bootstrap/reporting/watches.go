@@ -28,7 +28,7 @@ type MapFunc func(context.Context, client.Object) ([]client.ObjectKey, error)
 func (forObject MapFunc) requests(ctx context.Context, object client.Object) []reconcile.Request {
 	keys, err := forObject(ctx, object)
 	if err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Cannot tell what the change of an object concerns", "object", client.ObjectKeyFromObject(object))
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to map an object to reconcile requests", "object", client.ObjectKeyFromObject(object))
 	}
 
 	requests := make([]reconcile.Request, len(keys))

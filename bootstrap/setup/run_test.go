@@ -23,7 +23,7 @@ func TestRunRefusesFlags(t *testing.T) {
 		"no webhook port":      {[]string{"--webhook-port=0"}, "--webhook-port is 0: set a port from 1 to 65535"},
 		"no burst":             {[]string{"--kube-api-burst=0"}, "--kube-api-burst is 0: set at least 1"},
 		"lease shorter":        {[]string{"--leader-elect", "--leader-elect-lease-duration=5s"}, "--leader-elect-lease-duration (5s) must be longer"},
-		"verbose":              {[]string{"--v=8"}, "--v is 8: set at most 7, since from 8 on the log has the requests"},
+		"verbose":              {[]string{"--v=8"}, "--v is 8: set at most 7, because level 8 and above log request bodies"},
 		"verbose in a file":    {[]string{"--vmodule=main=7,request=9"}, "--vmodule=request is 9: set at most 7"},
 		"unknown feature gate": {[]string{"--feature-gates=Nonsense=true"}, "unrecognized feature gate: Nonsense"},
 	}

@@ -38,19 +38,19 @@ func changeOfTalosConfig(_ admission.Request, before, after *bootstrapv1.TalosCo
 	was, is := before.Spec, after.Spec
 	install := path.Child("install")
 
-	const installed = "Talos is on the machine's disk already, and is not moved: replace the machine"
+	const installed = "Talos is already installed and cannot be moved to another disk: replace the machine"
 
 	refuse(install.Child("disk"), was.Install.Disk == is.Install.Disk, installed)
 	refuse(install.Child("diskSelector"), was.Install.DiskSelector == is.Install.DiskSelector, installed)
 	refuse(install.Child("wipe"), ptr.Deref(was.Install.Wipe, false) == ptr.Deref(is.Install.Wipe, false), installed)
 	refuse(path.Child("hostname", "source"), hostnameSource(was) == hostnameSource(is),
-		"the machine's Node has its name already: replace the machine")
+		"the machine's Node cannot be renamed: replace the machine")
 
 	// Nothing is pinned where Ichor found bootstrap data that it had not made.
 	if pinned := before.Status.ConfigContract; pinned != "" {
 		contract := is.ConfigContract
 		refuse(path.Child("configContract"), contract == was.ConfigContract || contract == pinned || contract == "", fmt.Sprintf(
-			"the machine's config was rendered in format %s and keeps it: set that, or replace the machine", pinned))
+			"the machine's config contract is pinned to %s: use that value, or replace the machine", pinned))
 	}
 
 	return errs, nil
@@ -74,7 +74,7 @@ func changeOfStorage(_ admission.Request, before, after *bootstrapv1.TalosStorag
 		return nil, nil
 	}
 
-	return nil, []string{"spec.volume: machines that have the volume keep it as it is: Talos does not change the layout of a disk. New machines get the new one"}
+	return nil, []string{"spec.volume: the change only affects new machines, because Talos does not change an existing disk layout"}
 }
 
 // changeOfClusterConfig allows every change, and says what a move would fail at.

@@ -76,19 +76,19 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 	o.Options.AddFlags(set, "TalosControlPlanes")
 
 	set.DurationVar(&o.RemoteConditionsGracePeriod, "remote-conditions-grace-period", o.RemoteConditionsGracePeriod,
-		"How long a workload cluster or a node may be out of reach before the conditions that tell of it become unknown.")
+		"How long a workload cluster or node may be unreachable before its conditions become Unknown.")
 	set.DurationVar(&o.HealthInterval, "health-interval", o.HealthInterval,
-		"How often the nodes of a control plane are looked at when all is well.")
+		"Interval between probes of healthy control-plane nodes.")
 	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval,
-		"How often the nodes of a control plane are looked at while something is awaited of them. New ones are looked at more often.")
+		"Interval between probes of control-plane nodes while waiting for a change. New nodes are probed more often.")
 	set.StringVar(&o.SnapshotRoot, "etcd-snapshot-root", o.SnapshotRoot,
 		"Absolute path of the directory that TalosControlPlanes may store etcd snapshots in. If unset, only S3 is allowed.")
 	set.IntVar(&o.ClusterCacheConcurrency, "clustercache-concurrency", o.ClusterCacheConcurrency,
-		"Number of workload clusters that are connected to at the same time.")
+		"Number of workload clusters to connect to concurrently.")
 	set.Float32Var(&o.ClusterCacheQPS, "clustercache-client-qps", o.ClusterCacheQPS,
-		"Requests a second to the API server of each workload cluster.")
+		"Maximum requests per second to each workload cluster's API server.")
 	set.IntVar(&o.ClusterCacheBurst, "clustercache-client-burst", o.ClusterCacheBurst,
-		"Requests to the API server of each workload cluster in one burst.")
+		"Maximum burst of requests to each workload cluster's API server.")
 }
 
 // Validate says which settings make no sense, by the names of their flags.
@@ -96,7 +96,7 @@ func (o *Options) Validate() error {
 	faults := []error{o.Options.Validate()}
 
 	if o.RemoteConditionsGracePeriod < leastGracePeriod {
-		faults = append(faults, fmt.Errorf("--remote-conditions-grace-period is %s: set at least %s, since a lost connection is noticed only after a while",
+		faults = append(faults, fmt.Errorf("--remote-conditions-grace-period is %s: set at least %s, because detecting a lost connection takes time",
 			o.RemoteConditionsGracePeriod, leastGracePeriod))
 	}
 

@@ -34,13 +34,13 @@ func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.Tal
 
 	switch {
 	case wanted.Minor() < oldest.Minor() && served(before):
-		return field.ErrorList{field.Forbidden(path, fmt.Sprintf("all machines run Kubernetes %s or newer, and a control plane does not go back to an older minor: "+
-			"what the newer one has stored may mean nothing to the older one; set %[1]s or newer", oldest))}, nil
+		return field.ErrorList{field.Forbidden(path, fmt.Sprintf("all machines run Kubernetes %s or newer, and minor downgrades are not supported "+
+			"because the older version may not read the stored data; set %[1]s or newer", oldest))}, nil
 	case wanted.Minor() > oldest.Minor()+1:
-		return field.ErrorList{field.Forbidden(path, fmt.Sprintf("machines run Kubernetes %s, and a control plane goes from one minor to the next: "+
-			"set a v1.%d version first, and wait until all machines run it", oldest, oldest.Minor()+1))}, nil
+		return field.ErrorList{field.Forbidden(path, fmt.Sprintf("machines run Kubernetes %s, and upgrades cannot skip a minor version: set a "+
+			"v1.%d version first, and wait until all machines run it", oldest, oldest.Minor()+1))}, nil
 	case wanted.Compare(newest) < 0:
-		return nil, []string{fmt.Sprintf("spec.version: machines run Kubernetes %s already, or are about to: this goes back to %s", newest, wanted)}
+		return nil, []string{fmt.Sprintf("spec.version: machines already run or are upgrading to Kubernetes %s: this is a downgrade to %s", newest, wanted)}
 	}
 
 	return nil, nil

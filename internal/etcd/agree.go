@@ -58,7 +58,7 @@ func (c *Cluster) agree(hosts []Host) []Member {
 	case 1:
 	default:
 		c.Agreement = Divided
-		c.Problem = "two member lists have a quorum each, so there are two etcd clusters: " + valid[0].reporters() + " and " + valid[1].reporters()
+		c.Problem = "found two separate etcd clusters, each with its own quorum: " + valid[0].reporters() + " and " + valid[1].reporters()
 
 		return valid[0].members
 	}
@@ -69,7 +69,7 @@ func (c *Cluster) agree(hosts []Host) []Member {
 
 	if behind := dissenters(list, hosts); len(behind) > 0 {
 		c.Agreement = Unsettled
-		c.Problem = fmt.Sprintf("the etcd members of %s have another member list than the quorum has", prose.Names(behind))
+		c.Problem = fmt.Sprintf("the etcd members of %s report a different member list than the quorum", prose.Names(behind))
 	}
 
 	return list.members
@@ -176,7 +176,7 @@ func (l *claim) shortfall() string {
 	voters := l.voters()
 	_, followers := l.followed()
 
-	return fmt.Sprintf("%d of %d voting etcd members report the member list and follow one leader, %d are needed", followers, voters, Quorum(voters))
+	return fmt.Sprintf("%d of %d voting etcd members agree on the member list and the leader, %d are needed", followers, voters, Quorum(voters))
 }
 
 func (l *claim) reporters() string {
@@ -185,7 +185,7 @@ func (l *claim) reporters() string {
 		out = append(out, host.Name)
 	}
 
-	return "that of " + prose.Names(out)
+	return "one on " + prose.Names(out)
 }
 
 // dissenters are the machines whose nodes report another list than this one, and have a vote by either.

@@ -263,9 +263,9 @@ func (c *Cluster) problem(m MemberState, farthest uint64) string {
 	case !ok:
 		return c.silence(m)
 	case view.Leader == 0:
-		return "follows no leader"
+		return "has no leader"
 	case c.Leader != 0 && view.Leader != c.Leader:
-		return "follows another leader than the quorum"
+		return "follows a different leader than the quorum"
 	case len(view.Errors) > 0 && len(c.Alarms) == 0:
 		return "reports: " + view.Errors[0]
 	case farthest-view.Applied > maxLag:
@@ -290,18 +290,18 @@ func (c *Cluster) silence(m MemberState) string {
 
 	switch {
 	case m.Evidence < ByNameAndAddress || h == nil:
-		return "is on no Machine for certain"
+		return "cannot be matched to a Machine"
 	case m.Left && h.View.Self != 0:
-		return "is of an earlier life of its node, which runs another"
+		return "is stale: its node now runs a different member"
 	case m.Left:
 		return "has lost its data"
 	case !h.View.Answered && h.View.Problem != "":
-		return "is on a node that tells nothing: " + h.View.Problem
+		return "is on a node that reports no etcd status: " + h.View.Problem
 	case !h.View.Answered:
-		return "is on a node that tells nothing"
+		return "is on a node that reports no etcd status"
 	case h.View.Problem != "":
-		return "does not run: " + h.View.Problem
+		return "is not running: " + h.View.Problem
 	default:
-		return "does not run on its node"
+		return "is not running on its node"
 	}
 }

@@ -17,7 +17,7 @@ func (id MemberID) String() string { return strconv.FormatUint(uint64(id), 16) }
 func ParseMemberID(s string) (MemberID, error) {
 	id, err := strconv.ParseUint(s, 16, 64)
 	if err != nil || id == 0 {
-		return 0, fmt.Errorf("%q is no ID of an etcd member: want up to 16 hex digits, not all zero", s)
+		return 0, fmt.Errorf("%q is not an etcd member ID: expected up to 16 hex digits, not all zero", s)
 	}
 
 	return MemberID(id), nil
@@ -53,7 +53,7 @@ const (
 
 // remedies say what an alarm means, and what ends it. Etcd itself ends none. Source: etcd, maintenance guide.
 var remedies = map[string]string{
-	noSpace: "its database has reached its quota and takes no writes: free space with talosctl etcd defrag, then run talosctl etcd alarm disarm",
+	noSpace: "its database has reached its quota and rejects writes: free space with talosctl etcd defrag, then run talosctl etcd alarm disarm",
 	corrupt: "its data differs from the other members': delete its Machine; when its member has left, run talosctl etcd alarm disarm",
 }
 

@@ -58,7 +58,7 @@ func (c Cluster) MayRemove(id MemberID) Verdict {
 
 	switch {
 	case !ok:
-		return no(NotMember, "%s is no etcd member", id)
+		return no(NotMember, "%s is not an etcd member", id)
 	case !m.Learner && c.Voters() == 1:
 		return no(LastMember, "%s is the last etcd member", m)
 	}
@@ -90,7 +90,7 @@ func (c Cluster) MaySpare(id MemberID) Verdict {
 	}
 
 	if healthy := c.healthyBeside(id); healthy < Quorum(c.Voters()) {
-		return no(QuorumAtRisk, "beside etcd member %s, %d voting members are healthy, and %d are needed to spare one",
+		return no(QuorumAtRisk, "apart from etcd member %s, %d voting members are healthy, and %d are needed to remove one",
 			id, healthy, Quorum(c.Voters()))
 	}
 
@@ -114,7 +114,7 @@ func (c Cluster) MayAdd() Verdict {
 	}
 
 	if c.Healthy() < c.Voters() {
-		return no(QuorumAtRisk, "etcd takes no member in before every voting one is healthy, and %d of %d are: %s", c.Healthy(), c.Voters(), c.complaints(0))
+		return no(QuorumAtRisk, "etcd accepts a new member only when all voting members are healthy, and %d of %d are: %s", c.Healthy(), c.Voters(), c.complaints(0))
 	}
 
 	return Verdict{OK: true, Reason: OK, Message: fmt.Sprintf("%d of %d voting etcd members are healthy", c.Healthy(), c.Voters())}
@@ -206,7 +206,7 @@ func (c Cluster) complaints(beside MemberID) string {
 	}
 
 	if len(out) == 0 {
-		return "there are too few"
+		return "not enough members"
 	}
 
 	return prose.Names(out)

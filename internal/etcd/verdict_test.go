@@ -65,29 +65,31 @@ func TestMayRemove(t *testing.T) {
 		"one of two":   {world(2), 2, want{reason: etcd.OK}},
 		"the last":     {world(1), 1, want{etcd.LastMember, "1 (Machine cp1) is the last etcd member"}},
 		"the leader":   {world(3), 1, want{reason: etcd.OK}},
-		"nobody":       {world(3), 9, want{etcd.NotMember, "9 is no etcd member"}},
+		"nobody":       {world(3), 9, want{etcd.NotMember, "9 is not an etcd member"}},
 		"the dead one of three": {
 			silent(world(3), "cp3"), 3, want{reason: etcd.OK},
 		},
 		"a live one of three with another dead": {
 			silent(world(3), "cp3"), 2,
-			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) is on a node that tells nothing: connection refused"},
+			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) is " +
+				"on a node that reports no etcd status: connection refused"},
 		},
 		"a live one of five with another dead": {silent(world(5), "cp5"), 2, want{reason: etcd.OK}},
 		"a live one of five with two dead": {
 			silent(world(5), "cp4", "cp5"), 2,
-			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 2 of 4 voting members would be healthy and 3 are needed: 4 (Machine cp4) is on a node that tells nothing: connection refused, 5 (Machine cp5) is on a node that tells nothing: connection refused"},
+			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 2 of 4 voting members would be healthy and 3 are needed: 4 (Machine cp4) is " +
+				"on a node that reports no etcd status: connection refused, 5 (Machine cp5) is on a node that reports no etcd status: connection refused"},
 		},
 		"one of two with the other dead": {
 			silent(world(2), "cp1"), 2,
-			want{etcd.MembersUnknown, "1 of 2 voting etcd members report the member list and follow one leader, 2 are needed"},
+			want{etcd.MembersUnknown, "1 of 2 voting etcd members agree on the member list and the leader, 2 are needed"},
 		},
 		"two of three dead": {
 			silent(world(3), "cp2", "cp3"), 2,
-			want{etcd.MembersUnknown, "1 of 3 voting etcd members report the member list and follow one leader, 2 are needed"},
+			want{etcd.MembersUnknown, "1 of 3 voting etcd members agree on the member list and the leader, 2 are needed"},
 		},
-		"nobody answers": {silent(world(3), "cp1", "cp2", "cp3"), 1, want{etcd.MembersUnknown, "no node reports etcd members"}},
-		"no machines":    {nil, 1, want{etcd.MembersUnknown, "no node reports etcd members"}},
+		"no response": {silent(world(3), "cp1", "cp2", "cp3"), 1, want{etcd.MembersUnknown, "no node reports etcd members"}},
+		"no machines": {nil, 1, want{etcd.MembersUnknown, "no node reports etcd members"}},
 		"while another learns": {
 			with(world(3), learner(4)), 2, want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`},
 		},
@@ -98,15 +100,15 @@ func TestMayRemove(t *testing.T) {
 		"the one that has not started": {with(world(3), unstarted(4)), 4, want{reason: etcd.OK}},
 		"one voter has the old list": {
 			edited(with(world(3), learner(4)), "cp3", func(h *etcd.Host) { h.View.Members = h.View.Members[:3] }), 4,
-			want{etcd.MembersChanging, "the etcd members of cp3 have another member list than the quorum has"},
+			want{etcd.MembersChanging, "the etcd members of cp3 report a different member list than the quorum"},
 		},
 		"two clusters": {
 			append(world(1), led([]etcd.Host{host(7, []etcd.Member{member(7)})}, 7)...), 1,
-			want{etcd.MembersUnknown, "two member lists have a quorum each, so there are two etcd clusters: that of cp1 and that of cp7"},
+			want{etcd.MembersUnknown, "found two separate etcd clusters, each with its own quorum: one on cp1 and one on cp7"},
 		},
-		"no leader": {led(world(3), 0), 2, want{etcd.MembersUnknown, "0 of 3 voting etcd members report the member list and follow one leader, 2 are needed"}},
+		"no leader": {led(world(3), 0), 2, want{etcd.MembersUnknown, "0 of 3 voting etcd members agree on the member list and the leader, 2 are needed"}},
 		"a leader that is no member": {
-			led(world(3), 9), 2, want{etcd.MembersUnknown, "0 of 3 voting etcd members report the member list and follow one leader, 2 are needed"},
+			led(world(3), 9), 2, want{etcd.MembersUnknown, "0 of 3 voting etcd members agree on the member list and the leader, 2 are needed"},
 		},
 		"another is corrupt": {
 			edited(world(3), "cp1", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }), 2,
@@ -159,12 +161,16 @@ func TestMayAdd(t *testing.T) {
 		"to three": {world(3), want{reason: etcd.OK}},
 		"to four of five": {
 			silent(world(5), "cp5"),
-			want{etcd.QuorumAtRisk, "etcd takes no member in before every voting one is healthy, and 4 of 5 are: 5 (Machine cp5) is on a node that tells nothing: connection refused"},
+			want{etcd.QuorumAtRisk, "etcd accepts a new member only when all voting members are healthy, and 4 of 5 are: 5 (Machine cp5) is on a node " +
+				"that reports no etcd status: connection refused"},
 		},
-		"to three of five": {silent(world(5), "cp4", "cp5"), want{etcd.QuorumAtRisk, "etcd takes no member in before every voting one is healthy, and 3 of 5 are: 4 (Machine cp4) is on a node that tells nothing: connection refused, 5 (Machine cp5) is on a node that tells nothing: connection refused"}},
+		"to three of five": {silent(world(5), "cp4", "cp5"), want{etcd.QuorumAtRisk, "etcd accepts a new member only when all voting members are " +
+			"healthy, and 3 of 5 are: 4 (Machine cp4) is on a node that reports no etcd status: connection refused, 5 (Machine cp5) is on " +
+			"a node that reports no etcd status: connection refused"}},
 		"to two of three": {
 			silent(world(3), "cp3"),
-			want{etcd.QuorumAtRisk, "etcd takes no member in before every voting one is healthy, and 2 of 3 are: 3 (Machine cp3) is on a node that tells nothing: connection refused"},
+			want{etcd.QuorumAtRisk, "etcd accepts a new member only when all voting members are healthy, and 2 of 3 are: 3 (Machine cp3) is on a node " +
+				"that reports no etcd status: connection refused"},
 		},
 		"while one learns": {with(world(3), learner(4)), want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`}},
 		"no space": {
@@ -227,8 +233,8 @@ func TestMaySpare(t *testing.T) {
 	}{
 		"a fourth beside three":          {orphaned(3), want{reason: etcd.OK}},
 		"a third beside two":             {orphaned(2), want{reason: etcd.OK}},
-		"a second beside one":            {orphaned(1), want{etcd.MembersUnknown, "1 of 2 voting etcd members report the member list and follow one leader, 2 are needed"}},
-		"a fourth beside two and a half": {silent(orphaned(3), "cp3"), want{etcd.MembersUnknown, "2 of 4 voting etcd members report the member list and follow one leader, 3 are needed"}},
+		"a second beside one":            {orphaned(1), want{etcd.MembersUnknown, "1 of 2 voting etcd members agree on the member list and the leader, 2 are needed"}},
+		"a fourth beside two and a half": {silent(orphaned(3), "cp3"), want{etcd.MembersUnknown, "2 of 4 voting etcd members agree on the member list and the leader, 3 are needed"}},
 		"a sixth beside four of five":    {silent(orphaned(5), "cp5"), want{reason: etcd.OK}},
 	}
 

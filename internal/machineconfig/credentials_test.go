@@ -55,23 +55,23 @@ func TestResolveCredentials(t *testing.T) {
 		},
 		"password that is no text": {
 			registry: bootstrapv1.Registry{Username: "u", AuthSecretRef: ref("creds")}, secret: map[string][]byte{"password": []byte(registryPassword + "\xff")},
-			want: `authSecretRef: secret "creds": the key "password" is not text in UTF-8, and Talos takes nothing else here`,
+			want: `authSecretRef: secret "creds": the key "password" is not valid UTF-8, which Talos requires here`,
 		},
 		"auth with a NUL": {
 			registry: bootstrapv1.Registry{AuthSecretRef: ref("creds")}, secret: map[string][]byte{"auth": []byte(registryPassword + "\x00")},
-			want: `authSecretRef: secret "creds": the key "auth" has a NUL, which no text has`,
+			want: `authSecretRef: secret "creds": the key "auth" must not contain a NUL character`,
 		},
 		"token that is too large": {
 			registry: bootstrapv1.Registry{AuthSecretRef: ref("creds")}, secret: map[string][]byte{"identityToken": bytes.Repeat([]byte("x"), 64<<10+1)},
-			want: `authSecretRef: secret "creds": the key "identityToken" has 65537 bytes, and at most 65536 are taken here`,
+			want: `authSecretRef: secret "creds": the key "identityToken" has 65537 bytes, but at most 65536 are allowed`,
 		},
 		"certificate authority that is too large": {
 			registry: bootstrapv1.Registry{TLS: bootstrapv1.RegistryTLS{CASecretRef: ref("creds")}}, secret: map[string][]byte{"ca.crt": bytes.Repeat([]byte("x"), 256<<10+1)},
-			want: `tls.caSecretRef: secret "creds": the key "ca.crt" has 262145 bytes, and at most 262144 are taken here`,
+			want: `tls.caSecretRef: secret "creds": the key "ca.crt" has 262145 bytes, but at most 262144 are allowed`,
 		},
 		"client certificate in binary": {
 			registry: bootstrapv1.Registry{TLS: bootstrapv1.RegistryTLS{ClientCertificateSecretRef: ref("creds")}}, secret: pair([]byte("\x30\x82\x00"), certs.K8s.Key),
-			want: `tls.clientCertificateSecretRef: secret "creds": the key "tls.crt" is not text in UTF-8, and Talos takes nothing else here`,
+			want: `tls.clientCertificateSecretRef: secret "creds": the key "tls.crt" is not valid UTF-8, which Talos requires here`,
 		},
 		"password without a username": {
 			registry: bootstrapv1.Registry{AuthSecretRef: ref("creds")}, secret: password,

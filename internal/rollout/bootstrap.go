@@ -78,7 +78,7 @@ func (p *planner) bootstrapOnce() *Decision {
 
 	candidate := p.candidate()
 	if candidate == nil {
-		return wait(controlplanev1.PlanWaitingForMachineReason, "Machine %s has not come up: %s", p.live[0].Name, p.live[0].notUp())
+		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start: %s", p.live[0].Name, p.live[0].notUp())
 	}
 
 	if d := cmp.Or(p.unproven(), p.unkept(), p.served()); d != nil {
@@ -86,7 +86,7 @@ func (p *planner) bootstrapOnce() *Decision {
 	}
 
 	return do(RecordBootstrap{BootstrapRecord{Machine: candidate.Name}}, controlplanev1.PlanRecordingReason,
-		"Etcd is about to be bootstrapped on Machine %s", candidate.Name)
+		"Preparing to bootstrap etcd on Machine %s", candidate.Name)
 }
 
 // callAgain calls Bootstrap on the machine of the record: for the first time, or because nobody knows whether the call was made.
@@ -96,14 +96,14 @@ func (p *planner) callAgain(record BootstrapRecord, complete bool) *Decision {
 	switch {
 	case m == nil: // a user may remove the record from one place after the other: it is not copied back
 		return wait(controlplanev1.PlanBootstrapMachineGoneReason,
-			"Etcd was to be bootstrapped on Machine %s, which does not exist any more. If nothing of it is left, %s", record.Machine, p.beginAnew())
+			"Machine %s was chosen to bootstrap etcd but no longer exists. If its node and data are permanently gone, %s", record.Machine, p.beginAnew())
 	case !complete:
-		return do(RecordBootstrap{record}, controlplanev1.PlanRecordingReason, "Etcd is about to be bootstrapped on Machine %s", record.Machine)
+		return do(RecordBootstrap{record}, controlplanev1.PlanRecordingReason, "Preparing to bootstrap etcd on Machine %s", record.Machine)
 	case m.Deletion != nil:
 		return nil // leave lets it go, and then the user is asked
 	case !m.BootstrapCalled.IsZero() && p.Now.Before(m.BootstrapCalled.Add(BootstrapWait)):
 		return wait(controlplanev1.PlanBootstrappingReason,
-			"Machine %s was asked to bootstrap etcd and is starting it; if it still has no etcd data after %s it is asked again", m.Name, minutes(BootstrapWait))
+			"Waiting for Machine %s to start etcd; the bootstrap will be retried if it still has no etcd data after %s", m.Name, minutes(BootstrapWait))
 	}
 
 	if d := cmp.Or(p.unproven(), p.unkept()); d != nil {
@@ -111,7 +111,7 @@ func (p *planner) callAgain(record BootstrapRecord, complete bool) *Decision {
 	}
 
 	if !m.empty() {
-		return wait(controlplanev1.PlanWaitingForMachineReason, "Machine %s, on which etcd is to be bootstrapped, has not come up: %s", m.Name, m.notUp())
+		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start before bootstrapping etcd on it: %s", m.Name, m.notUp())
 	}
 
 	if d := p.served(); d != nil {
@@ -126,10 +126,10 @@ func (p *planner) callAgain(record BootstrapRecord, complete bool) *Decision {
 
 	if !m.BootstrapCalled.IsZero() {
 		return do(Bootstrap{m.Name}, controlplanev1.PlanBootstrappingReason,
-			"Machine %s was asked to bootstrap etcd more than %s ago and says that it has no etcd data, as every other that has had an address: it is asked again", m.Name, minutes(BootstrapWait))
+			"Retrying the etcd bootstrap on Machine %s: after %s, every Machine that ever had an address still reports no etcd data", m.Name, minutes(BootstrapWait))
 	}
 
-	return do(Bootstrap{m.Name}, controlplanev1.PlanBootstrappingReason, "Every machine that has had an address says that it has no etcd data: etcd is bootstrapped on Machine %s", m.Name)
+	return do(Bootstrap{m.Name}, controlplanev1.PlanBootstrappingReason, "Bootstrapping etcd on Machine %s: every Machine that ever had an address reports no etcd data", m.Name)
 }
 
 // unansweredFor is how long a machine that runs etcd may take until its API server answers before it is said what can be done about it.
@@ -137,7 +137,7 @@ const unansweredFor = 15 * time.Minute
 
 // unanswered waits for the first API server. Nothing is replaced before it has answered: a config that keeps it from that is for the user to mend.
 func (p *planner) unanswered(record BootstrapRecord) *Decision {
-	message := fmt.Sprintf("Etcd is bootstrapped on Machine %s; the Kubernetes API server has not answered yet", record.Machine)
+	message := fmt.Sprintf("Etcd is bootstrapped on Machine %s; the Kubernetes API server has not responded yet", record.Machine)
 
 	m := p.machine(record.Machine)
 	if m == nil || p.Now.Before(m.Created.Add(unansweredFor)) {
@@ -149,7 +149,7 @@ func (p *planner) unanswered(record BootstrapRecord) *Decision {
 	}
 
 	return wait(controlplanev1.PlanWaitingForAPIServerReason,
-		"%s. If the machine's config is what keeps it from that, correct the spec or the patch and delete Machine %s: nothing is replaced before an API server has answered", message, m.Name)
+		"%s. If the machine config is the cause, correct the spec or the patch and delete Machine %s: rollouts do not start until an API server has responded", message, m.Name)
 }
 
 // beginAnew is what a user does who knows that the cluster's etcd is lost.
@@ -159,7 +159,7 @@ func (p *planner) beginAnew() string {
 		machine = record.Machine
 	}
 
-	return fmt.Sprintf("set the annotation %s of TalosControlPlane %s to %s: a new etcd is then bootstrapped, without anything that the cluster had stored",
+	return fmt.Sprintf("set the annotation %s of TalosControlPlane %s to %s to bootstrap a new, empty etcd cluster",
 		controlplanev1.EtcdLostAnnotation, p.ControlPlane.Name, machine)
 }
 
@@ -169,13 +169,13 @@ func (p *planner) badRecord() *Decision {
 
 	switch {
 	case own.Problem != "":
-		return wait(controlplanev1.PlanBootstrapRecordInvalidReason, "The annotation %s on TalosControlPlane %s cannot be used: %s. Correct it, or remove it if etcd was never bootstrapped",
+		return wait(controlplanev1.PlanBootstrapRecordInvalidReason, "The annotation %s on TalosControlPlane %s is invalid: %s. Correct it, or remove it if etcd was never bootstrapped",
 			controlplanev1.BootstrapAnnotation, p.ControlPlane.Name, own.Problem)
 	case bundle.Problem != "":
-		return wait(controlplanev1.PlanBootstrapRecordInvalidReason, "The annotation %s on the Secret of the cluster's bundle cannot be used: %s. Correct it, or remove it if etcd was never bootstrapped",
+		return wait(controlplanev1.PlanBootstrapRecordInvalidReason, "The annotation %s on the secrets bundle Secret is invalid: %s. Correct it, or remove it if etcd was never bootstrapped",
 			controlplanev1.BootstrapAnnotation, bundle.Problem)
 	case own.Set && bundle.Set && own.Record.Machine != bundle.Record.Machine:
-		return wait(controlplanev1.PlanBootstrapRecordInvalidReason, "The annotation %s names Machine %s on TalosControlPlane %s and Machine %s on the Secret of the cluster's bundle. Correct the one that is wrong",
+		return wait(controlplanev1.PlanBootstrapRecordInvalidReason, "The annotation %s names Machine %s on TalosControlPlane %s but Machine %s on the secrets bundle Secret. Correct the one that is wrong",
 			controlplanev1.BootstrapAnnotation, own.Record.Machine, p.ControlPlane.Name, bundle.Record.Machine)
 	default:
 		return nil
@@ -220,7 +220,7 @@ func (p *planner) recordDone() *Decision {
 	}
 
 	return do(RecordBootstrap{BootstrapRecord{Machine: machine, Done: true}}, controlplanev1.PlanRecordingReason,
-		"The control plane is initialized: etcd is never bootstrapped again")
+		"Recording that the control plane is initialized, so etcd is never bootstrapped again")
 }
 
 func (p *planner) recordedOr(record *BootstrapRecord, machine string) string {
@@ -268,7 +268,8 @@ func (p *planner) unproven() *Decision {
 	}
 
 	return wait(controlplanev1.PlanBootstrapUnprovenReason,
-		"Etcd is not bootstrapped as long as a machine that has had an address does not say whether it has etcd data. Mend it, or delete its Machine if there is nothing of it: %s",
+		"Cannot bootstrap etcd until every Machine that ever had an address reports whether it has etcd data. Fix the node, or delete its Machine "+
+			"if the node is gone: %s",
 		prose.Named(doubtful))
 }
 
@@ -288,7 +289,7 @@ func (p *planner) unkept() *Decision {
 	}
 
 	return wait(controlplanev1.PlanMachineDeletingReason,
-		"Etcd is not bootstrapped as long as a Machine that is being deleted is not gone: its node would join, and its vote would be lost with it. Its condition Deleting says what it waits for: %s", prose.Names(going))
+		"Cannot bootstrap etcd while a Machine is being deleted, because its node could join and then break quorum. See its Deleting condition: %s", prose.Names(going))
 }
 
 // served keeps etcd from being bootstrapped, and the first machine from being made, beside a control plane of this cluster whose Machines are
@@ -297,11 +298,12 @@ func (p *planner) served() *Decision {
 	switch {
 	case p.ControlPlane.ServedElsewhere:
 		return wait(controlplanev1.PlanServedElsewhereReason,
-			"A Kubernetes API server of this cluster has answered at its endpoint, and no Machine here is known to run it: etcd is not bootstrapped beside its own. Bring the Machines of that control plane. If it is gone for good, remove the annotation %s from TalosControlPlane %s",
+			"Not bootstrapping etcd: a Kubernetes API server previously responded at this cluster's endpoint, and no known Machine runs it. Move or "+
+				"restore that control plane's Machines. If it is permanently gone, remove the annotation %s from TalosControlPlane %s",
 			controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name)
 	case p.ControlPlane.Serving:
 		return do(RecordServing{}, controlplanev1.PlanServedElsewhereReason,
-			"A Kubernetes API server of this cluster answers at its endpoint, and no Machine here is known to run it: etcd is not bootstrapped beside its own")
+			"Not bootstrapping etcd: a Kubernetes API server already responds at this cluster's endpoint, and no known Machine runs it")
 	default:
 		return nil
 	}
@@ -354,16 +356,16 @@ func (m *Machine) notUp() string {
 	case len(m.Addresses) == 0:
 		return "it has no address yet (its infrastructure machine reports none in status.addresses)"
 	case !m.Etcd.Answered:
-		return "its Talos API does not answer yet"
+		return "its Talos API is not responding yet"
 	default:
-		return "it does not say yet whether it has etcd data"
+		return "it has not yet reported whether it has etcd data"
 	}
 }
 
 // unmade says why a machine has not been made; empty when Cluster API does not say that it is not.
 func (m *Machine) unmade() string {
 	for _, each := range []struct{ condition, what string }{
-		{clusterv1.MachineBootstrapConfigReadyCondition, "its machine config is not there yet"},
+		{clusterv1.MachineBootstrapConfigReadyCondition, "its machine config has not been rendered yet"},
 		{clusterv1.MachineInfrastructureReadyCondition, "its infrastructure machine is not ready"},
 	} {
 		if c := meta.FindStatusCondition(m.Conditions, each.condition); c != nil && c.Status == metav1.ConditionFalse {

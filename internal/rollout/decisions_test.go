@@ -117,7 +117,7 @@ func joining(since time.Duration) func(*rollout.Snapshot) {
 // after has a machine that was made before spec.rollout.after.
 func after(s *rollout.Snapshot, strategy controlplanev1.RolloutStrategyType) {
 	s.ControlPlane.Spec.Rollout.Strategy.Type = strategy
-	s.Machines[1].Differences = []rollout.Difference{{Field: "rollout.after", Message: "Made before spec.rollout.after"}}
+	s.Machines[1].Differences = []rollout.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}}
 }
 
 // decision is the part of a Decision that programs go by.

@@ -22,7 +22,7 @@ func (p *planner) deletion() *Decision {
 	// and a cache that has not seen so yet deletes nothing: what is deleted must be what was looked at.
 	if p.ControlPlane.Orphaning {
 		return wait(controlplanev1.PlanDeletingReason,
-			"TalosControlPlane %s is deleted and its Machines stay (--cascade=orphan): it goes when the garbage collector of the management cluster has let them go", p.ControlPlane.Name)
+			"TalosControlPlane %s was deleted with --cascade=orphan: waiting for the garbage collector to orphan its Machines", p.ControlPlane.Name)
 	}
 
 	// One that has no Machine, or no longer, serves nobody.
@@ -34,10 +34,10 @@ func (p *planner) deletion() *Decision {
 
 		how := ""
 		if !p.Cluster.Deleting {
-			how = fmt.Sprintf(". Delete them with the MachineDeployments that make them, or all of Cluster %s", p.Cluster.Name)
+			how = fmt.Sprintf(". Delete their MachineDeployments, or delete Cluster %s", p.Cluster.Name)
 		}
 
-		return wait(controlplanev1.PlanWaitingForWorkersReason, "The control plane serves until the workers are gone: %s%s", prose.Names(p.Workers), how)
+		return wait(controlplanev1.PlanWaitingForWorkersReason, "Waiting for the workers to be deleted before deleting the control plane: %s%s", prose.Names(p.Workers), how)
 	}
 
 	hooked := p.hooked()
@@ -52,17 +52,17 @@ func (p *planner) deletion() *Decision {
 
 	switch {
 	case len(hooked) > 0:
-		return do(ReleaseHooks{hooked}, controlplanev1.PlanDeletingReason, "The control plane is being deleted: %s need not leave etcd", prose.Names(hooked))
+		return do(ReleaseHooks{hooked}, controlplanev1.PlanDeletingReason, "Removing the etcd hook from %s because the whole control plane is being deleted", prose.Names(hooked))
 	case len(undeleted) > 0:
-		return do(DeleteMachines{undeleted}, controlplanev1.PlanDeletingReason, "The control plane is being deleted, and %s with it", prose.Names(undeleted))
+		return do(DeleteMachines{undeleted}, controlplanev1.PlanDeletingReason, "Deleting %s because the control plane is being deleted", prose.Names(undeleted))
 	case len(p.ours) > 0 && p.Cluster == nil:
 		return wait(controlplanev1.PlanMachineDeletingReason,
-			"Machines are being deleted: %s. Cluster API deletes no Machine whose Cluster does not exist: create the Cluster again, with the name that it had, until they are gone",
+			"Machines are being deleted: %s. Cluster API cannot delete Machines without their Cluster: recreate the Cluster with the same name until they are gone",
 			prose.Names(namesOf(p.ours)))
 	case len(p.ours) > 0:
 		return wait(controlplanev1.PlanMachineDeletingReason, "Machines are being deleted: %s", prose.Names(namesOf(p.ours)))
 	default:
-		return do(ReleaseControlPlane{}, controlplanev1.PlanDeletingReason, "No Machine of the control plane is left")
+		return do(ReleaseControlPlane{}, controlplanev1.PlanDeletingReason, "All control-plane Machines have been deleted")
 	}
 }
 

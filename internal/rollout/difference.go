@@ -67,7 +67,7 @@ func Differences(spec *controlplanev1.TalosControlPlaneSpec, stored Stored, now 
 	}
 
 	if after := spec.Rollout.After.Time; !after.IsZero() && !after.After(now) && stored.Machine.CreationTimestamp.Time.Before(after) {
-		out = append(out, Difference{rolloutAfter, "Made before spec.rollout.after", false})
+		out = append(out, Difference{rolloutAfter, "Created before spec.rollout.after", false})
 	}
 
 	return out
@@ -83,7 +83,7 @@ func infrastructureDifference(want clusterv1.ContractVersionedObjectReference, s
 
 	return &Difference{
 		"machineTemplate.spec.infrastructureRef",
-		fmt.Sprintf("Made from %s %s, %s %s required", groupKind, name, want.GroupKind(), want.Name), false,
+		fmt.Sprintf("Created from %s %s, %s %s required", groupKind, name, want.GroupKind(), want.Name), false,
 	}
 }
 

@@ -89,7 +89,7 @@ func TestDifferences(t *testing.T) {
 		},
 		"template": {
 			func(s *storedObjects) { s.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "cp-2" },
-			[]rollout.Difference{{Field: "machineTemplate.spec.infrastructureRef", Message: "Made from SimMachineTemplate.infrastructure.ichor.maesh.dev cp-1, SimMachineTemplate.infrastructure.ichor.maesh.dev cp-2 required"}},
+			[]rollout.Difference{{Field: "machineTemplate.spec.infrastructureRef", Message: "Created from SimMachineTemplate.infrastructure.ichor.maesh.dev cp-1, SimMachineTemplate.infrastructure.ichor.maesh.dev cp-2 required"}},
 		},
 		"template of a machine that says no template": {
 			func(s *storedObjects) {
@@ -146,7 +146,7 @@ func TestDifferences(t *testing.T) {
 			func(s *storedObjects) {
 				s.Spec.Rollout.After = metav1.NewTime(time.Date(2026, 11, 30, 7, 0, 0, 0, time.UTC))
 			},
-			[]rollout.Difference{{Field: "rollout.after", Message: "Made before spec.rollout.after"}},
+			[]rollout.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}},
 		},
 		"rollout after a time to come": {
 			func(s *storedObjects) {

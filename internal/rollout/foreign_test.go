@@ -158,6 +158,6 @@ func (w *world) sparing(orphan etcd.MemberID) {
 	}
 
 	if answer < etcd.Quorum(all) {
-		w.against("member %s is removed, which is on no Machine, and %d of %d voters answer beside it", orphan, answer, all)
+		w.against("member %s is removed, which matches no Machine, and %d of %d voters answer beside it", orphan, answer, all)
 	}
 }

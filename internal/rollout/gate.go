@@ -28,14 +28,14 @@ type gate struct {
 var creation = []gate{
 	{"A cluster that is being deleted gets no new machine.", clusterStays},
 	{"A machine needs the cluster's network and load balancer.", infrastructureThere},
-	{"A machine config has the endpoint in it.", endpointThere},
-	{"A machine config has the cluster's secrets in it.", secretsThere},
-	{"An infrastructure machine is made from the template.", templateThere},
-	{"A topology that is about to say another version would have the machine replaced at once.", topologySettled},
-	{"One machine at a time: none is made while one goes, unless it is the last, which goes only when another is there.", nobodyLeaves},
-	{"Every machine is up and well before another is made; to replace an unhealthy one it is enough that one has a whole Kubernetes control plane.", othersWell},
-	{"A machine that joins needs somebody to join: without any, etcd is lost, or its Machines have not been brought.", somebodyThere},
-	{"A member that never starts must not cost the quorum, and etcd takes none in before every voter is well.", memberMayJoin},
+	{"The machine config contains the endpoint.", endpointThere},
+	{"The machine config contains the cluster's secrets.", secretsThere},
+	{"The infrastructure machine is cloned from the template.", templateThere},
+	{"A pending topology version change would make the new Machine outdated immediately.", topologySettled},
+	{"No Machine is created during a deletion, except to replace the last one.", nobodyLeaves},
+	{"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.", othersWell},
+	{"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.", somebodyThere},
+	{"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.", memberMayJoin},
 }
 
 // first is what must hold before the first machine is made: there is nothing to be well yet.
@@ -43,13 +43,13 @@ var first = creation[:5]
 
 // removal must hold before a machine is deleted because there are too many or it is not as the spec wants it.
 var removal = []gate{
-	{"A cluster that is being deleted is left to its deletion.", clusterStays},
-	{"A topology that is about to say another version would have the next machine replaced for nothing.", topologySettled},
+	{"Cluster deletion takes precedence.", clusterStays},
+	{"A pending topology version change would cause a needless replacement.", topologySettled},
 	{"One machine at a time.", nobodyLeaves},
-	{"An operation in place takes a node away for a while: no other goes meanwhile.", (*planner).operates},
-	{"What is to be replaced goes only when another can be made: a fault of what it is made from must not cost a machine.", replaceable},
-	{"The machines that stay carry the cluster: each has a node, and its conditions are true. Unknown is not true.", othersWell},
-	{"The members that stay must be a quorum.", memberMayLeave},
+	{"An in-place operation already disrupts one node.", (*planner).operates},
+	{"A Machine is deleted only if its replacement can be created.", replaceable},
+	{"Each remaining Machine must have a Node and true health conditions; Unknown does not count.", othersWell},
+	{"The remaining members must form a quorum.", memberMayLeave},
 	{"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.", storageAllows},
 }
 
@@ -124,7 +124,7 @@ func secretsThere(p *planner, _ *Machine) *Decision {
 
 func templateThere(p *planner, _ *Machine) *Decision {
 	if problem := cmp.Or(p.ControlPlane.TemplateProblem, p.ControlPlane.JoinProblem); problem != "" {
-		return wait(controlplanev1.PlanWaitingForTemplateReason, "No machine can be made: %s", problem)
+		return wait(controlplanev1.PlanWaitingForTemplateReason, "Cannot create a Machine: %s", problem)
 	}
 
 	return nil
@@ -175,7 +175,7 @@ func (p *planner) lastLeaves() bool {
 func (p *planner) operates(beside *Machine) *Decision {
 	for _, m := range p.ours {
 		if m != beside && m.Operation != "" {
-			return wait(controlplanev1.PlanOperationRunningReason, "An operation in place is running on Machine %s: %s", m.Name, m.Operation)
+			return wait(controlplanev1.PlanOperationRunningReason, "An in-place operation is running on Machine %s: %s", m.Name, m.Operation)
 		}
 	}
 
@@ -227,12 +227,12 @@ func somebodyThere(p *planner, _ *Machine) *Decision {
 	}
 
 	return wait(controlplanev1.PlanControlPlaneLostReason,
-		"Etcd was bootstrapped, and no control-plane Machine of Cluster %s is left. Bring the Machines if they run. If etcd is gone with all its data, %s", p.Cluster.Name, p.beginAnew())
+		"Etcd was bootstrapped, but Cluster %s has no control-plane Machines. If the nodes still run, move or restore their Machines. If all etcd data is lost, %s", p.Cluster.Name, p.beginAnew())
 }
 
 func memberMayJoin(p *planner, _ *Machine) *Decision {
 	if verdict := p.etcd.MayAdd(); !verdict.OK {
-		return blockedByEtcd(verdict, "No machine is made")
+		return blockedByEtcd(verdict, "Cannot create a Machine")
 	}
 
 	return nil
@@ -292,7 +292,7 @@ func (p *planner) complaint(m *Machine, needs []string) string {
 	}
 
 	if p.comesUp(m) {
-		return joined(fmt.Sprintf("Machine %s runs no Kubernetes control plane yet", m.Name), p.notJoined(m))
+		return joined(fmt.Sprintf("Machine %s is not running the Kubernetes control plane yet", m.Name), p.notJoined(m))
 	}
 
 	type saying struct {
@@ -329,9 +329,9 @@ func (p *planner) complaint(m *Machine, needs []string) string {
 
 	out := make([]string, 0, len(all))
 	for _, each := range all {
-		verb := "says "
+		verb := "reports "
 		if each.what == "" {
-			verb = "does not say "
+			verb = "does not report "
 		}
 
 		out = append(out, strings.TrimSpace(verb+strings.Join(each.conditions, ", ")+" "+each.what))
@@ -370,7 +370,7 @@ func (p *planner) notJoined(m *Machine) string {
 		case member.Name == "":
 			return fmt.Sprintf("its etcd member %s %s", member.ID, member.Problem)
 		case member.Learner:
-			return fmt.Sprintf("its etcd member %s is a learner, and has no vote before it has caught up", member.ID)
+			return fmt.Sprintf("its etcd member %s is a learner and cannot vote until it catches up", member.ID)
 		}
 	}
 

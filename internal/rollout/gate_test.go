@@ -61,93 +61,93 @@ var (
 var before = map[string]gateCase{
 	"A cluster that is being deleted gets no new machine.":     {gone, controlplanev1.PlanClusterDeletingReason},
 	"A machine needs the cluster's network and load balancer.": {func(s *rollout.Snapshot) { s.Cluster.InfrastructureProvisioned = false }, controlplanev1.PlanWaitingForInfrastructureReason},
-	"A machine config has the endpoint in it.":                 {func(s *rollout.Snapshot) { s.Cluster.Endpoint = false }, controlplanev1.PlanWaitingForEndpointReason},
-	"A machine config has the cluster's secrets in it.":        {noSecrets, controlplanev1.PlanWaitingForSecretsReason},
-	"An infrastructure machine is made from the template.":     {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
+	"The machine config contains the endpoint.":                {func(s *rollout.Snapshot) { s.Cluster.Endpoint = false }, controlplanev1.PlanWaitingForEndpointReason},
+	"The machine config contains the cluster's secrets.":       {noSecrets, controlplanev1.PlanWaitingForSecretsReason},
+	"The infrastructure machine is cloned from the template.":  {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
 }
 
 // gateCases close each gate, by list and reason. After a bar is what leaves it open all the same.
 var gateCases = map[string]map[string]gateCase{
 	"first machine": before,
 	"creation": with(before, map[string]gateCase{
-		"A topology that is about to say another version would have the machine replaced at once.":                                     {ahead, controlplanev1.PlanWaitingForTopologyReason},
-		"A topology that is about to say another version would have the machine replaced at once. | it is at the step of this version": {func(s *rollout.Snapshot) { ahead(s); s.Cluster.UpgradeStep = "v1.36.1" }, ""},
-		"One machine at a time: none is made while one goes, unless it is the last, which goes only when another is there.":            {goes, controlplanev1.PlanMachineDeletingReason},
-		"One machine at a time: none is made while one goes, unless it is the last, which goes only when another is there. | the last": {func(s *rollout.Snapshot) {
+		"A pending topology version change would make the new Machine outdated immediately.":                                     {ahead, controlplanev1.PlanWaitingForTopologyReason},
+		"A pending topology version change would make the new Machine outdated immediately. | it is at the step of this version": {func(s *rollout.Snapshot) { ahead(s); s.Cluster.UpgradeStep = "v1.36.1" }, ""},
+		"No Machine is created during a deletion, except to replace the last one.":                                               {goes, controlplanev1.PlanMachineDeletingReason},
+		"No Machine is created during a deletion, except to replace the last one. | the last": {func(s *rollout.Snapshot) {
 			*s = settled(1)
 			leaving(s, 0, stages[1])
 		}, ""},
-		"Every machine is up and well before another is made; to replace an unhealthy one it is enough that one has a whole Kubernetes control plane.": {unwell, controlplanev1.PlanMachineUnhealthyReason},
-		"Every machine is up and well before another is made; to replace an unhealthy one it is enough that one has a whole Kubernetes control plane. | for one that is gone": {func(s *rollout.Snapshot) {
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.": {unwell, controlplanev1.PlanMachineUnhealthyReason},
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | for one that is gone": {func(s *rollout.Snapshot) {
 			unwell(s)
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, ""},
-		"Every machine is up and well before another is made; to replace an unhealthy one it is enough that one has a whole Kubernetes control plane. | the Talos of none is well": {func(s *rollout.Snapshot) {
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | the Talos of none is well": {func(s *rollout.Snapshot) {
 			ails(s, 0, 1, 2, 3, 4)
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, ""},
-		"Every machine is up and well before another is made; to replace an unhealthy one it is enough that one has a whole Kubernetes control plane. | none has one": {func(s *rollout.Snapshot) {
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | none has one": {func(s *rollout.Snapshot) {
 			for i := range s.Machines {
 				s.Machines[i].Conditions = unknown
 			}
 
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, controlplanev1.PlanMachineUnhealthyReason},
-		"A machine that joins needs somebody to join: without any, etcd is lost, or its Machines have not been brought.": {func(s *rollout.Snapshot) { s.Machines = nil }, controlplanev1.PlanControlPlaneLostReason},
-		"A member that never starts must not cost the quorum, and etcd takes none in before every voter is well.":        {silent(1), controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.":            {func(s *rollout.Snapshot) { s.Machines = nil }, controlplanev1.PlanControlPlaneLostReason},
+		"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.": {silent(1), controlplanev1.PlanEtcdQuorumAtRiskReason},
 	}),
 	"removal": {
 		"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {func(s *rollout.Snapshot) {
 			s.Machines[4].StorageBlocker = "1 volume blocks node cp05"
 		}, controlplanev1.StorageUnsafeReason},
-		"A cluster that is being deleted is left to its deletion.":                                          {gone, controlplanev1.PlanClusterDeletingReason},
-		"A topology that is about to say another version would have the next machine replaced for nothing.": {ahead, controlplanev1.PlanWaitingForTopologyReason},
-		"One machine at a time.": {goes, controlplanev1.PlanMachineDeletingReason},
-		"An operation in place takes a node away for a while: no other goes meanwhile.":                                       {operate, controlplanev1.PlanOperationRunningReason},
-		"What is to be replaced goes only when another can be made: a fault of what it is made from must not cost a machine.": {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
-		"What is to be replaced goes only when another can be made: a fault of what it is made from must not cost a machine. | there are too many": {func(s *rollout.Snapshot) {
+		"Cluster deletion takes precedence.":                                    {gone, controlplanev1.PlanClusterDeletingReason},
+		"A pending topology version change would cause a needless replacement.": {ahead, controlplanev1.PlanWaitingForTopologyReason},
+		"One machine at a time.":                                                {goes, controlplanev1.PlanMachineDeletingReason},
+		"An in-place operation already disrupts one node.":                      {operate, controlplanev1.PlanOperationRunningReason},
+		"A Machine is deleted only if its replacement can be created.":          {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
+		"A Machine is deleted only if its replacement can be created. | there are too many": {func(s *rollout.Snapshot) {
 			noTemplate(s)
 			s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
 		}, ""},
-		"The machines that stay carry the cluster: each has a node, and its conditions are true. Unknown is not true.": {unwell, controlplanev1.PlanMachineUnhealthyReason},
-		"The members that stay must be a quorum.":                                     {silent(0, 1), controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"The members that stay must be a quorum. | the one that goes does not answer": {silent(4), ""},
+		"Each remaining Machine must have a Node and true health conditions; Unknown does not count.": {unwell, controlplanev1.PlanMachineUnhealthyReason},
+		"The remaining members must form a quorum.":                                                   {silent(0, 1), controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"The remaining members must form a quorum. | the one that goes does not answer":               {silent(4), ""},
 	},
 	"remediation": {
-		"A cluster that is being deleted is left to its deletion.":                                     {gone, deferred},
-		"A topology that is about to say another version would have the replacement replaced at once.": {ahead, deferred},
-		"A node that is rebooting for us is not ill.":                                                  {func(s *rollout.Snapshot) { s.Machines[4].Operation = "reboot" }, deferred},
-		"What is replaced goes only when another can be made.":                                         {noSecrets, deferred},
-		"A fault that comes back with every replacement is not mended by another.": {func(s *rollout.Snapshot) {
+		"Cluster deletion takes precedence.":                                                 {gone, deferred},
+		"A pending topology version change would make the replacement outdated immediately.": {ahead, deferred},
+		"A node that Ichor is rebooting is not unhealthy.":                                   {func(s *rollout.Snapshot) { s.Machines[4].Operation = "reboot" }, deferred},
+		"A Machine is remediated only if its replacement can be created.":                    {noSecrets, deferred},
+		"Another replacement will not fix a failure that recurs on each one.": {func(s *rollout.Snapshot) {
 			s.ControlPlane.Spec.Remediation.MaxRetry = ptr.To[int32](1)
 			s.Machines[4].RemediationFor = &rollout.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 1}
 		}, cannot},
-		"One machine at a time, but if those that go cannot for want of healthy members, one that has none to lose goes too.": {goes, deferred},
-		"One machine at a time, but if those that go cannot for want of healthy members, one that has none to lose goes too. | that": {func(s *rollout.Snapshot) {
+		"One deletion at a time, unless deletions are blocked by unhealthy members and this Machine has no healthy member to lose.": {goes, deferred},
+		"One deletion at a time, unless deletions are blocked by unhealthy members and this Machine has no healthy member to lose. | that": {func(s *rollout.Snapshot) {
 			silent(3)(s)
 			leaving(s, 0, stages[3])
 		}, ""},
-		"One at a time also means that the machine in place of the last one is made first, unless none is made because of this one, or of one that waits to go.": {func(s *rollout.Snapshot) {
+		"The previous replacement is created first, unless this Machine or a pending deletion blocks it.": {func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 			s.Machines[4].Etcd = settled(5).Machines[4].Etcd
 		}, deferred},
-		"One at a time also means that the machine in place of the last one is made first, unless none is made because of this one, or of one that waits to go. | this one's is dead": {func(s *rollout.Snapshot) {
+		"The previous replacement is created first, unless this Machine or a pending deletion blocks it. | this one's is dead": {func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, ""},
-		"Before the control plane is initialized, the machine that etcd is bootstrapped on, or may be, is all there is.": {func(s *rollout.Snapshot) {
+		"Before initialization, the bootstrap Machine may hold the only copy of etcd.": {func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[4].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
 		}, cannot},
-		"Before the control plane is initialized, the machine that etcd is bootstrapped on, or may be, is all there is. | it may be": {func(s *rollout.Snapshot) {
+		"Before initialization, the bootstrap Machine may hold the only copy of etcd. | it may be": {func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.ControlPlane.Bootstrap = rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp05"}}
 		}, cannot},
-		"Before the control plane is initialized, the machine that etcd is bootstrapped on, or may be, is all there is. | another": {uninitialized, ""},
-		"The only machine has all the data.": {func(s *rollout.Snapshot) { s.Machines = s.Machines[4:] }, cannot},
-		"A machine that is still coming up may be about to help, unless etcd does not take it in because of this one.": {func(s *rollout.Snapshot) {
+		"Before initialization, the bootstrap Machine may hold the only copy of etcd. | another": {uninitialized, ""},
+		"The only machine has all the data.":                                                     {func(s *rollout.Snapshot) { s.Machines = s.Machines[4:] }, cannot},
+		"A starting Machine may restore health, unless this one prevents it from joining etcd.": {func(s *rollout.Snapshot) {
 			s.Machines[0].NodeName = ""
 		}, deferred},
-		"A machine that is still coming up may be about to help, unless etcd does not take it in because of this one. | it waits for etcd": {func(s *rollout.Snapshot) {
+		"A starting Machine may restore health, unless this one prevents it from joining etcd. | it waits for etcd": {func(s *rollout.Snapshot) {
 			s.Machines = append(s.Machines, rollout.Machine{Name: "cp06", Ours: true, Hook: true, Etcd: etcd.View{Answered: true, Data: etcd.DataAbsent}})
 		}, ""},
 		"Another machine must have a whole Kubernetes control plane, or no replacement can join.": {func(s *rollout.Snapshot) {
@@ -155,8 +155,8 @@ var gateCases = map[string]map[string]gateCase{
 				s.Machines[i].Conditions = unknown
 			}
 		}, cannot},
-		"The members that stay must be a quorum.":                     {silent(0, 1), deferred},
-		"The members that stay must be a quorum. | it is well itself": {func(s *rollout.Snapshot) { silent(0, 1)(s); s.Machines[4].Etcd = settled(5).Machines[4].Etcd }, cannot},
+		"The remaining members must form a quorum.":                     {silent(0, 1), deferred},
+		"The remaining members must form a quorum. | it is well itself": {func(s *rollout.Snapshot) { silent(0, 1)(s); s.Machines[4].Etcd = settled(5).Machines[4].Etcd }, cannot},
 	},
 }
 

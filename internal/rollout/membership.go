@@ -74,7 +74,7 @@ func (p *planner) strip() *Decision {
 		}
 
 		waits = cmp.Or(waits, wait(controlplanev1.PlanMachineDeletingReason,
-			"Nothing of ours keeps Machine %s any more, and it is being deleted: %s", m.Name, m.stage()))
+			"Waiting for Cluster API to finish deleting Machine %s: %s", m.Name, m.stage()))
 	}
 
 	return waits
@@ -87,7 +87,7 @@ func (p *planner) lateMember(m *Machine) *Decision {
 			through := p.heir(member.ID).Host
 
 			return do(RemoveEtcdMember{m.Name, member.ID, through}, controlplanev1.PlanLeavingEtcdReason,
-				"Nothing of ours keeps Machine %s any more, and its etcd member %s would stay behind: it is removed through Machine %s", m.Name, member.ID, through)
+				"Machine %s is being deleted without its etcd hook: removing its etcd member %s through Machine %s", m.Name, member.ID, through)
 		}
 	}
 
@@ -117,13 +117,13 @@ func (p *planner) leaveOne(m *Machine) *Decision {
 	case !m.Deletion.AtHook, m.StorageBlocker != "":
 		return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s is being deleted: %s", m.Name, m.stage())
 	case len(m.OtherHooks) > 0:
-		return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s is being deleted and leaves etcd after the other pre-terminate hooks are gone: %s", m.Name, prose.Names(m.OtherHooks))
+		return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s will leave etcd after its other pre-terminate hooks are removed: %s", m.Name, prose.Names(m.OtherHooks))
 	case p.nothingToLeave(m):
 		if d := p.served(); d != nil && p.mayServe(m) {
 			return p.stays(m, d)
 		}
 
-		return do(ReleaseHook{m.Name}, controlplanev1.PlanReleasingReason, "Machine %s goes before the control plane was initialized, and no other machine is in its etcd", m.Name)
+		return do(ReleaseHook{m.Name}, controlplanev1.PlanReleasingReason, "Allowing deletion of Machine %s: the control plane is not initialized and no other Machine has joined its etcd", m.Name)
 	}
 
 	members := p.etcd.MembersOf(m.Name)
@@ -161,7 +161,8 @@ func (p *planner) stays(m *Machine, served *Decision) *Decision {
 	}
 
 	return wait(controlplanev1.PlanServedElsewhereReason,
-		"Machine %s stays: a Kubernetes API server of this cluster has answered at its endpoint, and nothing says that it is not this machine's. If it is not, or is to go with all its data, remove the annotation %s from Machine %s",
+		"Waiting to delete Machine %s: it may run the Kubernetes API server that responded at this cluster's endpoint. If it does not, or you "+
+			"accept losing its data, remove the annotation %s from Machine %s",
 		m.Name, controlplanev1.PreTerminateHookAnnotation, m.Name)
 }
 
@@ -186,7 +187,7 @@ func (p *planner) bootstrapsBeside(m *Machine) bool {
 // removeMember has a member leave, or removes it by its ID when its node cannot.
 func (p *planner) removeMember(m *Machine, member etcd.MemberState) *Decision {
 	if verdict := p.etcd.MayRemove(member.ID); !verdict.OK {
-		return blockedByEtcd(verdict, "Machine "+m.Name+" stays until its etcd member can be removed")
+		return blockedByEtcd(verdict, "Machine "+m.Name+" cannot be deleted until its etcd member can be removed")
 	}
 
 	heir := p.heir(member.ID)
@@ -196,12 +197,12 @@ func (p *planner) removeMember(m *Machine, member etcd.MemberState) *Decision {
 	switch {
 	case runs && leads && !m.ForwardFailed:
 		return do(ForwardLeadership{m.Name, member.ID, heir.ID}, controlplanev1.PlanLeavingEtcdReason,
-			"Machine %s is being deleted and leads etcd: leadership goes to another member, best to %s", m.Name, heir)
+			"Machine %s is being deleted and is the etcd leader: transferring leadership, preferably to %s", m.Name, heir)
 	case runs && member.Healthy() && !m.LeaveFailed:
-		return do(LeaveEtcd{m.Name, member.ID}, controlplanev1.PlanLeavingEtcdReason, "Machine %s is being deleted: its etcd member %s leaves", m.Name, member.ID)
+		return do(LeaveEtcd{m.Name, member.ID}, controlplanev1.PlanLeavingEtcdReason, "Machine %s is being deleted: its member %s is leaving etcd", m.Name, member.ID)
 	default:
 		return do(RemoveEtcdMember{m.Name, member.ID, heir.Host}, controlplanev1.PlanLeavingEtcdReason,
-			"Machine %s is being deleted and its etcd member %s cannot leave by itself: it is removed through Machine %s", m.Name, member.ID, heir.Host)
+			"Machine %s is being deleted and its etcd member %s cannot leave by itself: removing it through Machine %s", m.Name, member.ID, heir.Host)
 	}
 }
 
@@ -231,7 +232,7 @@ func (p *planner) heirs() []*Machine {
 // letGo takes the hook off a Machine that has no member, once that is certain and those that stay are a quorum.
 func (p *planner) letGo(m *Machine) *Decision {
 	if verdict := p.etcd.HasQuorum(); !verdict.OK {
-		return blockedByEtcd(verdict, "Machine "+m.Name+" stays until etcd is well without it")
+		return blockedByEtcd(verdict, "Machine "+m.Name+" cannot be deleted until etcd is healthy without it")
 	}
 
 	if d := p.shutDown(m); d != nil {
@@ -240,14 +241,14 @@ func (p *planner) letGo(m *Machine) *Decision {
 
 	if p.accounted(m) {
 		if m.empty() && len(m.RecordedMembers) == 0 && slices.ContainsFunc(p.etcd.Unowned(), p.justAdded) {
-			return wait(controlplanev1.PlanEtcdUnaccountedReason, "Machine %s stays: an etcd member has just been added, and may be its own", m.Name)
+			return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: a newly added etcd member may belong to it", m.Name)
 		}
 
 		if d := p.mayJoin(m); d != nil {
 			return d
 		}
 
-		return do(ReleaseHook{m.Name}, controlplanev1.PlanReleasingReason, "No etcd member is on Machine %s, and etcd is well without it", m.Name)
+		return do(ReleaseHook{m.Name}, controlplanev1.PlanReleasingReason, "Allowing deletion of Machine %s: it has no etcd member and etcd is healthy without it", m.Name)
 	}
 
 	return p.removeStranger(m)
@@ -267,27 +268,29 @@ func (p *planner) removeStranger(m *Machine) *Decision {
 		return going != nil && (going.AtHook || !going.beforeInfrastructure()) // before that it is drained, and needs its member
 	})
 	if stranger == nil {
-		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Machine %s stays: %s", m.Name, doubt)
+		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: %s", m.Name, doubt)
 	}
 
 	// It may as well be on a machine that has not been brought yet, as in orphans.
 	if p.ControlPlane.ServedElsewhere {
 		return wait(controlplanev1.PlanServedElsewhereReason,
-			"Machine %s stays: its node tells nothing, and etcd member %s may be its own, or that of a Machine which is not here: an API server of this cluster answered before any Machine here ran one. Bring the Machines of that control plane, or remove the annotation %s from TalosControlPlane %s if none of it is left",
+			"Waiting to delete Machine %s: its node reports no etcd status, and etcd member %s may belong to it or to a missing Machine, because an "+
+				"API server responded before any known Machine ran one. Move or restore that control plane's Machines, or remove the "+
+				"annotation %s from TalosControlPlane %s if it is permanently gone",
 			m.Name, stranger, controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name)
 	}
 
 	if p.justAdded(*stranger) && slices.ContainsFunc(p.live, (*Machine).empty) {
-		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Machine %s stays: etcd member %s may be its own, or that of a machine that comes up", m.Name, stranger)
+		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: etcd member %s may belong to it or to a Machine that is starting", m.Name, stranger)
 	}
 
 	if verdict := p.etcd.MaySpare(stranger.ID); !verdict.OK {
-		return blockedByEtcd(verdict, "Machine "+m.Name+" stays until the etcd member that may be its own can be removed")
+		return blockedByEtcd(verdict, "Machine "+m.Name+" cannot be deleted until the etcd member that may belong to it can be removed")
 	}
 
 	// What has no address yet has hardly joined: a voter that nothing links to any Machine is rather on a node without one, which may be rebooting.
 	if left := p.graceOf(stranger.ID); left > 0 && !m.HadAddress && stranger.Evidence == etcd.NoEvidence && !stranger.Learner {
-		d := wait(controlplanev1.PlanEtcdUnaccountedReason, "Machine %s stays: it has never had an address, and etcd member %s is on no Machine and is removed if that lasts for %s",
+		d := wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s, which never had an address: etcd member %s matches no Machine and will be removed if still unmatched after %s",
 			m.Name, stranger, minutes(OrphanGrace))
 		d.RetryAfter = min(left, pollInterval)
 
@@ -297,7 +300,7 @@ func (p *planner) removeStranger(m *Machine) *Decision {
 	through := p.heir(stranger.ID).Host
 
 	return do(RemoveEtcdMember{m.Name, stranger.ID, through}, controlplanev1.PlanLeavingEtcdReason,
-		"Machine %s is being deleted and its node tells nothing; etcd member %s is on no machine that stays and is removed through Machine %s", m.Name, stranger, through)
+		"Machine %s is being deleted and reports no etcd status; etcd member %s matches no remaining Machine: removing it through Machine %s", m.Name, stranger, through)
 }
 
 // justAdded is true for a member without a vote that nothing links to a machine. It may be that of any which says that it has no etcd data: etcd has
@@ -322,9 +325,9 @@ func (p *planner) shutDown(m *Machine) *Decision {
 		return nil
 	case m.Steady:
 		return do(ShutDownNode{m.Name}, controlplanev1.PlanReleasingReason,
-			"Machine %s is being deleted and its node has not joined etcd: it is shut down, so that it does not join before it is gone", m.Name)
+			"Shutting down Machine %s so that it cannot join etcd while it is being deleted", m.Name)
 	case called:
-		return wait(controlplanev1.PlanReleasingReason, "Machine %s is being deleted and its node shuts down", m.Name)
+		return wait(controlplanev1.PlanReleasingReason, "Waiting for Machine %s to shut down before deleting it", m.Name)
 	default:
 		return nil
 	}
@@ -340,7 +343,8 @@ func (p *planner) mayJoin(m *Machine) *Decision {
 	}
 
 	return wait(controlplanev1.PlanReleasingReason,
-		"Machine %s is being deleted, and its node may be about to join the only etcd member: it goes when that is known, or %s after it was made",
+		"Waiting to delete Machine %s: its node may be about to join the only etcd member. Deletion continues once that is known, or %s after the "+
+			"Machine was created",
 		m.Name, minutes(StartWait))
 }
 
@@ -370,8 +374,8 @@ func (m *Machine) stage() string {
 	}
 
 	if m.Deletion.Stage == "" {
-		return "it has just begun"
+		return "deletion has just started"
 	}
 
-	return "Cluster API says " + m.Deletion.Stage
+	return "Cluster API reports " + m.Deletion.Stage
 }

@@ -61,7 +61,7 @@ func MachineName(text string, naming Naming) (string, error) {
 	}
 
 	if faults := validation.IsDNS1123Subdomain(name); len(faults) > 0 {
-		return "", fmt.Errorf("it gives the name %q, and %s", name, strings.Join(faults, ", "))
+		return "", fmt.Errorf("it generates the invalid name %q: %s", name, strings.Join(faults, ", "))
 	}
 
 	return name, nil
@@ -143,7 +143,7 @@ func plainAll(nodes []parse.Node) error {
 
 func plainPipe(pipe *parse.PipeNode) error {
 	if len(pipe.Decl) > 0 {
-		return fmt.Errorf("%s is not allowed: variables of your own cannot be used", pipe)
+		return fmt.Errorf("%s is not allowed: custom variables are not supported", pipe)
 	}
 
 	for _, command := range pipe.Cmds {
@@ -169,7 +169,7 @@ func plainArgument(argument parse.Node) error {
 		return plainArgument(n.Node)
 	case *parse.IdentifierNode:
 		if !slices.Contains(namingFunctions, n.Ident) {
-			return fmt.Errorf("the function %s is not allowed: those that are allowed are %s", n.Ident, strings.Join(namingFunctions, ", "))
+			return fmt.Errorf("the function %s is not allowed: use one of %s", n.Ident, strings.Join(namingFunctions, ", "))
 		}
 	}
 
@@ -188,7 +188,7 @@ func plainFormat(command *parse.CommandNode) error {
 		}
 	}
 
-	return fmt.Errorf("%s is not allowed: printf takes a text with %%s, %%d and %%v, each at most 99 wide", command)
+	return fmt.Errorf("%s is not allowed: printf accepts a literal format with %%s, %%d and %%v, each at most 99 wide", command)
 }
 
 // boundedText takes a text up to a length, and refuses what is longer.
@@ -199,7 +199,7 @@ const maxWritten = 1024
 
 func (b *boundedText) Write(p []byte) (int, error) {
 	if b.Len()+len(p) > maxWritten {
-		return 0, fmt.Errorf("the name has more than %d letters", maxWritten)
+		return 0, fmt.Errorf("the name has more than %d characters", maxWritten)
 	}
 
 	return b.Builder.Write(p)

@@ -19,7 +19,7 @@ func (p *planner) orphans() *Decision {
 		return nil
 	}
 
-	what := "is on no Machine"
+	what := "matches no Machine"
 
 	orphan, doubt := p.stranger(func(string) bool { return false })
 
@@ -41,7 +41,8 @@ func (p *planner) orphans() *Decision {
 	// What is on no Machine here may be on one that has not been brought yet.
 	if p.ControlPlane.ServedElsewhere {
 		p.hold(wait(controlplanev1.PlanServedElsewhereReason,
-			"Etcd member %s %s and is not removed: an API server of this cluster answered before any Machine here ran one. Bring the Machines of that control plane, or remove the annotation %s from TalosControlPlane %s if none of it is left",
+			"Etcd member %s %s but will not be removed, because an API server responded before any known Machine ran one. Move or restore that "+
+				"control plane's Machines, or remove the annotation %s from TalosControlPlane %s if it is permanently gone",
 			orphan, what, controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name))
 
 		return nil
@@ -58,17 +59,17 @@ func (p *planner) orphans() *Decision {
 	through := p.heir(orphan.ID).Host
 
 	return do(RemoveEtcdMember{"", orphan.ID, through}, controlplanev1.PlanRemovingOrphanReason,
-		"Etcd member %s %s: it is removed through Machine %s", orphan, what, through)
+		"Etcd member %s %s: removing it through Machine %s", orphan, what, through)
 }
 
 // spare is what an orphan's removal waits for, or nil.
 func (p *planner) spare(orphan *etcd.MemberState, what string) *Decision {
 	if verdict := p.etcd.MaySpare(orphan.ID); !verdict.OK {
-		return blockedByEtcd(verdict, fmt.Sprintf("Etcd member %s %s and stays until it can be spared", orphan, what))
+		return blockedByEtcd(verdict, fmt.Sprintf("Etcd member %s %s but cannot be removed safely yet", orphan, what))
 	}
 
 	if left := p.graceOf(orphan.ID); left > 0 {
-		d := wait(controlplanev1.PlanRemovingOrphanReason, "Etcd member %s %s and is removed if that lasts for %s", orphan, what, minutes(OrphanGrace))
+		d := wait(controlplanev1.PlanRemovingOrphanReason, "Etcd member %s %s and will be removed if this persists for %s", orphan, what, minutes(OrphanGrace))
 		d.RetryAfter = min(left, pollInterval)
 
 		return d
@@ -142,11 +143,11 @@ func (p *planner) stranger(excused func(name string) bool) (member *etcd.MemberS
 	}
 
 	if len(silent) > 0 {
-		return nil, fmt.Sprintf("etcd member %s may be that of a machine that cannot say so: %s", unowned[0], prose.Named(silent))
+		return nil, fmt.Sprintf("etcd member %s may belong to a Machine that has not reported its member ID: %s", unowned[0], prose.Named(silent))
 	}
 
 	if !p.Nodes.Known {
-		return nil, fmt.Sprintf("etcd member %s is on no Machine that is known, and the Nodes of the cluster cannot be read", unowned[0])
+		return nil, fmt.Sprintf("etcd member %s matches no known Machine, and the cluster's Nodes cannot be read", unowned[0])
 	}
 
 	for i := range unowned {
@@ -156,9 +157,9 @@ func (p *planner) stranger(excused func(name string) bool) (member *etcd.MemberS
 
 		switch node := p.liveNode(m); {
 		case at >= 0:
-			doubt = fmt.Sprintf("etcd member %s has the name or the address of Machine %s, which does not say that it is another's", m, m.Candidates[at])
+			doubt = fmt.Sprintf("etcd member %s has the name or address of Machine %s and may belong to it", m, m.Candidates[at])
 		case node != "":
-			doubt = fmt.Sprintf("etcd member %s is on Node %s, which is ready and has no Machine: make a Machine for it or remove the node", m, node)
+			doubt = fmt.Sprintf("etcd member %s is on Node %s, which is ready and has no Machine: create a Machine for it or remove the node", m, node)
 		default:
 			return m, ""
 		}

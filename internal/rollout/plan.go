@@ -59,21 +59,21 @@ type step struct {
 
 // steps in their order. What protects comes before what changes; what finishes something before what begins something.
 var steps = []step{
-	{"Whoever is paused does nothing, deletion included.", (*planner).paused},
-	{"A control plane that is being deleted waits for the workers, lets its Machines go and deletes them, whatever state anything is in.", (*planner).deletion},
+	{"A paused control plane takes no action, including deletion.", (*planner).paused},
+	{"A deleted control plane waits for the workers, then removes its hooks and Machines regardless of health.", (*planner).deletion},
 	{"Without a Cluster nothing can be decided.", (*planner).clusterMissing},
 	{"A control-plane Machine without an owner is adopted before it is counted.", (*planner).adopt},
-	{"Every Machine has our hook before anything may delete it.", (*planner).protect},
-	{"A member's ID is noted down while its node can say it, since later it may not.", (*planner).recordMember},
-	{"That a machine has had an address is noted down before etcd may be bootstrapped: a node with etcd data may be there, and status is lost in a move.", (*planner).recordAddress},
-	{"Etcd is bootstrapped once in a cluster's life: the record comes before the call, and nothing else before both.", (*planner).bootstrap},
-	{"A member that no Machine has counts against the quorum: it goes first, after a period of grace.", (*planner).orphans},
-	{"A Machine that is being deleted leaves etcd before it goes, one at a time, and everything else waits for it.", (*planner).leave},
-	{"A remediation that has done its work is forgotten.", (*planner).forgetRemediation},
+	{"Every Machine gets the etcd hook before anything may delete it.", (*planner).protect},
+	{"Member IDs are recorded while the node can still report them.", (*planner).recordMember},
+	{"Having had an address is recorded before bootstrap: the node may hold etcd data, and a move drops status.", (*planner).recordAddress},
+	{"Etcd is bootstrapped only once: the record precedes the call, and both precede all later steps.", (*planner).bootstrap},
+	{"An unmatched member counts against quorum, so it is removed first, after a grace period.", (*planner).orphans},
+	{"Deleted Machines leave etcd one at a time, and all later steps wait for them.", (*planner).leave},
+	{"The record of a finished remediation is cleared.", (*planner).forgetRemediation},
 	{"An unhealthy machine is replaced before anything else is changed.", (*planner).remediate},
-	{"A machine that is not as the spec wants it is replaced before the number of machines is looked at, so that each one made is up to date.", (*planner).roll},
-	{"There are as many machines as the spec wants.", (*planner).scale},
-	{"Nothing is left to do once every machine is well.", (*planner).comeUp},
+	{"Outdated Machines are replaced before scaling, so that every new Machine is up to date.", (*planner).roll},
+	{"The number of Machines must match spec.replicas.", (*planner).scale},
+	{"The control plane is settled once every Machine is healthy.", (*planner).comeUp},
 }
 
 // Plan decides what happens next.
@@ -86,7 +86,7 @@ func (p *planner) plan() Decision {
 		}
 	}
 
-	return p.finish(Decision{Action: Rest{}, Reason: controlplanev1.PlanUpToDateReason, Message: "Every machine is as the spec wants it"})
+	return p.finish(Decision{Action: Rest{}, Reason: controlplanev1.PlanUpToDateReason, Message: "All control-plane Machines are up to date"})
 }
 
 func newPlanner(s *Snapshot) *planner {
@@ -230,14 +230,14 @@ func (p *planner) clusterMissing() *Decision {
 	}
 
 	return wait(controlplanev1.PlanClusterMissingReason,
-		"No Cluster owns TalosControlPlane %s: Cluster API makes the one its owner that names it in spec.controlPlaneRef", p.ControlPlane.Name)
+		"No Cluster owns TalosControlPlane %s: reference it in a Cluster's spec.controlPlaneRef", p.ControlPlane.Name)
 }
 
 func (p *planner) adopt() *Decision {
 	for i := range p.Machines {
 		// One that goes and has our hook waits for us: without an owner nobody would have it leave etcd, and it would hang for ever.
 		if m := &p.Machines[i]; m.Orphan && (m.Deletion == nil || m.Hook) {
-			return do(AdoptMachine{m.Name}, controlplanev1.PlanAdoptingReason, "Machine %s is a control-plane machine of the Cluster and has no owner", m.Name)
+			return do(AdoptMachine{m.Name}, controlplanev1.PlanAdoptingReason, "Adopting control-plane Machine %s, which has no owner", m.Name)
 		}
 	}
 
@@ -253,7 +253,7 @@ func (p *planner) protect() *Decision {
 		}
 
 		if m.Deletion == nil || (len(p.etcd.MembersOf(m.Name)) > 0 && m.Deletion.beforeInfrastructure() && !p.nothingToLeave(m)) {
-			return do(AddHook{m.Name}, controlplanev1.PlanProtectingReason, "Machine %s lacks the hook that keeps its infrastructure until its etcd member has left", m.Name)
+			return do(AddHook{m.Name}, controlplanev1.PlanProtectingReason, "Adding the pre-terminate hook that keeps Machine %s until its etcd member has left", m.Name)
 		}
 	}
 
@@ -272,7 +272,7 @@ func (p *planner) recordMember() *Decision {
 		}
 
 		if _, ok := p.etcd.Member(self); ok {
-			return do(RecordMember{m.Name, self}, controlplanev1.PlanRecordingReason, "Machine %s runs etcd member %s", m.Name, self)
+			return do(RecordMember{m.Name, self}, controlplanev1.PlanRecordingReason, "Recording that Machine %s runs etcd member %s", m.Name, self)
 		}
 	}
 
@@ -284,7 +284,7 @@ func (p *planner) recordAddress() *Decision {
 		// Of one that nothing keeps there may be no time to lose (see strip).
 		noted := m.AddressRecorded || len(m.RecordedMembers) > 0 || (m.Deletion != nil && !m.Hook)
 		if !noted && (len(m.Addresses) > 0 || m.NodeName != "") {
-			return do(RecordAddress{m.Name}, controlplanev1.PlanRecordingReason, "Machine %s has an address", m.Name)
+			return do(RecordAddress{m.Name}, controlplanev1.PlanRecordingReason, "Recording that Machine %s has an address", m.Name)
 		}
 	}
 

@@ -84,7 +84,7 @@ func TestMessageFits(t *testing.T) {
 func TestDeletionWithoutCluster(t *testing.T) {
 	t.Parallel()
 
-	const advice = "create the Cluster again"
+	const advice = "recreate the Cluster"
 
 	s := settled(3)
 	s.ControlPlane.Deleting = true

@@ -41,7 +41,7 @@ func ParseBootstrapMark(value string, set bool) BootstrapMark {
 	mark := BootstrapMark{Set: true}
 
 	if err := json.Unmarshal([]byte(value), &mark.Record); err != nil {
-		mark.Problem = "it is not the JSON of a record"
+		mark.Problem = "it is not a valid JSON record"
 	} else if mark.Record.Machine == "" {
 		mark.Problem = "it names no machine"
 	}

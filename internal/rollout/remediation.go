@@ -40,18 +40,18 @@ var remediation = []struct {
 	why   string
 	check func(p *planner, m *Machine) *no
 }{
-	{"A cluster that is being deleted is left to its deletion.", func(p *planner, _ *Machine) *no { return deferral(clusterStays(p, nil)) }},
-	{"A topology that is about to say another version would have the replacement replaced at once.", func(p *planner, _ *Machine) *no { return deferral(topologySettled(p, nil)) }},
-	{"A node that is rebooting for us is not ill.", noOperationInterferes},
-	{"What is replaced goes only when another can be made.", func(p *planner, m *Machine) *no { return deferral(replaceable(p, m)) }},
-	{"A fault that comes back with every replacement is not mended by another.", retryLimits},
-	{"One machine at a time, but if those that go cannot for want of healthy members, one that has none to lose goes too.", nobodyElseLeaves},
-	{"One at a time also means that the machine in place of the last one is made first, unless none is made because of this one, or of one that waits to go.", replacementFirst},
-	{"Before the control plane is initialized, the machine that etcd is bootstrapped on, or may be, is all there is.", notTheFirst},
+	{"Cluster deletion takes precedence.", func(p *planner, _ *Machine) *no { return deferral(clusterStays(p, nil)) }},
+	{"A pending topology version change would make the replacement outdated immediately.", func(p *planner, _ *Machine) *no { return deferral(topologySettled(p, nil)) }},
+	{"A node that Ichor is rebooting is not unhealthy.", noOperationInterferes},
+	{"A Machine is remediated only if its replacement can be created.", func(p *planner, m *Machine) *no { return deferral(replaceable(p, m)) }},
+	{"Another replacement will not fix a failure that recurs on each one.", retryLimits},
+	{"One deletion at a time, unless deletions are blocked by unhealthy members and this Machine has no healthy member to lose.", nobodyElseLeaves},
+	{"The previous replacement is created first, unless this Machine or a pending deletion blocks it.", replacementFirst},
+	{"Before initialization, the bootstrap Machine may hold the only copy of etcd.", notTheFirst},
 	{"The only machine has all the data.", notTheOnly},
-	{"A machine that is still coming up may be about to help, unless etcd does not take it in because of this one.", nobodyComesUp},
+	{"A starting Machine may restore health, unless this one prevents it from joining etcd.", nobodyComesUp},
 	{"Another machine must have a whole Kubernetes control plane, or no replacement can join.", anotherServes},
-	{"The members that stay must be a quorum.", quorumStays},
+	{"The remaining members must form a quorum.", quorumStays},
 }
 
 // remediate replaces a machine of which a MachineHealthCheck or a user says that it is unhealthy: the first that may be, since another one may
@@ -89,7 +89,7 @@ func (p *planner) mayReplace(m *Machine) *no {
 
 func (p *planner) replace(m *Machine) *Decision {
 	record := p.ControlPlane.Remediation
-	message := fmt.Sprintf("Machine %s is unhealthy and is replaced", m.Name)
+	message := fmt.Sprintf("Replacing unhealthy Machine %s", m.Name)
 
 	if record == nil || record.Machine != m.Name {
 		next, _ := p.nextRecord(m)
@@ -110,7 +110,7 @@ func (p *planner) refuse(m *Machine, n *no) {
 
 	p.remediation = &RemediationNote{m.Name, reason, prose.Shorten(n.message)}
 
-	d := wait(reason, "Machine %s is unhealthy and is not replaced: %s", m.Name, n.message)
+	d := wait(reason, "Cannot replace unhealthy Machine %s: %s", m.Name, n.message)
 	d.RetryAfter = n.after
 	p.hold(d)
 }
@@ -151,7 +151,7 @@ func (p *planner) forgetRemediation() *Decision {
 
 	switch {
 	case m != nil && m.Deletion == nil && !m.unhealthy():
-		return do(ClearRemediation{}, controlplanev1.PlanRecordingReason, "Nobody wants Machine %s replaced any more", record.Machine)
+		return do(ClearRemediation{}, controlplanev1.PlanRecordingReason, "Machine %s no longer needs remediation", record.Machine)
 	case m == nil && p.replaced(record):
 		return do(ClearRemediation{}, controlplanev1.PlanRecordingReason, "Machine %s has been replaced", record.Machine)
 	case m == nil && len(p.live) >= p.replicas():
@@ -222,14 +222,14 @@ func (p *planner) nextRecord(m *Machine) (RemediationRecord, *no) {
 	}
 
 	if left := last.Timestamp.Add(retry).Sub(p.Now); left > 0 {
-		n := later("it replaces Machine %s, which was unhealthy too, and the next attempt is made %s after that (spec.remediation.retryPeriodSeconds)", last.Machine, retry)
+		n := later("it replaced Machine %s, which was also unhealthy, and the next attempt is allowed %s after that (spec.remediation.retryPeriodSeconds)", last.Machine, retry)
 		n.after = left
 
 		return next, n
 	}
 
 	if spec.MaxRetry != nil && last.RetryCount >= int(*spec.MaxRetry) {
-		return next, never("it has been replaced in vain %d times in a row (spec.remediation.maxRetry)", last.RetryCount)
+		return next, never("replacement has failed %d times in a row (spec.remediation.maxRetry)", last.RetryCount)
 	}
 
 	next.RetryCount = max(next.RetryCount, last.RetryCount+1)
@@ -286,7 +286,7 @@ func replacementFirst(p *planner, m *Machine) *no {
 		return nil
 	}
 
-	return later("the machine in place of %s is still to be made", record.Machine)
+	return later("the replacement for %s has not been created yet", record.Machine)
 }
 
 // obstructs is true for a machine whose etcd members are all dead: as long as they count, etcd takes in no other (etcd.Cluster.MayAdd).
@@ -303,11 +303,11 @@ func notTheFirst(p *planner, m *Machine) *no {
 	case p.initialized:
 		return nil
 	case m.hasData():
-		return never("it has etcd data, and the control plane is not initialized. Mend it, or delete the Machine if its data is worth nothing")
+		return never("it has etcd data, and the control plane is not initialized. Fix the node, or delete the Machine if you do not need its data")
 	case record != nil && record.Machine == m.Name:
-		return never("etcd was to be bootstrapped on it, and nobody knows whether that was done. Mend it, or delete the Machine if its data is worth nothing")
+		return never("etcd may have been bootstrapped on it. Fix the node, or delete the Machine if you do not need its data")
 	case p.ControlPlane.ServedElsewhere && p.mayServe(m):
-		return never("a Kubernetes API server of this cluster has answered at its endpoint, and nothing says that it is not this machine's. Mend it, or delete the Machine if it is not")
+		return never("it may run the Kubernetes API server that responded at this cluster's endpoint. Fix the node, or delete the Machine if it does not")
 	default:
 		return nil
 	}
@@ -329,7 +329,7 @@ func nobodyComesUp(p *planner, m *Machine) *no {
 	for _, other := range p.live {
 		waits := len(p.etcd.MembersOf(other.Name)) == 0 && p.obstructs(m)
 		if other != m && other.NodeName == "" && !other.unhealthy() && !waits {
-			return later("Machine %s is still coming up", other.Name)
+			return later("Machine %s is still starting", other.Name)
 		}
 	}
 
@@ -341,7 +341,7 @@ func anotherServes(p *planner, m *Machine) *no {
 		return nil
 	}
 
-	return never("no other machine has API server, controller manager and scheduler healthy")
+	return never("no other machine has a healthy API server, controller manager and scheduler")
 }
 
 func quorumStays(p *planner, m *Machine) *no {

@@ -23,7 +23,7 @@ func (p *planner) roll() *Decision {
 	}
 
 	m := p.goner(outdated)
-	message := "Machine " + m.Name + " is replaced: " + m.differs()
+	message := "Machine " + m.Name + " is being replaced: " + m.differs()
 
 	if len(p.live) >= p.replicas()+p.surge() {
 		if d := p.pass(removal, m); d != nil {
@@ -35,12 +35,12 @@ func (p *planner) roll() *Decision {
 
 	d := p.pass(creation, nil)
 	if d == nil {
-		return do(p.create(), controlplanev1.PlanRollingOutReason, "%s", message+"; first a new one is made")
+		return do(p.create(), controlplanev1.PlanRollingOutReason, "%s", message+"; creating its replacement first")
 	}
 
 	// A machine that is to be replaced and is not well must not keep its replacement from being made: it goes first then.
 	if !m.well() && len(p.live) > 1 && p.pass(removal, m) == nil {
-		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message+"; it is not well, so it goes before a new one is made")
+		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message+"; deleting it first because it is unhealthy")
 	}
 
 	return d
@@ -78,7 +78,7 @@ func (p *planner) outdated() []*Machine {
 		p.hold(wait(controlplanev1.PlanOnDeleteReason, "Machines are replaced when they are deleted (spec.rollout.strategy.type OnDelete): %s", described(stuck)))
 	case len(stuck) > 0:
 		p.hold(wait(controlplanev1.PlanInPlaceImpossibleReason,
-			"What cannot be done in place waits for you: delete the Machines one by one, or set spec.rollout.strategy.inPlace.fallback to Replace: %s", described(stuck)))
+			"Some changes cannot be applied in place: delete the Machines one by one, or set spec.rollout.strategy.inPlace.fallback to Replace: %s", described(stuck)))
 	case len(inPlace) > 0:
 		p.hold(wait(controlplanev1.PlanInPlaceReason,
 			"Waiting for node operations to update Machines in place: %s",
@@ -116,7 +116,7 @@ func (p *planner) scale() *Decision {
 			return d
 		}
 
-		return do(p.create(), controlplanev1.PlanInitializingReason, "The first machine is made")
+		return do(p.create(), controlplanev1.PlanInitializingReason, "Creating the first Machine")
 	case !p.initialized:
 		return nil
 	case have < want:
@@ -125,17 +125,17 @@ func (p *planner) scale() *Decision {
 		}
 
 		if record := p.replaces(); record != nil {
-			return do(p.create(), controlplanev1.PlanRemediatingReason, "A machine is made in place of %s, which was unhealthy", record.Machine)
+			return do(p.create(), controlplanev1.PlanRemediatingReason, "Creating a replacement for unhealthy Machine %s", record.Machine)
 		}
 
-		return do(p.create(), controlplanev1.PlanScalingUpReason, "%d of %d machines are there", have, want)
+		return do(p.create(), controlplanev1.PlanScalingUpReason, "Scaling up: %d of %d Machines exist", have, want)
 	case have > want:
 		m := p.goner(p.live)
 		if d := p.pass(removal, m); d != nil {
 			return d
 		}
 
-		return do(DeleteMachine{m.Name}, controlplanev1.PlanScalingDownReason, "%d machines are there, and replicas is %d: %s goes", have, want, m.Name)
+		return do(DeleteMachine{m.Name}, controlplanev1.PlanScalingDownReason, "Scaling down from %d to %d Machines: deleting %s", have, want, m.Name)
 	default:
 		return nil
 	}

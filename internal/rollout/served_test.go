@@ -137,7 +137,7 @@ func TestServedElsewhereGoesOn(t *testing.T) {
 			uninitialized(s)
 			s.ControlPlane.Deleting = true
 		}, "ReleaseHooks", controlplanev1.PlanDeletingReason},
-		"a member is on no Machine": {4, func(s *rollout.Snapshot) {
+		"a member matches no Machine": {4, func(s *rollout.Snapshot) {
 			s.ControlPlane.Spec.Replicas = new(int32(3))
 			s.Machines = s.Machines[:3]
 			s.Orphans = map[etcd.MemberID]time.Time{4: s.Now.Add(-time.Hour)}

@@ -92,7 +92,7 @@ func differences(made [4]string) []rollout.Difference {
 	}
 
 	if have, want := made[2], made[3]; have != want {
-		out = append(out, rollout.Difference{Field: "infrastructureRef", Message: "Made from " + have + ", " + want + " required"})
+		out = append(out, rollout.Difference{Field: "infrastructureRef", Message: "Created from " + have + ", " + want + " required"})
 	}
 
 	return out

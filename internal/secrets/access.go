@@ -28,10 +28,10 @@ func Denied(err error) string {
 		return ""
 	}
 
-	what := "make a request that this needs"
+	what := "send a required request"
 	if read, ok := errors.AsType[*ReadError](err); ok {
 		what = "read " + read.Object
 	}
 
-	return fmt.Sprintf("the API server does not let the manager %s (Forbidden): give its ServiceAccount the rights back that it was installed with", what)
+	return fmt.Sprintf("the controller is not allowed to %s (Forbidden): restore the RBAC permissions of its ServiceAccount", what)
 }

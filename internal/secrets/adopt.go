@@ -153,7 +153,7 @@ func suppliedAuthority(object *corev1.Secret, clock Clock) (*x509.PEMEncodedCert
 
 	for _, key := range []string{secret.TLSCrtDataName, secret.TLSKeyDataName} {
 		if len(object.Data[key]) == 0 {
-			return nil, fmt.Errorf("secret %s: key %q is missing: Talos signs the cluster's certificates itself and needs certificate and key, so that an authority whose key is kept elsewhere cannot be used", object.Name, key)
+			return nil, fmt.Errorf("secret %s: key %q is missing: Talos signs the cluster's certificates itself and needs both certificate and key, so an external CA is not supported", object.Name, key)
 		}
 	}
 
@@ -163,7 +163,7 @@ func suppliedAuthority(object *corev1.Secret, clock Clock) (*x509.PEMEncodedCert
 
 	// Nodes would refuse every certificate that it signs, from the first boot on.
 	if certificate, err := parseCertificate(pair.Crt); err == nil && clock != nil && clock.Now().After(certificate.NotAfter) {
-		return nil, fmt.Errorf("secret %s: key %q: the certificate has expired (%s): make a new one, or delete the Secret, and one is made",
+		return nil, fmt.Errorf("secret %s: key %q: the certificate has expired (%s): replace it, or delete the Secret to generate one",
 			object.Name, secret.TLSCrtDataName, certificate.NotAfter.UTC().Format(time.DateOnly))
 	}
 
@@ -238,5 +238,5 @@ func compareKey(object *corev1.Secret, own *x509.PEMEncodedKey) error {
 		}
 	}
 
-	return &MismatchError{Secret: object.Name, Key: secret.TLSKeyDataName, What: "the key of service accounts"}
+	return &MismatchError{Secret: object.Name, Key: secret.TLSKeyDataName, What: "the service account key"}
 }

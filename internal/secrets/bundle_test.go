@@ -115,11 +115,11 @@ func TestDecode(t *testing.T) {
 		"unknown field":               {yaml: "cluster:\n    id: a\n    hunter2: b\n", want: "secrets bundle: cluster: line 3: unknown field"},
 		"machinery's JSON names":      {yaml: "Cluster:\n    Id: hunter2\n", want: "secrets bundle: line 1: unknown field"},
 		"a field given twice":         {yaml: "cluster:\n    id: hunter2\n    id: hunter3\n", want: "secrets bundle: cluster.id: line 3: given twice"},
-		"a section that is a text":    {yaml: "cluster: hunter2\n", want: "secrets bundle: cluster: line 1: must have fields"},
-		"a text that is a section":    {yaml: "cluster:\n    id: {hunter2: a}\n", want: "secrets bundle: cluster.id: line 2: must be a text"},
+		"a section that is a text":    {yaml: "cluster: hunter2\n", want: "secrets bundle: cluster: line 1: must be a mapping"},
+		"a text that is a section":    {yaml: "cluster:\n    id: {hunter2: a}\n", want: "secrets bundle: cluster.id: line 2: must be a string"},
 		"a key that is not in base64": {yaml: "certs:\n    etcd:\n        crt: \"\"\n        key: hunter2!\n", want: "secrets bundle: certs.etcd.key: line 4: must be PEM data in base64"},
 		"a redacted key":              {yaml: "certs:\n    os:\n        key: '******'\n", want: "secrets bundle: certs.os.key: line 3: must be PEM data in base64"},
-		"an alias":                    {yaml: "cluster: &a\n    id: hunter2\nsecrets: *a\n", want: "secrets bundle: secrets: line 3: must have fields"},
+		"an alias":                    {yaml: "cluster: &a\n    id: hunter2\nsecrets: *a\n", want: "secrets bundle: secrets: line 3: must be a mapping"},
 		"a key that is a mapping":     {yaml: "? {hunter2: a}\n: b\n", want: "secrets bundle: line 1: unknown field"},
 		"a machine config":            {yaml: "version: v1alpha1\nmachine:\n    token: hunter2\n", want: "secrets bundle: line 1: unknown field"},
 	}
@@ -262,7 +262,7 @@ secrets bundle: certs is missing`
 			change: func(t *testing.T, b *secrets.Bundle) {
 				b.Certs.K8s.Crt = unsigning(t, b.Certs.K8s)
 			},
-			want: "secrets bundle: certs.k8s.crt is of an authority that may not sign certificates: its key usage lacks that",
+			want: "secrets bundle: certs.k8s.crt lacks the key usage for signing certificates",
 		},
 		"a service account key in PKCS 8": {change: func(t *testing.T, b *secrets.Bundle) { b.Certs.K8sServiceAccount.Key = pkcs8Key(t) }},
 		"nothing":                         {change: func(_ *testing.T, b *secrets.Bundle) { *b = secrets.Bundle{} }, want: empty},
@@ -281,7 +281,7 @@ secrets bundle: certs is missing`
 			change: func(_ *testing.T, b *secrets.Bundle) { b.Certs.K8sServiceAccount.Key = b.Certs.K8s.Crt },
 			want:   "secrets bundle: certs.k8sserviceaccount.key is not a PEM private key of a kind that Talos reads (RSA, ECDSA, Ed25519)",
 		},
-		"malformed bootstrap token": {change: func(_ *testing.T, b *secrets.Bundle) { b.Secrets.BootstrapToken = "hunter2" }, want: "secrets bundle: secrets.bootstraptoken must be 6 and 16 lower-case letters and digits with a dot between"},
+		"malformed bootstrap token": {change: func(_ *testing.T, b *secrets.Bundle) { b.Secrets.BootstrapToken = "hunter2" }, want: "secrets bundle: secrets.bootstraptoken must be 6 and 16 lowercase letters or digits, separated by a dot"},
 	}
 
 	for name, tc := range tests {

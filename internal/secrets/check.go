@@ -56,7 +56,7 @@ func missing(bundle *Bundle) []error {
 		bundle.Secrets != nil && (bundle.Secrets.SecretboxEncryptionSecret != "" || bundle.Secrets.AESCBCEncryptionSecret != ""))
 
 	if bundle.Secrets != nil && bundle.Secrets.BootstrapToken != "" && !tokenPattern.MatchString(bundle.Secrets.BootstrapToken) {
-		errs = append(errs, errors.New("secrets.bootstraptoken must be 6 and 16 lower-case letters and digits with a dot between"))
+		errs = append(errs, errors.New("secrets.bootstraptoken must be 6 and 16 lowercase letters or digits, separated by a dot"))
 	}
 
 	return errs
@@ -116,12 +116,12 @@ func checkAuthority(pair *x509.PEMEncodedCertificateAndKey) error {
 	}
 
 	if !certificate.IsCA {
-		return errors.New(".crt is not the certificate of an authority")
+		return errors.New(".crt is not a CA certificate")
 	}
 
 	// What it signs nobody believes, so that a kubeconfig by it would be taken for stale and made anew for ever.
 	if usage := certificate.KeyUsage; usage != 0 && usage&stdx509.KeyUsageCertSign == 0 {
-		return errors.New(".crt is of an authority that may not sign certificates: its key usage lacks that")
+		return errors.New(".crt lacks the key usage for signing certificates")
 	}
 
 	return nil
@@ -136,7 +136,7 @@ func parseCertificate(data []byte) (*stdx509.Certificate, error) {
 
 	certificate, err := stdx509.ParseCertificate(block.Bytes)
 	if err != nil {
-		return nil, errors.New("is not a PEM certificate that can be read")
+		return nil, errors.New("is not a valid PEM certificate")
 	}
 
 	return certificate, nil
@@ -153,7 +153,7 @@ func parseKey(data []byte) (crypto.Signer, error) {
 
 	signer, ok := key.(crypto.Signer)
 	if !ok {
-		return nil, errors.New("is not a private key that signs")
+		return nil, errors.New("is not a signing key")
 	}
 
 	return signer, nil

@@ -143,14 +143,14 @@ func checkValue(value *yaml.Node, form field, path string) error {
 
 	if form.fields != nil {
 		if value.Kind != yaml.MappingNode {
-			return fmt.Errorf("%s: line %d: must have fields", path, value.Line)
+			return fmt.Errorf("%s: line %d: must be a mapping", path, value.Line)
 		}
 
 		return checkForm(value, form, path)
 	}
 
 	if value.Kind != yaml.ScalarNode {
-		return fmt.Errorf("%s: line %d: must be a text", path, value.Line)
+		return fmt.Errorf("%s: line %d: must be a string", path, value.Line)
 	}
 
 	if form.base64 {

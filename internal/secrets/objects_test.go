@@ -252,7 +252,7 @@ func TestAdoptRefuses(t *testing.T) {
 		"empty":               {object: secretOf("c-proxy", nil), want: `secret c-proxy: key "tls.crt" is missing`},
 		"expired":             {object: tlsSecret("c-ca", oldCertificate, oldKey), want: `secret c-ca: key "tls.crt": the certificate has expired (2025-03-01)`},
 		"another key":         {object: tlsSecret("c-ca", certificate, otherKey), want: "secret c-ca: tls.key does not belong to the certificate"},
-		"no authority":        {object: clientCertificate(t, leaf), want: "secret c-ca: tls.crt is not the certificate of an authority"},
+		"no authority":        {object: clientCertificate(t, leaf), want: "secret c-ca: tls.crt is not a CA certificate"},
 		"no PEM":              {object: tlsSecret("c-ca", []byte("hunter2"), key), want: "secret c-ca: tls.crt is not a PEM certificate"},
 		"no PEM key":          {object: tlsSecret("c-ca", certificate, []byte("hunter2")), want: "secret c-ca: tls.key is not a PEM private key"},
 		"no service key":      {object: secretOf("c-sa", map[string][]byte{"tls.crt": certificate}), want: `secret c-sa: key "tls.key" is missing`},
@@ -297,7 +297,7 @@ func TestCheckSupplied(t *testing.T) {
 		"another authority":            {object: tlsSecret("c-ca", certificate, key), mismatch: "the certificate authority"},
 		"the etcd authority as -ca":    {object: tlsSecret("c-ca", own.Etcd.Crt, own.Etcd.Key), mismatch: "the certificate authority"},
 		"another key":                  {object: tlsSecret("c-etcd", own.Etcd.Crt, key), mismatch: "the key of the certificate authority"},
-		"another service account key":  {object: secretOf("c-sa", map[string][]byte{"tls.key": key}), mismatch: "the key of service accounts"},
+		"another service account key":  {object: secretOf("c-sa", map[string][]byte{"tls.key": key}), mismatch: "the service account key"},
 		"unreadable":                   {object: tlsSecret("c-ca", []byte("hunter2"), nil), want: `secret c-ca: key "tls.crt" is not a PEM certificate`},
 	}
 

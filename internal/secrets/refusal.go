@@ -48,7 +48,7 @@ var passing = map[int32]bool{
 func AnswerOf(err error) string {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
-		return "nothing that can be used"
+		return "no usable response"
 	}
 
 	if reason := status.Status().Reason; knownReasons[reason] {
@@ -59,7 +59,7 @@ func AnswerOf(err error) string {
 }
 
 // withheld stands for what must not be handed on.
-const withheld = "the words of the answer are left out, since they may quote the Secret"
+const withheld = "the response text is omitted because it may quote the Secret"
 
 // WithoutWords is the error of a request with a Secret in it without anything that the other side may have taken from the Secret. Admission
 // policies and webhooks answer with texts of their own, which may have any part of it in any form, so that no search for values would do.
@@ -80,7 +80,7 @@ func WithoutWords(err error) error {
 		return err
 	}
 
-	return errors.New("the answer cannot be used; " + withheld)
+	return errors.New("unexpected response; " + withheld)
 }
 
 func withoutWords(status metav1.Status) metav1.Status {
@@ -97,11 +97,11 @@ func withoutWords(status metav1.Status) metav1.Status {
 
 	switch said.Reason {
 	case metav1.StatusReasonConflict:
-		said.Message = "Conflict: it has been changed in the meantime"
+		said.Message = "Conflict: it was modified concurrently"
 	case metav1.StatusReasonNotFound:
 		said.Message = "NotFound: it does not exist"
 	case metav1.StatusReasonForbidden:
-		said.Message = "Forbidden, by a quota or a policy or for want of a right of the manager; " + withheld
+		said.Message = "Forbidden by a quota, an admission policy or missing RBAC permissions; " + withheld
 	case metav1.StatusReasonUnknown:
 		said.Message = fmt.Sprintf("code %d; %s", said.Code, withheld)
 	default:

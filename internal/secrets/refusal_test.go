@@ -32,16 +32,16 @@ func TestWithoutWords(t *testing.T) {
 		want string
 		is   func(error) bool
 	}{
-		"a policy": {detailed, "Forbidden, by a quota or a policy or for want of a right of the manager; the words of the answer are left out, since they may quote the Secret", apierrors.IsForbidden},
-		"wrapped":  {fmt.Errorf("%s: %w", value, detailed), "Forbidden, by a quota or a policy or for want of a right of the manager; the words of the answer are left out, since they may quote the Secret", apierrors.IsForbidden},
+		"a policy": {detailed, "Forbidden by a quota, an admission policy or missing RBAC permissions; the response text is omitted because it may quote the Secret", apierrors.IsForbidden},
+		"wrapped":  {fmt.Errorf("%s: %w", value, detailed), "Forbidden by a quota, an admission policy or missing RBAC permissions; the response text is omitted because it may quote the Secret", apierrors.IsForbidden},
 		"a webhook that makes up a reason": {
 			of(metav1.Status{Status: metav1.StatusFailure, Code: 418, Reason: value, Message: value}),
-			"code 418; the words of the answer are left out, since they may quote the Secret", func(error) bool { return true },
+			"code 418; the response text is omitted because it may quote the Secret", func(error) bool { return true },
 		},
-		"a conflict": {apierrors.NewConflict(resource, value, errors.New(value)), "Conflict: it has been changed in the meantime", apierrors.IsConflict},
+		"a conflict": {apierrors.NewConflict(resource, value, errors.New(value)), "Conflict: it was modified concurrently", apierrors.IsConflict},
 		"gone":       {apierrors.NewNotFound(resource, value), "NotFound: it does not exist", apierrors.IsNotFound},
 		"when to come again": {
-			apierrors.NewServerTimeout(resource, value, 7), "ServerTimeout; the words of the answer are left out, since they may quote the Secret",
+			apierrors.NewServerTimeout(resource, value, 7), "ServerTimeout; the response text is omitted because it may quote the Secret",
 			func(err error) bool { seconds, ok := apierrors.SuggestsClientDelay(err); return ok && seconds == 7 },
 		},
 		"the connection": {
@@ -53,7 +53,7 @@ func TestWithoutWords(t *testing.T) {
 			func(err error) bool { return errors.Is(err, context.DeadlineExceeded) },
 		},
 		"no answer of an API server": {
-			errors.New("invalid character in " + value), "the answer cannot be used; the words of the answer are left out, since they may quote the Secret",
+			errors.New("invalid character in " + value), "unexpected response; the response text is omitted because it may quote the Secret",
 			func(error) bool { return true },
 		},
 	}
@@ -109,7 +109,7 @@ func TestIsRefusal(t *testing.T) {
 		"too many":                                 {of(429, metav1.StatusReasonTooManyRequests), false, "TooManyRequests"},
 		"a webhook that is down":                   {of(500, metav1.StatusReasonInternalError), false, "InternalError"},
 		"an API server that is down":               {of(503, metav1.StatusReasonServiceUnavailable), false, "ServiceUnavailable"},
-		"no answer":                                {errors.New("dial: hunter2"), false, "nothing that can be used"},
+		"no answer":                                {errors.New("dial: hunter2"), false, "no usable response"},
 		"none of an API server's, with a status in it": {fmt.Errorf("hunter2: %w", of(400, "")), true, "code 400"},
 	}
 

@@ -73,7 +73,7 @@ func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, no
 		return Review{Next: next}
 	}
 
-	return Review{Renew: true, Reason: "half of its client certificate's life is over"}
+	return Review{Renew: true, Reason: "its client certificate is past half its lifetime"}
 }
 
 // clientCertificate returns the certificate of a talosconfig, whether it is the one that was issued last, and what is wrong with it.
@@ -96,7 +96,7 @@ func clientCertificate(object *corev1.Secret, cluster string, ours *stdx509.Cert
 	case err != nil || !ours.Equal(theirs) || certificate.CheckSignatureFrom(ours) != nil:
 		return certificate, issued, "its Talos certificate authority is not that of the cluster's secrets bundle"
 	case !slices.Contains(certificate.Subject.Organization, string(role.Admin)):
-		return certificate, issued, "its client certificate is not an administrator's"
+		return certificate, issued, "its client certificate lacks the admin role"
 	}
 
 	return certificate, issued, ""

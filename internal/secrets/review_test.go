@@ -54,9 +54,9 @@ func edited(t *testing.T, data []byte, edit func(*clientconfig.Config)) []byte {
 const (
 	unusable  = "it cannot be read as a talosconfig with a client certificate"
 	otherCA   = "its Talos certificate authority is not that of the cluster's secrets bundle"
-	halfLife  = "half of its client certificate's life is over"
-	noAdmin   = "its client certificate is not an administrator's"
-	askedFor  = "the annotation bootstrap.ichor.maesh.dev/rotate asks for it"
+	halfLife  = "its client certificate is past half its lifetime"
+	noAdmin   = "its client certificate lacks the admin role"
+	askedFor  = "the annotation bootstrap.ichor.maesh.dev/rotate requests a rotation"
 	clockSkew = 5 * time.Minute
 )
 

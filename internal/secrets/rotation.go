@@ -17,7 +17,7 @@ func (r Rotation) Asked(object metav1.Object) bool {
 }
 
 // Reason says that it was asked for.
-func (r Rotation) Reason() string { return "the annotation " + r.Ask + " asks for it" }
+func (r Rotation) Reason() string { return "the annotation " + r.Ask + " requests a rotation" }
 
 // Settle notes a request as answered, and forgets one that was taken back, so that it may be asked again with the same value. It reports
 // whether something changed.

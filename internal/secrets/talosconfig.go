@@ -112,7 +112,7 @@ func issueClient(bundle *Bundle, roles role.Set, ttl time.Duration, now time.Tim
 
 	client, err = machinerysecrets.NewAdminCertificateAndKey(start, authority, roles, end.Sub(start))
 	if err != nil {
-		return nil, nil, errors.New("the client certificate cannot be made")
+		return nil, nil, errors.New("failed to issue the client certificate")
 	}
 
 	return authority, client, nil

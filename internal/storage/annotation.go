@@ -90,7 +90,7 @@ func UnknownDiskFields(value string) []string {
 				continue
 			}
 
-			message := fmt.Sprintf("disk %d: Longhorn has no field %q and overlooks it", i, name)
+			message := fmt.Sprintf("disk %d: Longhorn has no field %q and would ignore it", i, name)
 			if near := cmp.Or(suggest.Nearest(name, known), suggest.Longer(name, known), begins(name, known)); near != "" {
 				message += fmt.Sprintf("; did you mean %q?", near)
 			}
@@ -136,11 +136,11 @@ func checkDisk(i int, disk longhornDisk) error {
 	}
 
 	if disk.StorageReserved < 0 {
-		fault("storageReserved", "%d must not be below zero", disk.StorageReserved)
+		fault("storageReserved", "%d must not be negative", disk.StorageReserved)
 	}
 
 	if disk.AllowScheduling && disk.EvictionRequested {
-		fault("evictionRequested", "must not be true together with allowScheduling: Longhorn refuses the node")
+		fault("evictionRequested", "must not be true together with allowScheduling: Longhorn rejects the node")
 	}
 
 	for at, err := range badTags(disk.Tags) {
@@ -190,7 +190,7 @@ func once(seen map[string]int, i int, field, value string) error {
 	}
 
 	if earlier, found := seen[value]; found {
-		return fmt.Errorf("disk %d: %s: %q is that of disk %d too", i, field, value, earlier)
+		return fmt.Errorf("disk %d: %s: %q is also used by disk %d", i, field, value, earlier)
 	}
 
 	seen[value] = i
@@ -208,7 +208,7 @@ func onceVolume(seen map[string]int, i int, disk longhornDisk) error {
 	volume, _, _ := strings.Cut(below, "/")
 
 	if earlier, found := seen[volume]; found {
-		return fmt.Errorf("disk %d: path: in the user volume %q, as disk %d is; Longhorn takes one disk for each file system", i, volume, earlier)
+		return fmt.Errorf("disk %d: path: shares the user volume %q with disk %d; Longhorn allows one disk per file system", i, volume, earlier)
 	}
 
 	seen[volume] = i

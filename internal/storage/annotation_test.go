@@ -31,9 +31,9 @@ func TestCheckDisksConfig(t *testing.T) {
 		"human size":             {value: `[{"path":"/a","storageReserved":"10Gi"}]`, want: "not a JSON list"},
 		"no path":                {value: `[{"allowScheduling":true}]`, want: "disk 0: path: must be set"},
 		"relative path":          {value: `[{"path":"var/mnt/a"}]`, want: `disk 0: path: "var/mnt/a" must be an absolute path`},
-		"name twice":             {value: `[{"name":"d","path":"/a"},{"name":"d","path":"/b"}]`, want: `disk 1: name: "d" is that of disk 0 too`},
-		"path twice":             {value: `[{"path":"/a"},{"path":"/a/"}]`, want: `disk 1: path: "/a" is that of disk 0 too`},
-		"two in one volume":      {value: `[{"path":"/var/mnt/longhorn/a"},{"path":"/x"},{"path":"/var/mnt/longhorn/b"}]`, want: `disk 2: path: in the user volume "longhorn", as disk 0 is`},
+		"name twice":             {value: `[{"name":"d","path":"/a"},{"name":"d","path":"/b"}]`, want: `disk 1: name: "d" is also used by disk 0`},
+		"path twice":             {value: `[{"path":"/a"},{"path":"/a/"}]`, want: `disk 1: path: "/a" is also used by disk 0`},
+		"two in one volume":      {value: `[{"path":"/var/mnt/longhorn/a"},{"path":"/x"},{"path":"/var/mnt/longhorn/b"}]`, want: `disk 2: path: shares the user volume "longhorn" with disk 0`},
 		"invalid tag":            {value: `[{"path":"/a","tags":["ok","not ok"]}]`, want: `disk 0: tags[1]: "not ok"`},
 		"negative reservation":   {value: `[{"path":"/a","storageReserved":-1}]`, want: "disk 0: storageReserved: -1"},
 		"unknown type":           {value: `[{"path":"/a","diskType":"zfs"}]`, want: `disk 0: diskType: "zfs"`},
@@ -94,8 +94,8 @@ func TestUnknownDiskFields(t *testing.T) {
 		"mistyped": {
 			value: `[{"path": "/var/mnt/a"}, {"path": "/var/mnt/b", "allowSchedule": true, "size": "1Gi"}]`,
 			want: []string{
-				`disk 1: Longhorn has no field "allowSchedule" and overlooks it; did you mean "allowScheduling"?`,
-				`disk 1: Longhorn has no field "size" and overlooks it`,
+				`disk 1: Longhorn has no field "allowSchedule" and would ignore it; did you mean "allowScheduling"?`,
+				`disk 1: Longhorn has no field "size" and would ignore it`,
 			},
 		},
 	}

@@ -51,7 +51,7 @@ func prepare(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pre
 	case bootstrapv1.StoragePresetLonghornV2:
 		return longhornV2(spec, contract)
 	default:
-		return Preparation{}, fault("spec.preset", "%q is no preset: must be %s or %s",
+		return Preparation{}, fault("spec.preset", "%q is not a valid preset: must be %s or %s",
 			spec.Preset, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StoragePresetLonghornV2)
 	}
 }

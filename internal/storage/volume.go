@@ -47,7 +47,7 @@ func userVolume(name string, volume bootstrapv1.StorageVolume) (*block.UserVolum
 		return document, errors.Join(err, set(document.VolumeType, "directory"))
 	case bootstrapv1.StorageVolumeDisk, bootstrapv1.StorageVolumePartition:
 	default:
-		return nil, volumeFault("type", "%q is no type: must be Directory, Partition or Disk", volume.Type)
+		return nil, volumeFault("type", "%q is not a valid type: must be Directory, Partition or Disk", volume.Type)
 	}
 
 	errs := []error{
@@ -90,7 +90,7 @@ func rawVolume(name string, volume bootstrapv1.StorageVolume) (*block.RawVolumeC
 
 	// The label of an encrypted partition leads to its LUKS header: a storage system that is pointed there overwrites it.
 	if len(volume.Encryption.Keys) > 0 {
-		errs = append(errs, volumeFault("encryption", "must not be set with preset %s, which would write over the encrypted partition's header",
+		errs = append(errs, volumeFault("encryption", "must not be set with preset %s, which would overwrite the encrypted partition's header",
 			bootstrapv1.StoragePresetLonghornV2))
 	}
 
@@ -203,7 +203,7 @@ func encryptionKey(field string, from bootstrapv1.StorageEncryptionKey) (block.E
 
 		key.KeyKMS = &block.EncryptionKeyKMS{KMSEndpoint: from.KMSEndpoint}
 	default:
-		return key, volumeFault(field+"source", "%q is no source: must be NodeID, TPM or KMS", from.Source)
+		return key, volumeFault(field+"source", "%q is not a valid source: must be NodeID, TPM or KMS", from.Source)
 	}
 
 	if from.KMSEndpoint != "" && key.KeyKMS == nil {

@@ -74,7 +74,7 @@ func newAuthority(cluster string, credentials Credentials, clock clock.PassiveCl
 	}
 
 	if len(credentials.AcceptedCAs) > 0 && !roots.AppendCertsFromPEM(credentials.AcceptedCAs) {
-		return nil, errors.New("accepted CAs: there is no PEM certificate in them")
+		return nil, errors.New("accepted CAs: no PEM certificate found")
 	}
 
 	a := &authority{cluster: cluster, bundle: credentials.Bundle, roots: roots, clock: clock}

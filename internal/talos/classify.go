@@ -23,7 +23,7 @@ func classify(ctx context.Context, err error, seen failure, where candidate) *no
 	}
 
 	if errors.Is(ctx.Err(), context.Canceled) {
-		return &nodeError{ErrStopped, "was not asked to the end: the caller has stopped"}
+		return &nodeError{ErrStopped, "the request was canceled"}
 	}
 
 	switch code := codeOf(err); code {
@@ -47,7 +47,7 @@ func codeOf(err error) codes.Code {
 func answer(code codes.Code, said string, where candidate) *nodeError {
 	switch code {
 	case codes.PermissionDenied, codes.Unauthenticated:
-		return &nodeError{ErrRefused, fmt.Sprintf("its node at %s does not allow it to the role that Talos asks for: %s", where, said)}
+		return &nodeError{ErrRefused, fmt.Sprintf("its node at %s denied the call for the client's Talos role: %s", where, said)}
 	case codes.AlreadyExists:
 		return &nodeError{ErrAlreadyExists, said}
 	case codes.NotFound:
@@ -55,14 +55,14 @@ func answer(code codes.Code, said string, where candidate) *nodeError {
 	case codes.FailedPrecondition, codes.InvalidArgument, codes.OutOfRange:
 		return &nodeError{ErrPrecondition, said}
 	case codes.Unimplemented:
-		return &nodeError{ErrUnsupported, "its Talos has no such call: " + said}
+		return &nodeError{ErrUnsupported, "its Talos version does not support this call: " + said}
 	default:
 		return &nodeError{ErrFailed, said}
 	}
 }
 
 // reachable is what to look at when there is no connection.
-const reachable = "see that the machine is on and that its Talos API can be reached from here"
+const reachable = "check that the machine is powered on and its Talos API can be reached from the management cluster"
 
 // classify says why there was no answer.
 func (f failure) classify(code codes.Code, where candidate) *nodeError {
@@ -74,13 +74,13 @@ func (f failure) classify(code codes.Code, where candidate) *nodeError {
 	case f.dial != nil:
 		return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: %s; %s", where, spoken(f.dial), reachable)}
 	case !f.connected:
-		return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: nobody answers; %s", where, reachable)}
+		return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: no response; %s", where, reachable)}
 	case code == codes.DeadlineExceeded:
-		return &nodeError{ErrSlow, fmt.Sprintf("its node at %s does not answer in time: it has too much to do, or the network to it loses what is sent", where)}
+		return &nodeError{ErrSlow, fmt.Sprintf("its node at %s did not respond in time: it may be overloaded, or the network may be dropping packets", where)}
 	case where.node != "":
-		return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: the endpoint answers and does not reach the node", where)}
+		return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: the endpoint responds but cannot reach the node", where)}
 	default:
-		return &nodeError{ErrNotReady, fmt.Sprintf("its node at %s is going down or coming up", where)}
+		return &nodeError{ErrNotReady, fmt.Sprintf("its node at %s is shutting down or starting", where)}
 	}
 }
 
@@ -89,12 +89,12 @@ func (f failure) refusal(where candidate) *nodeError {
 	switch f.alert {
 	case alertCertificateExpired:
 		return &nodeError{ErrClock, fmt.Sprintf(
-			"its node at %s takes our new certificate for one that is expired or not valid yet: its clock and ours differ, set both by NTP", where)}
+			"its node at %s rejects a new client certificate as expired or not valid yet: the node and controller clocks differ; synchronize both with NTP", where)}
 	case alertUnknownAuthority:
 		return &nodeError{ErrRefused, fmt.Sprintf(
-			"its node at %s does not accept certificates of the Talos CA in the cluster's secrets bundle: it was configured with another", where)}
+			"its node at %s does not accept certificates of the Talos CA in the cluster's secrets bundle: it was configured with a different CA", where)}
 	default:
-		return &nodeError{ErrRefused, fmt.Sprintf("its node at %s does not accept our certificate", where)}
+		return &nodeError{ErrRefused, fmt.Sprintf("its node at %s rejects the controller's client certificate", where)}
 	}
 }
 
@@ -102,21 +102,21 @@ func (f failure) refusal(where candidate) *nodeError {
 func (f failure) untrusted(where candidate) *nodeError {
 	if invalid, ok := errors.AsType[stdx509.CertificateInvalidError](f.handshake); ok && invalid.Reason == stdx509.Expired {
 		return &nodeError{ErrClock, fmt.Sprintf(
-			"the certificate of its node at %s is expired or not valid yet: its clock and ours differ, set both by NTP", where)}
+			"the certificate of its node at %s is expired or not valid yet: the node and controller clocks differ; synchronize both with NTP", where)}
 	}
 
 	if _, ok := errors.AsType[stdx509.HostnameError](f.handshake); ok {
 		return &nodeError{ErrForeign, fmt.Sprintf(
-			"what answers at %s has a certificate of the cluster and not for this address: add the address to spec.certSANs of the TalosClusterConfig", where)}
+			"the server at %s has a cluster certificate that does not cover this address: add the address to spec.certSANs of the TalosClusterConfig", where)}
 	}
 
 	if f.foreign() {
-		return &nodeError{ErrForeign, fmt.Sprintf("what answers at %s has a certificate of another Talos CA than the one in the cluster's secrets bundle: it is not a node of this cluster. "+
-			"If the address is the machine's, it was configured for another cluster: delete the Machine, and another is made. "+
-			"If all machines say so, the bundle is the wrong one: delete none, and put the right one back", where)}
+		return &nodeError{ErrForeign, fmt.Sprintf("the server at %s has a certificate from a different Talos CA than the one in the cluster's "+
+			"secrets bundle, so it is not a node of this cluster. If the address is correct, the node was configured for another cluster: "+
+			"delete the Machine to replace it. If all Machines report this, do not delete any: restore the correct secrets bundle", where)}
 	}
 
-	return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: the TLS handshake ends with: %s", where, spoken(f.handshake))}
+	return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: TLS handshake failed: %s", where, spoken(f.handshake))}
 }
 
 // foreign is true when the certificate is of an authority that nobody here knows. A node without a configuration has one, too.
@@ -143,7 +143,7 @@ func spoken(err error) string {
 	}
 
 	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() || errors.Is(err, context.DeadlineExceeded) {
-		return "nobody answers"
+		return "no response"
 	}
 
 	return "connection closed"

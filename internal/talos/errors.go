@@ -15,7 +15,7 @@ var (
 	ErrUnreachable = errors.New("unreachable")
 
 	// ErrSlow is when there is a connection, and no answer within the time for it.
-	ErrSlow = errors.New("no answer in time")
+	ErrSlow = errors.New("timed out")
 
 	// ErrForeign is when the node has a certificate that is not of the cluster's authority, or not for the address.
 	ErrForeign = errors.New("not a node of the cluster")

@@ -30,7 +30,7 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 
 	switch {
 	case len(node.Services) == 0:
-		view.Problem = "its node does not say whether etcd runs"
+		view.Problem = "its node did not report the state of etcd"
 	case !ok:
 		view.Problem = "its node has no etcd"
 	case !service.Running():
@@ -67,7 +67,7 @@ func (s *session) askEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	_ = reads.Wait() // their errors are looked at below
 
 	if said != nil {
-		view.Problem = "etcd does not answer: " + asNodeError(said).message
+		view.Problem = "etcd is not responding: " + asNodeError(said).message
 
 		return
 	}
@@ -78,7 +78,7 @@ func (s *session) askEtcd(ctx context.Context, node *Node, view *etcd.View) {
 
 	// A learner lists no members, and is not to be blamed for it.
 	if list != nil && !node.Learner {
-		view.Problem = "etcd does not list its members: " + asNodeError(list).message
+		view.Problem = "failed to list etcd members: " + asNodeError(list).message
 		node.gap("its etcd members", list)
 	}
 
@@ -103,7 +103,7 @@ func (s *session) etcdStatus(ctx context.Context) (*machineapi.EtcdMemberStatus,
 		}
 
 		if own.GetMemberId() == 0 {
-			return status.Error(codes.Internal, "its node does not say which etcd member it is")
+			return status.Error(codes.Internal, "its node did not report its etcd member ID")
 		}
 
 		return nil
@@ -195,15 +195,15 @@ func judgeListing(next func() (*machineapi.FileInfo, error)) (etcd.DataState, er
 		case errors.Is(err, io.EOF) && seen:
 			return etcd.DataAbsent, nil
 		case errors.Is(err, io.EOF):
-			return etcd.DataUnknown, status.Error(codes.Internal, "the directory of etcd's data is not in its own listing")
+			return etcd.DataUnknown, status.Error(codes.Internal, "the etcd data directory is missing from its own listing")
 		case err != nil:
 			return etcd.DataUnknown, err
 		case file.GetError() != "":
-			return etcd.DataUnknown, status.Error(codes.Internal, "the directory of etcd's data cannot be listed")
+			return etcd.DataUnknown, status.Error(codes.Internal, "the etcd data directory cannot be listed")
 		case file.GetName() != constants.EtcdDataPath:
 			return etcd.DataPresent, nil
 		case !file.GetIsDir():
-			return etcd.DataUnknown, status.Error(codes.Internal, fmt.Sprintf("%s is no directory", constants.EtcdDataPath))
+			return etcd.DataUnknown, status.Error(codes.Internal, fmt.Sprintf("%s is not a directory", constants.EtcdDataPath))
 		default:
 			seen = true
 		}

@@ -35,18 +35,19 @@ const (
 func (n *Nodes) prove(m *Machine, f facts) (proof, error) {
 	switch {
 	case f.controlPlane != m.ControlPlane:
-		return 0, &nodeError{ErrAnotherNode, fmt.Sprintf("the node that answers is %s, and the Machine is %s", kindOf(f.controlPlane), kindOf(m.ControlPlane))}
+		return 0, &nodeError{ErrAnotherNode, fmt.Sprintf("the responding node is %s, but the Machine is %s", kindOf(f.controlPlane), kindOf(m.ControlPlane))}
 	case m.NodeName != "" && f.nodeName != "" && strings.EqualFold(m.NodeName, f.nodeName):
 		return byNodeName, nil
 	case m.NodeName != "" && f.nodeName != "":
 		return 0, &nodeError{ErrAnotherNode, fmt.Sprintf(
-			"the Node %q answers, and the Machine's is %q: another machine has the address now, or the node's host name was changed, which Kubernetes takes for another Node; change it back",
+			"Node %q responded, but the Machine's Node is %q: either another machine now has the address, or the hostname was changed and must be "+
+				"changed back, because Kubernetes treats it as a different Node",
 			f.nodeName, m.NodeName)}
 	case sameUUID(m.SystemUUID, f.uuid):
 		return byUUID, nil
 	case m.NodeName != "":
 		// It has just booted, and does not know its name yet.
-		return 0, &nodeError{ErrNotReady, fmt.Sprintf("the node that answers does not say its name yet, and the Machine's is %q", m.NodeName)}
+		return 0, &nodeError{ErrNotReady, fmt.Sprintf("the responding node has not reported its name yet; expected %q", m.NodeName)}
 	}
 
 	return n.proveByAddress(m, f)
@@ -68,11 +69,11 @@ func (n *Nodes) proveByAddress(m *Machine, f facts) (proof, error) {
 	}
 
 	if len(others) > 0 {
-		return 0, &nodeError{ErrAnotherNode, fmt.Sprintf("the node that answers has the addresses of Machine %s, and none of this one", slices.Min(others))}
+		return 0, &nodeError{ErrAnotherNode, fmt.Sprintf("the responding node has the addresses of Machine %s instead", slices.Min(others))}
 	}
 
 	if owner := n.ownerOfName(f, m.Name); owner != "" {
-		return 0, &nodeError{ErrAnotherNode, fmt.Sprintf("the node of Machine %s answers", owner)}
+		return 0, &nodeError{ErrAnotherNode, fmt.Sprintf("the node of Machine %s responded", owner)}
 	}
 
 	return byDialling, nil
@@ -126,7 +127,7 @@ func swapped(id uuid.UUID) uuid.UUID {
 
 func kindOf(controlPlane bool) string {
 	if controlPlane {
-		return "one of the control plane"
+		return "a control-plane node"
 	}
 
 	return "a worker"

@@ -92,13 +92,13 @@ func TestSeparate(t *testing.T) {
 	}{
 		"the one with a proof keeps it": {
 			[]Node{seen("a", "1", byNodeName), seen("b", "1", byAddress), seen("c", "2", byAddress)},
-			map[string]string{"a": "", "b": "machine b: the node of Machine a answers at x", "c": ""},
+			map[string]string{"a": "", "b": "machine b: the node of Machine a responded at x", "c": ""},
 		},
 		"nobody keeps it without": {
 			[]Node{seen("a", "1", byDialling), seen("b", "1", byDialling)},
 			map[string]string{
-				"a": "machine a: one node (h) answers for the Machines a, b, and nothing proves whose it is",
-				"b": "machine b: one node (h) answers for the Machines a, b, and nothing proves whose it is",
+				"a": "machine a: one node (h) responds for the Machines a, b, and its owner cannot be determined",
+				"b": "machine b: one node (h) responds for the Machines a, b, and its owner cannot be determined",
 			},
 		},
 		"before Talos 1.14, by hostname, system and addresses": {
@@ -203,7 +203,7 @@ func TestCandidates(t *testing.T) {
 				"10.244.0.1 through a:50000", "10.0.0.1 through b:50000", "10.244.0.1 through c:50000", "10.0.0.1 through d:50000",
 				"10.244.0.1 through e:50000", "10.0.0.1 through f:50000",
 			},
-			why: "ways to it that were not tried: 8 (spec.talosAPI.cidrs of the TalosClusterConfig says which addresses are used)",
+			why: "routes not tried: 8 (spec.talosAPI.cidrs of the TalosClusterConfig selects the addresses)",
 		},
 		"each pair once": {
 			reach:     Reach{API: bootstrapv1.TalosAPISpec{Endpoints: []string{"a", "b", "c"}}},
@@ -216,7 +216,7 @@ func TestCandidates(t *testing.T) {
 		"more addresses than are tried": {
 			addresses: internal("10.244.0.1", "10.244.0.2", "10.244.0.3", "10.244.0.4", "10.244.0.5", "10.244.0.6", "10.0.0.1"),
 			want:      []string{"10.244.0.1:50000", "10.244.0.2:50000", "10.244.0.3:50000", "10.244.0.4:50000", "10.244.0.5:50000", "10.244.0.6:50000"},
-			why:       "ways to it that were not tried: 1 (spec.talosAPI.cidrs of the TalosClusterConfig says which addresses are used)",
+			why:       "routes not tried: 1 (spec.talosAPI.cidrs of the TalosClusterConfig selects the addresses)",
 		},
 		"the endpoint, when the user names it": {
 			reach:     Reach{Endpoint: "10.0.0.1", API: bootstrapv1.TalosAPISpec{Endpoints: []string{"10.0.0.1"}}},
@@ -227,12 +227,12 @@ func TestCandidates(t *testing.T) {
 		"none that can be used": {
 			reach:     Reach{Endpoint: "10.0.0.100"},
 			addresses: internal("10.0.0.100", "10.0.0.9", "name"),
-			why: "it has no address of its own that can be used: 10.0.0.100 is the control-plane endpoint (if it is the machine's alone, name it in spec.talosAPI.endpoints of the TalosClusterConfig), " +
-				"10.0.0.9 is the address of Machine other, too, name is no IP address",
+			why: "it has no address of its own that can be used: 10.0.0.100 is the control-plane endpoint (if only this machine uses it, list it in " +
+				"spec.talosAPI.endpoints of the TalosClusterConfig), 10.0.0.9 is the address of Machine other, too, name is not an IP address",
 		},
 		"none of the types": {
 			addresses: []clusterv1.MachineAddress{name},
-			why:       "it has no address of the types InternalIP, ExternalIP; spec.talosAPI.addressTypes of the TalosClusterConfig says which are used",
+			why:       "it has no address of the types InternalIP, ExternalIP; see spec.talosAPI.addressTypes of the TalosClusterConfig",
 		},
 	}
 

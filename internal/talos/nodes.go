@@ -116,7 +116,7 @@ func (n *Nodes) controlPlane() []string {
 func (n *Nodes) observe(ctx context.Context, name string) Node {
 	m := n.machines[name]
 	if m == nil {
-		return unobserved(name, &nodeError{ErrNotFound, "is no Machine of the cluster"})
+		return unobserved(name, &nodeError{ErrNotFound, "is not a Machine of the cluster"})
 	}
 
 	s, err := n.open(ctx, m, reader)
@@ -163,10 +163,10 @@ func (n *Nodes) separate(found map[string]Node) {
 
 func sharedNode(node Node, owner string, names []string) *nodeError {
 	if owner != "" {
-		return &nodeError{ErrAnotherNode, fmt.Sprintf("the node of Machine %s answers at %s", owner, node.Address)}
+		return &nodeError{ErrAnotherNode, fmt.Sprintf("the node of Machine %s responded at %s", owner, node.Address)}
 	}
 
 	slices.Sort(names)
 
-	return &nodeError{ErrAnotherNode, fmt.Sprintf("one node (%s) answers for the Machines %s, and nothing proves whose it is", node.Hostname, strings.Join(names, ", "))}
+	return &nodeError{ErrAnotherNode, fmt.Sprintf("one node (%s) responds for the Machines %s, and its owner cannot be determined", node.Hostname, strings.Join(names, ", "))}
 }

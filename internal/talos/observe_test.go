@@ -166,39 +166,43 @@ func TestFaultsHaveClassesAndWords(t *testing.T) {
 	}{
 		"refuses connections": {
 			faults: talossim.Faults{Unreachable: true}, class: talos.ErrUnreachable,
-			words: "machine cp1: no connection to ADDRESS:50000: connection refused; see that the machine is on and that its Talos API can be reached from here",
+			words: "machine cp1: no connection to ADDRESS:50000: connection refused; check that the machine is powered on and its Talos API can be " +
+				"reached from the management cluster",
 		},
 		"black hole": {
 			faults: talossim.Faults{BlackHole: true}, timeout: 2 * time.Second, class: talos.ErrUnreachable,
-			words: "machine cp1: no connection to ADDRESS:50000: nobody answers; see that the machine is on and that its Talos API can be reached from here",
+			words: "machine cp1: no connection to ADDRESS:50000: no response; check that the machine is powered on and its Talos API can be reached " +
+				"from the management cluster",
 		},
 		"slow": {
 			// A third of the time is for connecting, which must not be too slow.
 			faults: talossim.Faults{Delay: time.Hour}, timeout: 9 * time.Second, class: talos.ErrSlow,
-			words: "machine cp1: its node at ADDRESS:50000 does not answer in time: it has too much to do, or the network to it loses what is sent",
+			words: "machine cp1: its node at ADDRESS:50000 did not respond in time: it may be overloaded, or the network may be dropping packets",
 		},
 		"another authority": {
 			faults: talossim.Faults{WrongCA: true}, class: talos.ErrForeign,
-			words: "machine cp1: what answers at ADDRESS:50000 has a certificate of another Talos CA than the one in the cluster's secrets bundle: " +
-				"it is not a node of this cluster. If the address is the machine's, it was configured for another cluster: delete the Machine, and another is made. " +
-				"If all machines say so, the bundle is the wrong one: delete none, and put the right one back",
+			words: "machine cp1: the server at ADDRESS:50000 has a certificate from a different Talos CA than the one in the cluster's secrets " +
+				"bundle, so it is not a node of this cluster. If the address is correct, the node was configured for another cluster: delete " +
+				"the Machine to replace it. If all Machines report this, do not delete any: restore the correct secrets bundle",
 		},
 		"clock ahead": {
 			faults: talossim.Faults{ClockSkew: 3 * time.Hour}, class: talos.ErrClock,
-			words: "machine cp1: the certificate of its node at ADDRESS:50000 is expired or not valid yet: its clock and ours differ, set both by NTP",
+			words: "machine cp1: the certificate of its node at ADDRESS:50000 is expired or not valid yet: the node and controller clocks differ; " +
+				"synchronize both with NTP",
 		},
 		"clock behind": {
 			faults: talossim.Faults{ClockSkew: -time.Hour}, class: talos.ErrClock,
-			words: "machine cp1: its node at ADDRESS:50000 takes our new certificate for one that is expired or not valid yet: its clock and ours differ, set both by NTP",
+			words: "machine cp1: its node at ADDRESS:50000 rejects a new client certificate as expired or not valid yet: the node and controller " +
+				"clocks differ; synchronize both with NTP",
 		},
 		"other hostname": {
 			faults: talossim.Faults{Hostname: "stranger"}, class: talos.ErrAnotherNode,
-			words: `machine cp1: the Node "stranger" answers, and the Machine's is "cp1": another machine has the address now, or the node's host name was changed, ` +
-				`which Kubernetes takes for another Node; change it back`,
+			words: `machine cp1: Node "stranger" responded, but the Machine's Node is "cp1": either another machine now has the address, or the hostname was changed ` +
+				`and must be changed back, because Kubernetes treats it as a different Node`,
 		},
 		"worker": {
 			machine: func(m *talos.Machine) { m.ControlPlane = false }, class: talos.ErrAnotherNode,
-			words: "machine cp1: the node that answers is one of the control plane, and the Machine is a worker",
+			words: "machine cp1: the responding node is a control-plane node, but the Machine is a worker",
 		},
 		"no address": {
 			machine: func(m *talos.Machine) { m.Addresses = nil }, class: talos.ErrNoAddress,
@@ -282,7 +286,7 @@ func TestAddressOfAnotherNode(t *testing.T) {
 	t.Run("an address was reused", func(t *testing.T) {
 		node := w.open(at("gone", true, two.Address())).Observe(w.ctx, "gone")["gone"]
 		w.Expect(node.Err).To(MatchError(talos.ErrAnotherNode))
-		w.Expect(node.Err.Error()).To(HavePrefix(`machine gone: the Node "cp2" answers, and the Machine's is "gone": another machine has the address now`))
+		w.Expect(node.Err.Error()).To(HavePrefix(`machine gone: Node "cp2" responded, but the Machine's Node is "gone": either another machine now has the address`))
 	})
 
 	t.Run("an address of two Machines is not dialled", func(t *testing.T) {
@@ -308,7 +312,7 @@ func TestAddressOfAnotherNode(t *testing.T) {
 		named := talos.Machine{Name: "new", ControlPlane: true, Addresses: []clusterv1.MachineAddress{{Type: clusterv1.MachineHostName, Address: "cp2"}}}
 		node = w.client().Nodes(proxied, []talos.Machine{known, named}).Observe(w.ctx, "new")["new"]
 		w.Expect(node.Err).To(MatchError(talos.ErrAnotherNode))
-		w.Expect(node.Err.Error()).To(Equal("machine new: the node of Machine other answers"))
+		w.Expect(node.Err.Error()).To(Equal("machine new: the node of Machine other responded"))
 	})
 
 	t.Run("a Machine that has not joined is answered by another's etcd member", func(t *testing.T) {
@@ -316,7 +320,7 @@ func TestAddressOfAnotherNode(t *testing.T) {
 		known.Recorded = []etcd.MemberID{member(two)}
 		node := w.open(known, at("new", false, two.Address())).Observe(w.ctx, "new")["new"]
 		w.Expect(node.Err).To(MatchError(talos.ErrAnotherNode))
-		w.Expect(node.Err.Error()).To(HavePrefix("machine new: the node of Machine other answers: it is etcd member "))
+		w.Expect(node.Err.Error()).To(HavePrefix("machine new: the node of Machine other responded: it is etcd member "))
 	})
 }
 
@@ -404,7 +408,7 @@ func TestEtcdOfANode(t *testing.T) {
 		w.Expect(node.Err).NotTo(HaveOccurred())
 		w.Expect(node.Etcd.Leader).To(BeZero())
 		w.Expect(node.Etcd.Members).To(BeEmpty())
-		w.Expect(node.Etcd.Problem).To(HavePrefix("etcd does not list its members: "))
+		w.Expect(node.Etcd.Problem).To(HavePrefix("failed to list etcd members: "))
 		w.Expect(node.Etcd.Data).To(Equal(etcd.DataPresent))
 	})
 }
@@ -453,7 +457,7 @@ func TestGaps(t *testing.T) {
 	w.Expect(node.Etcd.Answered).To(BeTrue())
 	w.Expect(node.Etcd.Self).To(BeZero())
 	w.Expect(node.Etcd.Data).To(Equal(etcd.DataPresent), "its disk says so")
-	w.Expect(node.Etcd.Problem).To(Equal("its node does not say whether etcd runs"))
+	w.Expect(node.Etcd.Problem).To(Equal("its node did not report the state of etcd"))
 
 	w.nodes[0].FailNext("State/List", status.Error(codes.Internal, "no"))
 	node = w.observe(w.nodes[0])

@@ -93,7 +93,7 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 			case listed == nil && gone:
 				return nil
 			case err != nil:
-				return &nodeError{ErrNotReady, fmt.Sprintf("etcd does not answer there, so that member %s cannot leave: %s", member, asNodeError(err).message)}
+				return &nodeError{ErrNotReady, fmt.Sprintf("etcd is not responding on the node, so member %s cannot leave: %s", member, asNodeError(err).message)}
 			default:
 				return s.otherMember(etcd.MemberID(own.GetMemberId()), member)
 			}
@@ -126,7 +126,7 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 		case err != nil:
 			return err
 		case etcd.MemberID(own.GetMemberId()) == member:
-			return &nodeError{ErrPrecondition, fmt.Sprintf("etcd member %s is its node's own, and is to be removed through another", member)}
+			return &nodeError{ErrPrecondition, fmt.Sprintf("etcd member %s runs on this node and must be removed through another", member)}
 		}
 
 		gone, err := s.gone(ctx, member, true)
@@ -169,7 +169,7 @@ func (n *Nodes) ShutDown(ctx context.Context, machine string) error {
 func (n *Nodes) operate(ctx context.Context, machine string, of role.Role, do func(context.Context, *session) error) error {
 	m := n.machines[machine]
 	if m == nil {
-		return (&nodeError{ErrNotFound, "is no Machine of the cluster"}).of(machine)
+		return (&nodeError{ErrNotFound, "is not a Machine of the cluster"}).of(machine)
 	}
 
 	finding, cancel := context.WithTimeout(ctx, n.cluster.timeout)
@@ -205,7 +205,7 @@ func (s *session) proveEmpty(ctx context.Context) error {
 }
 
 func (s *session) otherMember(is, meant etcd.MemberID) error {
-	return &nodeError{ErrPrecondition, fmt.Sprintf("its node is etcd member %s now, and %s was meant", is, meant)}
+	return &nodeError{ErrPrecondition, fmt.Sprintf("its node is now etcd member %s, expected %s", is, meant)}
 }
 
 // gone tells whether a member is in the list no more. The error says that nobody knows.
@@ -225,7 +225,7 @@ func (s *session) gone(ctx context.Context, member etcd.MemberID, local bool) (b
 // proveGone looks whether what Talos says it has done is so. That the list cannot be read is no error: Talos has answered.
 func (s *session) proveGone(ctx context.Context, member etcd.MemberID, local bool) error {
 	if gone, err := s.gone(ctx, member, local); err == nil && !gone {
-		return &nodeError{ErrFailed, fmt.Sprintf("Talos says that etcd member %s has left, and it is still in the list of members", member)}
+		return &nodeError{ErrFailed, fmt.Sprintf("Talos reports that etcd member %s has left, but it is still in the member list", member)}
 	}
 
 	return nil

@@ -117,7 +117,7 @@ func TestLeaveEtcd(t *testing.T) {
 
 	err := w.open().LeaveEtcd(w.ctx, "cp3", member(w.nodes[1]))
 	w.Expect(err).To(MatchError(talos.ErrPrecondition))
-	w.Expect(err.Error()).To(Equal("machine cp3: its node is etcd member " + left.String() + " now, and " + member(w.nodes[1]).String() + " was meant"))
+	w.Expect(err.Error()).To(Equal("machine cp3: its node is now etcd member " + left.String() + ", expected " + member(w.nodes[1]).String()))
 	w.Expect(w.nodes[2].CallCount("EtcdLeaveCluster")).To(BeZero())
 
 	w.nodes[2].SetFaults(talossim.Faults{LeaveFails: "etcdserver: unhealthy cluster"})
@@ -128,7 +128,7 @@ func TestLeaveEtcd(t *testing.T) {
 	w.nodes[2].SetFaults(talossim.Faults{LeaveDoesNothing: true})
 	err = w.open().LeaveEtcd(w.ctx, "cp3", left)
 	w.Expect(err).To(MatchError(talos.ErrFailed), "a word is no proof")
-	w.Expect(err.Error()).To(Equal("machine cp3: Talos says that etcd member " + left.String() + " has left, and it is still in the list of members"))
+	w.Expect(err.Error()).To(Equal("machine cp3: Talos reports that etcd member " + left.String() + " has left, but it is still in the member list"))
 	w.nodes[2].SetFaults(talossim.Faults{})
 
 	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left)).To(Succeed())

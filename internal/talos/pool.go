@@ -151,7 +151,7 @@ func (c *Cluster) connect(address string, of role.Role) (*connection, error) {
 	defer c.mu.Unlock()
 
 	if c.closed {
-		return nil, &nodeError{ErrStopped, "was not asked: the connections of its cluster are closed"}
+		return nil, &nodeError{ErrStopped, "request not sent: the cluster's connections are closed"}
 	}
 
 	if of == role.Reader {
@@ -171,7 +171,7 @@ func (c *Cluster) connect(address string, of role.Role) (*connection, error) {
 
 	made, err := dial(address, c.authority.config(own), own.until, c.timeout)
 	if err != nil {
-		return nil, &nodeError{ErrNoAddress, fmt.Sprintf("%q cannot be dialled", address)}
+		return nil, &nodeError{ErrNoAddress, fmt.Sprintf("%q cannot be dialed", address)}
 	}
 
 	made.acquire()

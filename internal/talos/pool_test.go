@@ -162,7 +162,7 @@ func TestRotation(t *testing.T) {
 
 	refused := both.Nodes(talos.Reach{}, w.machines()).Observe(w.ctx)["cp1"].Err
 	w.Expect(refused).To(MatchError(talos.ErrRefused))
-	w.Expect(refused.Error()).To(HaveSuffix("it was configured with another"))
+	w.Expect(refused.Error()).To(HaveSuffix("it was configured with a different CA"))
 }
 
 func TestCredentialsThatCannotBeUsed(t *testing.T) {
@@ -188,7 +188,7 @@ func TestCredentialsThatCannotBeUsed(t *testing.T) {
 		"no bundle":     {talos.Credentials{}, "cluster sim: secrets bundle: certs.os is missing"},
 		"empty bundle":  {talos.Credentials{Bundle: secrets.Empty(nil)}, "cluster sim: secrets bundle: certs.os is missing"},
 		"damaged key":   {talos.Credentials{Bundle: &damaged}, "cluster sim: client certificate for cluster sim: certs.os.key is not a PEM private key of a kind that Talos reads (RSA, ECDSA, Ed25519)"},
-		"accepted none": {talos.Credentials{Bundle: cluster.Bundle(), AcceptedCAs: []byte("x")}, "cluster sim: accepted CAs: there is no PEM certificate in them"},
+		"accepted none": {talos.Credentials{Bundle: cluster.Bundle(), AcceptedCAs: []byte("x")}, "cluster sim: accepted CAs: no PEM certificate found"},
 	} {
 		_, err := pool.Open(key, test.credentials)
 		g.Expect(err).To(MatchError(test.want), name)

@@ -75,7 +75,7 @@ func (r Reach) candidates(m *Machine, shared map[string][]string) (ways []candid
 
 	if more := len(ways) - maxCandidates; more > 0 {
 		ways = ways[:maxCandidates]
-		why = fmt.Sprintf("ways to it that were not tried: %d (spec.talosAPI.cidrs of the TalosClusterConfig says which addresses are used)", more)
+		why = fmt.Sprintf("routes not tried: %d (spec.talosAPI.cidrs of the TalosClusterConfig selects the addresses)", more)
 	}
 
 	return ways, why
@@ -113,7 +113,7 @@ func (r Reach) targets(m *Machine, shared map[string][]string) (targets []string
 	case len(m.Addresses) == 0:
 		return nil, "it has no address yet (its infrastructure machine reports none in status.addresses; some platforms need a guest agent for that)"
 	case len(refused) == 0:
-		return nil, fmt.Sprintf("it has no address of the types %s; spec.talosAPI.addressTypes of the TalosClusterConfig says which are used", joined(types))
+		return nil, fmt.Sprintf("it has no address of the types %s; see spec.talosAPI.addressTypes of the TalosClusterConfig", joined(types))
 	default:
 		slices.Sort(refused)
 
@@ -130,15 +130,15 @@ func (r Reach) usable(m *Machine, address clusterv1.MachineAddress, shared map[s
 
 	switch {
 	case named && isIPType(address.Type):
-		return "", "is no IP address"
+		return "", "is not an IP address"
 	case named && len(r.API.CIDRs) > 0:
 		return "", "is not in spec.talosAPI.cidrs of the TalosClusterConfig"
 	case !named && (ip.IsUnspecified() || ip.IsMulticast() || ip.IsLinkLocalUnicast()):
-		return "", "is not one to dial"
+		return "", "is not a dialable address"
 	case !named && !inAny(ip, r.API.CIDRs):
 		return "", "is not in spec.talosAPI.cidrs of the TalosClusterConfig"
 	case host == canonical(r.Endpoint) && !slices.ContainsFunc(r.API.Endpoints, func(endpoint string) bool { return hostOf(endpoint) == host }):
-		return "", "is the control-plane endpoint (if it is the machine's alone, name it in spec.talosAPI.endpoints of the TalosClusterConfig)"
+		return "", "is the control-plane endpoint (if only this machine uses it, list it in spec.talosAPI.endpoints of the TalosClusterConfig)"
 	}
 
 	if others := slices.DeleteFunc(slices.Clone(shared[host]), func(name string) bool { return name == m.Name }); len(others) > 0 {

@@ -25,5 +25,5 @@ func TestWaysLeftOut(t *testing.T) {
 
 	err := w.open(m).Observe(w.ctx)["m"].Err
 	w.Expect(err).To(MatchError(talos.ErrUnreachable))
-	w.Expect(err).To(MatchError(ContainSubstring("; ways to it that were not tried: 2 (spec.talosAPI.cidrs")))
+	w.Expect(err).To(MatchError(ContainSubstring("; routes not tried: 2 (spec.talosAPI.cidrs")))
 }

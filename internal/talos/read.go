@@ -168,7 +168,7 @@ func (s *session) say(ctx context.Context) Node {
 	s.observeEtcd(ctx, &node)
 
 	if owner := s.nodes.ownerOfMember(s.m, node.Etcd.Self); owner != "" && s.proof < byUUID {
-		return unobserved(s.m.Name, &nodeError{ErrAnotherNode, fmt.Sprintf("the node of Machine %s answers: it is etcd member %s", owner, node.Etcd.Self)})
+		return unobserved(s.m.Name, &nodeError{ErrAnotherNode, fmt.Sprintf("the node of Machine %s responded: it is etcd member %s", owner, node.Etcd.Self)})
 	}
 
 	return node
@@ -269,9 +269,9 @@ func podProblem(said *corev1.PodStatus) string {
 	for _, container := range said.ContainerStatuses {
 		switch {
 		case container.State.Waiting != nil && container.State.Waiting.Reason != "":
-			return fmt.Sprintf("container %s waits: %s", container.Name, container.State.Waiting.Reason)
+			return fmt.Sprintf("container %s is waiting: %s", container.Name, container.State.Waiting.Reason)
 		case container.State.Terminated != nil:
-			return fmt.Sprintf("container %s has ended: %s", container.Name, container.State.Terminated.Reason)
+			return fmt.Sprintf("container %s terminated: %s", container.Name, container.State.Terminated.Reason)
 		}
 	}
 
@@ -279,7 +279,7 @@ func podProblem(said *corev1.PodStatus) string {
 		return "it is " + strings.ToLower(string(said.Phase))
 	}
 
-	return "its containers run and are not ready"
+	return "its containers are running but not ready"
 }
 
 // asNodeError finds the class of an error of this package; another is a failure.

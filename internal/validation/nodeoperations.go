@@ -48,7 +48,7 @@ func (r *Report) nodeOperations(path *field.Path, spec *controlplanev1.NodeOpera
 	}
 
 	if spec.EtcdSnapshot.Mode == controlplanev1.SnapshotOff && (spec.EtcdSnapshot.Directory != "" || spec.EtcdSnapshot.S3.Bucket != "") {
-		r.warn(snapshot.Child("mode"), "is Off, and etcdSnapshot says where to put a snapshot: set BeforeUpgrade to have one taken")
+		r.warn(snapshot.Child("mode"), "is Off, but etcdSnapshot has a destination: set BeforeUpgrade to enable snapshots")
 	}
 }
 
@@ -94,7 +94,7 @@ func (r *Report) gate(path *field.Path, gate *controlplanev1.Gate) {
 	}
 
 	if err != nil {
-		r.fail(path.Child("expression"), fmt.Sprintf("not an expression over the object that is true or false: %v", err))
+		r.fail(path.Child("expression"), fmt.Sprintf("not a valid boolean expression over the object: %v", err))
 	}
 }
 
@@ -104,7 +104,7 @@ func (r *Report) skipSelectors(path *field.Path, selectors []metav1.LabelSelecto
 		r.selector(at, &selectors[i])
 
 		if len(selectors[i].MatchLabels) == 0 && len(selectors[i].MatchExpressions) == 0 {
-			r.fail(at, "selects every pod, so that no node would be drained: say which pods stay")
+			r.fail(at, "selects every pod, so no node would be drained: select only the pods to skip")
 		}
 	}
 }

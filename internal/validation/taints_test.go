@@ -20,10 +20,10 @@ func TestTaints(t *testing.T) {
 		"node.kubernetes.io/out-of-service":       "",
 		"node-role.kubernetes.io/control-plane":   "",
 		"node-role.kubernetes.io/master":          "is no longer used by Kubernetes",
-		"node.kubernetes.io/not-ready":            "belongs to Kubernetes",
-		"node.cloudprovider.kubernetes.io/x":      "belongs to Kubernetes",
-		"node.cluster.x-k8s.io/uninitialized":     "belongs to Cluster API",
-		"node.cluster.x-k8s.io/outdated-revision": "belongs to Cluster API",
+		"node.kubernetes.io/not-ready":            "is managed by Kubernetes",
+		"node.cloudprovider.kubernetes.io/x":      "is managed by Kubernetes",
+		"node.cluster.x-k8s.io/uninitialized":     "is managed by Cluster API",
+		"node.cluster.x-k8s.io/outdated-revision": "is managed by Cluster API",
 	} {
 		object := &controlplanev1.TalosControlPlane{}
 		object.Spec.MachineTemplate.Spec.Taints = []clusterv1.MachineTaint{

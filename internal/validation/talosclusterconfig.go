@@ -127,7 +127,7 @@ func (r *Report) registryHosts(path *field.Path, registries []bootstrapv1.Regist
 		r.secretReference(at.Child("tls", "clientCertificateSecretRef"), registry.TLS.ClientCertificateSecretRef)
 
 		if registry.TLS.InsecureSkipVerify != nil && *registry.TLS.InsecureSkipVerify {
-			r.warn(at.Child("tls", "insecureSkipVerify"), "whoever is between a node and this registry can give it any image: use tls.caSecretRef if the host has an authority of its own")
+			r.warn(at.Child("tls", "insecureSkipVerify"), "an attacker between a node and this registry can serve any image: use tls.caSecretRef if the host has a private CA")
 		}
 	}
 }
@@ -171,6 +171,6 @@ func NotCreatable(object *bootstrapv1.TalosClusterConfig) string {
 		return ""
 	}
 
-	return "spec.secretsRef: needs spec.clusterName instead of spec.clusterSelector, which was not so when the object was created: it is kept as it is, " +
-		"but `clusterctl move` and the restore of a backup fail at it: set clusterName, or take secretsRef out, since the bundle is copied once"
+	return "spec.secretsRef: needs spec.clusterName instead of spec.clusterSelector. This existing object is still accepted, but `clusterctl " +
+		"move` and backup restores will fail on it: set clusterName, or remove secretsRef, since the bundle is copied only once"
 }

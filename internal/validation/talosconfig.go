@@ -20,7 +20,7 @@ func TalosConfig(object *bootstrapv1.TalosConfig) Report {
 	// Whether the cluster exists does not matter: it may come later, and would find a machine's config in the place of its secrets.
 	if cluster, reserved := secrets.ReservedFor(object.Name); reserved {
 		report.fail(field.NewPath("metadata", "name"), fmt.Sprintf(
-			"the machine's Secret has the TalosConfig's name, and a Cluster %s would take %s for one of its own Secrets: give it another name",
+			"the bootstrap data Secret is named after the TalosConfig, and a Cluster %s reserves the Secret name %s: give it another name",
 			cluster, object.Name))
 	}
 
@@ -49,7 +49,7 @@ func (r *Report) configSpec(path *field.Path, spec *bootstrapv1.TalosConfigSpec)
 	hasDisk := spec.Install.Disk != "" || spec.Install.DiskSelector != ""
 	if hasDisk && spec.Platform != "" && spec.Platform != bootstrapv1.PlatformMetal {
 		r.warn(path.Child("platform"), fmt.Sprintf(
-			"is %s, where Talos is not installed, and install says where to install it: remove one of them", spec.Platform))
+			"is %s, which does not install Talos, but install is set: remove one of them", spec.Platform))
 	}
 
 	for _, ref := range spec.PatchRefs {

@@ -77,13 +77,12 @@ func (r *Report) kubernetes(path *field.Path, text, format string) {
 func (r *Report) infrastructureTemplate(path *field.Path, ref clusterv1.ContractVersionedObjectReference) {
 	kind := strings.TrimSuffix(ref.Kind, templateSuffix)
 	if kind == ref.Kind || kind == "" {
-		r.fail(path.Child("kind"), fmt.Sprintf("must be the kind of a template of machines, which ends in %s, such as Metal3Machine%[1]s: "+
-			"each machine gets an object of its own that is made from it", templateSuffix))
+		r.fail(path.Child("kind"), fmt.Sprintf("must be a machine template kind ending in %s, such as Metal3Machine%[1]s, because it is cloned for each Machine", templateSuffix))
 	}
 
 	if group, _, _ := strings.Cut(ref.APIGroup, "."); group == "bootstrap" || group == "controlplane" || ref.APIGroup == clusterv1.GroupVersion.Group {
-		r.fail(path.Child("apiGroup"), "must be the group of an infrastructure provider, such as infrastructure.cluster.x-k8s.io: "+
-			"what configures machines goes to talosConfigSpec")
+		r.fail(path.Child("apiGroup"), "must be the group of an infrastructure provider, such as infrastructure.cluster.x-k8s.io; bootstrap "+
+			"settings belong in talosConfigSpec")
 	}
 }
 
@@ -109,8 +108,8 @@ const (
 // taints refuses what Cluster API would refuse of every Machine that is made.
 func (r *Report) taints(path *field.Path, taints []clusterv1.MachineTaint) {
 	if len(taints) > 0 {
-		r.warn(path, "Cluster API takes taints of Machines only with its feature gate MachineTaintPropagation; without it no Machine can be made: "+
-			"taint Nodes by a TalosConfigPatch then")
+		r.warn(path, "Machine taints require the Cluster API feature gate MachineTaintPropagation, or Machine creation fails; without the gate, "+
+			"taint Nodes with a TalosConfigPatch")
 	}
 
 	for i, taint := range taints {
@@ -122,11 +121,11 @@ func (r *Report) taints(path *field.Path, taints []clusterv1.MachineTaint) {
 
 		switch {
 		case taint.Key == clusterv1.NodeUninitializedTaint.Key, taint.Key == clusterv1.NodeOutdatedRevisionTaint.Key:
-			r.fail(key, "belongs to Cluster API, which sets and removes it: remove it here")
+			r.fail(key, "is managed by Cluster API: remove it here")
 		case strings.HasPrefix(taint.Key, kubernetesTaints) && taint.Key != outOfServiceTaint, strings.HasPrefix(taint.Key, cloudProviderTaints):
-			r.fail(key, "belongs to Kubernetes, which sets and removes it by what it knows of the Node: use a key of your own")
+			r.fail(key, "is managed by Kubernetes: use a key of your own")
 		case taint.Key == masterTaint:
-			r.fail(key, "is no longer used by Kubernetes, and Cluster API refuses it: use node-role.kubernetes.io/control-plane")
+			r.fail(key, "is no longer used by Kubernetes, and Cluster API rejects it: use node-role.kubernetes.io/control-plane")
 		}
 	}
 }

@@ -40,7 +40,7 @@ func (r *Report) selector(path *field.Path, selector *metav1.LabelSelector) {
 	}
 
 	if n := len(selector.MatchLabels) + len(selector.MatchExpressions); n > maxRequirements {
-		r.fail(path, fmt.Sprintf("has %d requirements, at most %d are allowed: give the objects a label for what they have in common, and select by that", n, maxRequirements))
+		r.fail(path, fmt.Sprintf("has %d requirements, at most %d are allowed: give the objects a common label and select by that", n, maxRequirements))
 
 		return
 	}
@@ -51,7 +51,7 @@ func (r *Report) selector(path *field.Path, selector *metav1.LabelSelector) {
 	}
 
 	if values > maxSelectorValues {
-		r.fail(path.Child("matchExpressions"), fmt.Sprintf("has %d values, at most %d are allowed: give the objects a label for what they have in common, and select by that", values, maxSelectorValues))
+		r.fail(path.Child("matchExpressions"), fmt.Sprintf("has %d values, at most %d are allowed: give the objects a common label and select by that", values, maxSelectorValues))
 
 		return
 	}
@@ -62,6 +62,6 @@ func (r *Report) selector(path *field.Path, selector *metav1.LabelSelector) {
 // objectName finds the name of an object that can never exist.
 func (r *Report) objectName(path *field.Path, kind, name string) {
 	if faults := validation.IsDNS1123Subdomain(name); len(faults) > 0 {
-		r.fail(path, fmt.Sprintf("no %s can have this name: %s", kind, strings.Join(faults, "; ")))
+		r.fail(path, fmt.Sprintf("not a valid %s name: %s", kind, strings.Join(faults, "; ")))
 	}
 }

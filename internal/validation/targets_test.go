@@ -24,11 +24,11 @@ func TestLargeSelector(t *testing.T) {
 	tests := map[string]struct{ selector, want string }{
 		"many labels": {
 			"{matchLabels: {" + strings.Join(labels, ", ") + "}}",
-			"spec.clusterSelector: has 65 requirements, at most 64 are allowed: give the objects a label for what they have in common, and select by that",
+			"spec.clusterSelector: has 65 requirements, at most 64 are allowed: give the objects a common label and select by that",
 		},
 		"many values": {
 			"{matchExpressions: [{key: a, operator: In, values: [" + strings.Join(values, ", ") + "]}]}",
-			"spec.clusterSelector.matchExpressions: has 257 values, at most 256 are allowed: give the objects a label for what they have in common, and select by that",
+			"spec.clusterSelector.matchExpressions: has 257 values, at most 256 are allowed: give the objects a common label and select by that",
 		},
 	}
 

@@ -74,13 +74,13 @@ func TestFaults(t *testing.T) {
 			  network: {cni: {type: Manifests, urls: ["./a.yaml", "https://u:pw@host/x"]}}, talosAPI: {cidrs: [10.0.0.0], endpoints: ["a:b:c"]}}`,
 			[]string{
 				`spec.certSANs[0]: Invalid value: must be an address or a DNS name, for example "talos.example.com"`,
-				`spec.clusterName: Invalid value: no Cluster can have this name: a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')`,
+				`spec.clusterName: Invalid value: not a valid Cluster name: a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')`,
 				`spec.clusterSelector.matchExpressions[0].operator: Invalid value: not a valid selector operator`,
 				`spec.network.cni.urls[0]: Invalid value: not a URL of the form https://host/path without credentials`,
 				`spec.network.cni.urls[1]: Invalid value: not a URL of the form https://host/path without credentials`,
 				`spec.talos.configContract: Invalid value: config contract "v1.99": not known to this release; must be from v1.0 to v1.14`,
 				`spec.talos.pools[p].machineSelector.matchLabels: Invalid value: name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')`,
-				`spec.talos.pools[p].version: Invalid value: talos version "v1.11.0": older than v1.12.0, the oldest that nodes may run`,
+				`spec.talos.pools[p].version: Invalid value: talos version "v1.11.0": older than v1.12.0, the oldest supported version`,
 				`spec.talos.version: Invalid value: talos version "v1.99.0": not known to this release, which knows Talos v1.12 to v1.14`,
 				`spec.talosAPI.cidrs[0]: Invalid value: must be a network, for example "10.0.0.0/8" or "fd00::/8"`,
 				`spec.talosAPI.endpoints[0]: Invalid value: must be a host or host:port, for example "lb.example.com:50000"`,
@@ -114,14 +114,14 @@ func TestFaults(t *testing.T) {
 			`{clusterName: a, registries: [{host: "r:99999", authSecretRef: {name: A}}, {host: ghcr.io, endpoints: [{url: "https://u:pw@m"}, {url: "m"}], tls: {caSecretRef: {name: B}, clientCertificateSecretRef: {name: C}}}],
 			  talos: {installer: {registry: "r:0/x"}}, secretsRef: {name: D}, acceptedCAsSecretRef: {name: E}}`,
 			[]string{
-				"spec.acceptedCAsSecretRef.name: Invalid value: no Secret can have this name",
+				"spec.acceptedCAsSecretRef.name: Invalid value: not a valid Secret name",
 				"spec.registries[ghcr.io].endpoints[0].url: Invalid value: credentials in a URL would be stored in plain text: give the mirror host its own entry with authSecretRef",
 				"spec.registries[ghcr.io].endpoints[1].url: Invalid value: not a URL of the form https://host[:port][/path]",
-				"spec.registries[ghcr.io].tls.caSecretRef.name: Invalid value: no Secret can have this name",
-				"spec.registries[ghcr.io].tls.clientCertificateSecretRef.name: Invalid value: no Secret can have this name",
-				"spec.registries[r:99999].authSecretRef.name: Invalid value: no Secret can have this name",
+				"spec.registries[ghcr.io].tls.caSecretRef.name: Invalid value: not a valid Secret name",
+				"spec.registries[ghcr.io].tls.clientCertificateSecretRef.name: Invalid value: not a valid Secret name",
+				"spec.registries[r:99999].authSecretRef.name: Invalid value: not a valid Secret name",
 				"spec.registries[r:99999].host: Invalid value: must be a host name or host:port, with a port of at most 65535",
-				"spec.secretsRef.name: Invalid value: no Secret can have this name",
+				"spec.secretsRef.name: Invalid value: not a valid Secret name",
 				"spec.talos.installer.registry: Invalid value: must begin with a host name or host:port, with a port of at most 65535",
 			},
 		},
@@ -136,7 +136,7 @@ func TestFaults(t *testing.T) {
 			[]string{
 				"spec.install.diskSelector: Invalid value: invalid disk selector: ERROR: <input>:1:5: undefined field 'sise'\n | disk.sise > 1u\n | ....^",
 				"spec.install.diskSelector: Invalid value: config contract v1.13 does not support disk selectors: set disk instead",
-				"spec.patchRefs[A].name: Invalid value: no TalosConfigPatch can have this name",
+				"spec.patchRefs[A].name: Invalid value: not a valid TalosConfigPatch name",
 			},
 		},
 		"template": {
@@ -266,14 +266,14 @@ func TestWarnings(t *testing.T) {
 		"registries": {
 			"TalosClusterConfig", "{clusterName: a, registries: [{host: docker.io, authSecretRef: {name: s}, endpoints: [{url: 'https://m.example.com'}], tls: {insecureSkipVerify: true}}]}",
 			[]string{
-				"spec.registries[docker.io].tls.insecureSkipVerify: whoever is between",
+				"spec.registries[docker.io].tls.insecureSkipVerify: an attacker between",
 				"System layer: TalosClusterConfig x spec.registries[docker.io]: endpoints[0].url: host m.example.com has no entry",
 				"System layer: TalosClusterConfig x spec.registries[docker.io]: credentials belong to the host that is contacted",
 			},
 		},
 		"install where nothing is installed": {
 			"TalosConfig", "{platform: Cloud, install: {disk: /dev/sda}}",
-			[]string{"spec.platform: is Cloud, where Talos is not installed"},
+			[]string{"spec.platform: is Cloud, which does not install Talos"},
 		},
 		"a label that workers may not have, for all machines": {
 			"TalosConfigPatch", "{layer: Cluster, clusterName: a, documents: [{kind: KubeNodeConfig, kubeNodeConfig: {labels: {node-role.kubernetes.io/worker: ''}}}]}",
@@ -348,8 +348,8 @@ func TestReservedNames(t *testing.T) {
 
 			var want, got []string
 			if test.want != "" {
-				want = []string{"metadata.name: Invalid value: the machine's Secret has the TalosConfig's name, and a Cluster " + test.want + " would take " +
-					test.name + " for one of its own Secrets: give it another name"}
+				want = []string{"metadata.name: Invalid value: the bootstrap data Secret is named after the TalosConfig, and a Cluster " + test.want + " reserves the Secret name " +
+					test.name + ": give it another name"}
 			}
 
 			for _, fault := range validation.TalosConfig(object).Faults {

@@ -95,7 +95,7 @@ func contains(field, pointer string) bool {
 // The error holds a *TooNewError for the kind, or for each field that is too new, in order, each once however many leaves are below it.
 func CheckDocument(talos Talos, kind string, fields ...string) error {
 	if talos.IsZero() {
-		return errors.New("the Talos of the machine must be known to check documents against it")
+		return errors.New("the machine's Talos version must be known to check documents against it")
 	}
 
 	since, known := FirstSupported(kind, "")

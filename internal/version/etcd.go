@@ -22,9 +22,9 @@ func EtcdOf(talos Talos) string {
 func CheckEtcd(talos Talos, minor int) error {
 	switch own := EtcdOf(talos); {
 	case own == "3.7" && minor < 6:
-		return fmt.Errorf("is etcd 3.%d, which does not start with flags that Talos %s gives it: leave image out, or use etcd 3.6 or 3.7", minor, talos)
+		return fmt.Errorf("is etcd 3.%d, which does not start with the flags that Talos %s passes: omit image, or use etcd 3.6 or 3.7", minor, talos)
 	case own == "3.6" && minor > 6:
-		return fmt.Errorf("is etcd 3.%d, which does not start with flags that Talos %s gives it: leave image out, or use etcd 3.6", minor, talos)
+		return fmt.Errorf("is etcd 3.%d, which does not start with the flags that Talos %s passes: omit image, or use etcd 3.6", minor, talos)
 	default:
 		return nil
 	}

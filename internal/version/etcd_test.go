@@ -44,8 +44,8 @@ func TestCheckEtcd(t *testing.T) {
 	}{
 		{"v1.12.0", 5, ""},
 		{"v1.13.4", 6, ""},
-		{"v1.13.4", 7, "is etcd 3.7, which does not start with flags that Talos v1.13.4 gives it: leave image out, or use etcd 3.6"},
-		{"v1.14.1", 5, "is etcd 3.5, which does not start with flags that Talos v1.14.1 gives it: leave image out, or use etcd 3.6 or 3.7"},
+		{"v1.13.4", 7, "is etcd 3.7, which does not start with the flags that Talos v1.13.4 passes: omit image, or use etcd 3.6"},
+		{"v1.14.1", 5, "is etcd 3.5, which does not start with the flags that Talos v1.14.1 passes: omit image, or use etcd 3.6 or 3.7"},
 		{"v1.14.1", 6, ""},
 		{"v1.14.1", 7, ""},
 	} {

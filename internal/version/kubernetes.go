@@ -97,7 +97,7 @@ func CheckKubernetes(talos Talos, kubernetes Kubernetes) error {
 		return err
 	}
 
-	return fmt.Errorf("kubernetes version %s: Talos %s does not run it; it runs Kubernetes 1.%d to 1.%d", kubernetes, talos, oldest, newest)
+	return fmt.Errorf("kubernetes version %s: Talos %s only supports Kubernetes 1.%d to 1.%d", kubernetes, talos, oldest, newest)
 }
 
 // kubernetesRange returns the oldest and the newest minor release of Kubernetes that goes with the Talos release.
@@ -187,5 +187,5 @@ func CheckKubernetesOfAny(format Contract, kubernetes Kubernetes) error {
 		reason += fmt.Sprintf(", and no older Talos reads config contract %s", format)
 	}
 
-	return fmt.Errorf("kubernetes version %s: not known to run on any Talos that the machines may have: %s", kubernetes, reason)
+	return fmt.Errorf("kubernetes version %s: not supported by any Talos version that the machines may run: %s", kubernetes, reason)
 }

@@ -27,7 +27,7 @@ func TestParseTalos(t *testing.T) {
 	const (
 		full    = `: must be a full version: v<major>.<minor>.<patch>, with an optional pre-release, for example "v1.14.0"`
 		noV     = `: must be a full version with a leading v, for example "v1.14.0"`
-		tooOld  = `: older than v1.12.0, the oldest that nodes may run`
+		tooOld  = `: older than v1.12.0, the oldest supported version`
 		unknown = `: not known to this release, which knows Talos v1.12 to v1.14`
 	)
 
@@ -150,15 +150,15 @@ func TestCheckKubernetes(t *testing.T) {
 	}{
 		"1.12 oldest":            {talos: "v1.12.3", kubernetes: "v1.30.0"},
 		"1.12 newest":            {talos: "v1.12.3", kubernetes: "v1.35.7"},
-		"1.12 too old":           {talos: "v1.12.3", kubernetes: "v1.29.9", want: "kubernetes version v1.29.9: Talos v1.12.3 does not run it; it runs Kubernetes 1.30 to 1.35"},
-		"1.12 too new":           {talos: "v1.12.3", kubernetes: "v1.36.0", want: "kubernetes version v1.36.0: Talos v1.12.3 does not run it; it runs Kubernetes 1.30 to 1.35"},
+		"1.12 too old":           {talos: "v1.12.3", kubernetes: "v1.29.9", want: "kubernetes version v1.29.9: Talos v1.12.3 only supports Kubernetes 1.30 to 1.35"},
+		"1.12 too new":           {talos: "v1.12.3", kubernetes: "v1.36.0", want: "kubernetes version v1.36.0: Talos v1.12.3 only supports Kubernetes 1.30 to 1.35"},
 		"1.13 oldest":            {talos: "v1.13.0", kubernetes: "v1.31.0"},
 		"1.13 newest":            {talos: "v1.13.0", kubernetes: "v1.36.4"},
-		"1.13 too old":           {talos: "v1.13.0", kubernetes: "v1.30.4", want: "kubernetes version v1.30.4: Talos v1.13.0 does not run it; it runs Kubernetes 1.31 to 1.36"},
+		"1.13 too old":           {talos: "v1.13.0", kubernetes: "v1.30.4", want: "kubernetes version v1.30.4: Talos v1.13.0 only supports Kubernetes 1.31 to 1.36"},
 		"1.14 oldest":            {talos: "v1.14.1", kubernetes: "v1.32.0"},
 		"1.14 newest":            {talos: "v1.14.1", kubernetes: "v1.37.2"},
-		"1.14 too old":           {talos: "v1.14.1", kubernetes: "v1.31.1", want: "kubernetes version v1.31.1: Talos v1.14.1 does not run it; it runs Kubernetes 1.32 to 1.37"},
-		"1.14 too new":           {talos: "v1.14.1", kubernetes: "v1.38.0", want: "kubernetes version v1.38.0: Talos v1.14.1 does not run it; it runs Kubernetes 1.32 to 1.37"},
+		"1.14 too old":           {talos: "v1.14.1", kubernetes: "v1.31.1", want: "kubernetes version v1.31.1: Talos v1.14.1 only supports Kubernetes 1.32 to 1.37"},
+		"1.14 too new":           {talos: "v1.14.1", kubernetes: "v1.38.0", want: "kubernetes version v1.38.0: Talos v1.14.1 only supports Kubernetes 1.32 to 1.37"},
 		"pre-release of a Talos": {talos: "v1.14.0-rc.1", kubernetes: "v1.37.0"},
 	}
 

@@ -32,7 +32,7 @@ func ParseTalos(s string) (Talos, error) {
 
 	oldest := semver.Version{Major: talosMajor, Minor: oldestNodeMinor}
 	if parsed.LT(oldest) {
-		return Talos{}, fmt.Errorf("talos version %q: older than v%s, the oldest that nodes may run", s, oldest)
+		return Talos{}, fmt.Errorf("talos version %q: older than v%s, the oldest supported version", s, oldest)
 	}
 
 	if parsed.Major != talosMajor || parsed.Minor > uint64(newestMinor) { //nolint:gosec // the minor of a build constant is never negative

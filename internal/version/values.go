@@ -76,7 +76,7 @@ func rulesOfConstants(kind string) []valueRule {
 // The error holds a *TooNewError for each field with a value that is too new, in order.
 func CheckValues(talos Talos, kind string, valueOf func(pointer string) (string, bool)) error {
 	if talos.IsZero() {
-		return errors.New("the Talos of the machine must be known to check values against it")
+		return errors.New("the machine's Talos version must be known to check values against it")
 	}
 
 	if _, known := firstMinorOfKind[kind]; !known {

@@ -93,20 +93,20 @@ func Answers(ctx context.Context, reader client.Reader, cluster client.ObjectKey
 
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(config.Host, "/")+"/readyz", nil)
 	if err != nil {
-		return fmt.Errorf("ask cluster %s: %w", cluster.Name, err)
+		return fmt.Errorf("query cluster %s: %w", cluster.Name, err)
 	}
 
 	response, err := answering.Do(request)
 	if err != nil {
-		return fmt.Errorf("ask cluster %s: %w", cluster.Name, err)
+		return fmt.Errorf("query cluster %s: %w", cluster.Name, err)
 	}
 
 	if err := response.Body.Close(); err != nil {
-		return fmt.Errorf("ask cluster %s: %w", cluster.Name, err)
+		return fmt.Errorf("query cluster %s: %w", cluster.Name, err)
 	}
 
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("cluster %s: the API server says %s", cluster.Name, response.Status)
+		return fmt.Errorf("cluster %s: the API server returned %s", cluster.Name, response.Status)
 	}
 
 	return nil
@@ -121,7 +121,7 @@ func Serves(ctx context.Context, server string, authorityPEM []byte) error {
 
 	authorities, err := cert.ParseCertsPEM(authorityPEM)
 	if err != nil {
-		return fmt.Errorf("the cluster's authority: %w", err)
+		return fmt.Errorf("cluster CA: %w", err)
 	}
 
 	var proved atomic.Bool
@@ -160,7 +160,7 @@ func Serves(ctx context.Context, server string, authorityPEM []byte) error {
 	}
 
 	if err == nil {
-		err = errors.New("no certificate was shown")
+		err = errors.New("no certificate was presented")
 	}
 
 	return fmt.Errorf("ask %s: %w", server, err)
@@ -170,7 +170,7 @@ func Serves(ctx context.Context, server string, authorityPEM []byte) error {
 // makes no difference: a control plane whose certificates nobody has renewed has an etcd all the same.
 func vouchedFor(chain []*x509.Certificate, authorities []*x509.Certificate) error {
 	if len(chain) == 0 {
-		return errors.New("no certificate was shown")
+		return errors.New("no certificate was presented")
 	}
 
 	// An authority that was renewed with its key may have begun after the certificate has ended.

@@ -149,9 +149,9 @@ func answers(t *testing.T, mc *harness.ManagementCluster) {
 	}{
 		"ready":                {content, ""},
 		"a path in the server": {edited(func(c *api.Cluster) { c.Server += "/" }), ""},
-		"not ready yet":        {at(unready.URL), "cluster prod: the API server says 500 Internal Server Error"},
+		"not ready yet":        {at(unready.URL), "cluster prod: the API server returned 500 Internal Server Error"},
 		"nobody there":         {at("https://127.0.0.1:1"), "connection refused"},
-		"no answer":            {at(silent.URL), "ask cluster prod: "},
+		"no answer":            {at(silent.URL), "query cluster prod: "},
 		"another authority": {
 			edited(func(c *api.Cluster) { c.Server = unready.URL }), "certificate signed by unknown authority",
 		},

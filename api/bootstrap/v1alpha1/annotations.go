@@ -2,8 +2,8 @@
 
 package v1alpha1
 
-// Annotations of the Secrets that the bootstrap provider writes. They hold what must survive a move between management
-// clusters, which drops status.
+// Annotations on the Secrets that the bootstrap provider writes. They hold state that must survive clusterctl move, which
+// drops status.
 const (
 	// ConfigContractAnnotation is the config contract of a machine config on its data Secret, for example "v1.14".
 	ConfigContractAnnotation = "bootstrap.ichor.maesh.dev/config-contract"
@@ -15,23 +15,23 @@ const (
 	// status.inputs. An object without a name has that of the Secret.
 	RenderedInputsAnnotation = "bootstrap.ichor.maesh.dev/rendered-inputs"
 
-	// InputsFingerprintAnnotation stands for the content of everything that a MachinePool's machine config was rendered from, on its data
-	// Secret, in hex. While it stays the same, the Secret is left as it is, whatever a newer Ichor would render. It is hashed with a key
-	// that only the cluster's secrets bundle gives, so that it tells nothing of what went in.
+	// InputsFingerprintAnnotation on a MachinePool's data Secret is a hex digest of all render inputs. While it is unchanged,
+	// the Secret is not rewritten, even by a newer Ichor. The hash is keyed from the secrets bundle, so it reveals nothing
+	// about the inputs.
 	InputsFingerprintAnnotation = "bootstrap.ichor.maesh.dev/inputs-fingerprint"
 )
 
 // Annotations of the Secret <cluster>-talosconfig.
 const (
-	// RotateAnnotation asks for a new client certificate. The user sets it to anything; each other value asks once, and so
-	// does the same one after the annotation has been removed.
+	// RotateAnnotation requests a new client certificate. Each new value triggers one rotation, as does removing and re-adding
+	// the annotation.
 	RotateAnnotation = "bootstrap.ichor.maesh.dev/rotate"
 
-	// RotatedAnnotation is the value of RotateAnnotation that was answered last.
+	// RotatedAnnotation is the last value of RotateAnnotation that was handled.
 	RotatedAnnotation = "bootstrap.ichor.maesh.dev/rotated"
 
-	// IssuedCertificateAnnotation is the SHA-256 of the client certificate that was issued last, in hex. A talosconfig with
-	// another one is a user's own.
+	// IssuedCertificateAnnotation is the hex SHA-256 of the last client certificate that Ichor issued. A talosconfig with a
+	// different certificate is user-managed.
 	IssuedCertificateAnnotation = "bootstrap.ichor.maesh.dev/issued-certificate"
 
 	// GivenEndpointsAnnotation is the endpoints that Ichor last wrote to the talosconfig, separated by commas.

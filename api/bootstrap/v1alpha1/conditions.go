@@ -28,8 +28,7 @@ const (
 	// TalosConfigDataSecretAvailableReason is the reason when the Secret exists.
 	TalosConfigDataSecretAvailableReason = clusterv1.AvailableReason
 
-	// TalosConfigDataSecretNotAvailableReason is the reason when the Secret has not been written, because of what the other
-	// conditions say.
+	// TalosConfigDataSecretNotAvailableReason means the Secret has not been written; the other conditions give the cause.
 	TalosConfigDataSecretNotAvailableReason = clusterv1.NotAvailableReason
 
 	// TalosConfigDataSecretNotNeededReason is the reason when the Secret was deleted after the machine had joined, which does
@@ -40,8 +39,8 @@ const (
 	// never reused: delete or rename it.
 	TalosConfigDataSecretForeignReason = "ForeignSecret"
 
-	// TalosConfigNameReservedReason is the reason when the TalosConfig has a name that a Cluster gives one of its own Secrets, such as
-	// "<cluster>-ca", so that no Secret is made for it: replace it by one with another name.
+	// TalosConfigNameReservedReason means the TalosConfig's name is reserved for a Cluster Secret, such as "<cluster>-ca".
+	// Recreate it with another name.
 	TalosConfigNameReservedReason = "NameReserved"
 
 	// TalosConfigWaitingForOwnerReason is the reason while no Machine or MachinePool owns the TalosConfig.
@@ -59,27 +58,26 @@ const (
 
 // TalosConfig's SecretsBundleAvailable condition and its reasons. TalosClusterConfig has the same condition.
 const (
-	// SecretsBundleAvailableCondition is true when the cluster's Talos secrets bundle exists and can be used. Of the TalosConfig of a Machine
-	// that has its data Secret it tells without counting for Ready, and as it was when the TalosConfig was last looked at, within the sync period:
-	// the machine needs the bundle no more, and a change of it need not wake thousands.
+	// SecretsBundleAvailableCondition is true when the cluster's secrets bundle exists and is usable. Once a Machine has its
+	// data Secret, this condition no longer affects Ready and may lag by up to the sync period, so that a bundle change does
+	// not requeue thousands of TalosConfigs.
 	SecretsBundleAvailableCondition = "SecretsBundleAvailable"
 
 	// SecretsBundleAvailableReason is the reason when the bundle can be used.
 	SecretsBundleAvailableReason = clusterv1.AvailableReason
 
-	// SecretsBundleNotAvailableReason is the reason when the API server refuses to take one of the cluster's Secrets, because of a
-	// quota or an admission policy.
+	// SecretsBundleNotAvailableReason means a quota or an admission policy rejected one of the cluster's Secrets.
 	SecretsBundleNotAvailableReason = clusterv1.NotAvailableReason
 
-	// SecretsBundleMissingReason is the reason when the bundle of a cluster is missing that is initialized, or has machines with
-	// bootstrap data. It is never made again: restore the Secret from a backup.
+	// SecretsBundleMissingReason means the bundle is missing although the cluster is initialized or has bootstrap data. It is
+	// never regenerated: restore it from a backup.
 	SecretsBundleMissingReason = "Missing"
 
 	// SecretsBundleInvalidReason is the reason when the bundle cannot be decoded, or lacks something.
 	SecretsBundleInvalidReason = "Invalid"
 
-	// SecretsBundleMismatchReason is the reason when the bundle differs from the user's bundle, or a Secret from the bundle, or when
-	// Secrets of an earlier Cluster of the name are still there, or a machine's bootstrap data is in the place of one.
+	// SecretsBundleMismatchReason means the bundle conflicts with the user's bundle or a derived Secret, Secrets of an earlier
+	// Cluster with the same name remain, or bootstrap data occupies a reserved name.
 	SecretsBundleMismatchReason = "Mismatch"
 )
 
@@ -97,8 +95,8 @@ const (
 	// TalosConfigWaitingForInputsReason is the reason while something that goes into the config does not exist yet.
 	TalosConfigWaitingForInputsReason = "WaitingForInputs"
 
-	// TalosConfigContractUnknownReason is the reason when neither a TalosClusterConfig nor the TalosConfig says which config
-	// contract the machine needs.
+	// TalosConfigContractUnknownReason is the reason when neither a TalosClusterConfig nor the TalosConfig specifies which
+	// config contract the machine needs.
 	TalosConfigContractUnknownReason = "ConfigContractUnknown"
 
 	// TalosConfigAmbiguousClusterConfigReason is the reason when more than one TalosClusterConfig targets the Cluster.
@@ -114,8 +112,8 @@ const (
 	TalosConfigValidationFailedReason = "ValidationFailed"
 )
 
-// NotReadReason is the reason of every condition of a TalosClusterConfig or TalosConfigPatch while what it is judged by cannot be read: the
-// manager lacks a right, or the API server does not answer. It is unknown then.
+// NotReadReason is set, with status Unknown, on every condition of a TalosClusterConfig or TalosConfigPatch whose inputs
+// cannot be read because of missing RBAC permissions or API server failures.
 const NotReadReason = "NotRead"
 
 // TalosClusterConfig's Ready condition and its reasons.
@@ -126,7 +124,7 @@ const (
 	// TalosClusterConfigReadyReason is the reason when Ready is true.
 	TalosClusterConfigReadyReason = clusterv1.ReadyReason
 
-	// TalosClusterConfigNotReadyReason is the reason when Ready is false because of what its message says.
+	// TalosClusterConfigNotReadyReason is the reason when Ready is false.
 	TalosClusterConfigNotReadyReason = clusterv1.NotReadyReason
 
 	// TalosClusterConfigAmbiguousReason is the reason when another TalosClusterConfig targets one of the Clusters too. It is on all of
@@ -136,8 +134,8 @@ const (
 
 // TalosClusterConfig's RegistriesResolved condition and its reasons.
 const (
-	// RegistriesResolvedCondition is true when every Secret that a registry refers to exists and has the keys it must have. Its message
-	// then says what is allowed and probably not meant.
+	// RegistriesResolvedCondition is true when every referenced registry Secret exists and has the required keys. The message
+	// then lists any warnings.
 	RegistriesResolvedCondition = "RegistriesResolved"
 
 	// RegistriesResolvedReason is the reason when the registries can be used.
@@ -149,7 +147,7 @@ const (
 
 // Reasons of a TalosClusterConfig's SecretsBundleAvailable condition beside those of a TalosConfig's. Neither keeps it from being ready.
 const (
-	// SecretsBundleNotCreatedReason is the reason while a Cluster has no bundle yet: its first machine has it made.
+	// SecretsBundleNotCreatedReason means the Cluster has no bundle yet. It is created with the first machine config.
 	SecretsBundleNotCreatedReason = "NotCreated"
 
 	// SecretsBundleNoClusterReason is the reason while the TalosClusterConfig targets no Cluster.
@@ -158,8 +156,8 @@ const (
 
 // TalosConfigPatch's Ready condition and its reasons.
 const (
-	// TalosConfigPatchReadyCondition is false when the patch is not valid. One that changes nothing is ready, and one of which it is not
-	// known for some machines.
+	// TalosConfigPatchReadyCondition is false when the patch is invalid. A patch that has no effect, or was not checked on
+	// every machine, is still ready.
 	TalosConfigPatchReadyCondition = clusterv1.ReadyCondition
 
 	// TalosConfigPatchReadyReason is the reason when Ready is true.
@@ -180,12 +178,12 @@ const (
 	// TalosConfigPatchInvalidReason is the reason when the patch itself is at fault.
 	TalosConfigPatchInvalidReason = "Invalid"
 
-	// TalosConfigPatchMachinesNotRenderedReason is the reason when a machine does not render because of something else.
-	// Of the Effective condition it is the reason when it cannot be told for that.
+	// TalosConfigPatchMachinesNotRenderedReason means a machine fails to render for a reason unrelated to the patch. Effective
+	// uses it when that prevents evaluation.
 	TalosConfigPatchMachinesNotRenderedReason = "MachinesNotRendered"
 
-	// TalosConfigPatchNotAllRenderedReason is the reason when the machines differ in so many ways that only some were rendered, and
-	// those without a fault. The condition is unknown, and so is Effective.
+	// TalosConfigPatchNotAllRenderedReason means there are too many distinct configurations to check them all, and those
+	// checked are valid. Valid and Effective are Unknown.
 	TalosConfigPatchNotAllRenderedReason = "NotAllRendered"
 )
 
@@ -208,31 +206,28 @@ const (
 	TalosConfigPatchNoClusterReason = SecretsBundleNoClusterReason
 )
 
-// The Movable condition of TalosClusterConfig and TalosConfigPatch, and its reasons. An object that refers to no Secret or ConfigMap that
-// exists, and that can be created anew, has none. It does not keep the object from being ready.
+// The Movable condition of TalosClusterConfig and TalosConfigPatch, and its reasons. It is absent if the object can be
+// recreated and references no existing Secret or ConfigMap. It does not affect Ready.
 const (
-	// MovableCondition is true when `clusterctl move` takes along every Secret and ConfigMap that the object refers to. It is false, too, when a move
-	// fails at the object itself.
+	// MovableCondition is true when `clusterctl move` can move the object and every Secret and ConfigMap that it references.
 	MovableCondition = "Movable"
 
-	// MovableReason is the reason when all of them have the label that a move goes by.
+	// MovableReason means all referenced objects have the move label.
 	MovableReason = "Movable"
 
-	// MovePausedReason is the reason when one has no label, and gets it when no Cluster is paused that the object applies to.
+	// MovePausedReason means a label is missing and will be set once no targeted Cluster is paused.
 	MovePausedReason = "ClusterPaused"
 
-	// MoveNotCreatableReason is the reason when the object itself could not be created anew, as a move and a restore do: it has something that was
-	// allowed when it was created, and is refused now.
+	// MoveNotCreatableReason means current validation would reject the object when a move or restore recreates it.
 	MoveNotCreatableReason = "CannotBeCreated"
 
 	// MoveLabelRefusedReason is the reason when the API server does not let the manager set the label.
 	MoveLabelRefusedReason = "LabelRefused"
 
-	// MoveLabelNotSetReason is the reason when the label could not be set for some time, for example because the API server does not answer. It is tried
-	// again.
+	// MoveLabelNotSetReason means setting the label keeps failing and is being retried.
 	MoveLabelNotSetReason = "LabelNotSet"
 
-	// MoveLabelRemovedReason is the reason when somebody has taken the label away after the manager had set it. It is not set again.
+	// MoveLabelRemovedReason means the label was removed after Ichor set it. Ichor does not set it again.
 	MoveLabelRemovedReason = "LabelRemoved"
 )
 

@@ -19,11 +19,11 @@ const (
 	// RegistryIdentityTokenKey holds an identity token.
 	RegistryIdentityTokenKey = "identityToken"
 
-	// CACertificateKey holds PEM certificates of the authorities that a registry's certificate is checked against.
+	// CACertificateKey holds PEM certificates of the CAs that a registry's certificate is checked against.
 	CACertificateKey = "ca.crt"
 
-	// TalosCAKey, KubernetesCAKey and AggregatorCAKey hold PEM certificates of authorities that are accepted beside the
-	// cluster's own, for the Talos API, the Kubernetes API and the aggregation layer.
+	// TalosCAKey, KubernetesCAKey and AggregatorCAKey hold PEM certificates of CAs that are accepted beside the cluster's own,
+	// for the Talos API, the Kubernetes API and the aggregation layer.
 	TalosCAKey      = "talos.crt"
 	KubernetesCAKey = "kubernetes.crt"
 	AggregatorCAKey = "aggregator.crt"
@@ -34,11 +34,11 @@ const (
 
 // TalosClusterConfigSpec is the cluster-wide settings of the Clusters it targets.
 // +kubebuilder:validation:XValidation:rule="has(self.clusterName) != has(self.clusterSelector)",message="exactly one of clusterName and clusterSelector must be set"
-// +kubebuilder:validation:XValidation:rule="!has(self.secretsRef) || has(self.clusterName) || oldSelf.hasValue() && has(oldSelf.value().secretsRef) && !has(oldSelf.value().clusterName)",optionalOldSelf=true,message="secretsRef needs clusterName: a secrets bundle is that of one cluster"
+// +kubebuilder:validation:XValidation:rule="!has(self.secretsRef) || has(self.clusterName) || oldSelf.hasValue() && has(oldSelf.value().secretsRef) && !has(oldSelf.value().clusterName)",optionalOldSelf=true,message="secretsRef needs clusterName: a secrets bundle belongs to one cluster"
 type TalosClusterConfigSpec struct {
 	ClusterTargeting `json:",inline"`
 
-	// talos says which Talos the nodes run and which config format new machines get.
+	// talos specifies the Talos version of the nodes and the config format of new machines.
 	// +optional
 	Talos TalosSpec `json:"talos,omitempty,omitzero"`
 
@@ -50,7 +50,7 @@ type TalosClusterConfigSpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	Registries []Registry `json:"registries,omitempty"`
 
-	// network of the cluster.
+	// network configures the cluster's networking.
 	// +optional
 	Network NetworkSpec `json:"network,omitempty,omitzero"`
 
@@ -63,23 +63,23 @@ type TalosClusterConfigSpec struct {
 	// +kubebuilder:validation:items:MaxLength=253
 	CertSANs []string `json:"certSANs,omitempty"`
 
-	// allowSchedulingOnControlPlanes says whether ordinary pods may run on control-plane nodes. Unset: Disabled.
+	// allowSchedulingOnControlPlanes specifies whether ordinary pods may run on control-plane nodes. Defaults to Disabled.
 	// +optional
 	AllowSchedulingOnControlPlanes EnabledState `json:"allowSchedulingOnControlPlanes,omitempty"`
 
-	// talosAPI says how the controllers reach the Talos API of nodes.
+	// talosAPI specifies how the controllers reach the Talos API of nodes.
 	// +optional
 	TalosAPI TalosAPISpec `json:"talosAPI,omitempty,omitzero"`
 
-	// acceptedCAsSecretRef names a Secret of this namespace with extra trust roots, for a rotation of certificate authorities:
-	// PEM certificates under one or more of the keys "talos.crt", "kubernetes.crt" and "aggregator.crt" (contract 1.14 and later).
+	// acceptedCAsSecretRef names a Secret in this namespace with additional trusted CAs, for CA rotation. It holds PEM
+	// certificates under one or more of the keys "talos.crt", "kubernetes.crt" and "aggregator.crt" (contract 1.14 and later).
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	AcceptedCAsSecretRef *corev1.LocalObjectReference `json:"acceptedCAsSecretRef,omitempty"`
 
-	// secretsRef names a Secret of this namespace with a Talos secrets bundle (key "bundle") to use instead of a generated
-	// one. It is copied once into <cluster>-talos; a later difference is an error. It needs clusterName, and must not be the
-	// bundle of another Cluster: two clusters with the same secrets have the same administrators.
+	// secretsRef names a Secret in this namespace with a Talos secrets bundle (key "bundle") to use instead of a generated
+	// one. It is copied once into <cluster>-talos; a later difference is an error. It requires clusterName and must not be
+	// another Cluster's bundle, because that Cluster's administrators would gain access.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	SecretsRef *corev1.LocalObjectReference `json:"secretsRef,omitempty"`
@@ -97,9 +97,9 @@ const (
 	Disabled EnabledState = "Disabled"
 )
 
-// TalosSpec says which Talos the nodes of a cluster run.
+// TalosSpec specifies which Talos the nodes of a cluster run.
 // +kubebuilder:validation:MinProperties=1
-// +kubebuilder:validation:XValidation:rule="has(self.version) || !has(self.pools) || !self.pools.exists(pool, has(pool.version))",message="a pool has a version of its own only beside spec.talos.version, which settles the config contract"
+// +kubebuilder:validation:XValidation:rule="has(self.version) || !has(self.pools) || !self.pools.exists(pool, has(pool.version))",message="a pool version requires spec.talos.version, which determines the config contract"
 type TalosSpec struct {
 	// version is the Talos version that every node of the cluster should run, for example "v1.14.1".
 	// +optional
@@ -109,15 +109,15 @@ type TalosSpec struct {
 	Version string `json:"version,omitempty"`
 
 	// bootVersion is the Talos version of the image that new Machines boot, if it is older than version. Their bootstrap data is
-	// validated for it, and they are upgraded after they join. Unset: version.
+	// validated for it, and they are upgraded after they join. Defaults to version.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$`
 	// +kubebuilder:validation:MinLength=6
 	// +kubebuilder:validation:MaxLength=64
 	BootVersion string `json:"bootVersion,omitempty"`
 
-	// configContract is the config format of new machines, for example "v1.13". Unset: pinned once, at the cluster's first
-	// render, to the minor of version, and unchanged by later upgrades.
+	// configContract is the config format of new machines, for example "v1.13". By default it is pinned to the minor of
+	// version at the cluster's first render. Upgrades do not change it.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}$`
 	// +kubebuilder:validation:MinLength=4
@@ -131,16 +131,16 @@ type TalosSpec struct {
 	// +kubebuilder:validation:MaxLength=64
 	SchematicID string `json:"schematicID,omitempty"`
 
-	// installer says where installer images come from.
+	// installer specifies where installer images come from.
 	// +optional
 	Installer InstallerSpec `json:"installer,omitempty,omitzero"`
 
-	// cloudProvider External turns on Talos' external cloud provider setting: the kubelet waits for a cloud controller
-	// manager to set the Node's provider ID. Unset: None.
+	// cloudProvider External turns on Talos' external cloud provider setting: the kubelet waits for a cloud controller manager
+	// to set the Node's provider ID. Defaults to None.
 	// +optional
 	CloudProvider CloudProvider `json:"cloudProvider,omitempty"`
 
-	// pools have other Talos settings for the machines that they select; the first that matches wins.
+	// pools override these settings for selected machines. The first match wins.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -149,43 +149,43 @@ type TalosSpec struct {
 	Pools []TalosPool `json:"pools,omitempty"`
 }
 
-// CloudProvider says who manages the cloud side of nodes.
+// CloudProvider selects the cloud provider integration.
 // +kubebuilder:validation:Enum=None;External
 type CloudProvider string
 
 const (
-	// CloudProviderNone means that nobody does.
+	// CloudProviderNone disables it.
 	CloudProviderNone CloudProvider = "None"
 
-	// CloudProviderExternal means that a cloud controller manager does.
+	// CloudProviderExternal uses an external cloud controller manager.
 	CloudProviderExternal CloudProvider = "External"
 )
 
-// InstallerSpec says where installer images come from:
+// InstallerSpec specifies where installer images come from:
 // <registry>/<platform>-installer[-secureboot]/<schematic>:<version>.
 // +kubebuilder:validation:MinProperties=1
 type InstallerSpec struct {
-	// registry of the installer images, with an optional path. Unset: factory.talos.dev.
+	// registry of the installer images, with an optional path. Defaults to factory.talos.dev.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._-]+)*$`
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Registry string `json:"registry,omitempty"`
 
-	// platform of the installer image, for example metal, vmware or nocloud. It must be said for a new machine with an
-	// install section; a running node keeps its own.
+	// platform of the installer image, for example metal, vmware or nocloud. Required for new machines with an install
+	// section. Running nodes keep their platform.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[a-z0-9-]+$`
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Platform string `json:"platform,omitempty"`
 
-	// secureBoot selects the installer for machines that boot with Secure Boot. Unset: Disabled.
+	// secureBoot selects the installer for machines that boot with Secure Boot. Defaults to Disabled.
 	// +optional
 	SecureBoot EnabledState `json:"secureBoot,omitempty"`
 }
 
-// TalosPool is the Talos settings of the machines that it selects, where they differ from the cluster's.
+// TalosPool overrides the cluster's Talos settings for selected machines.
 type TalosPool struct {
 	// name of the pool.
 	// +required
@@ -218,7 +218,7 @@ type TalosPool struct {
 	// +kubebuilder:validation:MaxLength=64
 	SchematicID string `json:"schematicID,omitempty"`
 
-	// installer of the pool, field by field over the cluster's.
+	// installer overrides individual fields of the cluster's installer.
 	// +optional
 	Installer InstallerSpec `json:"installer,omitempty,omitzero"`
 }
@@ -226,8 +226,8 @@ type TalosPool struct {
 // Registry is one registry host: where its images may be pulled from instead, and how to authenticate to it.
 // +kubebuilder:validation:XValidation:rule="!has(self.username) || has(self.authSecretRef)",message="username needs authSecretRef: the password comes from that Secret"
 type Registry struct {
-	// host is the registry host as image names have it, with a port if it has one, or "*" for every host without an entry.
-	// Credentials and TLS settings belong to the host that is contacted.
+	// host is the registry host as written in image names, including any port, or "*" for all hosts without an entry. Set
+	// credentials and TLS on the host that is actually contacted.
 	// +required
 	// +kubebuilder:validation:Pattern=`^(\*|[A-Za-z0-9.-]+(:[0-9]{1,5})?|\[[0-9a-fA-F:]+\](:[0-9]{1,5})?)$`
 	// +kubebuilder:validation:MinLength=1
@@ -241,7 +241,7 @@ type Registry struct {
 	// +kubebuilder:validation:MaxItems=16
 	Endpoints []RegistryEndpoint `json:"endpoints,omitempty"`
 
-	// skipFallback means that the host itself is never contacted when all endpoints fail. Unset: false. A bool as in Talos.
+	// skipFallback means that the host itself is never contacted when all endpoints fail. Defaults to false.
 	// +optional
 	SkipFallback *bool `json:"skipFallback,omitempty"`
 
@@ -251,27 +251,28 @@ type Registry struct {
 	// +kubebuilder:validation:MaxLength=256
 	Username string `json:"username,omitempty"`
 
-	// authSecretRef names a Secret of this namespace with exactly one of the keys "password" (with username), "auth", "identityToken".
+	// authSecretRef names a Secret in this namespace with exactly one of the keys "password" (with username), "auth",
+	// "identityToken".
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	AuthSecretRef *corev1.LocalObjectReference `json:"authSecretRef,omitempty"`
 
-	// tls says how the host's certificate is checked and which client certificate is shown to it.
+	// tls configures server verification and the client certificate.
 	// +optional
 	TLS RegistryTLS `json:"tls,omitempty,omitzero"`
 }
 
 // RegistryEndpoint is one mirror of a registry host.
 type RegistryEndpoint struct {
-	// url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". Credentials in it are refused:
-	// use authSecretRef of the mirror host's own entry.
+	// url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". It must not contain credentials:
+	// use authSecretRef in the mirror host's own entry.
 	// +required
 	// +kubebuilder:validation:Pattern=`^https?://[^@\s]+$`
 	// +kubebuilder:validation:MinLength=8
 	// +kubebuilder:validation:MaxLength=1024
 	URL string `json:"url,omitempty"`
 
-	// overridePath uses the url's path as it is instead of appending "/v2". Unset: false. A bool as in Talos.
+	// overridePath uses the url's path as it is instead of appending "/v2". Defaults to false.
 	// +optional
 	OverridePath *bool `json:"overridePath,omitempty"`
 }
@@ -279,17 +280,18 @@ type RegistryEndpoint struct {
 // RegistryTLS is the TLS settings for a registry host.
 // +kubebuilder:validation:MinProperties=1
 type RegistryTLS struct {
-	// caSecretRef names a Secret of this namespace with the key "ca.crt": PEM certificates that the host's certificate is checked against.
+	// caSecretRef names a Secret in this namespace with the key "ca.crt": PEM certificates that the host's certificate is
+	// checked against.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	CASecretRef *corev1.LocalObjectReference `json:"caSecretRef,omitempty"`
 
-	// clientCertificateSecretRef names a Secret of this namespace with the keys "tls.crt" and "tls.key".
+	// clientCertificateSecretRef names a Secret in this namespace with the keys "tls.crt" and "tls.key".
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	ClientCertificateSecretRef *corev1.LocalObjectReference `json:"clientCertificateSecretRef,omitempty"`
 
-	// insecureSkipVerify accepts any certificate of the host. Unset: false. A bool as in Talos.
+	// insecureSkipVerify accepts any certificate of the host. Defaults to false.
 	// +optional
 	InsecureSkipVerify *bool `json:"insecureSkipVerify,omitempty"`
 }
@@ -297,22 +299,23 @@ type RegistryTLS struct {
 // NetworkSpec is the network of a cluster. Pod and service CIDRs and the DNS domain come from the Cluster.
 // +kubebuilder:validation:MinProperties=1
 type NetworkSpec struct {
-	// cni is the pod network. Unset: Flannel, which Talos deploys.
+	// cni is the pod network. Defaults to Flannel, which Talos deploys.
 	// +optional
 	CNI CNISpec `json:"cni,omitempty,omitzero"`
 
-	// kubeProxy Disabled leaves kube-proxy out, for networks that replace it. Unset: Enabled.
+	// kubeProxy Disabled leaves kube-proxy out, for networks that replace it. Defaults to Enabled.
 	// +optional
 	KubeProxy EnabledState `json:"kubeProxy,omitempty"`
 
-	// kubePrismPort is the port of the in-node load balancer for the Kubernetes API; 0 turns it off. Unset: Talos' default, 7445.
+	// kubePrismPort is the port of the in-node load balancer for the Kubernetes API; 0 turns it off. Defaults to Talos'
+	// default, 7445.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=65535
 	KubePrismPort *int32 `json:"kubePrismPort,omitempty"`
 }
 
-// CNIType says how the pod network is deployed.
+// CNIType specifies how the pod network is deployed.
 // +kubebuilder:validation:Enum=Flannel;None;Manifests
 type CNIType string
 
@@ -330,7 +333,7 @@ const (
 // CNISpec is the pod network of a cluster.
 // +kubebuilder:validation:XValidation:rule="(self.type == 'Manifests') == has(self.urls)",message="urls must be set with type Manifests, and only then"
 type CNISpec struct {
-	// type says how the pod network is deployed.
+	// type specifies how the pod network is deployed.
 	// +required
 	Type CNIType `json:"type,omitempty"`
 
@@ -345,8 +348,8 @@ type CNISpec struct {
 	URLs []string `json:"urls,omitempty"`
 }
 
-// TalosAPISpec says how the controllers reach the Talos API of nodes. The Cluster's endpoint and addresses shared by more
-// than one machine are never used.
+// TalosAPISpec specifies how the controllers reach the Talos API of nodes. The Cluster's endpoint and addresses shared by
+// more than one machine are never used.
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="!has(self.endpoints) || (!has(self.addressTypes) && !has(self.cidrs))",message="endpoints excludes addressTypes and cidrs"
 type TalosAPISpec struct {

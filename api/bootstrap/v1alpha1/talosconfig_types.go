@@ -6,12 +6,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Platform says how a machine config is validated: what Talos demands of it where it runs.
+// Platform selects the Talos runtime mode that a machine config is validated for.
 // +kubebuilder:validation:Enum=Metal;Cloud;Container
 type Platform string
 
 const (
-	// PlatformMetal is a machine that Talos is installed on: an install disk is demanded by contracts up to 1.13.
+	// PlatformMetal installs Talos to disk. Contracts up to 1.13 require an install disk.
 	PlatformMetal Platform = "Metal"
 
 	// PlatformCloud is a machine that boots an image with Talos on it: nothing is installed.
@@ -21,7 +21,7 @@ const (
 	PlatformContainer Platform = "Container"
 )
 
-// HostnameSource says where a machine's hostname comes from.
+// HostnameSource specifies where a machine's hostname comes from.
 // +kubebuilder:validation:Enum=MachineName;InfrastructureMachineName;Automatic
 type HostnameSource string
 
@@ -39,21 +39,21 @@ const (
 // TalosConfigSpec is the desired machine config of one Machine or MachinePool. The machine type is not
 // here: it comes from the Machine's control-plane label.
 type TalosConfigSpec struct {
-	// platform says how the config is validated. Unset: Metal when install is set, else Cloud.
+	// platform selects how the config is validated. Defaults to Metal if install is set, otherwise Cloud.
 	// +optional
 	Platform Platform `json:"platform,omitempty"`
 
-	// install says where and how Talos is installed. Unset: the machine boots an image that has Talos on it.
+	// install specifies where and how Talos is installed. Omit it for machines that boot a Talos disk image.
 	// +optional
 	Install InstallSpec `json:"install,omitempty,omitzero"`
 
-	// hostname says where the machine's hostname comes from.
+	// hostname specifies where the machine's hostname comes from.
 	// +optional
 	Hostname HostnameSpec `json:"hostname,omitempty,omitzero"`
 
-	// configContract is the config format for this machine, for example "v1.13": the minor of the Talos image
-	// that it boots. Unset: the cluster's pinned contract. It is a format, never an upgrade. A Machine keeps that of its first
-	// render; of a MachinePool, a change is for the instances that it gets from then on.
+	// configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it boots.
+	// Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its first
+	// render; in a MachinePool, a change applies to new instances.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}$`
 	// +kubebuilder:validation:MinLength=4
@@ -79,7 +79,7 @@ type PatchReference struct {
 	Name string `json:"name,omitempty"`
 }
 
-// InstallSpec says where and how Talos is installed on a machine.
+// InstallSpec specifies where and how Talos is installed on a machine.
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="has(self.disk) != has(self.diskSelector)",message="exactly one of disk and diskSelector must be set"
 type InstallSpec struct {
@@ -97,11 +97,11 @@ type InstallSpec struct {
 	// +kubebuilder:validation:MaxLength=2048
 	DiskSelector string `json:"diskSelector,omitempty"`
 
-	// wipe says whether the disk is wiped before the installation. Unset: false. A bool as in Talos.
+	// wipe specifies whether the disk is wiped before the installation. Defaults to false.
 	// +optional
 	Wipe *bool `json:"wipe,omitempty"`
 
-	// image is the installer image. It overrides the one made from the cluster's Talos version and schematic.
+	// image overrides the installer image derived from the cluster's Talos version and schematic.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
@@ -118,7 +118,7 @@ type InstallSpec struct {
 	ExtraKernelArgs []string `json:"extraKernelArgs,omitempty"`
 }
 
-// HostnameSpec says where a hostname comes from.
+// HostnameSpec specifies where a hostname comes from.
 // +kubebuilder:validation:MinProperties=1
 type HostnameSpec struct {
 	// source of the hostname. Automatic, the default, lets Talos choose. A patch that sets a hostname wins.
@@ -136,7 +136,7 @@ type TalosConfigStatus struct {
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// initialization provides observations of the bootstrap data's creation, as the Cluster API contract wants them.
+	// initialization reports whether the bootstrap data exists, as the Cluster API contract requires.
 	// +optional
 	Initialization TalosConfigInitializationStatus `json:"initialization,omitempty,omitzero"`
 
@@ -146,8 +146,7 @@ type TalosConfigStatus struct {
 	// +kubebuilder:validation:MaxLength=253
 	DataSecretName string `json:"dataSecretName,omitempty"`
 
-	// configContract is the config format that was pinned at the first render; of a MachinePool, the one that its TalosConfig
-	// has asked for since.
+	// configContract is the config format pinned at the first render. For a MachinePool it follows spec.configContract.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=6

@@ -51,11 +51,11 @@ type TalosConfigPatchSpec struct {
 	// +required
 	Layer PatchLayer `json:"layer,omitempty"`
 
-	// role limits the patch to control-plane machines or to workers. With layer Role, and only then.
+	// role limits the patch to control-plane machines or workers. Required with layer Role, forbidden otherwise.
 	// +optional
 	Role MachineRole `json:"role,omitempty"`
 
-	// priority orders the patches of one layer: lower first, then by name. Unset: 0.
+	// priority orders the patches of one layer: lower first, then by name. Defaults to 0.
 	// +optional
 	Priority *int32 `json:"priority,omitempty"`
 
@@ -66,7 +66,7 @@ type TalosConfigPatchSpec struct {
 	// +kubebuilder:validation:MaxItems=128
 	Documents []machineconfigv1alpha1.Document `json:"documents,omitempty"`
 
-	// deletions remove documents or fields, after documents are merged. A target that does not exist is no error.
+	// deletions remove documents or fields after documents are merged. Missing targets are ignored.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
@@ -89,8 +89,8 @@ type PatchDeletion struct {
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name,omitempty"`
 
-	// path of the field to remove, as a JSON Pointer within the document. FIELD=VALUE names an element of a list.
-	// Unset: the whole document is removed.
+	// path of the field to remove, as a JSON Pointer within the document. FIELD=VALUE selects a list element. Omit it to
+	// remove the whole document.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^(/([^/~]|~[01])+)+$`
 	// +kubebuilder:validation:MinLength=2
@@ -108,7 +108,7 @@ type TalosConfigPatchStatus struct {
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// machines counts the machines that the patch concerns.
+	// machines counts the targeted machines.
 	// +optional
 	Machines PatchMachinesStatus `json:"machines,omitempty,omitzero"`
 

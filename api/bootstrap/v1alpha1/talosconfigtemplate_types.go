@@ -7,14 +7,14 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// TalosConfigTemplateSpec is what TalosConfigs are made from. It cannot be changed; make a new template and refer to that.
+// TalosConfigTemplateSpec is immutable. To change it, create a new template and reference that.
 type TalosConfigTemplateSpec struct {
 	// template of the TalosConfig.
 	// +required
 	Template TalosConfigTemplateResource `json:"template,omitempty,omitzero"`
 }
 
-// TalosConfigTemplateResource is the metadata and spec of a TalosConfig made from a template.
+// TalosConfigTemplateResource is the metadata and spec of a TalosConfig created from a template.
 // +kubebuilder:validation:MinProperties=1
 type TalosConfigTemplateResource struct {
 	// metadata is the labels and annotations of the TalosConfig.
@@ -26,7 +26,7 @@ type TalosConfigTemplateResource struct {
 	Spec TalosConfigSpec `json:"spec,omitempty,omitzero"`
 }
 
-// TalosConfigTemplate is the template that MachineDeployments, MachineSets and cluster classes make TalosConfigs from.
+// TalosConfigTemplate is the template from which MachineDeployments, MachineSets and ClusterClasses create TalosConfigs.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=talosconfigtemplates,scope=Namespaced,categories=cluster-api
@@ -40,7 +40,7 @@ type TalosConfigTemplate struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what TalosConfigs are made from.
+	// spec is the immutable template.
 	// +required
 	Spec TalosConfigTemplateSpec `json:"spec,omitempty,omitzero"`
 }

@@ -20,7 +20,7 @@ const (
 	StoragePresetLonghornV2 StoragePreset = "longhorn-v2"
 )
 
-// TalosStorageSpec prepares nodes for a storage system and says how its data is kept safe while nodes are disturbed.
+// TalosStorageSpec prepares nodes for a storage system and specifies how its data is kept safe while nodes are disrupted.
 // +kubebuilder:validation:XValidation:rule="has(self.clusterName) != has(self.clusterSelector)",message="exactly one of clusterName and clusterSelector must be set"
 type TalosStorageSpec struct {
 	ClusterTargeting `json:",inline"`
@@ -52,26 +52,26 @@ type TalosStorageSpec struct {
 	// +kubebuilder:validation:items:MaxLength=63
 	DiskTags []string `json:"diskTags,omitempty"`
 
-	// storageReserved is the space on the disk that Longhorn leaves free, for example "10Gi". Unset: none.
+	// storageReserved is the space on the disk that Longhorn leaves free, for example "10Gi". Defaults to none.
 	// +optional
 	StorageReserved *resource.Quantity `json:"storageReserved,omitempty"`
 
-	// namespace that the storage system runs in. Unset: longhorn-system.
+	// namespace that the storage system runs in. Defaults to longhorn-system.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Namespace string `json:"namespace,omitempty"`
 
-	// reboot says what must hold before a node is rebooted.
+	// reboot specifies the requirements for rebooting a node.
 	// +optional
 	Reboot StorageRebootPolicy `json:"reboot,omitempty,omitzero"`
 
-	// delete says what must hold before a machine is deleted.
+	// delete specifies the requirements for deleting a machine.
 	// +optional
 	Delete StorageDeletePolicy `json:"delete,omitempty,omitzero"`
 
-	// maxConcurrentDisruptions is how many nodes with this storage may be disturbed at a time. Unset: 1.
+	// maxConcurrentDisruptions is how many nodes with this storage may be disrupted at a time. Defaults to 1.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=100
@@ -107,14 +107,14 @@ type StorageVolume struct {
 	// +kubebuilder:validation:MaxLength=2048
 	DiskSelector string `json:"diskSelector,omitempty"`
 
-	// minSize is the least size of the partition, for example "10GiB".
+	// minSize is the minimum partition size, for example "10GiB".
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$`
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32
 	MinSize string `json:"minSize,omitempty"`
 
-	// maxSize is the greatest size of the partition, for example "500GiB", or a share of the disk, for example "80%". Unset:
+	// maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk, for example "80%". Defaults to
 	// the whole disk.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$`
@@ -122,7 +122,7 @@ type StorageVolume struct {
 	// +kubebuilder:validation:MaxLength=32
 	MaxSize string `json:"maxSize,omitempty"`
 
-	// filesystem of the volume. Unset: xfs. The longhorn-v2 preset has none.
+	// filesystem of the volume. Defaults to xfs. The longhorn-v2 preset has none.
 	// +optional
 	Filesystem StorageFilesystem `json:"filesystem,omitempty"`
 
@@ -145,7 +145,7 @@ const (
 
 // StorageEncryption encrypts a volume with LUKS2, by key sources that put no secret into any object.
 type StorageEncryption struct {
-	// keys that open the volume, by slot. At least one.
+	// keys unlock the volume, one per slot. At least one is required.
 	// +required
 	// +listType=map
 	// +listMapKey=slot
@@ -190,7 +190,7 @@ type StorageEncryptionKey struct {
 	KMSEndpoint string `json:"kmsEndpoint,omitempty"`
 }
 
-// StorageStrategy says how data is kept safe while a node is disturbed.
+// StorageStrategy specifies how data is kept safe while a node is disrupted.
 // +kubebuilder:validation:Enum=WaitHealthy;Evict;None
 type StorageStrategy string
 
@@ -205,7 +205,7 @@ const (
 	StorageStrategyNone StorageStrategy = "None"
 )
 
-// SingleReplicaPolicy says what is done about volumes whose only replica is on the node.
+// SingleReplicaPolicy specifies what is done about volumes whose only replica is on the node.
 // +kubebuilder:validation:Enum=Block;AllowStopped
 type SingleReplicaPolicy string
 
@@ -217,7 +217,8 @@ const (
 	SingleReplicaAllowStopped SingleReplicaPolicy = "AllowStopped"
 )
 
-// StrictLocalPolicy says what is done about volumes with data locality strict-local, whose one replica cannot be anywhere else.
+// StrictLocalPolicy specifies what is done about volumes with data locality strict-local, whose one replica cannot be
+// anywhere else.
 // +kubebuilder:validation:Enum=Block;AllowWithAcknowledgement
 type StrictLocalPolicy string
 
@@ -229,7 +230,7 @@ const (
 	StrictLocalAllowWithAcknowledgement StrictLocalPolicy = "AllowWithAcknowledgement"
 )
 
-// InstanceManagerPodsPolicy says what a drain does about Longhorn's instance managers.
+// InstanceManagerPodsPolicy specifies what a drain does about Longhorn's instance managers.
 // +kubebuilder:validation:Enum=Evict;Skip
 type InstanceManagerPodsPolicy string
 
@@ -241,43 +242,46 @@ const (
 	InstanceManagerPodsSkip InstanceManagerPodsPolicy = "Skip"
 )
 
-// StorageRebootPolicy says what must hold before a node is rebooted.
+// StorageRebootPolicy specifies what must hold before a node is rebooted.
 // +kubebuilder:validation:MinProperties=1
 type StorageRebootPolicy struct {
-	// strategy before a reboot. Unset: WaitHealthy.
+	// strategy before a reboot. Defaults to WaitHealthy.
 	// +optional
 	Strategy StorageStrategy `json:"strategy,omitempty"`
 
-	// minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Unset: Auto, which is
-	// one less than the volume's replica count, but at least one, at most two, and no more than there are other storage nodes.
-	// Replicas that share a node count once. It also applies to delete strategy WaitHealthy, with a minimum of one.
+	// minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Defaults to Auto,
+	// which is one less than the volume's replica count, but at least one, at most two, and no more than there are other
+	// storage nodes. Replicas that share a node count once. It also applies to delete strategy WaitHealthy, with a minimum of
+	// one.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 && self <= 20 : self == 'Auto'",message="minHealthyElsewhere must be Auto or a number from 0 to 20"
 	MinHealthyElsewhere *intstr.IntOrString `json:"minHealthyElsewhere,omitempty"`
 
-	// singleReplica says what to do about volumes with one replica on the node: Block, or AllowStopped (allow when detached). Unset: Block.
+	// singleReplica specifies what to do about volumes with one replica on the node: Block, or AllowStopped (allow when
+	// detached). Defaults to Block.
 	// +optional
 	SingleReplica SingleReplicaPolicy `json:"singleReplica,omitempty"`
 
-	// strictLocal says what to do about volumes with data locality strict-local: Block, or AllowWithAcknowledgement. Unset: Block.
+	// strictLocal specifies what to do about volumes with data locality strict-local: Block, or AllowWithAcknowledgement.
+	// Defaults to Block.
 	// +optional
 	StrictLocal StrictLocalPolicy `json:"strictLocal,omitempty"`
 
-	// instanceManagerPods says whether a drain evicts Longhorn's instance managers: Evict or Skip. Unset: Evict.
+	// instanceManagerPods specifies whether a drain evicts Longhorn's instance managers: Evict or Skip. Defaults to Evict.
 	// +optional
 	InstanceManagerPods InstanceManagerPodsPolicy `json:"instanceManagerPods,omitempty"`
 }
 
-// StorageDeletePolicy says what must hold before a machine is deleted.
+// StorageDeletePolicy specifies what must hold before a machine is deleted.
 // +kubebuilder:validation:MinProperties=1
 type StorageDeletePolicy struct {
-	// strategy before a deletion. Unset: Evict.
+	// strategy before a deletion. Defaults to Evict.
 	// +optional
 	Strategy StorageStrategy `json:"strategy,omitempty"`
 
-	// stallTimeoutSeconds is how long an evacuation may stand still before it is reported as stalled. It never turns into permission.
-	// Unset: 1800.
+	// stallTimeoutSeconds is how long an evacuation may make no progress before it is reported as stalled. Deletion stays
+	// blocked. Defaults to 1800.
 	// +optional
 	// +kubebuilder:validation:Minimum=60
 	// +kubebuilder:validation:Maximum=86400
@@ -352,7 +356,7 @@ type BlockingVolume struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// TalosStorage prepares the nodes that it targets for a storage system, and keeps its data safe while they are disturbed.
+// TalosStorage prepares the nodes that it targets for a storage system, and keeps its data safe while they are disrupted.
 // Where several match a machine, the first by name governs it.
 //
 // +kubebuilder:object:root=true
@@ -371,7 +375,7 @@ type TalosStorage struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what nodes are prepared for.
+	// spec is the desired storage configuration.
 	// +required
 	Spec TalosStorageSpec `json:"spec,omitempty,omitzero"`
 

@@ -6,9 +6,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// ClusterTargeting says which Clusters an object applies to: one by name, or several by label. Only
-// Clusters in the object's own namespace are considered. No owner reference is set on the object, so
-// deleting a Cluster never deletes what a user wrote for it.
+// ClusterTargeting specifies which Clusters an object applies to: one by name, or several by label. Only Clusters in the
+// object's own namespace are considered. No owner reference is set on the object, so deleting a Cluster never deletes what
+// a user wrote for it.
 type ClusterTargeting struct {
 	// clusterName is the name of the one Cluster this applies to.
 	// +optional
@@ -21,7 +21,7 @@ type ClusterTargeting struct {
 	ClusterSelector *metav1.LabelSelector `json:"clusterSelector,omitempty"`
 }
 
-// MachineTargeting says which Machines of the targeted Clusters an object applies to.
+// MachineTargeting specifies which Machines of the targeted Clusters an object applies to.
 type MachineTargeting struct {
 	// machineSelector matches labels of the CAPI Machine (for a MachinePool: of its machine template).
 	// Unset or empty selects every machine of the targeted Clusters.

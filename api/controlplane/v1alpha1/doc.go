@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package v1alpha1 holds the kinds of Ichor's control-plane provider: TalosControlPlane and TalosControlPlaneTemplate.
+// Package v1alpha1 defines the control-plane provider's kinds: TalosControlPlane and TalosControlPlaneTemplate.
 //
-// Everyone may import it; it imports only apimachinery, Cluster API's types and the bootstrap provider's kinds. What one object
-// can decide about itself stands beside its field.
+// It imports only apimachinery, Cluster API types and the bootstrap provider's kinds.
 //
 // +kubebuilder:object:generate=true
 // +groupName=controlplane.ichor.maesh.dev

@@ -6,10 +6,10 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// TalosControlPlaneMachineTemplate says how the machines of a control plane are made.
+// TalosControlPlaneMachineTemplate specifies how the machines of a control plane are created.
 type TalosControlPlaneMachineTemplate struct {
-	// metadata is the labels and annotations of Machines, infrastructure machines and TalosConfigs. A change reaches
-	// existing ones without a rollout.
+	// metadata holds labels and annotations for Machines, infrastructure machines and TalosConfigs. Changes propagate without
+	// a rollout.
 	// +optional
 	ObjectMeta clusterv1.ObjectMeta `json:"metadata,omitempty,omitzero"`
 
@@ -18,14 +18,14 @@ type TalosControlPlaneMachineTemplate struct {
 	Spec TalosControlPlaneMachineTemplateSpec `json:"spec,omitempty,omitzero"`
 }
 
-// TalosControlPlaneMachineTemplateSpec is the part of a Machine's spec that the control plane's owner decides. Everything but
-// infrastructureRef reaches existing Machines without a rollout.
+// TalosControlPlaneMachineTemplateSpec is the user-defined part of a Machine's spec. All fields except infrastructureRef
+// propagate without a rollout.
 type TalosControlPlaneMachineTemplateSpec struct {
-	// infrastructureRef refers to the infrastructure provider's template for the machines. Another one is a rollout.
+	// infrastructureRef references the infrastructure machine template. Changing it triggers a rollout.
 	// +required
 	InfrastructureRef clusterv1.ContractVersionedObjectReference `json:"infrastructureRef,omitempty,omitzero"`
 
-	// readinessGates are conditions of a Machine that must be true for it to be ready, beside those that Ichor sets.
+	// readinessGates are additional conditions that must be true for a Machine to be ready.
 	// +optional
 	// +listType=map
 	// +listMapKey=conditionType
@@ -33,7 +33,7 @@ type TalosControlPlaneMachineTemplateSpec struct {
 	// +kubebuilder:validation:MaxItems=32
 	ReadinessGates []clusterv1.MachineReadinessGate `json:"readinessGates,omitempty"`
 
-	// deletion says how long the steps of a Machine's deletion may take.
+	// deletion specifies how long the steps of a Machine's deletion may take.
 	// +optional
 	Deletion MachineDeletionTimeouts `json:"deletion,omitempty,omitzero"`
 
@@ -47,31 +47,32 @@ type TalosControlPlaneMachineTemplateSpec struct {
 	Taints []clusterv1.MachineTaint `json:"taints,omitempty"`
 }
 
-// MachineDeletionTimeouts says how long the steps of a Machine's deletion may take, as in Cluster API.
+// MachineDeletionTimeouts specifies how long the steps of a Machine's deletion may take, as in Cluster API.
 // +kubebuilder:validation:MinProperties=1
 type MachineDeletionTimeouts struct {
-	// nodeDrainTimeoutSeconds bounds the drain of the Node. Unset or 0: no limit.
+	// nodeDrainTimeoutSeconds bounds the drain of the Node. Unset or 0 means no limit.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	NodeDrainTimeoutSeconds *int32 `json:"nodeDrainTimeoutSeconds,omitempty"`
 
-	// nodeVolumeDetachTimeoutSeconds bounds the wait for volumes to be detached. Unset or 0: no limit.
+	// nodeVolumeDetachTimeoutSeconds bounds the wait for volumes to be detached. Unset or 0 means no limit.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	NodeVolumeDetachTimeoutSeconds *int32 `json:"nodeVolumeDetachTimeoutSeconds,omitempty"`
 
-	// nodeDeletionTimeoutSeconds bounds the attempts to delete the Node. 0: no limit. Unset: Cluster API's default for Machines.
+	// nodeDeletionTimeoutSeconds bounds the attempts to delete the Node. 0: no limit. Defaults to Cluster API's default for
+	// Machines.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	NodeDeletionTimeoutSeconds *int32 `json:"nodeDeletionTimeoutSeconds,omitempty"`
 }
 
-// MachineNamingSpec says how Machines are named. Infrastructure machine and TalosConfig have their Machine's name.
+// MachineNamingSpec specifies how Machines are named. Infrastructure machine and TalosConfig have their Machine's name.
 // +kubebuilder:validation:MinProperties=1
 type MachineNamingSpec struct {
-	// template of the names, in Go's template syntax, with the variables .cluster.name, .talosControlPlane.name and .random,
-	// which must be in it: five random letters and digits. Unset: "{{ .talosControlPlane.name }}-{{ .random }}". A name of more
-	// than 63 characters is cut to 58 and gets five random ones.
+	// template is a Go template with the variables .cluster.name, .talosControlPlane.name and .random (five random characters,
+	// required). Defaults to "{{ .talosControlPlane.name }}-{{ .random }}". Names longer than 63 characters are truncated to
+	// 58 and get five random characters.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256

@@ -11,23 +11,24 @@ import (
 // LockLabel on a Machine keeps node operations off it, whatever its value.
 const LockLabel = "ichor.maesh.dev/lock"
 
-// NodeOperationsSpec says how the nodes of a Cluster may be disturbed: upgrades, config changes and reboots.
+// NodeOperationsSpec specifies how the nodes of a Cluster may be disrupted: upgrades, config changes and reboots.
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="!has(self.order) || !has(self.order.pools) || self.order.pools.all(name, has(self.pools) && self.pools.exists(pool, pool.name == name))",fieldPath=".order.pools",message="order.pools names a pool that is not in pools: add it there, or take it out of order.pools"
 type NodeOperationsSpec struct {
-	// mode Automatic, the default, does what is due. PlanOnly says what it would do.
+	// mode is Automatic (default), which runs pending operations, or PlanOnly, which only reports them.
 	// +optional
 	Mode NodeOperationsMode `json:"mode,omitempty"`
 
-	// maxUnavailableWorkers is how many workers may be unavailable at a time, for whatever reason: a number, or a percentage of all
-	// workers, rounded down and at least 1. Unset: 1. Control-plane nodes go one at a time always.
+	// maxUnavailableWorkers limits how many workers may be unavailable at once, for any reason: a number, or a percentage of
+	// all workers (rounded down, at least 1). Defaults to 1. Control-plane nodes are always handled one at a time.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=4
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 1 : self.matches('^([1-9]|[1-9][0-9]|100)%$')",message="maxUnavailableWorkers must be at least 1, or a percentage from 1% to 100%"
 	MaxUnavailableWorkers *intstr.IntOrString `json:"maxUnavailableWorkers,omitempty"`
 
-	// windows are the times at which an operation may begin; one that has begun is never interrupted. Unset: always.
+	// windows restrict when an operation may start. Running operations are never interrupted. By default there is no
+	// restriction.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -35,7 +36,7 @@ type NodeOperationsSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Windows []MaintenanceWindow `json:"windows,omitempty"`
 
-	// order says which nodes come first.
+	// order specifies which nodes come first.
 	// +optional
 	Order NodeOrder `json:"order,omitempty,omitzero"`
 
@@ -47,34 +48,35 @@ type NodeOperationsSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Gates []Gate `json:"gates,omitempty"`
 
-	// drain says how a node is emptied before it is rebooted.
+	// drain configures the drain before a reboot.
 	// +optional
 	Drain DrainSpec `json:"drain,omitempty,omitzero"`
 
 	// readyTimeoutSeconds is how long a node may take to become ready after a reboot before the operation counts as failed.
-	// Unset: 1200.
+	// Defaults to 1200.
 	// +optional
 	// +kubebuilder:validation:Minimum=60
 	ReadyTimeoutSeconds int32 `json:"readyTimeoutSeconds,omitempty"`
 
-	// rebootMode is Default, which uses kexec where possible, or PowerCycle, which boots through the firmware. Unset: Default.
+	// rebootMode is Default, which uses kexec where possible, or PowerCycle, which boots through the firmware. Defaults to Default.
 	// +optional
 	RebootMode RebootMode `json:"rebootMode,omitempty"`
 
 	// allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
-	// with its sole replicas. It never covers two-member etcd or a deletion. Unset: false.
+	// with its sole replicas. It never covers two-member etcd or a deletion. Defaults to false.
 	// +optional
 	AllowDowntime *bool `json:"allowDowntime,omitempty"`
 
-	// configChanges Apply, the default, brings a node's config to what is rendered for it. Report says what differs.
+	// configChanges is Apply (default), which applies config changes to running nodes, or Report, which only reports them.
 	// +optional
 	ConfigChanges ConfigChanges `json:"configChanges,omitempty"`
 
-	// storageSafety Auto, the default, disturbs no node whose volumes that would endanger. Off asks no storage system.
+	// storageSafety is Auto (default), which blocks disruptions that would endanger a volume, or Off, which skips storage
+	// checks.
 	// +optional
 	StorageSafety StorageSafety `json:"storageSafety,omitempty"`
 
-	// pools have other settings for the machines that they select; the first that matches wins. What a pool does not say is as above.
+	// pools override these settings for selected machines. The first match wins, and unset fields are inherited.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -82,20 +84,20 @@ type NodeOperationsSpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	Pools []NodeOperationsPool `json:"pools,omitempty"`
 
-	// etcdSnapshot says whether a snapshot of etcd is taken before control-plane nodes are upgraded. Unset: it is not.
+	// etcdSnapshot configures an etcd snapshot before control-plane upgrades. Disabled by default.
 	// +optional
 	EtcdSnapshot EtcdSnapshotSpec `json:"etcdSnapshot,omitempty,omitzero"`
 }
 
-// NodeOperationsMode says whether node operations are carried out.
+// NodeOperationsMode specifies whether node operations are carried out.
 // +kubebuilder:validation:Enum=Automatic;PlanOnly
 type NodeOperationsMode string
 
 const (
-	// AutomaticMode does what is due.
+	// AutomaticMode runs pending operations.
 	AutomaticMode NodeOperationsMode = "Automatic"
 
-	// PlanOnlyMode says what it would do.
+	// PlanOnlyMode only reports pending operations.
 	PlanOnlyMode NodeOperationsMode = "PlanOnly"
 )
 
@@ -111,7 +113,7 @@ const (
 	PowerCycleReboot RebootMode = "PowerCycle"
 )
 
-// ConfigChanges says what happens when a node's config differs from what is rendered for it.
+// ConfigChanges specifies what happens when a node's config differs from what is rendered for it.
 // +kubebuilder:validation:Enum=Apply;Report
 type ConfigChanges string
 
@@ -119,11 +121,11 @@ const (
 	// ApplyConfigChanges applies the rendered config.
 	ApplyConfigChanges ConfigChanges = "Apply"
 
-	// ReportConfigChanges says what differs.
+	// ReportConfigChanges only reports differences.
 	ReportConfigChanges ConfigChanges = "Report"
 )
 
-// StorageSafety says whether volumes are protected while nodes are disturbed.
+// StorageSafety specifies whether volumes are protected while nodes are disrupted.
 // +kubebuilder:validation:Enum=Auto;Off
 type StorageSafety string
 
@@ -156,17 +158,17 @@ type MaintenanceWindow struct {
 	// +kubebuilder:validation:Maximum=10080
 	DurationMinutes int32 `json:"durationMinutes,omitempty"`
 
-	// timeZone of cron, for example "Europe/Berlin". Unset: UTC.
+	// timeZone of cron, for example "Europe/Berlin". Defaults to UTC.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=64
 	TimeZone string `json:"timeZone,omitempty"`
 }
 
-// NodeOrder says which nodes come first. Control-plane nodes come before workers always.
+// NodeOrder specifies which nodes come first. Control-plane nodes come before workers always.
 // +kubebuilder:validation:MinProperties=1
 type NodeOrder struct {
-	// pools are names of nodeOperations.pools, in the order in which they are done; the others come after them.
+	// pools lists names from nodeOperations.pools in processing order. Unlisted pools come last.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MinItems=1
@@ -175,12 +177,12 @@ type NodeOrder struct {
 	// +kubebuilder:validation:items:MaxLength=63
 	Pools []string `json:"pools,omitempty"`
 
-	// canary OnePerPool does one node of each pool before the others. Unset: None.
+	// canary set to OnePerPool updates one node of each pool before the rest. Defaults to None.
 	// +optional
 	Canary Canary `json:"canary,omitempty"`
 }
 
-// Canary says which nodes are tried first.
+// Canary specifies which nodes are tried first.
 // +kubebuilder:validation:Enum=None;OnePerPool
 type Canary string
 
@@ -200,7 +202,7 @@ type Gate struct {
 	// +kubebuilder:validation:MaxLength=63
 	Name string `json:"name,omitempty"`
 
-	// object of the workload cluster. One that is missing or cannot be read keeps the gate shut.
+	// object in the workload cluster. The gate stays closed if it is missing or unreadable.
 	// +required
 	Object GateObject `json:"object,omitempty,omitzero"`
 
@@ -210,13 +212,13 @@ type Gate struct {
 	// +kubebuilder:validation:MaxLength=2048
 	Expression string `json:"expression,omitempty"`
 
-	// message says what is wrong when the expression is not true.
+	// message is reported when the expression is not true.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
 	Message string `json:"message,omitempty"`
 
-	// deletions set to Hold also holds the drain of deleted Machines while the gate is closed. Unset: Ignore.
+	// deletions set to Hold also holds the drain of deleted Machines while the gate is closed. Defaults to Ignore.
 	// +optional
 	Deletions GateDeletions `json:"deletions,omitempty"`
 }
@@ -265,11 +267,11 @@ type GateObject struct {
 	Selector *metav1.LabelSelector `json:"selector,omitempty"`
 }
 
-// DrainSpec says how a node is emptied before it is rebooted.
+// DrainSpec specifies how a node is emptied before it is rebooted.
 // +kubebuilder:validation:MinProperties=1
 type DrainSpec struct {
-	// timeoutSeconds is how long a drain may take before it is given up: the node is then put back into service, and the message
-	// says what could not be moved. Nothing is ever forced. Unset: 1800.
+	// timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported. Eviction is
+	// never forced. Defaults to 1800.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	TimeoutSeconds int32 `json:"timeoutSeconds,omitempty"`
@@ -282,8 +284,8 @@ type DrainSpec struct {
 	SkipSelectors []metav1.LabelSelector `json:"skipSelectors,omitempty"`
 }
 
-// NodeOperationsPool has other settings for the machines that it selects. Order, gates, storage safety and snapshots of etcd are matters of
-// the whole Cluster.
+// NodeOperationsPool overrides settings for selected machines. Order, gates, storage safety and etcd snapshots are
+// cluster-wide.
 type NodeOperationsPool struct {
 	// name of the pool.
 	// +required
@@ -295,8 +297,8 @@ type NodeOperationsPool struct {
 	// +required
 	MachineSelector *metav1.LabelSelector `json:"machineSelector,omitempty"`
 
-	// strategy InPlace, the default, changes the nodes that exist. Replace leaves them alone until the user rolls their
-	// MachineDeployment.
+	// strategy is InPlace (default), which updates existing nodes, or Replace, which leaves them unchanged until you roll
+	// their MachineDeployment.
 	// +optional
 	Strategy PoolStrategy `json:"strategy,omitempty"`
 
@@ -304,15 +306,15 @@ type NodeOperationsPool struct {
 	// +optional
 	Mode NodeOperationsMode `json:"mode,omitempty"`
 
-	// maxUnavailableWorkers is how many workers of the pool may be unavailable at a time: a number, or a percentage of the pool's
-	// workers, rounded down and at least 1. The limit for all workers holds as well. Unset: only that.
+	// maxUnavailableWorkers limits how many of the pool's workers may be unavailable at once: a number, or a percentage of the
+	// pool (rounded down, at least 1). The cluster-wide limit always applies too.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=4
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 1 : self.matches('^([1-9]|[1-9][0-9]|100)%$')",message="maxUnavailableWorkers must be at least 1, or a percentage from 1% to 100%"
 	MaxUnavailableWorkers *intstr.IntOrString `json:"maxUnavailableWorkers,omitempty"`
 
-	// windows of the pool, in place of nodeOperations.windows.
+	// windows overrides nodeOperations.windows.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -320,11 +322,11 @@ type NodeOperationsPool struct {
 	// +kubebuilder:validation:MaxItems=16
 	Windows []MaintenanceWindow `json:"windows,omitempty"`
 
-	// drain of the pool's nodes, in place of nodeOperations.drain.
+	// drain overrides nodeOperations.drain.
 	// +optional
 	Drain DrainSpec `json:"drain,omitempty,omitzero"`
 
-	// readyTimeoutSeconds of the pool's nodes, in place of nodeOperations.readyTimeoutSeconds.
+	// readyTimeoutSeconds overrides nodeOperations.readyTimeoutSeconds.
 	// +optional
 	// +kubebuilder:validation:Minimum=60
 	ReadyTimeoutSeconds int32 `json:"readyTimeoutSeconds,omitempty"`
@@ -333,12 +335,12 @@ type NodeOperationsPool struct {
 	// +optional
 	RebootMode RebootMode `json:"rebootMode,omitempty"`
 
-	// configChanges of the pool, in place of nodeOperations.configChanges.
+	// configChanges overrides nodeOperations.configChanges.
 	// +optional
 	ConfigChanges ConfigChanges `json:"configChanges,omitempty"`
 }
 
-// PoolStrategy says how the nodes of a pool are brought up to date.
+// PoolStrategy specifies how the nodes of a pool are brought up to date.
 // +kubebuilder:validation:Enum=InPlace;Replace
 type PoolStrategy string
 
@@ -350,7 +352,7 @@ const (
 	ReplacePool PoolStrategy = "Replace"
 )
 
-// EtcdSnapshotSpec says whether, and to where, a snapshot of etcd is taken.
+// EtcdSnapshotSpec specifies whether, and to where, a snapshot of etcd is taken.
 // +kubebuilder:validation:XValidation:rule="self.mode != 'BeforeUpgrade' || has(self.directory) != has(self.s3)",message="mode BeforeUpgrade needs exactly one of directory and s3"
 // +kubebuilder:validation:XValidation:rule="self.mode != 'Scheduled' || has(self.schedule) && has(self.directory) != has(self.s3)",message="mode Scheduled needs schedule and exactly one of directory and s3"
 // +kubebuilder:validation:XValidation:rule="self.mode != 'Off' || !has(self.schedule)",message="schedule needs mode Scheduled or BeforeUpgrade"
@@ -360,13 +362,13 @@ type EtcdSnapshotSpec struct {
 	// +required
 	Mode EtcdSnapshotMode `json:"mode,omitempty"`
 
-	// schedule is a five-field cron expression in UTC for regular snapshots, for example "0 */6 * * *". Unset: none.
+	// schedule is a five-field cron expression in UTC for regular snapshots, for example "0 */6 * * *". Defaults to none.
 	// +optional
 	// +kubebuilder:validation:MinLength=9
 	// +kubebuilder:validation:MaxLength=128
 	Schedule string `json:"schedule,omitempty"`
 
-	// retention is how many snapshots are kept. Older ones are deleted after a new one is stored. Unset: 10.
+	// retention is how many snapshots are kept. Older ones are deleted after a new one is stored. Defaults to 10.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	Retention int32 `json:"retention,omitempty"`
@@ -378,12 +380,12 @@ type EtcdSnapshotSpec struct {
 	// +kubebuilder:validation:MaxLength=512
 	Directory string `json:"directory,omitempty"`
 
-	// s3 is a bucket of a service that speaks S3.
+	// s3 is an S3-compatible bucket.
 	// +optional
 	S3 S3Target `json:"s3,omitempty,omitzero"`
 }
 
-// EtcdSnapshotMode says when a snapshot of etcd is taken.
+// EtcdSnapshotMode specifies when a snapshot of etcd is taken.
 // +kubebuilder:validation:Enum=BeforeUpgrade;Scheduled;Off
 type EtcdSnapshotMode string
 
@@ -398,7 +400,7 @@ const (
 	SnapshotOff EtcdSnapshotMode = "Off"
 )
 
-// S3Target is a bucket of a service that speaks S3.
+// S3Target is an S3-compatible bucket.
 type S3Target struct {
 	// endpoint is the URL of the service, for example "https://s3.eu-central-1.amazonaws.com".
 	// +required
@@ -413,7 +415,7 @@ type S3Target struct {
 	// +kubebuilder:validation:MaxLength=63
 	Bucket string `json:"bucket,omitempty"`
 
-	// region of the bucket. Unset: us-east-1.
+	// region of the bucket. Defaults to us-east-1.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
@@ -425,7 +427,7 @@ type S3Target struct {
 	// +kubebuilder:validation:MaxLength=512
 	Prefix string `json:"prefix,omitempty"`
 
-	// credentialsSecretRef names a Secret of this namespace with the keys "accessKeyID" and "secretAccessKey".
+	// credentialsSecretRef names a Secret in this namespace with the keys "accessKeyID" and "secretAccessKey".
 	// +required
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	CredentialsSecretRef *corev1.LocalObjectReference `json:"credentialsSecretRef,omitempty"`

@@ -10,10 +10,10 @@ import (
 )
 
 // TalosControlPlaneSpec is the desired control plane of a Cluster.
-// +kubebuilder:validation:XValidation:rule="!has(self.rollout) || !has(self.rollout.strategy) || !has(self.rollout.strategy.rollingUpdate) || !has(self.rollout.strategy.rollingUpdate.maxSurge) || self.rollout.strategy.rollingUpdate.maxSurge != 0 || (has(self.replicas) && self.replicas >= 3)",message="rollout.strategy.rollingUpdate.maxSurge 0 removes a machine before its replacement is there and needs at least 3 replicas"
+// +kubebuilder:validation:XValidation:rule="!has(self.rollout) || !has(self.rollout.strategy) || !has(self.rollout.strategy.rollingUpdate) || !has(self.rollout.strategy.rollingUpdate.maxSurge) || self.rollout.strategy.rollingUpdate.maxSurge != 0 || (has(self.replicas) && self.replicas >= 3)",message="rollout.strategy.rollingUpdate.maxSurge 0 removes a machine before its replacement exists and needs at least 3 replicas"
 type TalosControlPlaneSpec struct {
-	// replicas is how many control-plane machines there should be: an odd number, since etcd gains nothing from an even one.
-	// Unset: 1.
+	// replicas is the desired number of control-plane machines. It must be odd, because an even number adds no etcd fault
+	// tolerance. Defaults to 1.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="self >= 1",message="a control plane has at least 1 replica; delete the Cluster to remove it"
 	// +kubebuilder:validation:XValidation:rule="self < 1 || self % 2 == 1",message="replicas must be odd: etcd survives no more failures with an even number of members"
@@ -26,7 +26,7 @@ type TalosControlPlaneSpec struct {
 	// +kubebuilder:validation:MaxLength=64
 	Version string `json:"version,omitempty"`
 
-	// machineTemplate says how Machines are made.
+	// machineTemplate specifies how Machines are created.
 	// +required
 	MachineTemplate TalosControlPlaneMachineTemplate `json:"machineTemplate,omitempty,omitzero"`
 
@@ -34,7 +34,7 @@ type TalosControlPlaneSpec struct {
 	// +optional
 	TalosConfigSpec bootstrapv1.TalosConfigSpec `json:"talosConfigSpec,omitempty,omitzero"`
 
-	// rollout says when and how machines are brought up to date.
+	// rollout specifies when and how machines are brought up to date.
 	// +optional
 	Rollout RolloutSpec `json:"rollout,omitempty,omitzero"`
 
@@ -42,11 +42,11 @@ type TalosControlPlaneSpec struct {
 	// +optional
 	Remediation RemediationSpec `json:"remediation,omitempty,omitzero"`
 
-	// machineNaming says how Machines are named.
+	// machineNaming specifies how Machines are named.
 	// +optional
 	MachineNaming MachineNamingSpec `json:"machineNaming,omitempty,omitzero"`
 
-	// nodeOperations says how the nodes of the Cluster, workers included, may be disturbed.
+	// nodeOperations controls upgrades, config changes and reboots of all the Cluster's nodes, including workers.
 	// +optional
 	NodeOperations NodeOperationsSpec `json:"nodeOperations,omitempty,omitzero"`
 }
@@ -63,11 +63,11 @@ type TalosControlPlaneStatus struct {
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// initialization provides observations of the control plane's initialization, as the Cluster API contract wants them.
+	// initialization reports whether the control plane is initialized, as the Cluster API contract requires.
 	// +optional
 	Initialization TalosControlPlaneInitializationStatus `json:"initialization,omitempty,omitzero"`
 
-	// selector of the control plane's Machines, as the scale subresource wants it.
+	// selector matches the control plane's Machines, for the scale subresource.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=4096
@@ -77,19 +77,19 @@ type TalosControlPlaneStatus struct {
 	// +optional
 	Replicas *int32 `json:"replicas,omitempty"`
 
-	// readyReplicas is the number of those whose Ready condition is true.
+	// readyReplicas is the number of Machines whose Ready condition is true.
 	// +optional
 	ReadyReplicas *int32 `json:"readyReplicas,omitempty"`
 
-	// availableReplicas is the number of those whose Available condition is true.
+	// availableReplicas is the number of Machines whose Available condition is true.
 	// +optional
 	AvailableReplicas *int32 `json:"availableReplicas,omitempty"`
 
-	// upToDateReplicas is the number of those whose UpToDate condition is true.
+	// upToDateReplicas is the number of Machines whose UpToDate condition is true.
 	// +optional
 	UpToDateReplicas *int32 `json:"upToDateReplicas,omitempty"`
 
-	// versions are the Kubernetes versions of the machines, oldest first: what the kubelet reports, else what the Machine asks for.
+	// versions are the machines' Kubernetes versions, oldest first, from the kubelet or else from the Machine's spec.
 	// +optional
 	// +listType=map
 	// +listMapKey=version
@@ -97,7 +97,7 @@ type TalosControlPlaneStatus struct {
 	// +kubebuilder:validation:MaxItems=100
 	Versions []clusterv1.StatusVersion `json:"versions,omitempty"`
 
-	// version is the oldest of versions, for tools that know no other field.
+	// version is the oldest entry in versions.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
@@ -128,7 +128,7 @@ type TalosControlPlaneStatus struct {
 // TalosControlPlaneInitializationStatus provides observations of the initialization of a TalosControlPlane.
 // +kubebuilder:validation:MinProperties=1
 type TalosControlPlaneInitializationStatus struct {
-	// controlPlaneInitialized is true from the time on that the Kubernetes API server has answered.
+	// controlPlaneInitialized is true once the Kubernetes API server has responded.
 	// +optional
 	ControlPlaneInitialized *bool `json:"controlPlaneInitialized,omitempty"`
 }
@@ -160,13 +160,13 @@ type PlanStatus struct {
 	// +kubebuilder:validation:MaxLength=64
 	Action string `json:"action,omitempty"`
 
-	// reason is one word for programs.
+	// reason is a machine-readable identifier in CamelCase.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=64
 	Reason string `json:"reason,omitempty"`
 
-	// message is a sentence for people: what happens and why, or what blocks it. Of several things it names the first five.
+	// message explains the action or what blocks it. Lists are limited to five items.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=8192

@@ -9,29 +9,28 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// TalosControlPlaneTemplateSpec is what the TalosControlPlanes of a cluster class are made from. It cannot be changed; make a new
-// template and refer to that.
+// TalosControlPlaneTemplateSpec is immutable. To change it, create a new template and reference that.
 type TalosControlPlaneTemplateSpec struct {
 	// template of the TalosControlPlane.
 	// +required
 	Template TalosControlPlaneTemplateResource `json:"template,omitempty,omitzero"`
 }
 
-// TalosControlPlaneTemplateResource is the metadata and spec of a TalosControlPlane made from a template.
+// TalosControlPlaneTemplateResource is the metadata and spec of a TalosControlPlane created from a template.
 // +kubebuilder:validation:MinProperties=1
 type TalosControlPlaneTemplateResource struct {
 	// metadata is the labels and annotations of the TalosControlPlane.
 	// +optional
 	ObjectMeta clusterv1.ObjectMeta `json:"metadata,omitempty,omitzero"`
 
-	// spec of the TalosControlPlane, without what the Cluster's topology says: replicas, version, infrastructureRef.
+	// spec of the TalosControlPlane, without the fields that the topology sets: replicas, version and infrastructureRef.
 	// +optional
 	Spec TalosControlPlaneTemplateResourceSpec `json:"spec,omitempty,omitzero"`
 }
 
-// TalosControlPlaneTemplateResourceSpec is a TalosControlPlaneSpec without what the Cluster's topology says.
+// TalosControlPlaneTemplateResourceSpec is a TalosControlPlaneSpec without the fields that the topology sets.
 type TalosControlPlaneTemplateResourceSpec struct {
-	// machineTemplate says how Machines are made.
+	// machineTemplate specifies how Machines are created.
 	// +optional
 	MachineTemplate TalosControlPlaneTemplateMachineTemplate `json:"machineTemplate,omitempty,omitzero"`
 
@@ -39,7 +38,7 @@ type TalosControlPlaneTemplateResourceSpec struct {
 	// +optional
 	TalosConfigSpec bootstrapv1.TalosConfigSpec `json:"talosConfigSpec,omitempty,omitzero"`
 
-	// rollout says when and how machines are brought up to date.
+	// rollout specifies when and how machines are brought up to date.
 	// +optional
 	Rollout RolloutSpec `json:"rollout,omitempty,omitzero"`
 
@@ -47,16 +46,17 @@ type TalosControlPlaneTemplateResourceSpec struct {
 	// +optional
 	Remediation RemediationSpec `json:"remediation,omitempty,omitzero"`
 
-	// machineNaming says how Machines are named.
+	// machineNaming specifies how Machines are named.
 	// +optional
 	MachineNaming MachineNamingSpec `json:"machineNaming,omitempty,omitzero"`
 
-	// nodeOperations says how the nodes of the Cluster, workers included, may be disturbed.
+	// nodeOperations controls upgrades, config changes and reboots of all the Cluster's nodes, including workers.
 	// +optional
 	NodeOperations NodeOperationsSpec `json:"nodeOperations,omitempty,omitzero"`
 }
 
-// TalosControlPlaneTemplateMachineTemplate says how the machines of a control plane are made, but for the infrastructure.
+// TalosControlPlaneTemplateMachineTemplate specifies how the machines of a control plane are created, but for the
+// infrastructure.
 // +kubebuilder:validation:MinProperties=1
 type TalosControlPlaneTemplateMachineTemplate struct {
 	// metadata is the labels and annotations of Machines, infrastructure machines and TalosConfigs.
@@ -68,10 +68,11 @@ type TalosControlPlaneTemplateMachineTemplate struct {
 	Spec TalosControlPlaneTemplateMachineTemplateSpec `json:"spec,omitempty,omitzero"`
 }
 
-// TalosControlPlaneTemplateMachineTemplateSpec is the part of a Machine's spec that neither the cluster class nor the topology says.
+// TalosControlPlaneTemplateMachineTemplateSpec is the part of a Machine's spec that neither the cluster class nor the
+// topology specifies.
 // +kubebuilder:validation:MinProperties=1
 type TalosControlPlaneTemplateMachineTemplateSpec struct {
-	// deletion says how long the steps of a Machine's deletion may take.
+	// deletion specifies how long the steps of a Machine's deletion may take.
 	// +optional
 	Deletion MachineDeletionTimeouts `json:"deletion,omitempty,omitzero"`
 
@@ -85,7 +86,7 @@ type TalosControlPlaneTemplateMachineTemplateSpec struct {
 	Taints []clusterv1.MachineTaint `json:"taints,omitempty"`
 }
 
-// TalosControlPlaneTemplate is the template that cluster classes make TalosControlPlanes from.
+// TalosControlPlaneTemplate is the template from which ClusterClasses create TalosControlPlanes.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=taloscontrolplanetemplates,scope=Namespaced,categories=cluster-api
@@ -99,7 +100,7 @@ type TalosControlPlaneTemplate struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what TalosControlPlanes are made from.
+	// spec is the immutable template.
 	// +required
 	Spec TalosControlPlaneTemplateSpec `json:"spec,omitempty,omitzero"`
 }

@@ -32,7 +32,7 @@ func checkChoice(owner reflect.Value, field reflect.StructField, content reflect
 
 	fields, ok := choices[chosen]
 	if !ok {
-		return fmt.Errorf("%s: has a type for %s %s only, and %s is %q", at, by, strings.Join(known, ", "), by, chosen)
+		return fmt.Errorf("%s: is only supported for %s %s, but %s is %q", at, by, strings.Join(known, ", "), by, chosen)
 	}
 
 	for content.Kind() == reflect.Pointer {

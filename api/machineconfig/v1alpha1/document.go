@@ -86,7 +86,7 @@ func (d *Document) unionError() error {
 			fields = append(fields, memberJSON(kind))
 		}
 
-		return fmt.Errorf("%s: sets %s; want %s alone", d.Kind, strings.Join(fields, " and "), memberJSON(d.Kind))
+		return fmt.Errorf("%s: sets %s; only %s may be set", d.Kind, strings.Join(fields, " and "), memberJSON(d.Kind))
 	}
 }
 

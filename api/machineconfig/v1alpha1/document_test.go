@@ -112,10 +112,10 @@ func TestTalosJSONErrors(t *testing.T) {
 		"no kind":       {`{"hostnameConfig":{}}`, "kind is not set"},
 		"unknown kind":  {`{"kind":"Hostname","hostnameConfig":{}}`, `kind "Hostname" is not known`},
 		"no content":    {`{"kind":"HostnameConfig"}`, "HostnameConfig: the field hostnameConfig is not set"},
-		"other content": {`{"kind":"HostnameConfig","oomConfig":{}}`, "HostnameConfig: sets oomConfig; want hostnameConfig alone"},
+		"other content": {`{"kind":"HostnameConfig","oomConfig":{}}`, "HostnameConfig: sets oomConfig; only hostnameConfig may be set"},
 		"two contents": {
 			`{"kind":"HostnameConfig","hostnameConfig":{},"oomConfig":{}}`,
-			"HostnameConfig: sets hostnameConfig and oomConfig; want hostnameConfig alone",
+			"HostnameConfig: sets hostnameConfig and oomConfig; only hostnameConfig may be set",
 		},
 		"a refused value": {
 			`{"kind":"Config","config":{"machine":{"token":"hunter2"}}}`,

@@ -19,7 +19,7 @@ func unmarshalNumber(data []byte, out *intstr.IntOrString) error {
 		var text string
 
 		if err := json.Unmarshal(data, &text); err != nil {
-			return errors.New("want a number, or a number as a string")
+			return errors.New("must be a number or a numeric string")
 		}
 
 		*out = intstr.FromString(text)
@@ -30,7 +30,7 @@ func unmarshalNumber(data []byte, out *intstr.IntOrString) error {
 	var number json.Number
 
 	if err := json.Unmarshal(data, &number); err != nil || number == "" {
-		return errors.New("want a number, or a number as a string")
+		return errors.New("must be a number or a numeric string")
 	}
 
 	if i, err := strconv.ParseInt(number.String(), 10, 32); err == nil && number.String() == strconv.FormatInt(i, 10) {

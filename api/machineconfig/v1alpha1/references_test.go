@@ -71,7 +71,7 @@ func TestReferenceErrors(t *testing.T) {
 		},
 		"a credential that is no text": {
 			document: wireguard, data: map[string]string{"private": "hunter2\xff", "psk": "hunter2"},
-			want: `WireguardConfig: privateKeySecretRef: key "private" of Secret "wg" is not text in UTF-8, and Talos takes nothing else here`,
+			want: `WireguardConfig: privateKeySecretRef: key "private" of Secret "wg" is not valid UTF-8, which Talos requires here`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -216,7 +216,7 @@ func TestContentErrors(t *testing.T) {
 		},
 		"a variable of a list with another in it": {
 			document: `{"kind":"ContainerConfig","containerConfig":{"name":"a","environmentFrom":{"A=b":{"secretKeyRef":{"name":"s","key":"a"}}}}}`,
-			want:     "ContainerConfig: environmentFrom[A=b]: a variable's name is not empty and has no =",
+			want:     "ContainerConfig: environmentFrom[A=b]: a variable name must not be empty or contain =",
 		},
 		"no source": {
 			document: `{"kind":"Config","config":{"machine":{"files":[{"contentFrom":{}}]}}}`,
@@ -233,7 +233,7 @@ func TestContentErrors(t *testing.T) {
 		"no text": {
 			document: `{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"secretKeyRef":{"name":"s","key":"a"}}}}`,
 			value:    "hunter2\xff",
-			want:     `EtcFileConfig: contentsFrom: key "a" of Secret "s" is not text in UTF-8, and Talos takes nothing else here`,
+			want:     `EtcFileConfig: contentsFrom: key "a" of Secret "s" is not valid UTF-8, which Talos requires here`,
 		},
 		"no pod":         {static, "hunter2", `KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: want apiVersion v1 and kind Pod`},
 		"another object": {static, "{apiVersion: v1, kind: hunter2}", `KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: want apiVersion v1 and kind Pod`},

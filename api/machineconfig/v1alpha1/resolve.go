@@ -148,7 +148,7 @@ func (e *talosEncoder) entries(to target, from map[string]ValueSource, at place)
 
 			continue
 		case to.list && (name == "" || strings.Contains(name, "=")):
-			e.fault(ref, "a variable's name is not empty and has no =")
+			e.fault(ref, "a variable name must not be empty or contain =")
 
 			continue
 		}

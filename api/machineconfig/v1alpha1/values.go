@@ -20,11 +20,11 @@ const MaxCredential = 64 << 10
 func CheckValue(value string, most int) error {
 	switch {
 	case most != 0 && len(value) > most:
-		return fmt.Errorf("has %d bytes, and at most %d are taken here", len(value), most)
+		return fmt.Errorf("has %d bytes, but at most %d are allowed", len(value), most)
 	case !utf8.ValidString(value):
-		return errors.New("is not text in UTF-8, and Talos takes nothing else here")
+		return errors.New("is not valid UTF-8, which Talos requires here")
 	case strings.Contains(value, "\x00"):
-		return errors.New("has a NUL, which no text has")
+		return errors.New("must not contain a NUL character")
 	default:
 		return nil
 	}
@@ -36,7 +36,7 @@ func unmarshalArguments(data []byte, out *[]string) error {
 		var list []string
 
 		if err := json.Unmarshal(data, &list); err != nil {
-			return errors.New("want a string or a list of strings")
+			return errors.New("must be a string or a list of strings")
 		}
 
 		*out = list
@@ -47,7 +47,7 @@ func unmarshalArguments(data []byte, out *[]string) error {
 	var one string
 
 	if err := json.Unmarshal(data, &one); err != nil {
-		return errors.New("want a string or a list of strings")
+		return errors.New("must be a string or a list of strings")
 	}
 
 	*out = []string{one}

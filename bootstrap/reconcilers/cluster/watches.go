@@ -100,7 +100,7 @@ func forUnlabelled(ctx context.Context, object client.Object) []reconcile.Reques
 func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	config, ok := object.(*bootstrapv1.TalosClusterConfig)
 	if !ok {
-		return nil, fmt.Errorf("%T is no TalosClusterConfig", object)
+		return nil, fmt.Errorf("%T is not a TalosClusterConfig", object)
 	}
 
 	clusters := &clusterv1.ClusterList{}

@@ -118,7 +118,7 @@ func TestUnansweredReads(t *testing.T) {
 
 	for range 10 {
 		now, err := d.reconcile()
-		d.Expect(err).To(MatchError(d.fault), "it is tried again")
+		d.Expect(err).To(MatchError(d.fault), "retrying")
 		d.Expect(now.Status.Conditions).To(BeEmpty(), "a moment is not told")
 	}
 

@@ -150,7 +150,7 @@ func (r *Reconciler) judgeCluster(ctx context.Context, config *bootstrapv1.Talos
 	if !made && len(faults) == 0 {
 		found = append(found, bundleFinding{
 			bootstrapv1.SecretsBundleNotCreatedReason, cluster.Name,
-			fmt.Sprintf("secret %s is made with the cluster's first machine", secrets.BundleName(cluster.Name)),
+			fmt.Sprintf("secret %s will be created with the cluster's first machine", secrets.BundleName(cluster.Name)),
 			config.Spec.SecretsRef != nil,
 		})
 	}

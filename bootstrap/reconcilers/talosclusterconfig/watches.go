@@ -93,7 +93,7 @@ func (r *Reconciler) forConfig(ctx context.Context, object client.Object) ([]cli
 func (r *Reconciler) forCluster(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster, ok := object.(*clusterv1.Cluster)
 	if !ok {
-		return nil, fmt.Errorf("%T is no Cluster", object)
+		return nil, fmt.Errorf("%T is not a Cluster", object)
 	}
 
 	return r.matching(ctx, cluster.Namespace, func(config *bootstrapv1.TalosClusterConfig) bool {

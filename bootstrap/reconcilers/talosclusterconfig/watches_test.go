@@ -30,7 +30,7 @@ func TestOwnReport(t *testing.T) {
 		before, now *bootstrapv1.TalosClusterConfig
 		want        bool
 	}{
-		"the first report":                    {with("1"), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "nor any other")), true},
+		"the first report":                    {with("1"), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "which has no Clusters")), true},
 		"its Cluster is gone":                 {with("1", of("Another", "")), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), true},
 		"there is another one":                {with("1", of(bootstrapv1.SecretsBundleNoClusterReason, "")), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), false},
 		"its Cluster has come":                {with("1", of(bootstrapv1.SecretsBundleNoClusterReason, "")), with("2", of("Another", "")), false},

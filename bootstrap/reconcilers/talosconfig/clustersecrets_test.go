@@ -216,7 +216,7 @@ func TestTalosconfigIsRenewedAtHalfLife(t *testing.T) {
 	w.Eventually(func() string { return parsed(w).Contexts["c"].Crt }).ShouldNot(Equal(old.Contexts["c"].Crt))
 	// The times of a certificate are cut to seconds.
 	w.Expect(time.Now()).To(BeTemporally(">", half.Add(-time.Second)), "not before half of its life is over")
-	w.told("TalosconfigRenewed", "Secret c-talosconfig", "half of its client certificate's life is over")
+	w.told("TalosconfigRenewed", "Secret c-talosconfig", "its client certificate is past half its lifetime")
 
 	now := parsed(w)
 	w.Expect(now.Context).To(Equal("other"))

@@ -189,7 +189,7 @@ func (r *Reconciler) tellOnce(ctx context.Context, config *bootstrapv1.TalosConf
 	}
 
 	if last, ok := r.told.Get(config.UID); ok && last == fault.Error() {
-		ctrl.LoggerFrom(ctx).V(4).Info("The fault has not been mended", "fault", fault.Error())
+		ctrl.LoggerFrom(ctx).V(4).Info("Input error is still unresolved", "fault", fault.Error())
 
 		return nil
 	}

@@ -28,7 +28,7 @@ func (r *Reconciler) notCreated(ctx context.Context, secret *corev1.Secret, err 
 
 	if secrets.IsRefusal(err) {
 		done.dataSecret = bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
-			prose.Shorten(fmt.Sprintf("The API server refuses Secret %s: %s", secret.Name, err)))
+			prose.Shorten(fmt.Sprintf("The API server rejected Secret %s: %s", secret.Name, err)))
 	}
 
 	return done, fault

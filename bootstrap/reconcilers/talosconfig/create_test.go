@@ -35,7 +35,7 @@ func TestNotCreated(t *testing.T) {
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "a-long-machine-name"}, Data: map[string][]byte{dataKey: config}}
 	resource := schema.GroupResource{Resource: "secrets"}
 	kind := schema.GroupKind{Kind: "Secret"}
-	withheld := "; the words of the answer are left out, since they may quote the Secret"
+	withheld := "; the response text is omitted because it may quote the Secret"
 	always := func(err error) func(string) error { return func(string) error { return err } }
 
 	tests := map[string]struct {
@@ -45,11 +45,11 @@ func TestNotCreated(t *testing.T) {
 	}{
 		"quota": {
 			always(apierrors.NewForbidden(resource, secret.Name, errors.New("exceeded quota: few"))),
-			`The API server refuses Secret a-long-machine-name: secrets "a-long-machine-name" is forbidden: exceeded quota: few`,
+			`The API server rejected Secret a-long-machine-name: secrets "a-long-machine-name" is forbidden: exceeded quota: few`,
 		},
 		"invalid": {
 			always(apierrors.NewInvalid(kind, secret.Name, field.ErrorList{field.Required(field.NewPath("metadata", "labels"), "team")})),
-			`The API server refuses Secret a-long-machine-name: Secret "a-long-machine-name" is invalid: metadata.labels: Required value: team`,
+			`The API server rejected Secret a-long-machine-name: Secret "a-long-machine-name" is invalid: metadata.labels: Required value: team`,
 		},
 		"too large": {
 			func(value string) error {
@@ -59,13 +59,13 @@ func TestNotCreated(t *testing.T) {
 
 				return apierrors.NewRequestEntityTooLargeError("limit is 3145728")
 			},
-			"The API server refuses Secret a-long-machine-name: RequestEntityTooLarge" + withheld,
+			"The API server rejected Secret a-long-machine-name: RequestEntityTooLarge" + withheld,
 		},
 		"a policy that quotes the end of the value": {
 			func(value string) error {
 				return apierrors.NewForbidden(resource, secret.Name, errors.New("not this: "+value[max(0, len(value)-60):]))
 			},
-			`The API server refuses Secret a-long-machine-name: secrets "a-long-machine-name" is forbidden: not this: -`,
+			`The API server rejected Secret a-long-machine-name: secrets "a-long-machine-name" is forbidden: not this: -`,
 		},
 		"a policy that quotes the middle of what is encoded, and minds the value": {
 			func(value string) error {
@@ -77,13 +77,13 @@ func TestNotCreated(t *testing.T) {
 					field.Invalid(field.NewPath("data"), base64.StdEncoding.EncodeToString([]byte(value))[20:60], "no"),
 				})
 			},
-			"The API server refuses Secret a-long-machine-name: Invalid" + withheld,
+			"The API server rejected Secret a-long-machine-name: Invalid" + withheld,
 		},
 		"a webhook that says no, and nothing else": {
 			always(&apierrors.StatusError{ErrStatus: metav1.Status{
 				Status: metav1.StatusFailure, Code: 400, Message: `admission webhook "team.example.com" denied the request: no team`,
 			}}),
-			`The API server refuses Secret a-long-machine-name: admission webhook "team.example.com" denied the request: no team`,
+			`The API server rejected Secret a-long-machine-name: admission webhook "team.example.com" denied the request: no team`,
 		},
 		"no refusal":                  {always(apierrors.NewServiceUnavailable("later")), ""},
 		"no refusal, quotes a value":  {func(value string) error { return apierrors.NewInternalError(errors.New("webhook: " + value)) }, ""},
@@ -130,9 +130,9 @@ func TestNotCreated(t *testing.T) {
 func TestNotYet(t *testing.T) {
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}}
 	down := fmt.Errorf("secret c-talos: create: %w", apierrors.NewInternalError(errors.New("failed calling webhook: hunter2")))
-	refused := outcome{dataSecret: bad("NotAvailable", "The API server refuses Secret w-1: no team")}
+	refused := outcome{dataSecret: bad("NotAvailable", "The API server rejected Secret w-1: no team")}
 	made := outcome{bundle: good("Available", ""), rendered: good("ConfigRendered", "")}
-	yet := bad("NotAvailable", "Secret w-1 is not made yet: the last try failed, and the manager's log says of what; it is tried again")
+	yet := bad("NotAvailable", "Failed to create bootstrap data Secret w-1: see the controller logs for the error; retrying")
 	behind := apierrors.NewConflict(schema.GroupResource{Resource: "secrets"}, "c-talos", errors.New("hunter2"))
 
 	tests := map[string]struct {
@@ -168,10 +168,10 @@ func TestNotUpdated(t *testing.T) {
 		answer error
 		want   string
 	}{
-		"a webhook that says no": {denied, "The API server refuses the new content of Secret pool: code 400; the words of the answer are left out, since they may quote the Secret"},
+		"a webhook that says no": {denied, "The API server rejected the update of Secret pool: code 400; the response text is omitted because it may quote the Secret"},
 		"a webhook that is down": {
 			apierrors.NewInternalError(errors.New("hunter2")),
-			"The new content of Secret pool cannot be written yet: the API server answers InternalError; it is tried again",
+			"Failed to update Secret pool: the API server returned InternalError; retrying",
 		},
 		"changed": {apierrors.NewConflict(resource, "pool", errors.New("hunter2")), ""},
 		"gone":    {apierrors.NewNotFound(resource, "pool"), ""},
@@ -208,7 +208,7 @@ func TestNotClaimed(t *testing.T) {
 	}{
 		"refused": {
 			false, denied,
-			bad("NotAvailable", "The API server refuses that the TalosConfig owns Secret w-1, which would be deleted without it: code 400"),
+			bad("NotAvailable", "The API server rejected the owner reference that protects Secret w-1 from garbage collection: code 400"),
 		},
 		"refused, and the machine runs": {true, denied, good("Available", "")},
 		"down":                          {false, down, verdict{}},

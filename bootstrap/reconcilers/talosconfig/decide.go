@@ -77,13 +77,13 @@ func decide(seen observation) step {
 
 	case mayHaveJoined(seen):
 		return wait{bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
-			"Secret %s does not exist, and what was known of %s was lost in a move or with a backup: waiting for Cluster API to find its Node; "+
-				"if the machine never joined, delete the Machine", config.Name, owner)}
+			"Secret %s does not exist, and the status of %s was lost in a move or restore: waiting for Cluster API to find its Node; if the machine "+
+				"never joined, delete the Machine", config.Name, owner)}
 	}
 
 	if cluster, reserved := secrets.ReservedFor(config.Name); reserved {
 		return refuse{bootstrapv1.TalosConfigNameReservedReason, fmt.Sprintf(
-			"Secret %s would have the name of a Secret of Cluster %s itself: replace the TalosConfig by one with another name", config.Name, cluster)}
+			"Secret name %s is reserved by Cluster %s: recreate the TalosConfig with another name", config.Name, cluster)}
 	}
 
 	if missing := unready(seen); missing != (wait{}) {
@@ -147,7 +147,7 @@ func decideSecret(seen observation) step {
 	if owner := seen.owner; owner != nil && owner.joined {
 		switch {
 		case holder == holderOther && owner.dataSecretName == seen.secret.Name:
-			return forgo{fmt.Sprintf("Secret %s is another now, which %s; %s", seen.secret.Name, belongs(seen.secret), joinedMessage)}
+			return forgo{fmt.Sprintf("Secret %s was replaced by one that %s; %s", seen.secret.Name, belongs(seen.secret), joinedMessage)}
 		case holder != holderOther && isEmpty(seen.secret):
 			return forgo{fmt.Sprintf("Secret %s has no value for the key %q any more; %s", seen.secret.Name, dataKey, joinedMessage)}
 		}
@@ -177,7 +177,7 @@ func decideSecret(seen observation) step {
 func foreignMessage(secret *corev1.Secret) string {
 	// Nobody must be told to delete such a one, whatever is in it.
 	if cluster, ok := secrets.ReservedFor(secret.Name); ok {
-		return fmt.Sprintf("Secret %s exists and has the name of a Secret of Cluster %s itself: leave it, and give the TalosConfig another name",
+		return fmt.Sprintf("Secret %s exists and its name is reserved by Cluster %s: keep the Secret and give the TalosConfig another name",
 			secret.Name, cluster)
 	}
 

@@ -40,7 +40,7 @@ func TestDecide(t *testing.T) {
 	emptied, formerEmptied := own.DeepCopy(), former.DeepCopy()
 	emptied.Data[dataKey], formerEmptied.Data = nil, nil
 
-	const another = "Secret w1 is another now, which belongs to TalosConfig w2 (UID uid-another); the machine has joined and does not read it again"
+	const another = "Secret w1 was replaced by one that belongs to TalosConfig w2 (UID uid-another); the machine has joined and does not read it again"
 
 	const empty = `Secret w1 has no value for the key "value" any more; the machine has joined and does not read it again`
 

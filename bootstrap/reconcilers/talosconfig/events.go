@@ -37,7 +37,7 @@ func (r *Reconciler) recordCreated(config *bootstrapv1.TalosConfig, secret *core
 	if again {
 		before := "before the machine had joined"
 		if isPools(config) {
-			before = "and the MachinePool's next instances boot of it"
+			before = "but new MachinePool instances need it"
 		}
 
 		metrics.DataSecretWritten(metrics.Recreated)
@@ -61,14 +61,14 @@ func (r *Reconciler) recordUpdated(config *bootstrapv1.TalosConfig, secret *core
 	metrics.Rendered()
 	metrics.DataSecretWritten(metrics.Regenerated)
 	r.Recorder.Eventf(config, secret, corev1.EventTypeNormal, eventDataSecretUpdated, actionRender,
-		"Rendered the machine config into Secret %s again, since its inputs have changed; instances that the MachinePool gets from now on boot of it (contract %s)",
+		"Regenerated the machine config in Secret %s because its inputs changed; new MachinePool instances will use it (contract %s)",
 		secret.Name, rendered.Contract)
 }
 
 func (r *Reconciler) recordClaimed(config *bootstrapv1.TalosConfig, secret *corev1.Secret) {
 	metrics.DataSecretWritten(metrics.Claimed)
 	r.Recorder.Eventf(config, secret, corev1.EventTypeNormal, eventDataSecretClaimed, actionClaim,
-		"Secret %s, from which the machine boots, belongs to the TalosConfig again", secret.Name)
+		"Restored the TalosConfig's ownership of bootstrap data Secret %s", secret.Name)
 }
 
 // recordFault writes one event for each condition that turned bad or changed what it says; a fault that stays is told once.
@@ -99,6 +99,6 @@ func (r *Reconciler) recordUnwritten(config *bootstrapv1.TalosConfig, err error)
 
 	r.told.Add(unwritten(config), answer)
 	r.Recorder.Eventf(config, nil, corev1.EventTypeWarning, eventStatusRefused, actionReport,
-		"The API server refuses that the manager writes the TalosConfig's status (%s), which Cluster API waits for: give its "+
-			"ServiceAccount the rights back that it was installed with, or lift the policy that forbids it; it is tried again", answer)
+		"The API server rejected the TalosConfig status update (%s), which blocks Cluster API: restore the RBAC permissions of the controller's "+
+			"ServiceAccount, or change the admission policy; retrying", answer)
 }

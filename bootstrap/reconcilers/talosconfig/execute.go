@@ -124,7 +124,7 @@ func (r *Reconciler) notClaimed(ctx context.Context, seen observation, secret *c
 		return done, errors.Join(fault, keepErr)
 	case secrets.IsRefusal(err):
 		return outcome{dataSecret: bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
-			"The API server refuses that the TalosConfig owns Secret %s, which would be deleted without it: %s", secret.Name, err))}, fault
+			"The API server rejected the owner reference that protects Secret %s from garbage collection: %s", secret.Name, err))}, fault
 	default:
 		return outcome{}, fault
 	}
@@ -134,7 +134,7 @@ func (r *Reconciler) notClaimed(ctx context.Context, seen observation, secret *c
 type behindError struct{ object string }
 
 func (e *behindError) Error() string {
-	return e.object + ": the manager's cache has not seen yet how it is: the config is rendered when it has"
+	return e.object + ": the controller's cache is stale; the config will be rendered once it catches up"
 }
 
 // render makes the config and the Secret.

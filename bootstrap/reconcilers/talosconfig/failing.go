@@ -43,7 +43,7 @@ func (r *Reconciler) explain(seen observation, next step, done outcome, fault er
 	// A machine that has its Secret waits for nothing.
 	if !conditions.IsTrue(seen.config, bootstrapv1.TalosConfigDataSecretAvailableCondition) {
 		done.dataSecret = bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
-			"It is not known yet how Secret %s is: %s; it is tried again", seen.config.Name, said))
+			"Failed to check bootstrap data Secret %s: %s; retrying", seen.config.Name, said))
 	}
 
 	return done
@@ -67,8 +67,8 @@ func notYet(config *bootstrapv1.TalosConfig, done outcome, fault error, said str
 		said = ""
 	}
 
-	done.dataSecret = bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf("Secret %s is not made yet: %s; it is tried again",
-		config.Name, cmp.Or(said, "the last try failed, and the manager's log says of what")))
+	done.dataSecret = bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf("Failed to create bootstrap data Secret %s: %s; retrying",
+		config.Name, cmp.Or(said, "see the controller logs for the error")))
 
 	return done
 }
@@ -78,7 +78,7 @@ func behind(secret *corev1.Secret, said string) outcome {
 	done := kept(secret)
 	done.bundle = verdict{}
 	done.rendered = bad(bootstrapv1.TalosConfigRenderFailedReason, fmt.Sprintf(
-		"Secret %s may be behind its inputs, which the MachinePool's next instances boot with: %s; it is tried again", secret.Name, said))
+		"Secret %s, which new MachinePool instances boot from, may be out of date: %s; retrying", secret.Name, said))
 
 	return done
 }

@@ -35,13 +35,13 @@ func TestExplainedFaultStays(t *testing.T) {
 		fault error
 		want  string
 	}{
-		{0, down, "the last try failed"},
-		{time.Second, denied, "does not let the manager"},
-		{time.Second, down, "does not let the manager"},
-		{time.Second, denied, "does not let the manager"},
-		{reporting.Patience, down, "the last try failed"},
-		{time.Second, denied, "the last try failed"},
-		{reporting.Patience, denied, "does not let the manager"},
+		{0, down, "see the controller logs for the error"},
+		{time.Second, denied, "is not allowed to"},
+		{time.Second, down, "is not allowed to"},
+		{time.Second, denied, "is not allowed to"},
+		{reporting.Patience, down, "see the controller logs for the error"},
+		{time.Second, denied, "see the controller logs for the error"},
+		{reporting.Patience, denied, "is not allowed to"},
 	} {
 		clock.SetTime(clock.Now().Add(try.after))
 
@@ -75,7 +75,7 @@ func TestMomentaryFault(t *testing.T) {
 	}
 
 	got := r.explain(observation{config: config}, render{}, outcome{}, behind).dataSecret
-	if got.status != metav1.ConditionFalse || !strings.Contains(got.message, "the last try failed") {
+	if got.status != metav1.ConditionFalse || !strings.Contains(got.message, "see the controller logs for the error") {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -102,7 +102,7 @@ func TestExplain(t *testing.T) {
 	})
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}, Data: map[string][]byte{dataKey: []byte("x")}}
 
-	const right = "does not let the manager read Secret registry (Forbidden): give its ServiceAccount the rights back"
+	const right = "is not allowed to read Secret registry (Forbidden): restore the RBAC permissions"
 
 	tests := map[string]struct {
 		next  step
@@ -115,7 +115,7 @@ func TestExplain(t *testing.T) {
 		atOnce, later, condition string
 	}{
 		"a render without a right":                {render{}, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},
-		"a render without an answer":              {render{}, down, false, "the last try failed", "the last try failed", bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"a render without an answer":              {render{}, down, false, "see the controller logs for the error", "see the controller logs for the error", bootstrapv1.TalosConfigDataSecretAvailableCondition},
 		"a pool without a right":                  {refresh{secret}, denied, true, right, right, bootstrapv1.TalosConfigConfigRenderedCondition},
 		"a pool without an answer":                {refresh{secret}, down, true, "", reporting.Unanswered, bootstrapv1.TalosConfigConfigRenderedCondition},
 		"nothing is known, without a right":       {nil, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},

@@ -94,7 +94,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 	// Another manager has written what it makes of the same inputs, of which it may know more: the Secret would be written by turns for as long as
 	// both run. It has been looked at here before, so that each of them writes once for a change.
 	if !isRenderedFrom(secret, in.fingerprint) && isRendered(secret) && r.refreshed.has(seen.config.UID, current) {
-		ctrl.LoggerFrom(ctx).Info("Another manager has rendered the machine config from the same inputs, and is left alone", "Secret", klog.KObj(secret))
+		ctrl.LoggerFrom(ctx).Info("Keeping the machine config that another manager rendered from the same inputs", "Secret", klog.KObj(secret))
 	} else if !isRenderedFrom(secret, in.fingerprint) {
 		config, err := r.renderConfig(ctx, in)
 		if err != nil {
@@ -221,9 +221,9 @@ func notUpdated(secret *corev1.Secret, err error) (outcome, error) {
 		return outcome{}, fault
 	}
 
-	said := fmt.Sprintf("The new content of Secret %s cannot be written yet: the API server answers %s; it is tried again", secret.Name, secrets.AnswerOf(err))
+	said := fmt.Sprintf("Failed to update Secret %s: the API server returned %s; retrying", secret.Name, secrets.AnswerOf(err))
 	if secrets.IsRefusal(err) {
-		said = fmt.Sprintf("The API server refuses the new content of Secret %s: %s", secret.Name, err)
+		said = fmt.Sprintf("The API server rejected the update of Secret %s: %s", secret.Name, err)
 	}
 
 	done := kept(secret)
@@ -234,7 +234,7 @@ func notUpdated(secret *corev1.Secret, err error) (outcome, error) {
 
 // cannotFollow reports that the Secret cannot be changed. Its deletion is seen.
 func cannotFollow(seen observation, secret *corev1.Secret) (outcome, error) {
-	fault := fmt.Errorf("secret %s: is immutable and cannot follow the inputs of %s %s: delete it, and it is made again",
+	fault := fmt.Errorf("secret %s: is immutable and cannot be updated for %s %s: delete it to regenerate it",
 		secret.Name, seen.owner.machine.Kind, seen.owner.machine.Name)
 
 	done := kept(secret)

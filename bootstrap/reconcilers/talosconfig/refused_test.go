@@ -78,7 +78,7 @@ func TestSecretRefused(t *testing.T) {
 			lift := w.policy(test.message)
 			w.machine("w-1", worker, "")
 
-			message := w.condition("w-1", dataSecret, "NotAvailable", contains("The API server refuses Secret w-1", test.want)...)
+			message := w.condition("w-1", dataSecret, "NotAvailable", contains("The API server rejected Secret w-1", test.want)...)
 			w.Expect(len(message)).To(BeNumerically("<=", 1024))
 			_, quoted, _ := strings.Cut(message, "no good: ")
 			w.Expect(len(strings.TrimSpace(quoted))).To(BeNumerically("<", 12), "the quote is of the placeholder")
@@ -157,12 +157,12 @@ func TestSecretRefusedByWebhook(t *testing.T) {
 			w.change(endpoint, "c", func() {
 				endpoint.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "c.example.com", Port: 6443}
 			})
-			w.condition("w-1", at.conditionType, "NotAvailable", contains(at.secret, "he API server refuses", "no team, no Secret")...)
+			w.condition("w-1", at.conditionType, "NotAvailable", contains(at.secret, "he API server rejected", "no team, no Secret")...)
 			w.condition("w-1", dataSecret, "NotAvailable")
 			w.Eventually(w.events("w-1")).Should(ContainElement("NotAvailable"))
 
 			hook.answer(http.StatusServiceUnavailable)
-			w.condition("w-1", dataSecret, "NotAvailable", ContainSubstring("Secret w-1 is not made yet: the last try failed"))
+			w.condition("w-1", dataSecret, "NotAvailable", ContainSubstring("Failed to create bootstrap data Secret w-1: see the controller logs"))
 
 			hook.answer(http.StatusOK)
 			w.ready("w-1")

@@ -83,7 +83,7 @@ func TestLostBundleIsMadeAgainWithoutCarriers(t *testing.T) {
 	w.delete(&corev1.Secret{}, "c-talos")
 	w.machine("w-2", worker, "")
 	w.condition("w-2", bundleOK, "Missing", contains("Machine w-1")...)
-	w.reports("c", "SecretsBundleAvailable", "False", "Missing", ContainSubstring("Machine w-1 of Cluster c has bootstrap data already"))
+	w.reports("c", "SecretsBundleAvailable", "False", "Missing", ContainSubstring("Machine w-1 of Cluster c already has bootstrap data"))
 
 	// What is made of the bundle goes, too, or it would be taken into a new one.
 	for _, name := range secrets.AuthorityNames("c") {
@@ -219,7 +219,7 @@ func TestMoveLabelOfReferences(t *testing.T) {
 
 	// An operator that restores labels.
 	w.change(secret, "wireguard", func() { secret.Labels = nil })
-	w.patchSays("tunnel", "Movable", "False", "LabelRemoved", ContainSubstring("set it where the object comes from"))
+	w.patchSays("tunnel", "Movable", "False", "LabelRemoved", ContainSubstring("add it to the object's source manifest"))
 	w.Expect(labelWrites(w)).To(Equal(1))
 	w.change(secret, "wireguard", func() { secret.Labels = map[string]string{"again": "1"} })
 	w.patchSays("tunnel", "Ready", "True", "Ready")

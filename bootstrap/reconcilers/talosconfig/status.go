@@ -103,7 +103,7 @@ func available(secret *corev1.Secret) outcome {
 func damaged(name string) outcome {
 	return outcome{
 		dataSecret: bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
-			fmt.Sprintf("Secret %s has no value for the key %q: delete the Secret, and it is made again", name, dataKey)),
+			fmt.Sprintf("Secret %s has no value for the key %q: delete the Secret to regenerate it", name, dataKey)),
 	}
 }
 
@@ -112,7 +112,7 @@ func adopted(name, kind string) outcome {
 		dataSecretName: name,
 		dataSecret:     good(bootstrapv1.TalosConfigDataSecretAvailableReason, ""),
 		rendered: good(bootstrapv1.TalosConfigAdoptedReason,
-			fmt.Sprintf("The %s has bootstrap data in Secret %s already", kind, name)),
+			fmt.Sprintf("The %s already has bootstrap data in Secret %s", kind, name)),
 	}
 }
 
@@ -215,7 +215,7 @@ func (r *Reconciler) patchStatus(ctx context.Context, before, config *bootstrapv
 		return nil
 	case apierrors.IsConflict(err):
 		// The cache was behind. The newer TalosConfig is on its way into it, and wakes this one.
-		ctrl.LoggerFrom(ctx).V(4).Info("The TalosConfig has changed, its status is written when the cache has it")
+		ctrl.LoggerFrom(ctx).V(4).Info("Status update conflicted, waiting for the cache")
 
 		return nil
 	case apierrors.IsNotFound(err):

@@ -20,7 +20,7 @@ import (
 func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	config, ok := object.(*bootstrapv1.TalosClusterConfig)
 	if !ok {
-		return nil, fmt.Errorf("%T is no TalosClusterConfig", object)
+		return nil, fmt.Errorf("%T is not a TalosClusterConfig", object)
 	}
 
 	return r.targeted(ctx, config.Namespace, config.Spec.ClusterTargeting, nil)
@@ -29,7 +29,7 @@ func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object)
 func (r *Reconciler) forStorage(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	storage, ok := object.(*bootstrapv1.TalosStorage)
 	if !ok {
-		return nil, fmt.Errorf("%T is no TalosStorage", object)
+		return nil, fmt.Errorf("%T is not a TalosStorage", object)
 	}
 
 	return r.targeted(ctx, storage.Namespace, storage.Spec.ClusterTargeting, func(_ *bootstrapv1.TalosConfig, machine machineconfig.Machine) bool {
@@ -41,7 +41,7 @@ func (r *Reconciler) forStorage(ctx context.Context, object client.Object) ([]cl
 func (r *Reconciler) forPatch(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	patch, ok := object.(*bootstrapv1.TalosConfigPatch)
 	if !ok {
-		return nil, fmt.Errorf("%T is no TalosConfigPatch", object)
+		return nil, fmt.Errorf("%T is not a TalosConfigPatch", object)
 	}
 
 	referring, err := r.referring(ctx, patch)

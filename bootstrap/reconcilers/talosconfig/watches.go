@@ -102,7 +102,7 @@ func (r *Reconciler) enqueue(forObject mapFunc) handler.EventHandler {
 	return handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, object client.Object) []reconcile.Request {
 		keys, err := forObject(ctx, object)
 		if err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Cannot tell which TalosConfigs an object concerns", "object", client.ObjectKeyFromObject(object))
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to map an object to TalosConfigs", "object", client.ObjectKeyFromObject(object))
 		}
 
 		requests := make([]reconcile.Request, len(keys))
@@ -170,7 +170,7 @@ func keysOf(configs []*bootstrapv1.TalosConfig) []client.ObjectKey {
 func (r *Reconciler) forMachine(_ context.Context, object client.Object) ([]client.ObjectKey, error) {
 	machine, ok := object.(*clusterv1.Machine)
 	if !ok {
-		return nil, fmt.Errorf("%T is no Machine", object)
+		return nil, fmt.Errorf("%T is not a Machine", object)
 	}
 
 	return referredConfig(machine.Namespace, machine.Spec.Bootstrap), nil
@@ -179,7 +179,7 @@ func (r *Reconciler) forMachine(_ context.Context, object client.Object) ([]clie
 func (r *Reconciler) forMachinePool(_ context.Context, object client.Object) ([]client.ObjectKey, error) {
 	pool, ok := object.(*clusterv1.MachinePool)
 	if !ok {
-		return nil, fmt.Errorf("%T is no MachinePool", object)
+		return nil, fmt.Errorf("%T is not a MachinePool", object)
 	}
 
 	return referredConfig(pool.Namespace, pool.Spec.Template.Spec.Bootstrap), nil

@@ -163,7 +163,7 @@ func (r *Reconciler) standIn(contract version.Contract) (*secrets.Bundle, error)
 
 	bundle, err := secrets.New(r.Clock, contract, secrets.WithECDSAServiceAccountKey())
 	if err != nil {
-		return nil, fmt.Errorf("make a bundle to render with: %w", err)
+		return nil, fmt.Errorf("generate a placeholder secrets bundle: %w", err)
 	}
 
 	r.bundles[contract.String()] = bundle

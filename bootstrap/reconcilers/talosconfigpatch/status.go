@@ -73,7 +73,7 @@ func (f *findings) unrendered() string {
 		return ""
 	}
 
-	return fmt.Sprintf("The machines differ in %d ways: %d of %d machines, in %d ways, were rendered, and nothing is known of the others",
+	return fmt.Sprintf("The machines have %d distinct configurations: only %d of %d machines (%d configurations) were checked",
 		f.groups+f.skipped, f.rendered, f.selected, f.groups)
 }
 
@@ -95,7 +95,7 @@ func effectiveCondition(patch *bootstrapv1.TalosConfigPatch, found *findings, un
 		return of(metav1.ConditionUnknown, bootstrapv1.NotReadReason, unread)
 	case found.failed > 0:
 		return of(metav1.ConditionUnknown, bootstrapv1.TalosConfigPatchMachinesNotRenderedReason,
-			fmt.Sprintf("%d of %d machines do not render, see the condition %s", found.failed, found.selected, bootstrapv1.TalosConfigPatchValidCondition))
+			fmt.Sprintf("%d of %d machines fail to render; see the condition %s", found.failed, found.selected, bootstrapv1.TalosConfigPatchValidCondition))
 	case found.skipped > 0:
 		return of(metav1.ConditionUnknown, bootstrapv1.TalosConfigPatchNotAllRenderedReason, found.unrendered())
 	}
@@ -108,7 +108,7 @@ func unselected(patch *bootstrapv1.TalosConfigPatch, clusters []clusterv1.Cluste
 	spec := &patch.Spec
 	if spec.ClusterName == "" && spec.ClusterSelector == nil {
 		return bootstrapv1.TalosConfigPatchNoMachinesReason,
-			"It has neither clusterName nor clusterSelector, and the TalosConfig of no machine refers to it by spec.patchRefs"
+			"The patch has neither clusterName nor clusterSelector, and no machine's TalosConfig lists it in spec.patchRefs"
 	}
 
 	var targeted []string

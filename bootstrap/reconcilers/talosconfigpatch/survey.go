@@ -294,7 +294,7 @@ func (f *findings) add(name string, machines int32, verdict verdict) {
 func nameOf(group inputs.Group) string {
 	name := group.Machine.Kind + " " + group.Machine.Name
 	if rest := len(group.Owners) - 1; rest > 0 {
-		return fmt.Sprintf("%s and %d like it", name, rest)
+		return fmt.Sprintf("%s and %d similar", name, rest)
 	}
 
 	return name

@@ -174,7 +174,7 @@ func TestTooManyKindsOfMachines(t *testing.T) {
 
 		return fmt.Sprintf("%s %s: %s", condition.Status, condition.Reason, condition.Message)
 	}
-	words := "The machines differ in 260 ways: 256 of 260 machines, in 256 ways, were rendered, and nothing is known of the others"
+	words := "The machines have 260 distinct configurations: only 256 of 260 machines (256 configurations) were checked"
 
 	w.Expect(says("Valid")).To(Equal("Unknown NotAllRendered: " + words))
 	w.Expect(says("Ready")).To(Equal("True Ready: " + words))
@@ -209,7 +209,7 @@ func TestFaultOnAllMachines(t *testing.T) {
 
 	effective := conditions.Get(good, "Effective")
 	w.Expect(effective.Status).To(Equal(metav1.ConditionUnknown))
-	w.Expect(effective.Message).To(Equal("7 of 7 machines do not render, see the condition Valid"))
+	w.Expect(effective.Message).To(Equal("7 of 7 machines fail to render; see the condition Valid"))
 }
 
 // A machine that is pinned to another contract is rendered for it: kernel arguments have a place in the older one only.

@@ -65,7 +65,7 @@ func initializedCondition(seen *observation, decision rollout.Decision) metav1.C
 		return no(controlplanev1.InitializedCondition, controlplanev1.ServedElsewhereReason, decision.Message)
 	}
 
-	return no(controlplanev1.InitializedCondition, controlplanev1.NotInitializedReason, "The Kubernetes API server has not answered yet")
+	return no(controlplanev1.InitializedCondition, controlplanev1.NotInitializedReason, "The Kubernetes API server has not responded yet")
 }
 
 func certificatesCondition(seen *observation) metav1.Condition {
@@ -75,7 +75,7 @@ func certificatesCondition(seen *observation) metav1.Condition {
 	case seen.secretsFault != nil:
 		return no(condition, seen.secretsFault.Reason, sentence(prose.Shorten(seen.secretsFault.Error())))
 	case seen.bundle == nil:
-		return no(condition, controlplanev1.CertificatesNotCreatedReason, "The cluster's secrets are made with its first machine config")
+		return no(condition, controlplanev1.CertificatesNotCreatedReason, "The cluster's secrets will be created with its first machine config")
 	case !seen.kubeconfigLooked && slices.Contains(ofKubeconfig, conditions.GetReason(seen.controlPlane, condition)):
 		return *conditions.Get(seen.controlPlane, condition)
 	case seen.kubeconfigFault != nil:
@@ -113,9 +113,9 @@ func aggregate(ctx context.Context, machines []*clusterv1.Machine, of string, in
 		MergeStrategy: conditions.DefaultMergeStrategy(conditions.ComputeReasonFunc(conditions.GetDefaultComputeMergeReasonFunc(bad, doubtful, good))),
 	})
 	if err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Cannot aggregate a condition of the Machines", "condition", of)
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to aggregate a Machine condition", "condition", of)
 
-		return unknown(into.Type, doubtful, "The conditions of the Machines cannot be aggregated")
+		return unknown(into.Type, doubtful, "Failed to aggregate the Machines' conditions")
 	}
 
 	return *made

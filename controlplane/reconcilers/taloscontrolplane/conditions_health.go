@@ -44,11 +44,11 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 	for _, member := range members.Members {
 		switch {
 		case member.Evidence < etcd.ByNameAndAddress:
-			problems = append(problems, fmt.Sprintf("member %s is on no Machine", member))
+			problems = append(problems, fmt.Sprintf("member %s matches no Machine", member))
 		case member.Name == "":
 			problems, told[member.ID] = append(problems, fmt.Sprintf("member %s %s", member, member.Problem)), true
 		case member.Learner:
-			problems = append(problems, fmt.Sprintf("member %s is a learner, and has no vote before it has caught up", member))
+			problems = append(problems, fmt.Sprintf("member %s is a learner and cannot vote until it catches up", member))
 		case member.Healthy():
 		case seen.etcdOf(member.Host) == metav1.ConditionTrue: // out of reach, for a short time
 		case seen.etcdOf(member.Host) == metav1.ConditionUnknown && !alarmed(members, member.ID):
@@ -132,7 +132,7 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 	case len(unhealthy) > 0:
 		return no(condition, controlplanev1.ControlPlaneComponentsNotHealthyReason, prose.Named(unhealthy))
 	case len(silent) > 0:
-		return unknown(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "Not known of "+prose.Names(silent))
+		return unknown(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "Component health is unknown on "+prose.Names(silent))
 	case !slices.ContainsFunc(machines, func(m *clusterv1.Machine) bool { return m.Spec.ProviderID != "" }):
 		return unknown(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "No machine is provisioned")
 	default:
@@ -150,7 +150,7 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 	case seen.snapshot.ControlPlane.Deleting:
 		return no(condition, controlplanev1.NotAvailableReason, "The control plane is being deleted")
 	case !seen.initialized():
-		return no(condition, controlplanev1.NotAvailableReason, "The Kubernetes API server has not answered yet")
+		return no(condition, controlplanev1.NotAvailableReason, "The Kubernetes API server has not responded yet")
 	case seen.secretsFault != nil:
 		return no(condition, controlplanev1.NotAvailableReason, "See the condition "+controlplanev1.CertificatesAvailableCondition)
 	}
@@ -190,7 +190,7 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 	}
 
 	if serving == 0 {
-		problems = append(problems, "no machine has API server, controller manager and scheduler healthy")
+		problems = append(problems, "no machine has a healthy API server, controller manager and scheduler")
 	}
 
 	switch message := sentence(strings.Join(problems, "; ")); {

@@ -139,7 +139,7 @@ func remediatingCondition(machines []*clusterv1.Machine, decision rollout.Decisi
 		return yes(controlplanev1.RemediatingCondition, controlplanev1.RemediatingReason, prose.Named(waiting))
 	case len(unhealthy) > 0:
 		return no(controlplanev1.RemediatingCondition, controlplanev1.NotRemediatingReason,
-			prose.Names(unhealthy)+" not healthy, and not to be remediated by the control plane")
+			prose.Names(unhealthy)+": unhealthy, but not marked for remediation by the control plane")
 	default:
 		return no(controlplanev1.RemediatingCondition, controlplanev1.NotRemediatingReason, "")
 	}

@@ -119,13 +119,13 @@ func TestConditions(t *testing.T) {
 		"two members are ill":    {says(member, not, "", 2, 3), available, "False NotAvailable: 1 of 3 etcd members are healthy, and 2 are needed"},
 		"two are not known":      {says(member, maybe, "", 2, 3), available, "Unknown AvailableUnknown: 1 of 3 etcd members are healthy, and 2 are needed"},
 		"one machine serves":     {says(server, not, "", 2, 3), available, "True Available: "},
-		"none serves as a whole": {both(says(server, not, "", 1, 2), says(manager, not, "", 3)), available, "False NotAvailable: No machine has API server"},
-		"it may be served":       {both(says(server, not, "", 1, 2), says(manager, maybe, "", 3)), available, "Unknown AvailableUnknown: No machine has API server"},
+		"none serves as a whole": {both(says(server, not, "", 1, 2), says(manager, not, "", 3)), available, "False NotAvailable: No machine has a healthy API server"},
+		"it may be served":       {both(says(server, not, "", 1, 2), says(manager, maybe, "", 3)), available, "Unknown AvailableUnknown: No machine has a healthy API server"},
 		"it is being deleted":    {func(seen *observation) { seen.snapshot.ControlPlane.Deleting = true }, available, "False NotAvailable: The control plane is being deleted"},
 		"a component is ill": {
 			says(server, not, "kube-apiserver is not ready", 2), components, "False NotHealthy: Machine cp-2: kube-apiserver is not ready",
 		},
-		"a component is not known": {says(server, maybe, "", 2), components, "Unknown HealthUnknown: Not known of Machine cp-2"},
+		"a component is not known": {says(server, maybe, "", 2), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-2"},
 		"nothing is provisioned": {func(seen *observation) {
 			for _, m := range seen.machines {
 				m.object.Spec.ProviderID = ""
@@ -144,16 +144,16 @@ func TestConditions(t *testing.T) {
 		}, members3, "False NotHealthy: Etcd has the alarm CORRUPT (its members' data differ"},
 		"a learner": {both(says(member, not, "", 3), members(func(all []etcd.Member) { all[2].Learner = true }), func(seen *observation) {
 			seen.snapshot.Machines[2].Etcd.Members = nil
-		}), members3, "False NotHealthy: Member 3 (Machine cp-3) is a learner, and has no vote before it has caught up"},
+		}), members3, "False NotHealthy: Member 3 (Machine cp-3) is a learner and cannot vote until it catches up"},
 		"a member that has not started": {both(says(member, not, "", 3), members(func(all []etcd.Member) { all[2].Learner, all[2].Name = true, "" }), func(seen *observation) {
 			seen.snapshot.Machines[2].Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent, Problem: "service etcd is preparing"}
 		}), members3, "False NotHealthy: Member 3 (Machine cp-3) has not started: service etcd is preparing"},
 		"a member out of reach": {
-			both(says(member, maybe, "", 3), unheard(3)), members3, "Unknown HealthUnknown: Member 3 (Machine cp-3) is on a node that tells nothing: no route to host",
+			both(says(member, maybe, "", 3), unheard(3)), members3, "Unknown HealthUnknown: Member 3 (Machine cp-3) is on a node that reports no etcd status: no route to host",
 		},
 		"a member out of reach for a short while":    {unheard(3), members3, "True Healthy: "},
-		"a member out of reach, which was ill":       {both(says(member, not, "", 3), unheard(3)), members3, "False NotHealthy: Member 3 (Machine cp-3) is on a node that tells nothing"},
-		"a machine out of reach, and its components": {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), components, "Unknown HealthUnknown: Not known of Machine cp-3"},
+		"a member out of reach, which was ill":       {both(says(member, not, "", 3), unheard(3)), members3, "False NotHealthy: Member 3 (Machine cp-3) is on a node that reports no etcd status"},
+		"a machine out of reach, and its components": {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-3"},
 		"a machine out of reach, and what serves":    {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), available, "True Available: "},
 		"a member out of reach, and another that is ill": {
 			both(says(member, maybe, "", 3), unheard(3), says(member, not, "", 2), func(seen *observation) {
@@ -166,15 +166,15 @@ func TestConditions(t *testing.T) {
 		}), members3, "False NotHealthy: Member 3 (Machine cp-3) has the alarm NOSPACE"},
 		"a member on no Machine": {members(func(all []etcd.Member) {
 			all[2] = etcd.Member{ID: 9, Name: "gone", PeerURLs: []string{"https://10.0.0.9:2380"}}
-		}), members3, `False NotHealthy: Member 9 ("gone") is on no Machine`},
-		"nobody answers":                   {both(says(member, maybe, "", 1, 2, 3), silence), members3, "Unknown InspectionFailed: No node reports etcd members"},
-		"nobody answers for a short while": {both(silence, func(seen *observation) { conditions.Set(seen.controlPlane, yes(members3, "Healthy", "")) }), members3, "True Healthy: "},
+		}), members3, `False NotHealthy: Member 9 ("gone") matches no Machine`},
+		"no response":                   {both(says(member, maybe, "", 1, 2, 3), silence), members3, "Unknown InspectionFailed: No node reports etcd members"},
+		"no response for a short while": {both(silence, func(seen *observation) { conditions.Set(seen.controlPlane, yes(members3, "Healthy", "")) }), members3, "True Healthy: "},
 		"two clusters": {func(seen *observation) {
 			for i := range 3 {
 				view := &seen.snapshot.Machines[i].Etcd
 				view.Members, view.Leader = []etcd.Member{view.Members[i]}, view.Self
 			}
-		}, members3, "False NotHealthy: Two member lists have a quorum each"},
+		}, members3, "False NotHealthy: Found two separate etcd clusters"},
 		"no bundle yet":          {func(seen *observation) { seen.bundle = nil }, controlplanev1.CertificatesAvailableCondition, "False NotCreated: "},
 		"not initialized yet":    {uninitialized, controlplanev1.InitializedCondition, "False NotInitialized: "},
 		"initialized":            {both(), controlplanev1.InitializedCondition, "True Initialized: "},

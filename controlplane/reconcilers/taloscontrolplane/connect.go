@@ -68,7 +68,7 @@ func (r *Reconciler) clusterConfig(ctx context.Context, cluster *clusterv1.Clust
 		}
 
 		if found != nil {
-			return nil, fmt.Errorf("TalosClusterConfigs %s both target Cluster %s, and nobody can tell by which of them its nodes are reached: change or delete one",
+			return nil, fmt.Errorf("TalosClusterConfigs %s both target Cluster %s, so its Talos API settings are ambiguous: change or delete one",
 				prose.Names([]string{found.Name, list.Items[i].Name}), cluster.Name)
 		}
 

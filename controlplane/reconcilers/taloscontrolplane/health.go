@@ -121,11 +121,11 @@ func (o *observation) answerOf(last view, asked bool) talos.Node {
 	case asked:
 		return last.node
 	case o.disconnected != "":
-		return talos.Node{Err: fmt.Errorf("the nodes cannot be asked: %s", o.disconnected)}
+		return talos.Node{Err: fmt.Errorf("cannot query the nodes: %s", o.disconnected)}
 	case o.nodes == nil && o.secretsFault != nil:
-		return talos.Node{Err: fmt.Errorf("the nodes cannot be asked: see the condition %s of the TalosControlPlane", controlplanev1.CertificatesAvailableCondition)}
+		return talos.Node{Err: fmt.Errorf("cannot query the nodes: see the condition %s of the TalosControlPlane", controlplanev1.CertificatesAvailableCondition)}
 	default:
-		return talos.Node{Err: errors.New("the node has not been asked yet")}
+		return talos.Node{Err: errors.New("the node has not been probed yet")}
 	}
 }
 
@@ -181,9 +181,9 @@ func podHealth(condition string, node talos.Node) metav1.Condition {
 			"Talos cannot read static pod status until the kubelet's serving certificate is approved (rotate-server-certificates): "+
 				"approve the pending CertificateSigningRequest in the workload cluster, or install an approver")
 	case !node.PodsKnown:
-		return unknown(condition, controlplanev1.MachineInspectionFailedReason, "The node does not say which static pods it runs")
+		return unknown(condition, controlplanev1.MachineInspectionFailedReason, "The node did not report its static pods")
 	default:
-		return no(condition, controlplanev1.MachineComponentMissingReason, "The node runs no "+component)
+		return no(condition, controlplanev1.MachineComponentMissingReason, "The node is not running "+component)
 	}
 }
 
@@ -198,7 +198,7 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 
 	switch {
 	case node.Etcd.Self == 0 && len(node.Services) == 0:
-		return unknown(condition, controlplanev1.MachineInspectionFailedReason, "The node does not say whether etcd runs")
+		return unknown(condition, controlplanev1.MachineInspectionFailedReason, "The node did not report the state of etcd")
 	case members.Agreement == etcd.Divided, members.Agreement == etcd.NoQuorum && !follows(node, members):
 		return no(condition, controlplanev1.MachineNotHealthyReason, sentence(members.Problem))
 	case at < 0:
@@ -207,7 +207,7 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 		return no(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, ifItLasts))
 	case own[at].Learner:
 		return no(condition, controlplanev1.MachineNotHealthyReason,
-			fmt.Sprintf("Etcd member %s is a learner, and has no vote before it has caught up with the others. %s", own[at].ID, ifItLasts))
+			fmt.Sprintf("Etcd member %s is a learner and cannot vote until it catches up. %s", own[at].ID, ifItLasts))
 	case !own[at].Healthy():
 		return no(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s", own[at].ID, own[at].Problem))
 	default:
@@ -225,7 +225,7 @@ func follows(node talos.Node, members etcd.Cluster) bool {
 }
 
 // ifItLasts is what to do about a member that does not come to vote.
-const ifItLasts = "If that lasts, look at the log of etcd on its node (talosctl logs etcd), or delete the Machine to have another made"
+const ifItLasts = "If this persists, check the etcd logs on the node (talosctl logs etcd), or delete the Machine to replace it"
 
 // upToDate is the condition that Cluster API and people read. Each line of the message is a difference, as Cluster API has them.
 func upToDate(machine *clusterv1.Machine, differences []rollout.Difference) metav1.Condition {

@@ -25,8 +25,8 @@ func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 
 	switch {
 	case node.Stage == bootingStage && len(idle) > 0:
-		problems = append(problems, fmt.Sprintf("the node is booting, and Talos waits for what it is to run: %s. Give the machine what that needs, "+
-			"or boot it without: Talos reboots it when it has waited for 70 minutes", prose.Named(idle)))
+		problems = append(problems, fmt.Sprintf("the node is still booting and waiting for services: %s. Provide what they need or remove them; "+
+			"Talos reboots the node after waiting 70 minutes", prose.Named(idle)))
 	case node.Stage != "" && node.Stage != runningStage:
 		problems = append(problems, "the node is "+node.Stage)
 	default:
@@ -49,7 +49,7 @@ func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 	problems = append(problems, services...)
 
 	if node.TimeSynced != nil && !*node.TimeSynced {
-		problems = append(problems, "the time is not synchronized: see that it reaches its time servers (talosctl get timeservers)")
+		problems = append(problems, "the time is not synchronized: check that the node can reach its time servers (talosctl get timeservers)")
 	}
 
 	if len(problems) == 0 {
@@ -141,8 +141,8 @@ func misnamed(spec *bootstrapv1.TalosConfigSpec, machine string, node talos.Node
 		return ""
 	}
 
-	return fmt.Sprintf("The host name is %s, and not that of the Machine, as hostname.source of its TalosConfig wants it: if no patch sets it, see what does. "+
-		"Nothing is held up by it", node.Hostname)
+	return fmt.Sprintf("The hostname is %s, but hostname.source in the TalosConfig expects the Machine name: check whether a patch or the "+
+		"platform overrides it. This does not block any operation", node.Hostname)
 }
 
 // noteHostname adds a note to TalosHealthy.

@@ -72,14 +72,14 @@ func TestHealth(t *testing.T) {
 			}
 		}, said{controlplanev1.MachineSchedulerPodHealthyCondition: "False NotReady: kube-scheduler is not ready: crash loop"}},
 		"no pods": {func(n *talos.Node) { n.StaticPods = nil }, said{
-			controlplanev1.MachineAPIServerPodHealthyCondition:         "False DoesNotExist: The node runs no kube-apiserver",
-			controlplanev1.MachineControllerManagerPodHealthyCondition: "False DoesNotExist: The node runs no kube-controller-manager",
-			controlplanev1.MachineSchedulerPodHealthyCondition:         "False DoesNotExist: The node runs no kube-scheduler",
+			controlplanev1.MachineAPIServerPodHealthyCondition:         "False DoesNotExist: The node is not running kube-apiserver",
+			controlplanev1.MachineControllerManagerPodHealthyCondition: "False DoesNotExist: The node is not running kube-controller-manager",
+			controlplanev1.MachineSchedulerPodHealthyCondition:         "False DoesNotExist: The node is not running kube-scheduler",
 		}},
 		"pods that are not known": {func(n *talos.Node) { n.StaticPods, n.PodsKnown = nil, false }, said{
-			controlplanev1.MachineAPIServerPodHealthyCondition:         "Unknown InspectionFailed: The node does not say which static pods it runs",
-			controlplanev1.MachineControllerManagerPodHealthyCondition: "Unknown InspectionFailed: The node does not say which static pods it runs",
-			controlplanev1.MachineSchedulerPodHealthyCondition:         "Unknown InspectionFailed: The node does not say which static pods it runs",
+			controlplanev1.MachineAPIServerPodHealthyCondition:         "Unknown InspectionFailed: The node did not report its static pods",
+			controlplanev1.MachineControllerManagerPodHealthyCondition: "Unknown InspectionFailed: The node did not report its static pods",
+			controlplanev1.MachineSchedulerPodHealthyCondition:         "Unknown InspectionFailed: The node did not report its static pods",
 		}},
 		"a member with an alarm": {
 			func(n *talos.Node) { n.Etcd.Alarms = []etcd.Alarm{{Member: 1, Type: "NOSPACE"}} },
@@ -92,10 +92,10 @@ func TestHealth(t *testing.T) {
 			said{controlplanev1.MachineEtcdMemberHealthyCondition: "False NoMember: The machine has no etcd member: service etcd is preparing"},
 		},
 		"services that are not known": {func(n *talos.Node) {
-			n.Services, n.Etcd = nil, etcd.View{Answered: true, Data: etcd.DataPresent, Problem: "its node does not say whether etcd runs"}
-		}, said{controlplanev1.MachineEtcdMemberHealthyCondition: "Unknown InspectionFailed: The node does not say whether etcd runs"}},
+			n.Services, n.Etcd = nil, etcd.View{Answered: true, Data: etcd.DataPresent, Problem: "its node did not report the state of etcd"}
+		}, said{controlplanev1.MachineEtcdMemberHealthyCondition: "Unknown InspectionFailed: The node did not report the state of etcd"}},
 		"no quorum": {func(n *talos.Node) { n.Etcd.Leader = 0 }, said{
-			controlplanev1.MachineEtcdMemberHealthyCondition: "False NotHealthy: 0 of 1 voting etcd members report the member list and follow one leader, 1 are needed",
+			controlplanev1.MachineEtcdMemberHealthyCondition: "False NotHealthy: 0 of 1 voting etcd members agree on the member list and the leader, 1 are needed",
 		}},
 		"not ready": {
 			func(n *talos.Node) {
@@ -109,7 +109,7 @@ func TestHealth(t *testing.T) {
 		},
 		"the wrong time": {
 			func(n *talos.Node) { n.TimeSynced = new(false) },
-			said{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The time is not synchronized: see that it reaches its time servers (talosctl get timeservers)"},
+			said{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The time is not synchronized: check that the node can reach its time servers (talosctl get timeservers)"},
 		},
 	}
 
@@ -140,7 +140,7 @@ func TestHealth(t *testing.T) {
 //
 // contract: nodes out of reach make no other machine unhealthy.
 func TestOthersOutOfReach(t *testing.T) {
-	const shortfall = "False NotHealthy: 1 of 3 voting etcd members report the member list and follow one leader, 2 are needed"
+	const shortfall = "False NotHealthy: 1 of 3 voting etcd members agree on the member list and the leader, 2 are needed"
 
 	list := []etcd.Member{
 		{ID: 1, Name: "cp-1", PeerURLs: []string{"https://10.0.0.1:2380"}},
@@ -197,8 +197,8 @@ func TestTalosHealth(t *testing.T) {
 			change: func(n *talos.Node) {
 				n.Stage, n.Services = "booting", []talos.Service{{ID: "ext-qemu-guest-agent", State: "Waiting"}}
 			},
-			want: "False NotHealthy: The node is booting, and Talos waits for what it is to run: service ext-qemu-guest-agent is waiting. " +
-				"Give the machine what that needs, or boot it without: Talos reboots it when it has waited for 70 minutes",
+			want: "False NotHealthy: The node is still booting and waiting for services: service ext-qemu-guest-agent is waiting. " +
+				"Provide what they need or remove them; Talos reboots the node after waiting 70 minutes",
 		},
 		"a service that Kubernetes needs does not run": {
 			change: func(n *talos.Node) { n.Services = []talos.Service{{ID: "kubelet", State: "Failed"}} },
@@ -314,7 +314,7 @@ func TestNobodyCanAsk(t *testing.T) {
 		return string(c.Status) + " " + c.Reason + ": " + c.Message
 	}
 
-	well, lost := "True Healthy: ", "Unknown ConnectionDown: The nodes cannot be asked: "+why
+	well, lost := "True Healthy: ", "Unknown ConnectionDown: Cannot query the nodes: "+why
 
 	for i, step := range []struct {
 		after        time.Duration
@@ -347,8 +347,8 @@ func TestHostnameIsNoted(t *testing.T) {
 		"not known":                 {bootstrapv1.HostnameSourceMachineName, "cp-1", "", ""},
 		"left to Talos":             {bootstrapv1.HostnameSourceAutomatic, "cp-1", "talos-x", ""},
 		"not said, left to Talos":   {"", "cp-1", "talos-x", ""},
-		"another than is wanted":    {bootstrapv1.HostnameSourceMachineName, "cp-1", "talos-x", "The host name is talos-x, and not that of the Machine"},
-		"only the first part of it": {bootstrapv1.HostnameSourceMachineName, "cp-1", "cp", "The host name is cp, and not that of the Machine"},
+		"another than is wanted":    {bootstrapv1.HostnameSourceMachineName, "cp-1", "talos-x", "The hostname is talos-x, but hostname.source in the TalosConfig expects the Machine name"},
+		"only the first part of it": {bootstrapv1.HostnameSourceMachineName, "cp-1", "cp", "The hostname is cp, but hostname.source in the TalosConfig expects the Machine name"},
 	}
 
 	for name, test := range tests {

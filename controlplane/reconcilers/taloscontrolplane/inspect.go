@@ -95,7 +95,7 @@ func (r *Reconciler) ask(ctx context.Context, seen *observation) {
 	for i, m := range seen.machines {
 		node, there := said[m.object.Name]
 		if !there {
-			node.Err = fmt.Errorf("machine %s: it was not asked", m.object.Name)
+			node.Err = fmt.Errorf("machine %s: not probed", m.object.Name)
 		}
 
 		next := view{node: node, of: question(&seen.snapshot.Machines[i]), at: seen.snapshot.Now, heard: seen.snapshot.Now}
@@ -105,7 +105,7 @@ func (r *Reconciler) ask(ctx context.Context, seen *observation) {
 		}
 
 		if next.node.Err != nil {
-			ctrl.LoggerFrom(ctx).V(3).Info("A node does not say how it is", "Machine", klog.KObj(m.object), "why", next.node.Err.Error())
+			ctrl.LoggerFrom(ctx).V(3).Info("Failed to read Talos node status", "Machine", klog.KObj(m.object), "err", next.node.Err.Error())
 		}
 
 		seen.plane.views[m.object.UID] = next
@@ -116,7 +116,7 @@ func (r *Reconciler) ask(ctx context.Context, seen *observation) {
 func (r *Reconciler) workloadNodes(ctx context.Context, seen *observation) rollout.Nodes {
 	nodes, err := workload.Nodes(ctx, r.ClusterCache, seen.plane.cluster)
 	if err != nil {
-		ctrl.LoggerFrom(ctx).V(3).Info("The Nodes of the cluster cannot be read", "why", err.Error())
+		ctrl.LoggerFrom(ctx).V(3).Info("Failed to list workload cluster Nodes", "err", err.Error())
 
 		return rollout.Nodes{}
 	}
@@ -146,7 +146,7 @@ func (r *Reconciler) probe(ctx context.Context, seen *observation) {
 	}
 
 	if err := workload.Answers(ctx, r.Client, seen.plane.cluster); err != nil {
-		ctrl.LoggerFrom(ctx).V(3).Info("The Kubernetes API server does not answer yet", "why", err.Error())
+		ctrl.LoggerFrom(ctx).V(3).Info("The Kubernetes API server is not responding yet", "err", err.Error())
 
 		return
 	}
@@ -167,7 +167,7 @@ func (r *Reconciler) serving(ctx context.Context, seen *observation) bool {
 	}
 
 	if err := workload.Serves(ctx, serverOf(seen.cluster), bundle.Certs.K8s.Crt); err != nil {
-		ctrl.LoggerFrom(ctx).V(3).Info("No API server of the cluster answers before etcd is bootstrapped", "why", err.Error())
+		ctrl.LoggerFrom(ctx).V(3).Info("Found no existing API server before bootstrapping etcd", "err", err.Error())
 
 		return false
 	}

@@ -92,7 +92,7 @@ func (r *Reconciler) authority(ctx context.Context, seen *observation) (*corev1.
 // noteUsersOwn notes that a user asks for another kubeconfig in a Secret that is never written.
 func (o *observation) noteUsersOwn(secret metav1.Object) {
 	if rotation.Asked(secret) {
-		o.kubeconfigNote = fmt.Sprintf("Secret %s is a user's own and is left as it is, although %s: delete it to have a new one made, or remove the annotation",
+		o.kubeconfigNote = fmt.Sprintf("Secret %s is user-managed and was not renewed, although %s: delete it to regenerate it, or remove the annotation",
 			secret.GetName(), rotation.Reason())
 	}
 }
@@ -127,7 +127,7 @@ func (r *Reconciler) createKubeconfig(ctx context.Context, seen *observation, au
 	}
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, secretGVK, made.ResourceVersion)
-	r.recordKubeconfig(seen, made, eventKubeconfigCreated, "Made Secret %s, with which the cluster's administrator reaches Kubernetes", made.Name)
+	r.recordKubeconfig(seen, made, eventKubeconfigCreated, "Created admin kubeconfig Secret %s", made.Name)
 
 	return nil
 }
@@ -158,7 +158,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 
 	switch {
 	case why != "" && ptr.Deref(existing.Immutable, false):
-		return fmt.Errorf("secret %s: %s, but the Secret is immutable: delete it, and a new one is made", existing.Name, why)
+		return fmt.Errorf("secret %s: %s, but the Secret is immutable: delete it to regenerate it", existing.Name, why)
 	case why != "":
 		content, err := newKubeconfig(seen.cluster, authority)
 		if err != nil {
@@ -182,7 +182,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, secretGVK, wanted.ResourceVersion)
 
 	if why != "" {
-		r.recordKubeconfig(seen, wanted, eventKubeconfigRenewed, "Made a new kubeconfig in Secret %s: %s", wanted.Name, why)
+		r.recordKubeconfig(seen, wanted, eventKubeconfigRenewed, "Renewed the kubeconfig in Secret %s: %s", wanted.Name, why)
 	}
 
 	return nil
@@ -192,17 +192,17 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret) ([]byte, error) {
 	certificate, err := certs.DecodeCertPEM(authority.Data[secret.TLSCrtDataName])
 	if err != nil || certificate == nil {
-		return nil, fmt.Errorf("secret %s: key %q: it is no certificate", authority.Name, secret.TLSCrtDataName)
+		return nil, fmt.Errorf("secret %s: key %q: not a certificate", authority.Name, secret.TLSCrtDataName)
 	}
 
 	key, err := certs.DecodePrivateKeyPEM(authority.Data[secret.TLSKeyDataName])
 	if err != nil || key == nil {
-		return nil, fmt.Errorf("secret %s: key %q: it is no private key", authority.Name, secret.TLSKeyDataName)
+		return nil, fmt.Errorf("secret %s: key %q: not a private key", authority.Name, secret.TLSKeyDataName)
 	}
 
 	config, err := kubeconfig.New(cluster.Name, serverOf(cluster), certificate, key)
 	if err != nil {
-		return nil, fmt.Errorf("make a kubeconfig: %w", err)
+		return nil, fmt.Errorf("generate kubeconfig: %w", err)
 	}
 
 	return clientcmd.Write(*config)
@@ -223,7 +223,7 @@ func stale(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret,
 
 	switch {
 	case !ok:
-		return "it does not have the cluster"
+		return "it has no entry for the cluster"
 	case found.Server != serverOf(cluster):
 		return "the endpoint has changed"
 	case !sameCertificate(found.CertificateAuthorityData, authority.Data[secret.TLSCrtDataName]):
@@ -257,7 +257,7 @@ func staleUser(user *api.AuthInfo, authority *corev1.Secret, now time.Time) stri
 	case certificate.CheckSignatureFrom(parent) != nil:
 		return "the certificate authority has changed"
 	case now.After(certificate.NotAfter.Add(-certs.ClientCertificateRenewalDuration)):
-		return "half of the life of its client certificate is over"
+		return "its client certificate is past half its lifetime"
 	default:
 		return ""
 	}

@@ -44,7 +44,7 @@ func TestKubeconfigIsRotated(t *testing.T) {
 			t.Errorf("%q: %s", value, why)
 		}
 
-		w.told("KubeconfigRenewed Made a new kubeconfig in Secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate asks for it")
+		w.told("KubeconfigRenewed Renewed the kubeconfig in Secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation")
 
 		// Once.
 		version := w.secret().ResourceVersion
@@ -81,7 +81,7 @@ func TestKubeconfigIsNotRotated(t *testing.T) {
 	before := w.secret()
 	w.ask("leaked")
 
-	const want = "secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate asks for it, but the Secret is immutable: delete it, and a new one is made"
+	const want = "secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation, but the Secret is immutable: delete it to regenerate it"
 
 	if err := w.Reconciler.ensureKubeconfig(t.Context(), w.seen()); err == nil || err.Error() != want {
 		t.Errorf("immutable: %v", err)
@@ -103,8 +103,8 @@ func TestKubeconfigIsNotRotated(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const users = "Secret prod-kubeconfig is a user's own and is left as it is, although the annotation controlplane.ichor.maesh.dev/rotate asks for it: " +
-		"delete it to have a new one made, or remove the annotation"
+	const users = "Secret prod-kubeconfig is user-managed and was not renewed, although the annotation controlplane.ichor.maesh.dev/rotate requests " +
+		"a rotation: delete it to regenerate it, or remove the annotation"
 
 	told := func(want string) {
 		t.Helper()

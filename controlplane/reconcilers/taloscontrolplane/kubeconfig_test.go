@@ -78,7 +78,7 @@ func TestNewIsNotStale(t *testing.T) {
 			}
 
 			for after, want := range map[time.Duration]string{
-				0: "", year/2 - 24*time.Hour: "", year/2 + 24*time.Hour: "half of the life of its client certificate is over",
+				0: "", year/2 - 24*time.Hour: "", year/2 + 24*time.Hour: "its client certificate is past half its lifetime",
 			} {
 				if diff := cmp.Diff(want, stale(content, cluster, authority, time.Now().Add(after))); diff != "" {
 					t.Errorf("after %s: %s", after, diff)
@@ -136,18 +136,18 @@ func TestStale(t *testing.T) {
 	}{
 		"new":                         {content, 0, ""},
 		"before half":                 {content, year/2 - 24*time.Hour, ""},
-		"after half":                  {content, year/2 + 24*time.Hour, "half of the life of its client certificate is over"},
+		"after half":                  {content, year/2 + 24*time.Hour, "its client certificate is past half its lifetime"},
 		"another authority":           {foreign, 0, "the certificate authority has changed"},
 		"a user of another authority": {edited(func(c *api.Config) { c.AuthInfos = foreignConfig.AuthInfos }), 0, "the certificate authority has changed"},
 		"it trusts another authority": {edited(func(c *api.Config) {
 			c.Clusters["prod"].CertificateAuthorityData = foreignConfig.Clusters["prod"].CertificateAuthorityData
 		}), 0, "the certificate authority has changed"},
 		"another endpoint": {edited(func(c *api.Config) { c.Clusters["prod"].Server = "https://10.0.0.1:6443" }), 0, "the endpoint has changed"},
-		"another cluster":  {edited(func(c *api.Config) { c.Clusters = map[string]*api.Cluster{"x": c.Clusters["prod"]} }), 0, "it does not have the cluster"},
+		"another cluster":  {edited(func(c *api.Config) { c.Clusters = map[string]*api.Cluster{"x": c.Clusters["prod"]} }), 0, "it has no entry for the cluster"},
 		"no user":          {edited(func(c *api.Config) { c.AuthInfos = nil }), 0, "it has no user"},
 		"a token":          {edited(func(c *api.Config) { c.AuthInfos = map[string]*api.AuthInfo{"a": {Token: "t"}} }), 0, "its client certificate cannot be read"},
 		"nothing":          {[]byte("{"), 0, "it cannot be read"},
-		"no key":           {nil, 0, "it does not have the cluster"},
+		"no key":           {nil, 0, "it has no entry for the cluster"},
 	}
 
 	for name, test := range tests {

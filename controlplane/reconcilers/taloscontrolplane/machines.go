@@ -43,7 +43,7 @@ func (r *Reconciler) createMachine(ctx context.Context, seen *observation, actio
 
 	if err := r.createNamed(ctx, seen, action, name); err != nil {
 		// The next attempt has another name, and is no news.
-		return fmt.Errorf("make a Machine: %s", strings.ReplaceAll(err.Error(), name, "NEW"))
+		return fmt.Errorf("create Machine: %s", strings.ReplaceAll(err.Error(), name, "NEW"))
 	}
 
 	return nil
@@ -148,7 +148,7 @@ func (r *Reconciler) freeName(ctx context.Context, seen *observation) (string, e
 		}
 	}
 
-	return "", fmt.Errorf("TalosControlPlane %s: spec.machineNaming.template gives names that are taken", seen.controlPlane.Name)
+	return "", fmt.Errorf("TalosControlPlane %s: spec.machineNaming.template generates names that are already in use", seen.controlPlane.Name)
 }
 
 // taken says whether a Machine, a TalosConfig or an infrastructure machine has a name.
@@ -190,7 +190,7 @@ func (r *Reconciler) cleanUp(ctx context.Context, first error, objects ...client
 
 		uid := object.GetUID()
 		if err := r.Client.Delete(context.WithoutCancel(ctx), object, client.Preconditions{UID: &uid}); client.IgnoreNotFound(err) != nil {
-			faults = append(faults, fmt.Errorf("remove %s again: %w", object.GetName(), err))
+			faults = append(faults, fmt.Errorf("clean up %s: %w", object.GetName(), err))
 		}
 	}
 

@@ -28,7 +28,7 @@ const (
 
 var actionsCounter = prometheus.NewCounterVec(prometheus.CounterOpts{
 	Name: "ichor_controlplane_actions_total",
-	Help: "Actions on control planes, by what was done and how it ended.",
+	Help: "Control-plane actions by type and result.",
 }, []string{"action", "result"})
 
 func init() { ctrlmetrics.Registry.MustRegister(actionsCounter) }

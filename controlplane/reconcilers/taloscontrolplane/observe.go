@@ -215,7 +215,7 @@ func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) err
 
 		// What is not known makes no difference, and must not keep a member from leaving.
 		if m.infrastructure, err = r.infrastructure(ctx, seen, m.object); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Cannot tell what a machine was made from", "Machine", klog.KObj(m.object))
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to determine the Machine's infrastructure template", "Machine", klog.KObj(m.object))
 		}
 
 		if m.infrastructure != nil && len(m.object.Status.Addresses) == 0 {

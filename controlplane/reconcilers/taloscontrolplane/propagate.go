@@ -202,7 +202,7 @@ func (r *Reconciler) takeOver(ctx context.Context, seen *observation, object, re
 	}
 
 	if !ownedBy(metadata, seen.controlPlane) {
-		return errors.New("the control plane owns it no more")
+		return errors.New("the control plane no longer owns it")
 	}
 
 	applied := rest.DeepCopy()

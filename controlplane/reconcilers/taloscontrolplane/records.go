@@ -98,7 +98,7 @@ func (r *Reconciler) bootstrap(ctx context.Context, seen *observation, machine s
 
 	if tcp.UID != seen.controlPlane.UID || !tcp.DeletionTimestamp.IsZero() || annotations.HasPaused(tcp) ||
 		mark.Problem != "" || mark.Record.Machine != machine || mark.Record.Done {
-		return errors.New("bootstrap etcd: the control plane has changed meanwhile")
+		return errors.New("bootstrap etcd: the TalosControlPlane was modified concurrently")
 	}
 
 	return r.callBootstrap(ctx, seen, machine)

@@ -43,7 +43,7 @@ func TestBootstrapIsRemembered(t *testing.T) {
 		"it says that it has begun":  {nil, true, false},
 		"it has data already":        {talos.ErrAlreadyExists, true, false},
 		"the connection is cut":      {talos.ErrUnreachable, true, true},
-		"no answer in time":          {talos.ErrSlow, true, true},
+		"timed out":                  {talos.ErrSlow, true, true},
 		"we are stopped meanwhile":   {talos.ErrStopped, true, true},
 		"it fails, nobody knows how": {talos.ErrFailed, true, true},
 		"another error":              {errors.New("some day's new error"), true, true},

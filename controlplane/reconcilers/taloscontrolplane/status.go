@@ -84,7 +84,7 @@ func (r *Reconciler) reportBlind(ctx context.Context, tcp *controlplanev1.TalosC
 
 	setPlan(tcp, rollout.Decision{
 		Action: rollout.Wait{}, Reason: controlplanev1.PlanObservationFailedReason,
-		Message: "What there is of the control plane cannot be read from the API server, so that nothing is decided; the log of the control-plane manager says why. It is tried again",
+		Message: "Failed to read the control plane's objects from the API server; retrying. See the control-plane controller logs for the error",
 	}, "", r.Clock.Now())
 
 	err := r.Client.Status().Patch(ctx, tcp, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))

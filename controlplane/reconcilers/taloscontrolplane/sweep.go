@@ -94,10 +94,10 @@ func (r *Reconciler) sweepOne(ctx context.Context, seen *observation, object cli
 
 	err = r.Client.Delete(ctx, object, client.Preconditions{UID: &uid, ResourceVersion: &version})
 	if err = client.IgnoreNotFound(err); err != nil {
-		return fmt.Errorf("remove what is left of Machine %s, which was never made: %w", object.GetName(), err)
+		return fmt.Errorf("clean up after the failed creation of Machine %s: %w", object.GetName(), err)
 	}
 
-	ctrl.LoggerFrom(ctx).Info("Removed what was left of a Machine that was never made", "name", object.GetName())
+	ctrl.LoggerFrom(ctx).Info("Cleaned up after a failed Machine creation", "name", object.GetName())
 
 	return nil
 }

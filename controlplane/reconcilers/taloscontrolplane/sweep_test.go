@@ -381,7 +381,7 @@ func (w *sweepWorld) takesNoName() {
 		r, seen := w.manager(w.client, time.Now())
 
 		err := r.createMachine(w.ctx, seen, rollout.CreateMachine{})
-		w.Expect(err).To(MatchError(ContainSubstring("spec.machineNaming.template gives names that are taken")), "%T", object)
+		w.Expect(err).To(MatchError(ContainSubstring("spec.machineNaming.template generates names that are already in use")), "%T", object)
 		w.Expect(w.there()).To(Equal(before), "%T", object)
 		w.clear()
 	}

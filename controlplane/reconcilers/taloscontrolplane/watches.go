@@ -115,7 +115,7 @@ func (r *Reconciler) forClusterNamed(ctx context.Context, namespace, name string
 
 	list := &controlplanev1.TalosControlPlaneList{}
 	if err := r.Client.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Cannot tell which control planes an object concerns", "Cluster", name)
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to map an object to TalosControlPlanes", "Cluster", name)
 
 		return nil
 	}
@@ -171,7 +171,7 @@ func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object)
 
 	clusters := &clusterv1.ClusterList{}
 	if err := r.Client.List(ctx, clusters, client.InNamespace(config.Namespace), client.UnsafeDisableDeepCopy); err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Cannot tell which control planes an object concerns", "TalosClusterConfig", config.Name)
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to map an object to TalosControlPlanes", "TalosClusterConfig", config.Name)
 
 		return nil
 	}

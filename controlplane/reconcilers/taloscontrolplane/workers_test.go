@@ -38,7 +38,7 @@ func TestWorkersGoFirst(t *testing.T) {
 			p.reconcile()
 		}
 
-		if plan := l.controlPlane().Status.Plan; plan.Reason != controlplanev1.PlanWaitingForWorkersReason || !strings.HasSuffix(plan.Message, ": "+workers+". Delete them with the MachineDeployments that make them, or all of Cluster "+lifeCluster) {
+		if plan := l.controlPlane().Status.Plan; plan.Reason != controlplanev1.PlanWaitingForWorkersReason || !strings.HasSuffix(plan.Message, ": "+workers+". Delete their MachineDeployments, or delete Cluster "+lifeCluster) {
 			t.Errorf("the plan is %s: %s; it should wait for %s", plan.Reason, plan.Message, workers)
 		}
 

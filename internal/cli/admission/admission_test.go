@@ -61,7 +61,7 @@ func TestCheck(t *testing.T) {
 			[]admission.Finding{{
 				"spec.registries[0].endpoints[0].url",
 				`must be a URL such as https://example.com/path, without a user (field description: url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". ` +
-					"Credentials in it are refused: use authSecretRef of the mirror host's own entry)",
+					"It must not contain credentials: use authSecretRef in the mirror host's own entry)",
 			}},
 		},
 		"a list with keys": {

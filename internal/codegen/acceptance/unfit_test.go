@@ -37,9 +37,9 @@ func TestUnfitValuesAreRefused(t *testing.T) {
 
 	for _, f := range fields {
 		for object, reference := range places[f.typ] {
-			unfit := map[string]string{secret + "\xff": "is not text in UTF-8", secret + "\x00": "has a NUL"}
+			unfit := map[string]string{secret + "\xff": "is not valid UTF-8", secret + "\x00": "must not contain a NUL"}
 			if f.typ == reflect.TypeFor[*machineconfigv1alpha1.SecretKeyReference]() {
-				unfit[strings.Repeat("x", machineconfigv1alpha1.MaxCredential)+secret] = "at most 65536 are taken here"
+				unfit[strings.Repeat("x", machineconfigv1alpha1.MaxCredential)+secret] = "at most 65536 are allowed"
 			}
 
 			for value, want := range unfit {

@@ -282,12 +282,12 @@ func TestChoices(t *testing.T) {
 		"a plugin without args":       {scheduler, `{"name":"Coscheduling"}`, "", ""},
 		"args of another plugin":      {scheduler, `{"name":"InterPodAffinity","args":{"addedAffinity":{}}}`, "must match the plugin", `pluginConfig[0].args.addedAffinity: does not belong to name "InterPodAffinity"`},
 		"args with another kind":      {scheduler, `{"name":"InterPodAffinity","args":{"kind":"NodeAffinityArgs"}}`, "must match the plugin", `args.kind: does not belong to name "InterPodAffinity"`},
-		"args of a plugin elsewhere":  {scheduler, `{"name":"Coscheduling","args":{"permitWaitingTimeSeconds":5}}`, "in-tree plugins only", `args: has a type for name DefaultPreemption`},
+		"args of a plugin elsewhere":  {scheduler, `{"name":"Coscheduling","args":{"permitWaitingTimeSeconds":5}}`, "in-tree plugins only", `args: is only supported for name DefaultPreemption`},
 		"args without a name":         {scheduler, `{"args":{}}`, "must match the plugin", `and name is ""`},
 		"PodSecurity":                 {admission, `{"name":"PodSecurity","configuration":{"exemptions":{"namespaces":["longhorn-system"]}}}`, "", ""},
-		"another admission plugin":    {admission, `{"name":"EventRateLimit","configuration":{"limits":[]}}`, "only for PodSecurity", `configuration: has a type for name PodSecurity only, and name is "EventRateLimit"`},
+		"another admission plugin":    {admission, `{"name":"EventRateLimit","configuration":{"limits":[]}}`, "only for PodSecurity", `configuration: is only supported for name PodSecurity, but name is "EventRateLimit"`},
 		"PodSecurity, legacy":         {older, `{"name":"PodSecurity","configuration":{"defaults":{"enforce-version":"latest"}}}`, "", ""},
-		"another plugin, legacy":      {older, `{"name":"ResourceQuota","configuration":{}}`, "only for PodSecurity", `admissionControl[0].configuration: has a type for name PodSecurity only`},
+		"another plugin, legacy":      {older, `{"name":"ResourceQuota","configuration":{}}`, "only for PodSecurity", `admissionControl[0].configuration: is only supported for name PodSecurity, but`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			document := strings.Replace(tc.document, "%s", tc.content, 1)

@@ -40,7 +40,7 @@ func TestMakeAsksBeyondTheCaches(t *testing.T) {
 		live []client.Object
 		want string
 	}{
-		"data that no cache has seen":        {live: []client.Object{config, data}, want: "TalosConfig w-1 of Cluster c has bootstrap data already"},
+		"data that no cache has seen":        {live: []client.Object{config, data}, want: "TalosConfig w-1 of Cluster c already has bootstrap data"},
 		"data of a TalosConfig that is gone": {live: []client.Object{data}},
 	}
 

@@ -64,7 +64,7 @@ func (k *Keeper) Stands(ctx context.Context, opened *corev1.Secret) error {
 	}
 
 	if current == nil || current.UID != opened.UID || !bytes.Equal(current.Data[secrets.BundleKey], opened.Data[secrets.BundleKey]) {
-		return fmt.Errorf("secret %s: was deleted or replaced while a config was rendered with it: it is rendered again", opened.Name)
+		return fmt.Errorf("secret %s: was deleted or replaced during the render; retrying", opened.Name)
 	}
 
 	return nil
@@ -82,7 +82,7 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 	}
 
 	if err != nil {
-		return nil, invalid(fmt.Errorf("secret %s: %w; mend the bundle or restore it from a backup", secret.Name, err))
+		return nil, invalid(fmt.Errorf("secret %s: %w; fix the bundle or restore it from a backup", secret.Name, err))
 	}
 
 	return bundle, nil
@@ -100,7 +100,7 @@ func (k *Keeper) Make(ctx context.Context, cluster *clusterv1.Cluster, config *b
 
 	secret, ok := made.(*corev1.Secret)
 	if !ok {
-		return nil, fmt.Errorf("secret %s: made a %T", secrets.BundleName(cluster.Name), made)
+		return nil, fmt.Errorf("secret %s: unexpected type %T", secrets.BundleName(cluster.Name), made)
 	}
 
 	return secret, nil
@@ -171,7 +171,7 @@ func (k *Keeper) newBundle(ctx context.Context, cluster *clusterv1.Cluster, conf
 
 	bundle, err = secrets.New(k.clock, contract, k.options...)
 	if err != nil {
-		return nil, "", copied, fmt.Errorf("make the secrets bundle: %w", err)
+		return nil, "", copied, fmt.Errorf("generate the secrets bundle: %w", err)
 	}
 
 	if len(supplied) == 0 {
@@ -182,7 +182,7 @@ func (k *Keeper) newBundle(ctx context.Context, cluster *clusterv1.Cluster, conf
 		return nil, "", copied, invalid(err)
 	}
 
-	return bundle, "generated, with the certificate authorities and keys that existed", copied, nil
+	return bundle, "generated, reusing the existing certificate authorities and keys", copied, nil
 }
 
 // copyUserBundle returns the bundle that the TalosClusterConfig refers to. It is complete, agrees with the Secrets supplied, and is no other
@@ -196,7 +196,7 @@ func (k *Keeper) copyUserBundle(ctx context.Context, read, others reader, cluste
 	}
 
 	if err := secrets.CheckSupplied(bundle, cluster.Name, supplied...); err != nil {
-		return nil, copied, mismatch(fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: secret %s and the Secrets that exist differ: %w",
+		return nil, copied, mismatch(fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: secret %s conflicts with the cluster's existing Secrets: %w",
 			config.Name, userBundle(config), err))
 	}
 

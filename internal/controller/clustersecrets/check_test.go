@@ -197,13 +197,13 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 		"a bundle to copy that is gone, for a cluster that runs": {
 			prepare: func(*desk) []client.Object { return []client.Object{machineWithData()} }, config: ref,
 			reason: bootstrapv1.SecretsBundleMissingReason,
-			texts:  []string{"Machine w-1", "restore the Secret from a backup, or create Secret mine, which spec.secretsRef of TalosClusterConfig config names"},
+			texts:  []string{"Machine w-1", "restore the Secret from a backup, or create the missing Secret mine named in spec.secretsRef of TalosClusterConfig config"},
 		},
 		"a bundle to copy with another authority than a cluster that runs": {
 			prepare: func(d *desk) []client.Object {
 				return []client.Object{machineWithData(), bundleOf(d, "mine"), others(d)["c-ca"]}
 			},
-			config: ref, reason: bootstrapv1.SecretsBundleMismatchReason, texts: []string{"spec.secretsRef: secret mine and the Secrets that exist differ", "secret c-ca"},
+			config: ref, reason: bootstrapv1.SecretsBundleMismatchReason, texts: []string{"spec.secretsRef: secret mine conflicts with the cluster's existing Secrets", "secret c-ca"},
 		},
 		"a bundle to copy with another authority of the Talos API than a cluster that runs": {
 			prepare: func(d *desk) []client.Object {
@@ -240,7 +240,7 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 				return []client.Object{mine, clusterNamed("b", "uid-b"), theirs}
 			},
 			config: ref, reason: bootstrapv1.SecretsBundleMismatchReason,
-			texts: []string{"TalosClusterConfig config: spec.secretsRef: secret mine: holds the bundle of Cluster b", "a bundle of its own"},
+			texts: []string{"TalosClusterConfig config: spec.secretsRef: secret mine: holds the bundle of Cluster b", "its own bundle"},
 		},
 		"a bundle to copy that is another Cluster's own": {
 			prepare: func(d *desk) []client.Object {

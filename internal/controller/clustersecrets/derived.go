@@ -89,7 +89,7 @@ func (k *Keeper) agrees(cluster *clusterv1.Cluster, bundle *secrets.Bundle, made
 		return secrets.CheckSupplied(bundle, cluster.Name, secret)
 	})
 	if _, differs := errors.AsType[*secrets.MismatchError](err); err != nil && !differs {
-		err = fmt.Errorf("%w: delete the Secret, and it is made again from the bundle", err)
+		err = fmt.Errorf("%w: delete the Secret to regenerate it from the bundle", err)
 	}
 
 	if err != nil {
@@ -186,7 +186,7 @@ func (k *Keeper) createDerived(ctx context.Context, cluster *clusterv1.Cluster, 
 	}
 
 	if existing == nil {
-		ctrl.LoggerFrom(ctx).Info("Created a Secret of the cluster's secrets bundle", "Secret", klog.KObj(secret))
+		ctrl.LoggerFrom(ctx).Info("Created a Secret derived from the secrets bundle", "Secret", klog.KObj(secret))
 
 		return nil
 	}

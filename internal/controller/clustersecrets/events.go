@@ -39,7 +39,7 @@ func (k *Keeper) recordMade(cluster *clusterv1.Cluster, secret *corev1.Secret, o
 
 func (k *Keeper) recordRenewed(cluster *clusterv1.Cluster, secret *corev1.Secret, reason string) {
 	k.recorder.Eventf(cluster, secret, corev1.EventTypeNormal, EventTalosconfigRenewed, actionRenew,
-		"Made a new client certificate in Secret %s: %s", secret.Name, reason)
+		"Renewed the client certificate in Secret %s: %s", secret.Name, reason)
 }
 
 // RecordFault writes an event about what a user must mend.

@@ -194,8 +194,8 @@ func TestMakeRefusesTheLost(t *testing.T) {
 		cluster func(*clusterv1.Cluster)
 		want    string
 	}{
-		"a machine with bootstrap data":                  {objects: []client.Object{machineWithData()}, want: "Machine w-1 of Cluster c has bootstrap data already"},
-		"data that Cluster API has not taken over yet":   {objects: []client.Object{config, data}, want: "TalosConfig w-1 of Cluster c has bootstrap data already"},
+		"a machine with bootstrap data":                  {objects: []client.Object{machineWithData()}, want: "Machine w-1 of Cluster c already has bootstrap data"},
+		"data that Cluster API has not taken over yet":   {objects: []client.Object{config, data}, want: "TalosConfig w-1 of Cluster c already has bootstrap data"},
 		"data of a TalosConfig that is gone":             {objects: []client.Object{data}},
 		"an initialized control plane without a machine": {cluster: initialize, want: "Cluster c is initialized"},
 		"a cluster that is new":                          {},
@@ -254,7 +254,7 @@ func TestMakeMeetsAnother(t *testing.T) {
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(secret.UID).To(Equal(d.secret("c-talos").UID))
 	d.Expect(secret.Data).To(Equal(d.secret("c-talos").Data))
-	d.Expect(d.events.Events).To(BeEmpty(), "it was not made here")
+	d.Expect(d.events.Events).To(BeEmpty(), "it is user-managed")
 
 	bundle, err := d.keeper.Open(t.Context(), clusterC(), nil, secret, version.Newest())
 	d.Expect(err).NotTo(HaveOccurred())

@@ -69,6 +69,6 @@ func (k *Keeper) Notice(ctx context.Context, cluster *clusterv1.Cluster) (string
 
 	names, valid := secrets.Pending(found.bundle, k.clock.Now())
 
-	return fmt.Sprintf("secret %s: not valid before %s: %s: until then nodes and clients whose clocks are right refuse what they sign; the clock of "+
-		"who made the bundle was ahead, or the manager's is behind", secret.Name, valid.UTC().Format(time.RFC3339), prose.Names(names)), nil
+	return fmt.Sprintf("secret %s: not valid before %s: %s: until then, nodes and clients with correct clocks reject the certificates they "+
+		"sign; either the bundle was generated with a clock that was ahead, or the controller's clock is behind", secret.Name, valid.UTC().Format(time.RFC3339), prose.Names(names)), nil
 }

@@ -89,7 +89,7 @@ func (k *Keeper) unlessNamed(ctx context.Context, read, others reader, cluster *
 
 	if theirs == nil {
 		return &FaultError{Reason: bootstrapv1.SecretsBundleMissingReason, Err: fmt.Errorf(
-			"%w, or create Secret %s, which spec.secretsRef of TalosClusterConfig %s names and which does not exist either", fault, ref, config.Name)}
+			"%w, or create the missing Secret %s named in spec.secretsRef of TalosClusterConfig %s", fault, ref, config.Name)}
 	}
 
 	// Of the authority of the Talos API, which a bundle that was made from the files of Kubernetes alone has another of, no other Secret tells. Whoever
@@ -101,7 +101,7 @@ func (k *Keeper) unlessNamed(ctx context.Context, read, others reader, cluster *
 
 	if err := secrets.CheckTalosAuthority(theirs, cluster.Name, talosconfig); err != nil {
 		return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Again: true, Err: fmt.Errorf(
-			"TalosClusterConfig %s: spec.secretsRef: secret %s is not the bundle of Cluster %s, which runs: %w", config.Name, ref, cluster.Name, err)}
+			"TalosClusterConfig %s: spec.secretsRef: secret %s is not the bundle of the running Cluster %s: %w", config.Name, ref, cluster.Name, err)}
 	}
 
 	return nil
@@ -145,10 +145,10 @@ func (k *Keeper) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) 
 
 func lost(cluster *clusterv1.Cluster, because string) error {
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMissingReason, Err: fmt.Errorf(
-		"secret %s does not exist, and %s: the cluster's secrets are not made again; restore the Secret from a backup",
+		"secret %s does not exist, and %s: Ichor never regenerates secrets that are in use; restore the Secret from a backup",
 		secrets.BundleName(cluster.Name), because)}
 }
 
 func carries(cluster *clusterv1.Cluster, carrier string) string {
-	return fmt.Sprintf("%s of Cluster %s has bootstrap data already", carrier, cluster.Name)
+	return fmt.Sprintf("%s of Cluster %s already has bootstrap data", carrier, cluster.Name)
 }

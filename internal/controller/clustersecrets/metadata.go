@@ -141,12 +141,12 @@ func refuseMachines(secret *corev1.Secret) error {
 	}
 
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Err: fmt.Errorf(
-		"secret %s: holds the bootstrap data of %s, and has the name of a Secret of the cluster: replace that machine by one whose config "+
-			"has another name, or give the Cluster another name", secret.Name, config)}
+		"secret %s: holds the bootstrap data of %s, but its name is reserved by the cluster: replace that machine using a config with another "+
+			"name, or rename the Cluster", secret.Name, config)}
 }
 
 func leftover(secret *corev1.Secret, cluster *clusterv1.Cluster) error {
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Leftover: true, Err: fmt.Errorf(
-		"secret %s: belongs to an earlier Cluster %s, and no machine of this one carries its content: it is not reused; it goes with its owner, "+
-			"or delete it; to keep it, remove the owner reference", secret.Name, cluster.Name)}
+		"secret %s: belongs to an earlier Cluster %s and no current machine uses it, so it is not reused: wait for garbage collection or delete "+
+			"it; to keep it, remove the owner reference", secret.Name, cluster.Name)}
 }

@@ -55,7 +55,7 @@ func told(secret *corev1.Secret, verb string, err error) error {
 
 	if secrets.IsRefusal(err) {
 		return &FaultError{Reason: bootstrapv1.SecretsBundleNotAvailableReason, Again: true, Err: fmt.Errorf(
-			"secret %s: %s: the API server refuses it: %w", secret.Name, verb, err)}
+			"secret %s: %s: the API server rejected it: %w", secret.Name, verb, err)}
 	}
 
 	return fmt.Errorf("secret %s: %s: %w", secret.Name, verb, err)

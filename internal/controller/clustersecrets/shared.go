@@ -59,8 +59,8 @@ func (k *Keeper) refuseShared(ctx context.Context, others reader, cluster *clust
 	}
 
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Again: true, Err: fmt.Errorf(
-		"TalosClusterConfig %s: spec.secretsRef: secret %s: holds the bundle of Cluster %s, whose administrators would be this Cluster's, too: "+
-			"give each Cluster a bundle of its own", config.Name, userBundle(config), slices.Min(sharing))}
+		"TalosClusterConfig %s: spec.secretsRef: secret %s: holds the bundle of Cluster %s, whose administrators would gain access to this "+
+			"Cluster: give each Cluster its own bundle", config.Name, userBundle(config), slices.Min(sharing))}
 }
 
 // isOf says whether the Secret has the bundle. It is decoded for this alone: those of all others would take the place of the few that machines are

@@ -64,7 +64,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 	switch {
 	case review.Foreign:
 		return time.Time{}, mismatch(fmt.Errorf(
-			"secret %s: key %q: %s; it was not made here and is left as it is: delete the Secret, and a new one is made, or set the annotation %s on it",
+			"secret %s: key %q: %s; it is user-managed and was not renewed: delete the Secret to regenerate it, or set the annotation %s on it",
 			secret.Name, secrets.TalosconfigKey, review.Reason, secrets.RotateAnnotation))
 	case review.Renew:
 		if err := k.reissue(cluster, bundle, wanted, review.Reason); err != nil {
@@ -91,7 +91,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 
 	if review.Renew {
 		k.recordRenewed(cluster, wanted, review.Reason)
-		ctrl.LoggerFrom(ctx).Info("Made a new client certificate for the Talos API", "Secret", klog.KObj(wanted), "because", review.Reason)
+		ctrl.LoggerFrom(ctx).Info("Renewed the Talos API client certificate", "Secret", klog.KObj(wanted), "because", review.Reason)
 	}
 
 	return secrets.ReviewTalosconfig(wanted, cluster.Name, bundle, now).Next, nil
@@ -100,7 +100,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 // reissue puts a new client certificate into the talosconfig.
 func (k *Keeper) reissue(cluster *clusterv1.Cluster, bundle *secrets.Bundle, secret *corev1.Secret, because string) error {
 	if ptr.Deref(secret.Immutable, false) {
-		return mismatch(fmt.Errorf("secret %s: key %q: %s, but the Secret is immutable: delete it, and a new one is made",
+		return mismatch(fmt.Errorf("secret %s: key %q: %s, but the Secret is immutable: delete it to regenerate it",
 			secret.Name, secrets.TalosconfigKey, because))
 	}
 

@@ -27,7 +27,7 @@ func TestKeepOverTime(t *testing.T) {
 
 	next, err := d.keep()
 	d.Expect(err).NotTo(HaveOccurred())
-	d.Expect(d.writes).To(Equal(5), "the authorities, the key of service accounts and the talosconfig")
+	d.Expect(d.writes).To(Equal(5), "the authorities, the service account key and the talosconfig")
 	d.Expect(next).To(BeTemporally("~", birth.Add(talosconfigLife/2), 5*time.Minute))
 
 	d.writes = 0

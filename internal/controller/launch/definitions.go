@@ -60,11 +60,11 @@ func awaitDefinition(ctx context.Context, mapper meta.RESTMapper, scheme *runtim
 		case err == nil:
 			return true, nil
 		case !meta.IsNoMatchError(err):
-			return false, fmt.Errorf("ask the API server what it serves: %w", err)
+			return false, fmt.Errorf("discover API resources: %w", err)
 		}
 
 		if !told {
-			klog.Background().Info("Waiting until the API server serves a definition", "kind", kind.Kind, "groupVersion", kind.GroupVersion().String())
+			klog.Background().Info("Waiting for the API server to serve a CRD", "kind", kind.Kind, "groupVersion", kind.GroupVersion().String())
 
 			told = true
 		}
@@ -72,7 +72,7 @@ func awaitDefinition(ctx context.Context, mapper meta.RESTMapper, scheme *runtim
 		return false, nil
 	})
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("wait for definitions: %s of %s is not served; install Cluster API and this provider with all their definitions: %w",
+		return fmt.Errorf("wait for CRDs: %s of %s is not served; install Cluster API and this provider with all their CRDs: %w",
 			kind.Kind, kind.GroupVersion(), err)
 	}
 

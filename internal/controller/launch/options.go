@@ -88,37 +88,37 @@ func (o *Options) AddFlags(set *pflag.FlagSet, kinds string) {
 	set.StringVar(&o.WatchFilter, "watch-filter", o.WatchFilter,
 		fmt.Sprintf("Value of the label %s on the %s that the manager reconciles. Empty: all %[2]s.", clusterv1.WatchLabel, kinds))
 	set.IntVar(&o.Concurrency, "concurrency", o.Concurrency,
-		fmt.Sprintf("Number of %s that are reconciled at the same time.", kinds))
+		fmt.Sprintf("Number of %s to reconcile concurrently.", kinds))
 	set.DurationVar(&o.SyncPeriod, "sync-period", o.SyncPeriod,
-		fmt.Sprintf("How often each of the %s is reconciled when nothing has changed.", kinds))
+		fmt.Sprintf("Interval at which unchanged %s are reconciled.", kinds))
 
 	set.BoolVar(&o.LeaderElect, "leader-elect", o.LeaderElect,
-		"Elect a leader among the managers that run; only the leader works.")
+		"Enable leader election, so that only one manager replica is active.")
 	set.StringVar(&o.LeaseNamespace, "leader-elect-namespace", o.LeaseNamespace,
-		"Namespace of the lease. Empty: that of the manager's pod.")
+		"Namespace of the leader election Lease. Defaults to the manager's namespace.")
 	set.DurationVar(&o.LeaseDuration, "leader-elect-lease-duration", o.LeaseDuration,
-		"How long the others wait before they take over from a leader that is silent.")
+		"How long standby replicas wait before taking over a lease that is not renewed.")
 	set.DurationVar(&o.RenewDeadline, "leader-elect-renew-deadline", o.RenewDeadline,
 		"How long the leader tries to renew its lease before it gives up.")
 	set.DurationVar(&o.Retry, "leader-elect-retry-period", o.Retry,
-		"How long to wait between two tries to get or renew the lease.")
+		"Interval between attempts to acquire or renew the lease.")
 
 	set.StringVar(&o.HealthAddress, "health-addr", o.HealthAddress,
-		"Address of the endpoints /healthz and /readyz.")
+		"Bind address for /healthz and /readyz.")
 
 	set.IntVar(&o.WebhookPort, "webhook-port", o.WebhookPort,
-		"Port of the webhooks.")
+		"Webhook server port.")
 	set.StringVar(&o.WebhookCertDir, "webhook-cert-dir", o.WebhookCertDir,
-		"Directory with the certificate and key of the webhooks. They are read again when they change.")
+		"Directory containing the webhook certificate and key, which are reloaded when they change.")
 	set.StringVar(&o.WebhookCertName, "webhook-cert-name", o.WebhookCertName,
-		"Name of the file with the certificate, in the directory of --webhook-cert-dir.")
+		"Certificate file name in --webhook-cert-dir.")
 	set.StringVar(&o.WebhookKeyName, "webhook-key-name", o.WebhookKeyName,
-		"Name of the file with the key, in the directory of --webhook-cert-dir.")
+		"Key file name in --webhook-cert-dir.")
 
 	set.Float32Var(&o.KubeAPIQPS, "kube-api-qps", o.KubeAPIQPS,
-		"Requests a second to the API server.")
+		"Maximum requests per second to the API server.")
 	set.IntVar(&o.KubeAPIBurst, "kube-api-burst", o.KubeAPIBurst,
-		"Requests to the API server in one burst.")
+		"Maximum burst of requests to the API server.")
 
 	flags.AddManagerOptions(set, &o.Diagnostics)
 	feature.MutableGates.AddFlag(set)
@@ -145,8 +145,8 @@ func (o *Options) Validate() error {
 	}
 
 	if o.LeaderElect && (o.LeaseDuration <= o.RenewDeadline || o.RenewDeadline <= o.Retry) {
-		faults = append(faults, fmt.Errorf("--leader-elect-lease-duration (%s) must be longer than --leader-elect-renew-deadline (%s), "+
-			"and that longer than --leader-elect-retry-period (%s)", o.LeaseDuration, o.RenewDeadline, o.Retry))
+		faults = append(faults, fmt.Errorf("--leader-elect-lease-duration (%s) must be longer than --leader-elect-renew-deadline (%s), which must "+
+			"be longer than --leader-elect-retry-period (%s)", o.LeaseDuration, o.RenewDeadline, o.Retry))
 	}
 
 	return errors.Join(faults...)

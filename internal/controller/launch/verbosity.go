@@ -24,8 +24,7 @@ func checkVerbosity(flag string, level uint64) error {
 		return nil
 	}
 
-	return fmt.Errorf("%s is %d: set at most %d, since from %d on the log has the requests to the API server as a whole, "+
-		"and in them the values of Secrets", flag, level, maxVerbosity, maxVerbosity+1)
+	return fmt.Errorf("%s is %d: set at most %d, because level %d and above log request bodies, including the values of Secrets", flag, level, maxVerbosity, maxVerbosity+1)
 }
 
 // checkVerbosities checks the log level of the process and those of single files.

@@ -54,7 +54,7 @@ func GoneEtcdFlags(ctx context.Context, reader client.Reader, namespace, field s
 		}
 
 		for _, sentence := range machineconfig.ParsePatch(patch).GoneFlags() {
-			warnings = append(warnings, fmt.Sprintf("%s: no control-plane machine gets a config from then on, because of %s", field, sentence))
+			warnings = append(warnings, fmt.Sprintf("%s: control-plane configs will fail to render after this change because of %s", field, sentence))
 		}
 	}
 

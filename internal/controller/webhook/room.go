@@ -46,14 +46,14 @@ func (r *Room) within(next http.Handler) http.Handler {
 		room, size := r.of(request)
 
 		if err := room.Acquire(request.Context(), size); err != nil {
-			http.Error(out, "too many objects are being checked: try again", http.StatusServiceUnavailable)
+			http.Error(out, "too many concurrent admission requests: try again", http.StatusServiceUnavailable)
 
 			return
 		}
 		defer room.Release(size)
 
 		if err := r.hurry(out, request); err != nil {
-			http.Error(out, "the time to read the request cannot be bounded", http.StatusInternalServerError)
+			http.Error(out, "cannot set a read deadline for the request", http.StatusInternalServerError)
 
 			return
 		}
@@ -115,7 +115,7 @@ func checkSize(request admission.Request) *field.Error {
 	tooLong := func(has int, what string, allowed int) *field.Error {
 		return &field.Error{
 			Type: field.ErrorTypeTooLong, Field: "spec", BadValue: field.OmitValueType{},
-			Detail: fmt.Sprintf("has %d %s, at most %d are allowed: what is larger fits into no machine's config", has, what, allowed),
+			Detail: fmt.Sprintf("has %d %s, at most %d are allowed: a larger object does not fit in a machine config", has, what, allowed),
 		}
 	}
 
@@ -138,7 +138,7 @@ func sizeOf(raw []byte) (size, *field.Error) {
 	}
 
 	if err := json.Unmarshal(raw, &object); err != nil {
-		return size{}, &field.Error{Type: field.ErrorTypeInvalid, Field: "spec", BadValue: field.OmitValueType{}, Detail: "cannot be read: is no JSON"}
+		return size{}, &field.Error{Type: field.ErrorTypeInvalid, Field: "spec", BadValue: field.OmitValueType{}, Detail: "is not valid JSON"}
 	}
 
 	return size{len(object.Spec), countValues(object.Spec)}, nil

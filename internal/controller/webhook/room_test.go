@@ -85,7 +85,7 @@ func TestRoom(t *testing.T) {
 
 	refused := ask(impatient, large, "")
 	g.Expect(refused.Code).To(Equal(http.StatusServiceUnavailable))
-	g.Expect(refused.Body.String()).To(ContainSubstring("too many objects are being checked: try again"))
+	g.Expect(refused.Body.String()).To(ContainSubstring("too many concurrent admission requests: try again"))
 	g.Expect(entered).NotTo(Receive(), "it was not read")
 
 	close(leave)

@@ -17,5 +17,5 @@ func ChangeOfTemplate[T client.Object](request admission.Request, _, after T) (f
 	}
 
 	return field.ErrorList{field.Forbidden(field.NewPath("spec"),
-		"a template cannot be changed: make one with another name, and refer to that")}, nil
+		"templates are immutable: create a new template and reference it instead")}, nil
 }

@@ -191,7 +191,7 @@ func errorsOf(faults []validation.Fault) field.ErrorList {
 	if more := len(faults) - maxErrors; more > 0 {
 		errs[maxErrors] = &field.Error{
 			Type: field.ErrorTypeInvalid, Field: "spec", BadValue: field.OmitValueType{},
-			Detail: fmt.Sprintf("%d more faults are not shown: mend these first", more),
+			Detail: fmt.Sprintf("%d more errors are not shown: fix these first", more),
 		}
 	}
 

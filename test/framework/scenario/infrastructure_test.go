@@ -205,7 +205,7 @@ func TestTemplatesDoNotChange(t *testing.T) {
 	asking := map[string]string{clusterv1.TopologyDryRunAnnotation: ""}
 
 	// The API server needs a moment until it heeds a policy.
-	s.Eventually(func() error { return change(nil, client.DryRunAll) }).Should(MatchError(ContainSubstring("a template cannot be changed")))
+	s.Eventually(func() error { return change(nil, client.DryRunAll) }).Should(MatchError(ContainSubstring("templates are immutable")))
 	s.Expect(apierrors.IsInvalid(change(nil))).To(BeTrue())
 	s.Expect(apierrors.IsInvalid(change(asking))).To(BeTrue(), "the annotation alone is no dry run")
 	s.Expect(change(asking, client.DryRunAll)).To(Succeed())

@@ -50,7 +50,7 @@ func checkTemplate(t *testing.T, kind, format string) {
 	changed := fmt.Sprintf(format, "{configContract: v1.14, patchRefs: [{name: gpu}]}")
 
 	dryRun := map[string]string{clusterv1.TopologyDryRunAnnotation: ""}
-	immutable := And(MatchError(apierrors.IsInvalid, "is invalid"), MatchError(ContainSubstring("spec: Forbidden: a template cannot be changed: make one with another name")))
+	immutable := And(MatchError(apierrors.IsInvalid, "is invalid"), MatchError(ContainSubstring("spec: Forbidden: templates are immutable: create a new template")))
 
 	g.Expect(ask(changed, dryRun, client.DryRunAll)).To(Succeed(), "the topology controller's dry run")
 	g.Expect(ask(changed, nil, client.DryRunAll)).To(immutable, "a dry run of somebody else")
@@ -82,12 +82,12 @@ func TestTalosConfigOfAMachineThatRuns(t *testing.T) {
 		"installer image":   {"{spec: {install: {image: 'registry.example.com/installer:v1'}}}", ""},
 		"kernel arguments":  {"{spec: {install: {extraKernelArgs: [a]}}}", ""},
 		"platform":          {"{spec: {platform: Metal}}", ""},
-		"disk":              {"{spec: {install: {disk: /dev/sdb}}}", "spec.install.disk: Forbidden: Talos is on the machine's disk already"},
+		"disk":              {"{spec: {install: {disk: /dev/sdb}}}", "spec.install.disk: Forbidden: Talos is already installed"},
 		"no install":        {"{spec: {install: null}}", "spec.install.disk: Forbidden"},
 		"wipe":              {"{spec: {install: {wipe: true}}}", "spec.install.wipe: Forbidden"},
 		"no wipe, as it is": {"{spec: {install: {wipe: false}}}", ""},
-		"hostname":          {"{spec: {hostname: {source: Automatic}}}", "spec.hostname.source: Forbidden: the machine's Node has its name already"},
-		"contract":          {"{spec: {configContract: v1.14}}", "spec.configContract: Forbidden: the machine's config was rendered in format v1.13 and keeps it"},
+		"hostname":          {"{spec: {hostname: {source: Automatic}}}", "spec.hostname.source: Forbidden: the machine's Node cannot be renamed"},
+		"contract":          {"{spec: {configContract: v1.14}}", "spec.configContract: Forbidden: the machine's config contract is pinned to v1.13"},
 		"contract not said": {"{spec: {configContract: null}}", ""},
 		"unknown contract":  {"{spec: {configContract: v1.99}}", "not known to this release"},
 		"labels":            {"{metadata: {labels: {a: b}}}", ""},
@@ -204,7 +204,7 @@ func TestChangeOfStorage(t *testing.T) {
 	storage := object("TalosStorage", "changed", "{clusterName: a, preset: longhorn-v1, volume: {type: Partition, diskSelector: '!system_disk'}}")
 	create(t, storage)
 
-	const want = "machines that have the volume keep it as it is"
+	const want = "the change only affects new machines"
 
 	patch := client.RawPatch("application/merge-patch+json", []byte(`{"spec": {"nodeTags": ["a"]}}`))
 	g.Expect(admin.Patch(t.Context(), storage, patch)).To(Succeed())

@@ -44,16 +44,17 @@ func TestControlPlaneRules(t *testing.T) {
 		// kind is TalosControlPlane unless it is said.
 		kind, spec, want string
 	}{
-		"as little as there can be":                     {"", controlPlane(""), ""},
-		"Kubernetes that no Talos runs":                 {"", "{version: v1.99.0, " + machines("") + "}", "spec.version: Invalid value: kubernetes version v1.99.0: not known to run on any Talos that the machines may have: Talos v1.12 to v1.14 run Kubernetes 1."},
-		"Kubernetes that is too old":                    {"", "{version: v1.20.0, " + machines("") + "}", "spec.version: Invalid value: kubernetes version v1.20.0: not known to run"},
+		"as little as there can be": {"", controlPlane(""), ""},
+		"Kubernetes that no Talos runs": {"", "{version: v1.99.0, " + machines("") + "}", "spec.version: Invalid value: kubernetes version " +
+			"v1.99.0: not supported by any Talos version that the machines may run: Talos v1.12 to v1.14 run Kubernetes 1."},
+		"Kubernetes that is too old":                    {"", "{version: v1.20.0, " + machines("") + "}", "spec.version: Invalid value: kubernetes version v1.20.0: not supported by any Talos"},
 		"Kubernetes of another distribution":            {"", "{version: v1.36.1+k3s1, " + machines("") + "}", "spec.version: Invalid value: kubernetes version \"v1.36.1+k3s1\": must not have build metadata"},
 		"Kubernetes too old for the format":             {"", "{version: v1.30.0, talosConfigSpec: {configContract: v1.14}, " + machines("") + "}", "and no older Talos reads config contract v1.14"},
-		"a machine for a template":                      {"", reference("infrastructure.cluster.x-k8s.io", "SimMachine"), "spec.machineTemplate.spec.infrastructureRef.kind: Invalid value: must be the kind of a template of machines, which ends in Template, such as Metal3MachineTemplate"},
+		"a machine for a template":                      {"", reference("infrastructure.cluster.x-k8s.io", "SimMachine"), "spec.machineTemplate.spec.infrastructureRef.kind: Invalid value: must be a machine template kind ending in Template, such as Metal3MachineTemplate"},
 		"a bootstrap config for a template":             {"", reference("bootstrap.ichor.maesh.dev", "TalosConfigTemplate"), "spec.machineTemplate.spec.infrastructureRef.apiGroup: Invalid value: must be the group of an infrastructure provider"},
 		"label that cannot be":                          {"", strings.Replace(controlPlane(""), "machineTemplate: {", "machineTemplate: {metadata: {labels: {'a b': c}}, ", 1), "spec.machineTemplate.metadata.labels"},
-		"taint of Cluster API":                          {"", "{version: v1.36.1, " + machines(", taints: [{key: node.cluster.x-k8s.io/uninitialized, effect: NoSchedule, propagation: Always}]") + "}", "spec.machineTemplate.spec.taints[0].key: Invalid value: belongs to Cluster API"},
-		"taint of Kubernetes":                           {"", "{version: v1.36.1, " + machines(", taints: [{key: node.kubernetes.io/not-ready, effect: NoSchedule, propagation: Always}]") + "}", "spec.machineTemplate.spec.taints[0].key: Invalid value: belongs to Kubernetes"},
+		"taint of Cluster API":                          {"", "{version: v1.36.1, " + machines(", taints: [{key: node.cluster.x-k8s.io/uninitialized, effect: NoSchedule, propagation: Always}]") + "}", "spec.machineTemplate.spec.taints[0].key: Invalid value: is managed by Cluster API"},
+		"taint of Kubernetes":                           {"", "{version: v1.36.1, " + machines(", taints: [{key: node.kubernetes.io/not-ready, effect: NoSchedule, propagation: Always}]") + "}", "spec.machineTemplate.spec.taints[0].key: Invalid value: is managed by Kubernetes"},
 		"taint that is no longer used":                  {"", "{version: v1.36.1, " + machines(", taints: [{key: node-role.kubernetes.io/master, effect: NoSchedule, propagation: Always}]") + "}", "spec.machineTemplate.spec.taints[0].key: Invalid value: is no longer used"},
 		"taint":                                         {"", "{version: v1.36.1, " + machines(", taints: [{key: example.com/a, effect: NoSchedule, propagation: Always}]") + "}", ""},
 		"format that nobody knows":                      {"", controlPlane(", talosConfigSpec: {configContract: v1.99}"), "spec.talosConfigSpec.configContract: Invalid value: config contract \"v1.99\": not known to this release"},
@@ -66,11 +67,11 @@ func TestControlPlaneRules(t *testing.T) {
 		"a window in no time zone":                      {"", window("0 2 * * 6", ", timeZone: Mars/Olympus"), "spec.nodeOperations.windows[night].timeZone: Invalid value: must be a name of the time zone database"},
 		"a window in the manager's time zone":           {"", window("0 2 * * 6", ", timeZone: Local"), "spec.nodeOperations.windows[night].timeZone"},
 		"a gate":                                        {"", gate("{apiVersion: apps/v1, kind: Deployment, namespace: a, name: b}", "object.status.readyReplicas == 3"), ""},
-		"a gate whose expression is none":               {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "object.data.done =="), "spec.nodeOperations.gates[g].expression: Invalid value: not an expression over the object that is true or false"},
+		"a gate whose expression is none":               {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "object.data.done =="), "spec.nodeOperations.gates[g].expression: Invalid value: not a valid boolean expression over the object"},
 		"a gate over what is not there":                 {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "self.data.done == \"yes\""), "undeclared reference to 'self'"},
 		"a gate that is a number":                       {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "1 + 1"), "spec.nodeOperations.gates[g].expression"},
 		"a gate over a version that is none":            {"", gate("{apiVersion: a/b/c, kind: ConfigMap, namespace: a, name: b}", "true"), "spec.nodeOperations.gates[g].object.apiVersion: Invalid value: must be a version"},
-		"a gate over a name that is none":               {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: My_Map}", "true"), "spec.nodeOperations.gates[g].object.name: Invalid value: no ConfigMap can have this name"},
+		"a gate over a name that is none":               {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: My_Map}", "true"), "spec.nodeOperations.gates[g].object.name: Invalid value: not a valid ConfigMap name"},
 		"an operator that does not exist":               {"", operations("pools: [{name: gpu, machineSelector: {matchExpressions: [{key: a, operator: Is}]}}]"), "spec.nodeOperations.pools[gpu].machineSelector.matchExpressions[0].operator"},
 		"a window of a pool that is none":               {"", operations("pools: [{name: gpu, machineSelector: {}, windows: [{name: night, cron: '0 25 * * 6', durationMinutes: 60}]}]"), "spec.nodeOperations.pools[gpu].windows[night].cron"},
 		"pods of a pool that stay, all of them":         {"", operations("pools: [{name: gpu, machineSelector: {}, drain: {skipSelectors: [{}]}}]"), "spec.nodeOperations.pools[gpu].drain.skipSelectors[0]"},
@@ -80,7 +81,7 @@ func TestControlPlaneRules(t *testing.T) {
 		"names that cannot be":                          {"", controlPlane(", machineNaming: {template: 'My_{{ .random }}'}"), "spec.machineNaming.template: Invalid value: "},
 		"pods that stay, all of them":                   {"", operations("drain: {skipSelectors: [{}]}"), "spec.nodeOperations.drain.skipSelectors[0]: Invalid value: selects every pod"},
 		"pods that stay":                                {"", operations("drain: {skipSelectors: [{matchLabels: {app: a}}]}"), ""},
-		"a Secret that cannot exist":                    {"", operations("etcdSnapshot: {mode: BeforeUpgrade, s3: {endpoint: 'https://s3.example.com', bucket: bkt, credentialsSecretRef: {name: My_Secret}}}"), "spec.nodeOperations.etcdSnapshot.s3.credentialsSecretRef.name: Invalid value: no Secret can have this name"},
+		"a Secret that cannot exist":                    {"", operations("etcdSnapshot: {mode: BeforeUpgrade, s3: {endpoint: 'https://s3.example.com', bucket: bkt, credentialsSecretRef: {name: My_Secret}}}"), "spec.nodeOperations.etcdSnapshot.s3.credentialsSecretRef.name: Invalid value: not a valid Secret name"},
 		"a template":                                    {template, "{template: {spec: {talosConfigSpec: {hostname: {source: MachineName}}}}}", ""},
 		"a template with a label that cannot be":        {template, "{template: {metadata: {labels: {'a b': c}}}}", "spec.template.metadata.labels"},
 		"a template with a label that machines have":    {template, "{template: {spec: {machineTemplate: {metadata: {labels: {'a b': c}}}}}}", "spec.template.spec.machineTemplate.metadata.labels"},
@@ -114,9 +115,9 @@ func TestControlPlaneRules(t *testing.T) {
 // What is allowed and suspicious is a warning.
 func TestControlPlaneWarnings(t *testing.T) {
 	for want, spec := range map[string]string{
-		"only with its feature gate MachineTaintPropagation": "{version: v1.36.1, " + machines(", taints: [{key: example.com/a, effect: NoSchedule, propagation: Always}]") + "}",
-		"spec.talosConfigSpec.platform: is Cloud":            controlPlane(", talosConfigSpec: {platform: Cloud, install: {disk: /dev/sda}}"),
-		"spec.nodeOperations.etcdSnapshot.mode: is Off":      controlPlane(", nodeOperations: {etcdSnapshot: {mode: \"Off\", directory: /backup}}"),
+		"require the Cluster API feature gate MachineTaintPropagation": "{version: v1.36.1, " + machines(", taints: [{key: example.com/a, effect: NoSchedule, propagation: Always}]") + "}",
+		"spec.talosConfigSpec.platform: is Cloud":                      controlPlane(", talosConfigSpec: {platform: Cloud, install: {disk: /dev/sda}}"),
+		"spec.nodeOperations.etcdSnapshot.mode: is Off":                controlPlane(", nodeOperations: {etcdSnapshot: {mode: \"Off\", directory: /backup}}"),
 	} {
 		t.Run(want, func(t *testing.T) {
 			g := NewWithT(t)
@@ -140,8 +141,8 @@ func TestChangeOfVersion(t *testing.T) {
 	tests := map[string]struct{ from, status, mark, to, want string }{
 		"the next minor":   {"v1.35.3", single, "", "v1.36.1", ""},
 		"a newer patch":    {"v1.35.3", single, "", "v1.35.4", ""},
-		"a minor left out": {"v1.34.2", "{versions: [{version: v1.34.2, replicas: 3}]}", "", "v1.36.1", "spec.version: Forbidden: machines run Kubernetes v1.34.2, and a control plane goes from one minor to the next: set a v1.35 version first"},
-		"an older minor":   {"v1.35.3", single, "", "v1.34.2", "spec.version: Forbidden: all machines run Kubernetes v1.35.3 or newer, and a control plane does not go back to an older minor"},
+		"a minor left out": {"v1.34.2", "{versions: [{version: v1.34.2, replicas: 3}]}", "", "v1.36.1", "spec.version: Forbidden: machines run Kubernetes v1.34.2, and upgrades cannot skip a minor version: set a v1.35 version first"},
+		"an older minor":   {"v1.35.3", single, "", "v1.34.2", "spec.version: Forbidden: all machines run Kubernetes v1.35.3 or newer, and minor downgrades are not supported"},
 		"the next minor before the last has come":  {"v1.35.3", both, "", "v1.36.1", "machines run Kubernetes v1.34.2"},
 		"back before the last machine has gone on": {"v1.35.3", both, "", "v1.34.2", ""},
 		"further back than the last machine":       {"v1.35.3", both, "", "v1.33.1", "all machines run Kubernetes v1.34.2 or newer"},
@@ -153,7 +154,7 @@ func TestChangeOfVersion(t *testing.T) {
 		"an older minor after a move":              {"v1.36.1", "", `{"machine":"cp-1","done":true}`, "v1.35.3", "all machines run Kubernetes v1.36.1 or newer"},
 		"the next minor after a move":              {"v1.35.3", "", `{"machine":"cp-1","done":true}`, "v1.36.1", ""},
 		"a minor left out before any has reported": {"v1.34.2", "{replicas: 1}", "", "v1.36.1", "machines run Kubernetes v1.34.2"},
-		"what is no version of a Talos":            {"v1.35.3", single, "", "v1.99.0", "not known to run on any Talos"},
+		"what is no version of a Talos":            {"v1.35.3", single, "", "v1.99.0", "not supported by any Talos"},
 	}
 
 	for name, test := range tests {
@@ -178,7 +179,7 @@ func TestChangeOfVersion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
 			g.Expect(changeVersion(t, "v1.35.3", test.status, "", test.to)).To(Succeed())
-			g.Expect(warnings.all()).To(ContainSubstring("spec.version: machines run Kubernetes v1.35.3 already, or are about to: this goes back to " + test.to))
+			g.Expect(warnings.all()).To(ContainSubstring("spec.version: machines already run or are upgrading to Kubernetes v1.35.3: this is a downgrade to " + test.to))
 		})
 	}
 }

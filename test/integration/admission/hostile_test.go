@@ -69,7 +69,7 @@ func TestTooLarge(t *testing.T) {
 
 	g.Expect(set(map[string]any{"kind": "Config", "config": map[string]any{"machine": map[string]any{"files": []any{file, file, file, file, file}}}})).To(Succeed())
 	g.Expect(admin.Create(t.Context(), patch)).To(MatchError(And(
-		ContainSubstring("spec: Too long: has 1250"), ContainSubstring("bytes, at most 1048576 are allowed: what is larger fits into no machine's config"))))
+		ContainSubstring("spec: Too long: has 1250"), ContainSubstring("bytes, at most 1048576 are allowed: a larger object does not fit in a machine config"))))
 
 	// The schema allows 256 keys in each.
 	params := map[string]any{}

@@ -96,7 +96,7 @@ func TestFlagsOfAnEarlierEtcd(t *testing.T) {
 			}
 
 			if test.warned {
-				g.Eventually(ask, time.Minute, 100*time.Millisecond).Should(MatchRegexp("no control-plane machine gets a config from then on, because of .*" + told(name)))
+				g.Eventually(ask, time.Minute, 100*time.Millisecond).Should(MatchRegexp("control-plane configs will fail to render after this change because of .*" + told(name)))
 
 				return
 			}

@@ -15,7 +15,7 @@ import (
 func TestRules(t *testing.T) {
 	tests := map[string]struct{ kind, spec, want string }{
 		"Talos that nobody knows":               {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.99.0}}", `spec.talos.version: Invalid value: talos version "v1.99.0": not known to this release, which knows Talos v1.12 to v1.14`},
-		"Talos that is too old":                 {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.11.3}}", "older than v1.12.0, the oldest that nodes may run"},
+		"Talos that is too old":                 {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.11.3}}", "older than v1.12.0, the oldest supported version"},
 		"Talos that is known":                   {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.14.1}}", ""},
 		"contract that nobody knows":            {"TalosConfig", "{configContract: v1.99}", `spec.configContract: Invalid value: config contract "v1.99": not known to this release; must be from v1.0 to v1.14`},
 		"contract of an older cluster":          {"TalosConfig", "{configContract: v1.9}", ""},
@@ -27,7 +27,7 @@ func TestRules(t *testing.T) {
 		"manifest that is no address":           {"TalosClusterConfig", "{clusterName: a, network: {cni: {type: Manifests, urls: ['https://%zz']}}}", "spec.network.cni.urls[0]"},
 		"SAN that is invalid":                   {"TalosClusterConfig", "{clusterName: a, certSANs: ['a b']}", "spec.certSANs[0]"},
 		"network that is none":                  {"TalosClusterConfig", "{clusterName: a, talosAPI: {cidrs: [10.0.0.0/99]}}", "spec.talosAPI.cidrs[0]"},
-		"Secret that cannot exist":              {"TalosClusterConfig", "{clusterName: a, secretsRef: {name: My_Bundle}}", "spec.secretsRef.name: Invalid value: no Secret can have this name"},
+		"Secret that cannot exist":              {"TalosClusterConfig", "{clusterName: a, secretsRef: {name: My_Bundle}}", "spec.secretsRef.name: Invalid value: not a valid Secret name"},
 		"disk expression that is none":          {"TalosConfig", "{install: {diskSelector: 'disk.size >'}}", "spec.install.diskSelector: Invalid value: invalid disk selector"},
 		"disk expression over an unknown field": {"TalosConfig", "{install: {diskSelector: 'disk.sise > 1u'}}", "undefined field 'sise'"},
 		"disk expression":                       {"TalosConfig", "{install: {diskSelector: 'disk.size > 1u'}}", ""},
@@ -56,7 +56,7 @@ func TestRules(t *testing.T) {
 		"deletion of an unknown kind":           {"TalosConfigPatch", "{layer: Cluster, clusterName: a, deletions: [{kind: SysctlsConfig}]}", "spec.deletions[0]: Invalid value: unknown kind"},
 		"deletion":                              {"TalosConfigPatch", "{layer: Cluster, clusterName: a, deletions: [{kind: Config, path: /machine/sysctls}]}", ""},
 		"machine selector without values":       {"TalosConfigPatch", "{layer: Pool, clusterName: a, machineSelector: {matchExpressions: [{key: a, operator: In}]}, deletions: [{kind: Config, path: /machine/sysctls}]}", "spec.machineSelector.matchExpressions[0].values"},
-		"two faults at once, the first":         {"TalosConfigPatch", "{layer: Cluster, clusterName: A, deletions: [{kind: SysctlsConfig}]}", "spec.clusterName: Invalid value: no Cluster can have this name"},
+		"two faults at once, the first":         {"TalosConfigPatch", "{layer: Cluster, clusterName: A, deletions: [{kind: SysctlsConfig}]}", "spec.clusterName: Invalid value: not a valid Cluster name"},
 		"two faults at once, the second":        {"TalosConfigPatch", "{layer: Cluster, clusterName: A, deletions: [{kind: SysctlsConfig}]}", "spec.deletions[0]: Invalid value: unknown kind"},
 		"storage on a disk that cannot be":      {"TalosStorage", "{clusterName: a, preset: longhorn-v1, volume: {type: Disk, diskSelector: 'disk.sise > 1u'}}", "spec.volume.diskSelector"},
 		"storage smaller than its minimum":      {"TalosStorage", "{clusterName: a, preset: longhorn-v1, volume: {type: Partition, diskSelector: system_disk, minSize: 20GiB, maxSize: 10GiB}}", "spec.volume.minSize: Invalid value: 20GiB is more than maxSize 10GiB"},
@@ -94,7 +94,7 @@ func TestReservedNames(t *testing.T) {
 	g := NewWithT(t)
 
 	err := admin.Create(t.Context(), object("TalosConfig", "b-talos", "{}"), client.DryRunAll)
-	g.Expect(err).To(MatchError(ContainSubstring("metadata.name: Invalid value: the machine's Secret has the TalosConfig's name, and a Cluster b would take b-talos")))
+	g.Expect(err).To(MatchError(ContainSubstring("metadata.name: Invalid value: the bootstrap data Secret is named after the TalosConfig, and a Cluster b reserves the Secret name b-talos")))
 	g.Expect(apierrors.IsInvalid(err)).To(BeTrue())
 
 	generated := object("TalosConfig", "", "{}")

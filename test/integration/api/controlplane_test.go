@@ -25,7 +25,7 @@ func TestControlPlaneRules(t *testing.T) {
 	t.Parallel()
 
 	const (
-		surge    = "maxSurge 0 removes a machine before its replacement is there and needs at least 3 replicas"
+		surge    = "maxSurge 0 removes a machine before its replacement exists and needs at least 3 replicas"
 		odd      = "replicas must be odd: etcd survives no more failures with an even number of members"
 		template = "TalosControlPlaneTemplate"
 	)

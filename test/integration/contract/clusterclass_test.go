@@ -144,7 +144,7 @@ func TestClusterClass(t *testing.T) {
 	w.get(template, "class-workers")
 
 	template.Spec.Template.Spec.Install.Disk = "/dev/sdb"
-	w.Expect(w.admin.Update(t.Context(), template)).To(MatchError(ContainSubstring("a template cannot be changed")))
+	w.Expect(w.admin.Update(t.Context(), template)).To(MatchError(ContainSubstring("templates are immutable")))
 }
 
 // templates are the TalosConfigTemplates with their specs' generations.

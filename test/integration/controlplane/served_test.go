@@ -44,8 +44,8 @@ func TestServedElsewhere(t *testing.T) {
 		t.Helper()
 
 		tcp := &controlplanev1.TalosControlPlane{}
-		s.Plans(controlplanev1.PlanServedElsewhereReason, "Bring the Machines", controlplanev1.ServedElsewhereAnnotation)
-		s.Says(tcp, "cp", controlplanev1.InitializedCondition, metav1.ConditionFalse, "etcd is not bootstrapped beside its own")
+		s.Plans(controlplanev1.PlanServedElsewhereReason, "Move or restore", controlplanev1.ServedElsewhereAnnotation)
+		s.Says(tcp, "cp", controlplanev1.InitializedCondition, metav1.ConditionFalse, "Not bootstrapping etcd")
 		s.Expect(tcp.Annotations).To(HaveKeyWithValue(controlplanev1.ServedElsewhereAnnotation, there.Spec.ControlPlaneEndpoint.String()))
 		s.Steady()
 		s.Expect(s.machineList()).To(BeEmpty())

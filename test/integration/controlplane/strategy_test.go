@@ -70,7 +70,7 @@ func TestClusterGone(t *testing.T) {
 		tcp := s.controlPlane()
 		g.Expect(tcp.DeletionTimestamp).NotTo(BeNil(), "nobody owns it any more")
 		g.Expect(tcp.Status.Plan.Reason).To(Equal(controlplanev1.PlanMachineDeletingReason))
-		g.Expect(tcp.Status.Plan.Message).To(ContainSubstring("create the Cluster again"))
+		g.Expect(tcp.Status.Plan.Message).To(ContainSubstring("recreate the Cluster"))
 
 		for _, machine := range s.machineList() {
 			g.Expect(machine.DeletionTimestamp).NotTo(BeNil())

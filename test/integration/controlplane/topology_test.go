@@ -258,7 +258,7 @@ func (s *scenario) templatesStay() {
 			template.Spec.Template.Spec.ConfigContract = contract
 		}
 
-		refused := MatchError(ContainSubstring("a template cannot be changed"))
+		refused := MatchError(ContainSubstring("templates are immutable"))
 		s.Expect(s.Client.Update(s.ctx, template)).To(refused)
 		s.Expect(s.Client.Update(s.ctx, template, client.DryRunAll)).To(refused)
 

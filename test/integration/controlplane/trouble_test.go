@@ -48,8 +48,8 @@ var troubles = map[string]struct {
 	faults infrav1.Faults
 	words  []string
 }{
-	"too much to do":          {infrav1.Faults{DelayMilliseconds: 4000}, []string{"does not answer in time"}},
-	"nobody answers any more": {infrav1.Faults{BlackHole: true}, []string{"see that the machine is on"}},
+	"overloaded":              {infrav1.Faults{DelayMilliseconds: 4000}, []string{"did not respond in time"}},
+	"no response any more":    {infrav1.Faults{BlackHole: true}, []string{"check that the machine is powered on"}},
 	"connections are refused": {infrav1.Faults{Unreachable: true}, []string{"connection refused"}},
 }
 

@@ -75,7 +75,7 @@ func TestServiceWaits(t *testing.T) {
 	s.template("waits", infrav1.SimMachineSpec{Image: guestImage, Faults: infrav1.Faults{ServiceWaits: "qemu-guest-agent"}})
 
 	fresh := s.another(old)
-	s.talosSays(fresh, metav1.ConditionFalse, "node is booting", guestService, "Give the machine what that needs")
+	s.talosSays(fresh, metav1.ConditionFalse, "node is still booting", guestService, "Provide what they need")
 	s.Plans(controlplanev1.PlanMachineUnhealthyReason, fresh, "TalosHealthy", guestService)
 
 	for _, name := range old {
@@ -163,7 +163,7 @@ func TestUnwellMachineGoes(t *testing.T) {
 
 	second := names(s.machineList())
 	s.Expect(second).To(HaveLen(1))
-	s.talosSays(second[0], metav1.ConditionFalse, "node is booting", guestService)
+	s.talosSays(second[0], metav1.ConditionFalse, "node is still booting", guestService)
 
 	s.faults(second[0], infrav1.Faults{})
 	s.settled(1)

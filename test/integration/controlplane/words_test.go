@@ -57,7 +57,7 @@ var situations = map[string]situation{
 	"another host name than the Machine": {
 		faults:    infrav1.Faults{Hostname: "talos-x1y-z2"},
 		condition: controlplanev1.MachineTalosHealthyCondition, status: metav1.ConditionTrue,
-		says: []string{"host name is talos-x1y-z2", "hostname.source", "Nothing is held up"},
+		says: []string{"hostname is talos-x1y-z2", "hostname.source", "does not block any operation"},
 	},
 	"a virtual address among the addresses": {
 		everyones: infrav1.Faults{VirtualAddress: virtual},
@@ -78,37 +78,37 @@ var situations = map[string]situation{
 	"a node with a foreign CA": {
 		faults:    infrav1.Faults{WrongCA: true},
 		condition: controlplanev1.MachineTalosHealthyCondition, status: metav1.ConditionUnknown,
-		says: []string{"another Talos CA than the one in the cluster's secrets bundle", "delete the Machine"},
-		plan: []string{"another Talos CA"},
+		says: []string{"a different Talos CA than the one in the cluster's secrets bundle", "delete the Machine"},
+		plan: []string{"a different Talos CA"},
 	},
 	"a foreign CA on the first machine": {
 		faults: infrav1.Faults{WrongCA: true}, alone: true,
 		condition: controlplanev1.MachineTalosHealthyCondition, status: metav1.ConditionUnknown,
-		says: []string{"another Talos CA than the one in the cluster's secrets bundle"},
-		plan: []string{"has not come up", "another Talos CA", "delete the Machine"},
+		says: []string{"a different Talos CA than the one in the cluster's secrets bundle"},
+		plan: []string{"to start", "a different Talos CA", "delete the Machine"},
 	},
 	"a clock that is behind": {
 		faults:    infrav1.Faults{ClockSkewSeconds: -7200},
 		condition: controlplanev1.MachineTalosHealthyCondition, status: metav1.ConditionUnknown,
-		says: []string{"clock and ours differ", "NTP"},
-		plan: []string{"clock and ours differ", "NTP"},
+		says: []string{"node and controller clocks differ", "NTP"},
+		plan: []string{"node and controller clocks differ", "NTP"},
 	},
 	"a node that is slow": {
 		faults:    infrav1.Faults{DelayMilliseconds: 120_000},
 		condition: controlplanev1.MachineTalosHealthyCondition, status: metav1.ConditionUnknown,
-		says: []string{"does not answer in time", "too much to do"},
-		plan: []string{"does not answer in time"},
+		says: []string{"did not respond in time", "overloaded"},
+		plan: []string{"did not respond in time"},
 	},
 	"a learner": {
 		faults:    infrav1.Faults{EtcdNeverCatchesUp: true},
 		condition: controlplanev1.MachineEtcdMemberHealthyCondition, status: metav1.ConditionFalse,
-		says: []string{"learner", "no vote", "log of etcd", "delete the Machine"},
+		says: []string{"learner", "cannot vote", "etcd logs", "delete the Machine"},
 		plan: []string{"is a learner"},
 	},
 	"a member that has not started": {
 		faults: infrav1.Faults{EtcdNeverStarts: true}, brief: true,
 		condition: controlplanev1.MachineEtcdMemberHealthyCondition, status: metav1.ConditionFalse,
-		says: []string{"has not started", "service etcd", "log of etcd", "delete the Machine"},
+		says: []string{"has not started", "service etcd", "etcd logs", "delete the Machine"},
 		plan: []string{"has not started"},
 	},
 	"an alarm": {
@@ -198,8 +198,8 @@ func TestBlackHoleDelaysNobody(t *testing.T) {
 	hole := situation{
 		faults:    infrav1.Faults{BlackHole: true},
 		condition: controlplanev1.MachineTalosHealthyCondition, status: metav1.ConditionUnknown,
-		says: []string{"nobody answers", "Talos API can be reached"},
-		plan: []string{"nobody answers"},
+		says: []string{"no response", "Talos API can be reached"},
+		plan: []string{"no response"},
 	}
 
 	s.play(hole)

@@ -155,7 +155,7 @@ func TestRightsTakenAway(t *testing.T) {
 	w.Expect(m.Stop()).To(Succeed())
 }
 
-const mayNotRead = "the API server does not let the manager read Secret registry (Forbidden): give its ServiceAccount the rights back"
+const mayNotRead = "the controller is not allowed to read Secret registry (Forbidden): restore the RBAC permissions"
 
 func (w *tenant) withoutReads() {
 	give := w.take("secrets", "get")
@@ -169,7 +169,7 @@ func (w *tenant) withoutReads() {
 	says(w, &bootstrapv1.TalosConfig{}, "pool", "ConfigRendered", "RenderFailed", ContainSubstring(mayNotRead))
 	says(w, &bootstrapv1.TalosClusterConfig{}, "c", "Ready", "NotRead", ContainSubstring(mayNotRead))
 	says(w, &bootstrapv1.TalosClusterConfig{}, "c", "RegistriesResolved", "NotRead", ContainSubstring(mayNotRead))
-	says(w, &bootstrapv1.TalosConfigPatch{}, "references", "Valid", "NotRead", ContainSubstring("does not let the manager read Secret"))
+	says(w, &bootstrapv1.TalosConfigPatch{}, "references", "Valid", "NotRead", ContainSubstring("is not allowed to read Secret"))
 	w.steady(&bootstrapv1.TalosConfig{}, "w-2")
 	w.steady(&bootstrapv1.TalosConfig{}, "pool")
 	w.steady(&bootstrapv1.TalosClusterConfig{}, "c")
@@ -184,7 +184,7 @@ func (w *tenant) withoutReads() {
 func (w *tenant) withoutCreates() {
 	give := w.take("secrets", "create")
 	w.machine("w-3")
-	says(w, &bootstrapv1.TalosConfig{}, "w-3", "DataSecretAvailable", "NotAvailable", ContainSubstring("The API server refuses Secret w-3"), ContainSubstring("cannot create resource"))
+	says(w, &bootstrapv1.TalosConfig{}, "w-3", "DataSecretAvailable", "NotAvailable", ContainSubstring("The API server rejected Secret w-3"), ContainSubstring("cannot create resource"))
 	w.steady(&bootstrapv1.TalosConfig{}, "w-3")
 	give()
 	isReady(w, &bootstrapv1.TalosConfig{}, "w-3")
@@ -194,7 +194,7 @@ func (w *tenant) withoutPatches() {
 	give := w.take("secrets", "patch")
 	w.secret("registry", map[string]string{"password": "hunter4-hunter4"})
 	says(w, &bootstrapv1.TalosConfig{}, "pool", "ConfigRendered", "RenderFailed",
-		ContainSubstring("The API server refuses the new content of Secret pool: Forbidden"), ContainSubstring("for want of a right of the manager"))
+		ContainSubstring("The API server rejected the update of Secret pool: Forbidden"), ContainSubstring("missing RBAC permissions"))
 	w.steady(&bootstrapv1.TalosConfig{}, "pool")
 	give()
 	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).WithTimeout(goesOn).Should(ContainSubstring("hunter4-hunter4"))

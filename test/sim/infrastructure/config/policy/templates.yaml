@@ -22,7 +22,7 @@ spec:
       object.spec == oldObject.spec ||
       (has(request.dryRun) && request.dryRun && has(object.metadata.annotations) &&
       "topology.cluster.x-k8s.io/dry-run" in object.metadata.annotations)
-    message: "spec: a template cannot be changed: make one with another name, and refer to that"
+    message: "spec: templates are immutable: create a new template and reference it instead"
     reason: Invalid
 ---
 apiVersion: admissionregistration.k8s.io/v1
