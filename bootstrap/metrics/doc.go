@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package metrics has what the bootstrap provider measures, in controller-runtime's registry: counters and durations that
-// reconcilers report, and an inventory of what is there, which is counted from the cache when it is asked for, so that it
-// never drifts. Table says what each metric means, and docs/observability.md is made of it.
+// Package metrics defines the bootstrap provider's metrics. Reconcilers report counters and durations; object counts are
+// computed from the cache on each scrape, so they cannot drift. Table generates the list in docs/observability.md.
 //
-// No label names a machine: there are as many series as clusters and reasons, however many machines there are. Reconcilers
-// and bootstrap/setup import the package. It is not pure.
+// No label names a machine, so cardinality grows only with clusters and reasons.
 package metrics

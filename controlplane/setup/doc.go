@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package setup turns flags into a running manager of the control-plane provider: scheme, caches, connections to workload clusters and to
-// nodes, webhooks, reconcilers. The manager's main package imports it, and so do tests and benchmarks, which thereby run with the caches
-// of production. It is not pure.
+// Package setup builds the control-plane manager from its flags. Tests and benchmarks import it to run with the production
+// caches.
 package setup

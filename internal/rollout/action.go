@@ -17,15 +17,14 @@ type Decision struct {
 	// Reason is one of the Plan...Reason constants of the TalosControlPlane's API.
 	Reason string
 
-	// Message says what happens and why, or what blocks it and what helps. It has no secrets and no relative times, is the same as long as
-	// the facts are, and fits into status.plan.message.
+	// Message explains the action or the blocker. It is deterministic, has no secrets or relative times, and fits
+	// status.plan.message.
 	Message string
 
-	// RetryAfter is when to look again although nothing that is watched has changed. It is never zero: nobody watches what nodes and etcd
-	// do, and periods of grace, certificates and spec.rollout.after come due by themselves.
+	// RetryAfter is the requeue delay. It is never zero, because nodes, etcd and deadlines produce no watch events.
 	RetryAfter time.Duration
 
-	// Remediation says what is done about an unhealthy machine, for its OwnerRemediated condition. Nil when there is none.
+	// Remediation is the update to an unhealthy Machine's OwnerRemediated condition, or nil.
 	Remediation *RemediationNote
 }
 
@@ -38,16 +37,16 @@ type RemediationNote struct {
 	Message string
 }
 
-// Action is one thing that changes something outside, or Rest or Wait.
+// Action is one externally visible change, or Rest or Wait.
 //
 //sumtype:decl
 type Action interface{ isAction() }
 
 type (
-	// Rest is when everything is as it should be.
+	// Rest means there is nothing to do.
 	Rest struct{}
 
-	// Wait is when something has to happen first.
+	// Wait means progress is blocked.
 	Wait struct{}
 
 	// AdoptMachine makes the control plane the controller of a Machine that has none.
@@ -56,27 +55,26 @@ type (
 	// AddHook puts our pre-terminate hook on a Machine.
 	AddHook struct{ Machine string }
 
-	// RecordAddress notes down on a Machine that it has had an address, with HadAddressAnnotation.
+	// RecordAddress sets HadAddressAnnotation on a Machine.
 	RecordAddress struct{ Machine string }
 
-	// RecordMember notes down on a Machine which etcd member its node says it is.
+	// RecordMember records a node's etcd member ID on its Machine.
 	RecordMember struct {
 		Machine string
 		Member  etcd.MemberID
 	}
 
-	// RecordBootstrap writes the record of the bootstrap, to the secrets bundle's Secret first and then to the control plane, each only
-	// if what is there is still what the Snapshot has. It is not asked for while the secrets cannot be used.
+	// RecordBootstrap writes the bootstrap record to the bundle Secret, then to the control plane, each with an optimistic
+	// lock. It is only planned while the secrets are usable.
 	RecordBootstrap struct{ Record BootstrapRecord }
 
-	// RecordServing notes down on the control plane, with ServedElsewhereAnnotation, that an API server of the cluster answers at the
-	// endpoint which no Machine runs.
+	// RecordServing sets ServedElsewhereAnnotation on the control plane.
 	RecordServing struct{}
 
-	// Bootstrap calls Talos' Bootstrap on a machine. An answer that there is data already is a success: the record is the machine's.
+	// Bootstrap calls Talos' Bootstrap. "Already exists" counts as success, because the record names this Machine.
 	Bootstrap struct{ Machine string }
 
-	// CreateMachine makes infrastructure machine, TalosConfig and Machine, with our hook on it.
+	// CreateMachine creates the infrastructure machine, the TalosConfig and the Machine with its etcd hook.
 	CreateMachine struct {
 		// FailureDomain to make it in; empty when the Cluster has none.
 		FailureDomain string
@@ -88,13 +86,13 @@ type (
 	// DeleteMachine deletes a Machine. Its hook keeps its infrastructure until its etcd member has left.
 	DeleteMachine struct{ Machine string }
 
-	// RecordRemediation notes down on the control plane which Machine is about to be replaced.
+	// RecordRemediation records on the control plane which Machine is about to be replaced.
 	RecordRemediation struct{ Record RemediationRecord }
 
-	// ClearRemediation removes that note.
+	// ClearRemediation removes the remediation record.
 	ClearRemediation struct{}
 
-	// ForwardLeadership has an etcd leader give up leadership. Talos chooses the heir; To is the one that would be best.
+	// ForwardLeadership makes the etcd leader step down. Talos chooses the successor; To is the preferred one.
 	ForwardLeadership struct {
 		Machine  string
 		From, To etcd.MemberID
@@ -121,10 +119,10 @@ type (
 	// ReleaseHook takes our pre-terminate hook off a Machine.
 	ReleaseHook struct{ Machine string }
 
-	// ReleaseHooks takes it off several, because the whole control plane goes.
+	// ReleaseHooks removes the hook from several Machines when the control plane is deleted.
 	ReleaseHooks struct{ Machines []string }
 
-	// DeleteMachines deletes several, because the whole control plane goes.
+	// DeleteMachines deletes several Machines when the control plane is deleted.
 	DeleteMachines struct{ Machines []string }
 
 	// ReleaseControlPlane removes the finalizer: no Machine is left.

@@ -17,15 +17,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// BootstrapWait is how long a node that was asked to bootstrap etcd is left alone. It answers at once and has data only after it has pulled an
-// image and started etcd; being asked again in between would stop what it has begun.
+// BootstrapWait is the delay before retrying Bootstrap. The call returns before etcd has been pulled and started, and
+// repeating it would interrupt that.
 const BootstrapWait = 5 * time.Minute
 
-// bootstrap sees to it that etcd is bootstrapped once, however often the controller is killed and whatever of status is lost. The record
-// is written before the call; a call is made only on the machine of the record, and only while every machine that ever had an address
-// says that it has no etcd data. Who does not answer is not empty.
+// bootstrap bootstraps etcd exactly once, across restarts and lost status. It writes the record first, calls only the
+// recorded Machine, and only while every Machine that ever had an address reports no etcd data.
 //
-// What it waits for is held: a machine that never comes up may be deleted, or replaced when it is unhealthy.
+// Its waits do not block later steps, so a Machine that never starts can be deleted or remediated.
 func (p *planner) bootstrap() *Decision {
 	bad := p.badRecord()
 
@@ -65,7 +64,7 @@ func (p *planner) bootstrapOnce() *Decision {
 				"Machine %s has etcd data: etcd is bootstrapped", holder.Name)
 		}
 
-		return p.unanswered(*record)
+		return p.awaitAPIServer(*record)
 	}
 
 	if p.ControlPlane.ServedElsewhere {
@@ -73,7 +72,7 @@ func (p *planner) bootstrapOnce() *Decision {
 	}
 
 	if record != nil {
-		return p.callAgain(*record, complete)
+		return p.callBootstrap(*record, complete)
 	}
 
 	candidate := p.candidate()
@@ -81,7 +80,7 @@ func (p *planner) bootstrapOnce() *Decision {
 		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start: %s", p.live[0].Name, p.live[0].notUp())
 	}
 
-	if d := cmp.Or(p.unproven(), p.unkept(), p.served()); d != nil {
+	if d := cmp.Or(p.unproven(), p.releasedMachines(), p.served()); d != nil {
 		return d
 	}
 
@@ -89,14 +88,14 @@ func (p *planner) bootstrapOnce() *Decision {
 		"Preparing to bootstrap etcd on Machine %s", candidate.Name)
 }
 
-// callAgain calls Bootstrap on the machine of the record: for the first time, or because nobody knows whether the call was made.
-func (p *planner) callAgain(record BootstrapRecord, complete bool) *Decision {
+// callBootstrap calls Bootstrap on the recorded Machine, for the first time or after an unknown outcome.
+func (p *planner) callBootstrap(record BootstrapRecord, complete bool) *Decision {
 	m := p.machine(record.Machine)
 
 	switch {
 	case m == nil: // a user may remove the record from one place after the other: it is not copied back
 		return wait(controlplanev1.PlanBootstrapMachineGoneReason,
-			"Machine %s was chosen to bootstrap etcd but no longer exists. If its node and data are permanently gone, %s", record.Machine, p.beginAnew())
+			"Machine %s was chosen to bootstrap etcd but no longer exists. If its node and data are permanently gone, %s", record.Machine, p.etcdLostAdvice())
 	case !complete:
 		return do(RecordBootstrap{record}, controlplanev1.PlanRecordingReason, "Preparing to bootstrap etcd on Machine %s", record.Machine)
 	case m.Deletion != nil:
@@ -106,7 +105,7 @@ func (p *planner) callAgain(record BootstrapRecord, complete bool) *Decision {
 			"Waiting for Machine %s to start etcd; the bootstrap will be retried if it still has no etcd data after %s", m.Name, minutes(BootstrapWait))
 	}
 
-	if d := cmp.Or(p.unproven(), p.unkept()); d != nil {
+	if d := cmp.Or(p.unproven(), p.releasedMachines()); d != nil {
 		return d
 	}
 
@@ -132,15 +131,15 @@ func (p *planner) callAgain(record BootstrapRecord, complete bool) *Decision {
 	return do(Bootstrap{m.Name}, controlplanev1.PlanBootstrappingReason, "Bootstrapping etcd on Machine %s: every Machine that ever had an address reports no etcd data", m.Name)
 }
 
-// unansweredFor is how long a machine that runs etcd may take until its API server answers before it is said what can be done about it.
-const unansweredFor = 15 * time.Minute
+// apiServerAdviceAfter is how long to wait for the first API server before suggesting a fix.
+const apiServerAdviceAfter = 15 * time.Minute
 
-// unanswered waits for the first API server. Nothing is replaced before it has answered: a config that keeps it from that is for the user to mend.
-func (p *planner) unanswered(record BootstrapRecord) *Decision {
+// awaitAPIServer waits for the first API server. No rollout starts before then, so the user must fix a broken config.
+func (p *planner) awaitAPIServer(record BootstrapRecord) *Decision {
 	message := fmt.Sprintf("Etcd is bootstrapped on Machine %s; the Kubernetes API server has not responded yet", record.Machine)
 
 	m := p.machine(record.Machine)
-	if m == nil || p.Now.Before(m.Created.Add(unansweredFor)) {
+	if m == nil || p.Now.Before(m.Created.Add(apiServerAdviceAfter)) {
 		return wait(controlplanev1.PlanWaitingForAPIServerReason, "%s", message)
 	}
 
@@ -152,14 +151,14 @@ func (p *planner) unanswered(record BootstrapRecord) *Decision {
 		"%s. If the machine config is the cause, correct the spec or the patch and delete Machine %s: rollouts do not start until an API server has responded", message, m.Name)
 }
 
-// beginAnew is what a user does who knows that the cluster's etcd is lost.
-func (p *planner) beginAnew() string {
+// etcdLostAdvice tells the user how to confirm that etcd is lost.
+func (p *planner) etcdLostAdvice() string {
 	machine := p.ControlPlane.Name
 	if record, _ := p.record(); record != nil {
 		machine = record.Machine
 	}
 
-	return fmt.Sprintf("set the annotation %s of TalosControlPlane %s to %s to bootstrap a new, empty etcd cluster",
+	return fmt.Sprintf("set the annotation %s of TalosControlPlane %s to %s: this bootstraps a new, empty etcd cluster",
 		controlplanev1.EtcdLostAnnotation, p.ControlPlane.Name, machine)
 }
 
@@ -198,8 +197,8 @@ func (p *planner) record() (*BootstrapRecord, bool) {
 	}
 }
 
-// recordDone completes the record once the API server has answered: it outlasts status. Without the Secret of the bundle half of it has no
-// place; nothing is bootstrapped then either.
+// recordDone completes the record once the API server has responded, so that the fact survives loss of status. It needs
+// the bundle Secret, without which nothing is bootstrapped either.
 func (p *planner) recordDone() *Decision {
 	record, complete := p.record()
 	if (record != nil && record.Done && complete) || p.ControlPlane.SecretsProblem != "" {
@@ -231,7 +230,7 @@ func (p *planner) recordedOr(record *BootstrapRecord, machine string) string {
 	return machine
 }
 
-// holder is a machine of whoever's that has etcd data for certain.
+// holder returns a Machine known to have etcd data, regardless of owner.
 func (p *planner) holder() *Machine {
 	for i := range p.Machines {
 		if m := &p.Machines[i]; m.hasData() {
@@ -273,9 +272,9 @@ func (p *planner) unproven() *Decision {
 		prose.Named(doubtful))
 }
 
-// unkept names the machines that are going and that nothing of ours keeps: with nothing in etcd yet they were let go. As long as such a node
-// runs it joins the etcd that is bootstrapped on another, and takes its vote with it when it goes.
-func (p *planner) unkept() *Decision {
+// releasedMachines lists deleted Machines without the etcd hook. While their nodes run, they could join a new etcd and then break
+// its quorum.
+func (p *planner) releasedMachines() *Decision {
 	var going []string
 
 	for i := range p.Machines {
@@ -292,8 +291,8 @@ func (p *planner) unkept() *Decision {
 		"Cannot bootstrap etcd while a Machine is being deleted, because its node could join and then break quorum. See its Deleting condition: %s", prose.Names(going))
 }
 
-// served keeps etcd from being bootstrapped, and the first machine from being made, beside a control plane of this cluster whose Machines are
-// not here. That it has answered once is noted down: when it does not the next time it may be out of reach for a moment.
+// served blocks bootstrap and the first Machine while another control plane serves this cluster. One response is recorded,
+// because a later failed probe may be transient.
 func (p *planner) served() *Decision {
 	switch {
 	case p.ControlPlane.ServedElsewhere:
@@ -309,9 +308,8 @@ func (p *planner) served() *Decision {
 	}
 }
 
-// Begins says whether the decision is to make the first machine of a cluster or to bootstrap its etcd, or to let a machine go that may run the etcd of a
-// cluster which did not begin here. Before that is done the observer asks whether an API server of the cluster answers at the endpoint already. The
-// answer of none says nothing.
+// Begins reports whether the decision creates the first Machine, bootstraps etcd, or releases a Machine that may run a
+// preexisting etcd. The observer must then probe the endpoint for an API server. No response proves nothing.
 func Begins(s Snapshot) bool {
 	p := newPlanner(&s)
 	if p.initialized {
@@ -333,24 +331,24 @@ func Begins(s Snapshot) bool {
 	return creates || bootstraps
 }
 
-// empty is the node's own word that it has no etcd data.
+// empty is true if the node itself reports no etcd data.
 func (m *Machine) empty() bool {
 	return m.Etcd.Answered && m.Etcd.Data == etcd.DataAbsent && m.Etcd.Self == 0
 }
 
-// hasData is the node's own word that it has.
+// hasData is true if the node itself reports etcd data.
 func (m *Machine) hasData() bool {
 	return m.Etcd.Answered && (m.Etcd.Data == etcd.DataPresent || m.Etcd.Self != 0)
 }
 
-// notUp says what keeps a machine from being bootstrapped. One without an address cannot have been asked: what Cluster API says of its config and
-// of its infrastructure comes first, since a machine that has no config yet is not made, and has no address for that reason.
+// notUp explains why a Machine cannot be bootstrapped yet. Config and infrastructure problems come first, because they
+// cause a missing address.
 func (m *Machine) notUp() string {
-	unmade := m.unmade()
+	notProvisioned := m.notProvisioned()
 
 	switch {
-	case len(m.Addresses) == 0 && unmade != "":
-		return unmade
+	case len(m.Addresses) == 0 && notProvisioned != "":
+		return notProvisioned
 	case m.Etcd.Problem != "":
 		return m.Etcd.Problem
 	case len(m.Addresses) == 0:
@@ -362,8 +360,8 @@ func (m *Machine) notUp() string {
 	}
 }
 
-// unmade says why a machine has not been made; empty when Cluster API does not say that it is not.
-func (m *Machine) unmade() string {
+// notProvisioned returns Cluster API's reason why a Machine is not provisioned, or "".
+func (m *Machine) notProvisioned() string {
 	for _, each := range []struct{ condition, what string }{
 		{clusterv1.MachineBootstrapConfigReadyCondition, "its machine config has not been rendered yet"},
 		{clusterv1.MachineInfrastructureReadyCondition, "its infrastructure machine is not ready"},

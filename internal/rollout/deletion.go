@@ -11,23 +11,23 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// deletion of the whole control plane. Etcd is of no interest any more. Workers go first, since their drain needs the API server; without
-// a Cluster object nobody drains them, and nobody waits.
+// deletion deletes the whole control plane, ignoring etcd. It waits for workers, whose drain needs the API server, unless
+// the Cluster is gone.
 func (p *planner) deletion() *Decision {
 	if !p.ControlPlane.Deleting {
 		return nil
 	}
 
-	// Machines that are to stay must not be deleted because they still have us for an owner. When that is over the garbage collector has taken it off,
-	// and a cache that has not seen so yet deletes nothing: what is deleted must be what was looked at.
+	// Wait for the garbage collector to orphan the Machines. A stale cache cannot delete them afterward, because deletes have
+	// preconditions.
 	if p.ControlPlane.Orphaning {
 		return wait(controlplanev1.PlanDeletingReason,
 			"TalosControlPlane %s was deleted with --cascade=orphan: waiting for the garbage collector to orphan its Machines", p.ControlPlane.Name)
 	}
 
-	// One that has no Machine, or no longer, serves nobody.
+	// A control plane without Machines has no reason to wait for workers.
 	if p.Cluster != nil && len(p.Workers) > 0 && len(p.ours) > 0 {
-		// A Machine that a user has deleted before leaves etcd as ever: the workers still need it.
+		// A Machine deleted earlier still leaves etcd normally, because the workers need etcd.
 		if d := p.leave(); d != nil && acts(d.Action) {
 			return d
 		}
@@ -66,7 +66,7 @@ func (p *planner) deletion() *Decision {
 	}
 }
 
-// hooked are the Machines that have our hook. What has lost its owner, as with --cascade=orphan, is nobody else's to let go.
+// hooked lists the Machines with the etcd hook, including orphaned ones, which no other controller would release.
 func (p *planner) hooked() []string {
 	var out []string
 

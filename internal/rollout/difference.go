@@ -14,24 +14,23 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// Difference is something in which a machine is not as the spec of its control plane wants it.
+// Difference is one way in which a Machine differs from the control plane's spec.
 type Difference struct {
 	// Field of the TalosControlPlane's spec, as a path.
 	Field string
 
-	// Message says what is different, for the UpToDate condition and the plan. That of the version comes first and has the form which
-	// Cluster API expects: "Version v1.35.4, v1.36.1 required".
+	// Message is used in the UpToDate condition and the plan. The version comes first, in Cluster API's format: "Version
+	// v1.35.4, v1.36.1 required".
 	Message string
 
-	// InPlace is true when the node can be changed; otherwise only another machine is as the spec wants it.
+	// InPlace is true if the difference can be resolved without replacing the Machine.
 	InPlace bool
 }
 
-// rolloutAfter is the Field of a machine that the user wants replaced whatever it is like.
+// rolloutAfter is the Field of a forced replacement.
 const rolloutAfter = "rollout.after"
 
-// Stored is what the management cluster has of a machine. What is missing makes no difference: it may have been made by hand, or could
-// not be read, and neither is a reason to replace a machine.
+// Stored holds a Machine's objects. A missing or unreadable object is never a reason to replace the Machine.
 type Stored struct {
 	Machine *clusterv1.Machine
 
@@ -41,16 +40,16 @@ type Stored struct {
 	// InfrastructureAnnotations are those of its infrastructure machine, or nil.
 	InfrastructureAnnotations map[string]string
 
-	// Contract is the config contract of the cluster's machines, for one whose own is not noted down; empty when that is not known.
+	// Contract is the config contract of the cluster's machines, for one whose own is not recorded; empty when that is not
+	// known.
 	Contract string
 }
 
-// Differences compares a machine with the spec of its control plane. The comparison is by meaning: an empty list is none, a default that
-// is spelled out is the default, and a format that is said is the one that was pinned. So neither an upgrade of Ichor nor one of the
-// libraries below it makes a machine differ.
+// Differences compares a Machine with the spec semantically: empty lists, explicit defaults and the pinned contract equal
+// their unset forms, so upgrading Ichor causes no rollout.
 //
-// Not compared is what reaches machines without a rollout (metadata, timeouts, taints, readiness gates), and what the infrastructure
-// provider or the node decides (failure domain, provider ID).
+// It ignores fields that propagate without a rollout (metadata, timeouts, taints, readiness gates), the failure domain and
+// the provider ID.
 func Differences(spec *controlplanev1.TalosControlPlaneSpec, stored Stored, now time.Time) []Difference {
 	var out []Difference
 
@@ -93,10 +92,10 @@ func configDifferences(spec *bootstrapv1.TalosConfigSpec, stored Stored) []Diffe
 
 	have.ConfigContract = cmp.Or(have.ConfigContract, stored.Config.Status.ConfigContract, stored.Contract)
 
-	// Who says no format claims none: that of an existing machine is for life, also when the cluster's is raised for new ones.
+	// An unset contract matches any: a Machine keeps its contract when the cluster's is raised.
 	want.ConfigContract = cmp.Or(want.ConfigContract, have.ConfigContract)
 
-	// And what is not known of a machine is no difference.
+	// An unknown contract is not a difference.
 	have.ConfigContract = cmp.Or(have.ConfigContract, want.ConfigContract)
 
 	var out []Difference
@@ -117,7 +116,7 @@ type configField struct {
 	get     func(*bootstrapv1.TalosConfigSpec) any
 }
 
-// configFields are all of them: a test counts. The disk, the format and the name of a node are for life.
+// configFields lists every field; a test checks that. Disk, contract and hostname cannot change in place.
 var configFields = []configField{
 	{"platform", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.Platform }},
 	{"install.disk", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.Disk }},
@@ -130,7 +129,7 @@ var configFields = []configField{
 	{"patchRefs", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.PatchRefs }},
 }
 
-// settled spells the defaults out.
+// settled fills in the defaults.
 func settled(spec bootstrapv1.TalosConfigSpec) bootstrapv1.TalosConfigSpec {
 	installs := spec.Install.Disk != "" || spec.Install.DiskSelector != ""
 

@@ -40,7 +40,7 @@ func (p *planner) removesDeadMember(action Action) bool {
 }
 
 // noOperationInterferes defers a remediation during a node operation, unless it removes the dead etcd member of another Machine.
-func noOperationInterferes(p *planner, m *Machine) *no {
+func noOperationInterferes(p *planner, m *Machine) *rejection {
 	if m.Operation == "" && p.obstructs(m) {
 		return nil
 	}

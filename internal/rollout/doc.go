@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package rollout decides what happens next to a control plane: Plan takes a Snapshot, everything that was read of a Cluster at one
-// time, and gives a Decision: at most one action, a reason for programs, a sentence for people, and when to look again. It is PURE.
-// Who carries decisions out, observes again and asks again; there is no other memory than the records in the Snapshot, so that a
-// controller may be killed between any two steps.
+// Package rollout plans the lifecycle of control-plane Machines. It is pure: Plan maps a Snapshot to a Decision with at
+// most one action. All state is in the Snapshot, so the controller can restart between any two steps.
 //
-// The order in steps (plan.go) says what comes first. The gates of creation, deletion and remediation (gate.go) say what must hold,
-// with a line of reason each; testdata/gates.golden has them for reading. Together they are the safety specification.
-//
-// The control plane's reconciler and the command line import it.
+// The ordered steps (plan.go) and gates (gate.go, remediation.go) are the safety specification; testdata/gates.golden
+// lists them.
 package rollout

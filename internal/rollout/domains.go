@@ -34,8 +34,8 @@ func (p *planner) emptiest() string {
 	})
 }
 
-// fullest is the machine of some whose failure domain has most machines: one that is in a domain which is not, or no longer, for control
-// planes goes before all others. Of several it is the oldest.
+// fullest picks the oldest candidate in the most populated failure domain. Machines outside the control-plane domains come
+// first.
 func (p *planner) fullest(among []*Machine) *Machine {
 	all := map[string]int{}
 	for _, m := range p.live {

@@ -17,14 +17,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// gate is a thing that must hold before an action. m is the machine that goes, nil for a creation.
+// gate is a precondition of an action. m is the Machine to delete, or nil for a creation.
 type gate struct {
-	// why says what the gate keeps from happening.
+	// why documents the gate's purpose.
 	why   string
 	check func(p *planner, m *Machine) *Decision
 }
 
-// creation must hold before a machine is made.
+// creation gates the creation of a Machine.
 var creation = []gate{
 	{"A cluster that is being deleted gets no new machine.", clusterStays},
 	{"A machine needs the cluster's network and load balancer.", infrastructureThere},
@@ -33,22 +33,22 @@ var creation = []gate{
 	{"The infrastructure machine is cloned from the template.", templateThere},
 	{"A pending topology version change would make the new Machine outdated immediately.", topologySettled},
 	{"No Machine is created during a deletion, except to replace the last one.", nobodyLeaves},
-	{"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.", othersWell},
+	{"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.", othersHealthy},
 	{"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.", somebodyThere},
 	{"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.", memberMayJoin},
 }
 
-// first is what must hold before the first machine is made: there is nothing to be well yet.
+// first gates the first Machine, when there is no health to check.
 var first = creation[:5]
 
-// removal must hold before a machine is deleted because there are too many or it is not as the spec wants it.
+// removal gates deletions for scale-down and rollouts.
 var removal = []gate{
 	{"Cluster deletion takes precedence.", clusterStays},
 	{"A pending topology version change would cause a needless replacement.", topologySettled},
 	{"One machine at a time.", nobodyLeaves},
 	{"An in-place operation already disrupts one node.", (*planner).operates},
 	{"A Machine is deleted only if its replacement can be created.", replaceable},
-	{"Each remaining Machine must have a Node and true health conditions; Unknown does not count.", othersWell},
+	{"Each remaining Machine must have a Node and true health conditions; Unknown does not count.", othersHealthy},
 	{"The remaining members must form a quorum.", memberMayLeave},
 	{"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.", storageAllows},
 }
@@ -79,7 +79,7 @@ func Gates() map[string][]string {
 	}
 }
 
-// pass is the first gate's no, or nil.
+// pass returns the decision of the first gate that blocks, or nil.
 func (p *planner) pass(gates []gate, m *Machine) *Decision {
 	for _, each := range gates {
 		if d := each.check(p, m); d != nil {
@@ -130,7 +130,7 @@ func templateThere(p *planner, _ *Machine) *Decision {
 	return nil
 }
 
-// replaceable asks for what the first machine needs, unless there are too many machines: then none takes the place of the one that goes.
+// replaceable checks that a replacement can be created, unless none is needed.
 func replaceable(p *planner, _ *Machine) *Decision {
 	if len(p.live) > p.replicas() {
 		return nil
@@ -160,7 +160,7 @@ func nobodyLeaves(p *planner, m *Machine) *Decision {
 	return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s is being deleted: %s", p.leaving[0].Name, p.leaving[0].stage())
 }
 
-// lastLeaves is true when the only machine there is goes: another has to take its place in etcd, and what its drain evicts a place to run.
+// lastLeaves is true when the only Machine is being deleted. Its etcd data and pods need a new Machine first.
 func (p *planner) lastLeaves() bool {
 	if len(p.ours) != 1 || len(p.leaving) != 1 || !p.leaving[0].Deletion.beforeInfrastructure() {
 		return false
@@ -171,7 +171,7 @@ func (p *planner) lastLeaves() bool {
 	return len(members) == 1 && p.etcd.MayRemove(members[0].ID).Reason == etcd.LastMember
 }
 
-// operates is when an operation in place is running on a machine beside one.
+// operates checks for an in-place operation on another Machine.
 func (p *planner) operates(beside *Machine) *Decision {
 	for _, m := range p.ours {
 		if m != beside && m.Operation != "" {
@@ -182,33 +182,32 @@ func (p *planner) operates(beside *Machine) *Decision {
 	return nil
 }
 
-// othersWell wants every machine well but the one that goes. While an unhealthy machine is being replaced, one that has a whole Kubernetes
-// control plane is enough, as it was for the deletion of that machine: otherwise two faults at a time could never be mended. Whether a member
-// may join is for etcd to say.
-func othersWell(p *planner, m *Machine) *Decision {
+// othersHealthy requires all remaining Machines to be healthy. During remediation one complete Kubernetes control plane is
+// enough, or two simultaneous failures could never be repaired. A separate gate checks etcd.
+func othersHealthy(p *planner, m *Machine) *Decision {
 	var unwell []string
 
 	serve, reason := false, controlplanev1.PlanWaitingForMachineReason
 
 	// The last whole Kubernetes control plane stays until there is another, also when all are to be replaced.
-	last := m != nil && m.componentsWell() && !slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsWell() })
+	last := m != nil && m.componentsHealthy() && !slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsHealthy() })
 
 	for _, other := range p.ours {
 		if other == m {
 			continue
 		}
 
-		serve = serve || other.componentsWell()
+		serve = serve || other.componentsHealthy()
 
 		needs := other.needs()
 		if last {
 			needs = required
 		}
 
-		if complaint := p.complaint(other, needs); complaint != "" {
-			unwell = append(unwell, complaint)
+		if healthProblem := p.healthProblem(other, needs); healthProblem != "" {
+			unwell = append(unwell, healthProblem)
 
-			if other.NodeName != "" && !p.comesUp(other) {
+			if other.NodeName != "" && !p.isStarting(other) {
 				reason = controlplanev1.PlanMachineUnhealthyReason
 			}
 		}
@@ -227,7 +226,7 @@ func somebodyThere(p *planner, _ *Machine) *Decision {
 	}
 
 	return wait(controlplanev1.PlanControlPlaneLostReason,
-		"Etcd was bootstrapped, but Cluster %s has no control-plane Machines. If the nodes still run, move or restore their Machines. If all etcd data is lost, %s", p.Cluster.Name, p.beginAnew())
+		"Etcd was bootstrapped, but Cluster %s has no control-plane Machines. If the nodes still run, move or restore their Machines. If all etcd data is lost, %s", p.Cluster.Name, p.etcdLostAdvice())
 }
 
 func memberMayJoin(p *planner, _ *Machine) *Decision {
@@ -238,8 +237,8 @@ func memberMayJoin(p *planner, _ *Machine) *Decision {
 	return nil
 }
 
-// mayHave are the members of a machine, or those that may be its own.
-func (p *planner) mayHave(m *Machine) []etcd.MemberState {
+// possibleMembers returns the members that belong, or may belong, to a Machine.
+func (p *planner) possibleMembers(m *Machine) []etcd.MemberState {
 	members := p.etcd.MembersOf(m.Name)
 	if len(members) == 0 && !p.etcd.Accounted(m.Name) {
 		members = p.etcd.Unowned()
@@ -250,7 +249,7 @@ func (p *planner) mayHave(m *Machine) []etcd.MemberState {
 
 // memberMayLeave asks about each member that may be the machine's.
 func memberMayLeave(p *planner, m *Machine) *Decision {
-	members := p.mayHave(m)
+	members := p.possibleMembers(m)
 
 	for _, member := range members {
 		if verdict := p.etcd.MayRemove(member.ID); !verdict.OK {
@@ -269,13 +268,12 @@ func memberMayLeave(p *planner, m *Machine) *Decision {
 
 // well is true for a machine that has a Node and everything that is required.
 func (m *Machine) well() bool {
-	return m.NodeName != "" && !slices.ContainsFunc(required, func(name string) bool { return !m.says(name) })
+	return m.NodeName != "" && !slices.ContainsFunc(required, func(name string) bool { return !m.conditionStatus(name) })
 }
 
-// needs are the conditions that must be true of a machine while another is made or goes. Of one that goes, or that is not as the spec wants it,
-// only those that others need to join: what ails its Talos, its scheduler or its controller manager is what those in its place may be without,
-// and if they had to wait for that, a fault of a spec that is mended could never be mended on machines. A node on its way down is another
-// matter: it takes its etcd member with it.
+// needs returns the conditions that a Machine must meet while another is created or deleted. Deleted and outdated Machines
+// need only those that let others join; otherwise a fix to a broken spec could never roll out. A node that is shutting
+// down gets no exception, because its etcd member is about to stop.
 func (m *Machine) needs() []string {
 	if m.Steady && (m.Deletion != nil || len(m.Differences) > 0) {
 		return forOthers
@@ -284,14 +282,14 @@ func (m *Machine) needs() []string {
 	return required
 }
 
-// complaint says which of some conditions are not true of a machine; empty when all are, and it has a Node. Conditions of which the same is
-// said, as of all when a node does not answer, are named together.
-func (p *planner) complaint(m *Machine, needs []string) string {
+// healthProblem describes a missing Node or the conditions that are not true, grouping equal messages. It is empty for a
+// healthy Machine.
+func (p *planner) healthProblem(m *Machine, needs []string) string {
 	if m.NodeName == "" {
 		return joined(fmt.Sprintf("Machine %s has no Node yet", m.Name), p.notJoined(m))
 	}
 
-	if p.comesUp(m) {
+	if p.isStarting(m) {
 		return joined(fmt.Sprintf("Machine %s is not running the Kubernetes control plane yet", m.Name), p.notJoined(m))
 	}
 
@@ -340,10 +338,10 @@ func (p *planner) complaint(m *Machine, needs []string) string {
 	return fmt.Sprintf("Machine %s %s", m.Name, strings.Join(out, ", "))
 }
 
-// StartWait is how old a Machine is whose node has joined etcd and Kubernetes if it runs at all: a server may take that long to be installed and to start.
+// StartWait is the time allowed for a server to install, boot, and join etcd and Kubernetes.
 const StartWait = 10 * time.Minute
 
-// young is true for a Machine that is not that old. One that was deleted before it was made, by a clock that was ahead then, is as old as its deletion.
+// young is true within StartWait of creation, or of deletion if clock skew makes that earlier.
 func (p *planner) young(m *Machine) bool {
 	made := m.Created
 	if m.Deletion != nil && m.Deletion.Since.Before(made) {
@@ -353,9 +351,8 @@ func (p *planner) young(m *Machine) bool {
 	return p.Now.Before(made.Add(StartWait))
 }
 
-// comesUp is true for a young machine whose node answers and runs nothing of a Kubernetes control plane: that is no fault as long as it is young. What
-// it runs and is not well may be one, and says why.
-func (p *planner) comesUp(m *Machine) bool {
+// isStarting is true for a young Machine that responds but runs no control-plane component yet, which is not a failure.
+func (p *planner) isStarting(m *Machine) bool {
 	return p.young(m) && !slices.ContainsFunc(ofKubernetes, func(name string) bool {
 		c := meta.FindStatusCondition(m.Conditions, name)
 
@@ -363,7 +360,7 @@ func (p *planner) comesUp(m *Machine) bool {
 	})
 }
 
-// notJoined says what is known of why a machine has no Node, or no control plane: what its node says, or its etcd member.
+// notJoined explains why a Machine has no Node or no control plane.
 func (p *planner) notJoined(m *Machine) string {
 	for _, member := range p.etcd.MembersOf(m.Name) {
 		switch {
@@ -393,12 +390,12 @@ func joined(what, why string) string {
 	return what + ": " + why
 }
 
-// says is the status of a condition of the machine.
-func (m *Machine) says(condition string) bool {
+// conditionStatus is the status of a condition of the machine.
+func (m *Machine) conditionStatus(condition string) bool {
 	return meta.IsStatusConditionTrue(m.Conditions, condition)
 }
 
-// componentsWell is true when the machine has a whole Kubernetes control plane.
-func (m *Machine) componentsWell() bool {
-	return m.NodeName != "" && !slices.ContainsFunc(ofKubernetes, func(name string) bool { return !m.says(name) })
+// componentsHealthy is true when the machine has a whole Kubernetes control plane.
+func (m *Machine) componentsHealthy() bool {
+	return m.NodeName != "" && !slices.ContainsFunc(ofKubernetes, func(name string) bool { return !m.conditionStatus(name) })
 }

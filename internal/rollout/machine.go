@@ -19,11 +19,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// MachineOf is what the stored objects say of a machine. Left to the observer are Operation, LeaveFailed, ForwardFailed,
-// BootstrapCalled, ShutdownCalled, Steady and Etcd.
-// controlPlane is the UID of the TalosControlPlane.
+// MachineOf builds a Machine from stored objects. The observer fills in Operation, LeaveFailed, ForwardFailed,
+// BootstrapCalled, ShutdownCalled, Steady and Etcd. controlPlane is the TalosControlPlane's UID.
 //
-// An annotation of ours that cannot be read is an error: it holds what a decision may need, and a person has changed it.
+// An invalid Ichor annotation is an error, because decisions depend on it.
 func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UID, stored Stored, now time.Time) (Machine, error) {
 	machine := stored.Machine
 	out := Machine{
@@ -68,7 +67,7 @@ func (m *Machine) readRecords(machine *clusterv1.Machine) error {
 		return fmt.Errorf("annotation %s of Machine %s: %w", controlplanev1.EtcdMembersAnnotation, machine.Name, err)
 	}
 
-	// A member that is noted down has had an address. So, nearly always, has one with a provider ID: that is spec, and outlasts a move too.
+	// A recorded member implies an address, and a provider ID almost always does. Both survive a move.
 	m.AddressRecorded = has(machine, controlplanev1.HadAddressAnnotation) || len(m.RecordedMembers) > 0
 	m.HadAddress = m.AddressRecorded || len(m.Addresses) > 0 || m.NodeName != "" || machine.Spec.ProviderID != ""
 
@@ -101,8 +100,7 @@ func ParseMembers(value string) ([]etcd.MemberID, error) {
 	return out, nil
 }
 
-// FormatMembers writes EtcdMembersAnnotation: the members of before and a new one. Only the last few are kept; a node that has been more
-// than that has not been those for long.
+// FormatMembers appends a member to the value of EtcdMembersAnnotation, keeping only the most recent ones.
 func FormatMembers(recorded []etcd.MemberID, member etcd.MemberID) string {
 	const most = 8
 

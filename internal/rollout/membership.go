@@ -12,9 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// leave takes the etcd members of Machines that are being deleted out of etcd and lets the Machines go. It is the only place where a
-// member with a Machine is removed, whoever deleted the Machine and why. It is derived anew each time from the member list: a leave that
-// failed, or whose outcome nobody knows, shows as a member that is still there.
+// leave removes the etcd members of deleted Machines and releases their hooks. No other step removes a Machine's member.
+// Progress is derived from the member list, so a failed or interrupted leave is retried.
 func (p *planner) leave() *Decision {
 	if len(p.leaving) == 0 {
 		return nil
@@ -44,8 +43,8 @@ func (p *planner) leave() *Decision {
 		return begun
 	}
 
-	// With the last member on its way out, only a new one helps: a machine may be made, and need not wait for the drain, which may wait for it. With too few healthy members beside it, or one that
-	// joins for ever, only the replacement of those machines helps.
+	// Let later steps run when only they can help: the last member needs a new Machine, even before the drain ends, and
+	// unhealthy or stuck members need remediation.
 	switch blocked.Reason {
 	case controlplanev1.PlanEtcdLastMemberReason, controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason:
 	default:
@@ -59,8 +58,8 @@ func (p *planner) leave() *Decision {
 	return nil
 }
 
-// strip waits for Machines that nothing of ours keeps. Their nodes may have joined etcd after they were let go without a member: the vote must be
-// taken from them as long as they run. With one gone, a second member of two could not be removed any more.
+// strip waits for deleted Machines without the hook. If one joined etcd after its release, the member must be removed
+// while the node runs: a two-member cluster cannot remove a dead member.
 func (p *planner) strip() *Decision {
 	var waits *Decision
 
@@ -80,11 +79,11 @@ func (p *planner) strip() *Decision {
 	return waits
 }
 
-// lateMember removes a member that a machine has, or certainly is of one that goes, such as this.
+// lateMember removes a member that belongs to this Machine, or certainly to some deleted Machine.
 func (p *planner) lateMember(m *Machine) *Decision {
 	for _, member := range p.etcd.MembersOf(m.Name) {
 		if p.etcd.MayRemove(member.ID).OK {
-			through := p.heir(member.ID).Host
+			through := p.leaderCandidate(member.ID).Host
 
 			return do(RemoveEtcdMember{m.Name, member.ID, through}, controlplanev1.PlanLeavingEtcdReason,
 				"Machine %s is being deleted without its etcd hook: removing its etcd member %s through Machine %s", m.Name, member.ID, through)
@@ -95,11 +94,10 @@ func (p *planner) lateMember(m *Machine) *Decision {
 		return nil
 	}
 
-	return p.removeStranger(m)
+	return p.removeUnmatchedMember(m)
 }
 
-// leaveInTurn is leaveOne as long as no other machine is away for an operation in place: one disturbance of etcd at a time. The operation of
-// the machine itself ends with it.
+// leaveInTurn calls leaveOne unless another Machine has an in-place operation, so that etcd sees one disruption at a time.
 func (p *planner) leaveInTurn(m *Machine) *Decision {
 	d := p.leaveOne(m)
 
@@ -128,33 +126,32 @@ func (p *planner) leaveOne(m *Machine) *Decision {
 
 	members := p.etcd.MembersOf(m.Name)
 	if len(members) == 0 {
-		return p.letGo(m)
+		return p.releaseMachine(m)
 	}
 
-	// Of several, the one that does not run goes first.
+	// Remove a stopped member first.
 	slices.SortStableFunc(members, func(a, b etcd.MemberState) int { return int(a.Evidence) - int(b.Evidence) })
 
 	return p.removeMember(m, members[0])
 }
 
-// nothingToLeave is true before the control plane is initialized when no other machine can have a member of the same etcd: each says that it
-// has no data, or never had an address. One that is going too and does not answer is none that anybody counts on, or neither would ever go.
+// nothingToLeave is true before initialization if every other Machine reports no etcd data or never had an address.
+// Unreachable deleted Machines are ignored, or they would block each other.
 func (p *planner) nothingToLeave(m *Machine) bool {
 	return !p.initialized && !p.bootstrapsBeside(m) && len(p.etcd.Members) <= 1 && !slices.ContainsFunc(p.Machines, func(other Machine) bool {
 		return other.Name != m.Name && other.HadAddress && !other.empty() && (other.Deletion == nil || other.Etcd.Answered)
 	})
 }
 
-// mayServe is true for a machine that may run an API server although etcd was never bootstrapped from here: it may be all that there is of a control
-// plane which was brought without its status, and has not said yet what it runs.
+// mayServe is true if a Machine may run an API server that Ichor did not bootstrap, as after a move without status.
 func (p *planner) mayServe(m *Machine) bool {
 	record, _ := p.record()
 
 	return record == nil && m.HadAddress && !m.empty()
 }
 
-// stays keeps such a machine once an API server has answered. What lets it go is its own hook: without the annotation on the control plane the
-// endpoint would be asked again, and answer again.
+// stays blocks deleting such a Machine once an API server has responded. The override is the Machine's hook, because the
+// next probe would restore the control plane's annotation.
 func (p *planner) stays(m *Machine, served *Decision) *Decision {
 	if acts(served.Action) {
 		return served
@@ -166,8 +163,8 @@ func (p *planner) stays(m *Machine, served *Decision) *Decision {
 		m.Name, controlplanev1.PreTerminateHookAnnotation, m.Name)
 }
 
-// bootstrapsBeside tells whether etcd is being bootstrapped on another machine, or is about to be. A node that was let go would join it, and
-// take its vote with it when it goes: it is kept, and leaves when there is an etcd. What the bootstrap waits for may go.
+// bootstrapsBeside reports whether another Machine is bootstrapping etcd or about to. A released node could join and then
+// break quorum, so it is kept until it can leave properly, unless it blocks the bootstrap.
 func (p *planner) bootstrapsBeside(m *Machine) bool {
 	record, _ := p.record()
 	if record == nil || record.Machine == m.Name {
@@ -190,29 +187,29 @@ func (p *planner) removeMember(m *Machine, member etcd.MemberState) *Decision {
 		return blockedByEtcd(verdict, "Machine "+m.Name+" cannot be deleted until its etcd member can be removed")
 	}
 
-	heir := p.heir(member.ID)
+	leaderCandidate := p.leaderCandidate(member.ID)
 	runs := member.Evidence == etcd.BySelf && m.Etcd.Answered
 	leads := p.etcd.Leader == member.ID || m.Etcd.Leader == member.ID
 
 	switch {
 	case runs && leads && !m.ForwardFailed:
-		return do(ForwardLeadership{m.Name, member.ID, heir.ID}, controlplanev1.PlanLeavingEtcdReason,
-			"Machine %s is being deleted and is the etcd leader: transferring leadership, preferably to %s", m.Name, heir)
+		return do(ForwardLeadership{m.Name, member.ID, leaderCandidate.ID}, controlplanev1.PlanLeavingEtcdReason,
+			"Machine %s is being deleted and is the etcd leader: transferring leadership, preferably to %s", m.Name, leaderCandidate)
 	case runs && member.Healthy() && !m.LeaveFailed:
 		return do(LeaveEtcd{m.Name, member.ID}, controlplanev1.PlanLeavingEtcdReason, "Machine %s is being deleted: its member %s is leaving etcd", m.Name, member.ID)
 	default:
-		return do(RemoveEtcdMember{m.Name, member.ID, heir.Host}, controlplanev1.PlanLeavingEtcdReason,
-			"Machine %s is being deleted and its etcd member %s cannot leave by itself: removing it through Machine %s", m.Name, member.ID, heir.Host)
+		return do(RemoveEtcdMember{m.Name, member.ID, leaderCandidate.Host}, controlplanev1.PlanLeavingEtcdReason,
+			"Machine %s is being deleted and its etcd member %s cannot leave by itself: removing it through Machine %s", m.Name, member.ID, leaderCandidate.Host)
 	}
 }
 
-// heir is the member that carries on best without another. There is one whenever etcd says that the other may be removed.
-func (p *planner) heir(of etcd.MemberID) etcd.MemberState {
-	return p.etcd.Heirs(of, namesOf(p.heirs()))[0]
+// leaderCandidate returns the best remaining member. One exists whenever the removal is allowed.
+func (p *planner) leaderCandidate(of etcd.MemberID) etcd.MemberState {
+	return p.etcd.Heirs(of, namesOf(p.leaderCandidates()))[0]
 }
 
-// heirs are the machines that leadership had better go to: those that stay, as the spec wants them before others, the newest first.
-func (p *planner) heirs() []*Machine {
+// leaderCandidates ranks the remaining Machines for leadership: up-to-date first, then newest.
+func (p *planner) leaderCandidates() []*Machine {
 	out := slices.Clone(p.live)
 	slices.SortStableFunc(out, func(a, b *Machine) int {
 		if au, bu := len(a.Differences) == 0, len(b.Differences) == 0; au != bu {
@@ -229,8 +226,8 @@ func (p *planner) heirs() []*Machine {
 	return out
 }
 
-// letGo takes the hook off a Machine that has no member, once that is certain and those that stay are a quorum.
-func (p *planner) letGo(m *Machine) *Decision {
+// releaseMachine removes the hook once the Machine certainly has no member and the rest form a quorum.
+func (p *planner) releaseMachine(m *Machine) *Decision {
 	if verdict := p.etcd.HasQuorum(); !verdict.OK {
 		return blockedByEtcd(verdict, "Machine "+m.Name+" cannot be deleted until etcd is healthy without it")
 	}
@@ -251,7 +248,7 @@ func (p *planner) letGo(m *Machine) *Decision {
 		return do(ReleaseHook{m.Name}, controlplanev1.PlanReleasingReason, "Allowing deletion of Machine %s: it has no etcd member and etcd is healthy without it", m.Name)
 	}
 
-	return p.removeStranger(m)
+	return p.removeUnmatchedMember(m)
 }
 
 // accounted is true when it is certain which members are on a machine.
@@ -259,62 +256,62 @@ func (p *planner) accounted(m *Machine) bool {
 	return p.etcd.Accounted(m.Name) || len(p.etcd.Unowned()) == 0
 }
 
-// removeStranger removes a member that is left over when a machine goes whose node tells nothing and never did. If every machine that stays knows
-// its member, it is that of this machine or of one that is gone already.
-func (p *planner) removeStranger(m *Machine) *Decision {
-	stranger, doubt := p.stranger(func(name string) bool {
+// removeUnmatchedMember removes an unmatched member when the deleted Machine never reported its ID. If all remaining Machines
+// know their members, it belongs to this Machine or to one that is gone.
+func (p *planner) removeUnmatchedMember(m *Machine) *Decision {
+	unmatchedMember, doubt := p.unmatchedMember(func(name string) bool {
 		going := p.machine(name).Deletion
 
 		return going != nil && (going.AtHook || !going.beforeInfrastructure()) // before that it is drained, and needs its member
 	})
-	if stranger == nil {
+	if unmatchedMember == nil {
 		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: %s", m.Name, doubt)
 	}
 
-	// It may as well be on a machine that has not been brought yet, as in orphans.
+	// It may also belong to a Machine that has not been moved yet; see orphans.
 	if p.ControlPlane.ServedElsewhere {
 		return wait(controlplanev1.PlanServedElsewhereReason,
 			"Waiting to delete Machine %s: its node reports no etcd status, and etcd member %s may belong to it or to a missing Machine, because an "+
 				"API server responded before any known Machine ran one. Move or restore that control plane's Machines, or remove the "+
 				"annotation %s from TalosControlPlane %s if it is permanently gone",
-			m.Name, stranger, controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name)
+			m.Name, unmatchedMember, controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name)
 	}
 
-	if p.justAdded(*stranger) && slices.ContainsFunc(p.live, (*Machine).empty) {
-		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: etcd member %s may belong to it or to a Machine that is starting", m.Name, stranger)
+	if p.justAdded(*unmatchedMember) && slices.ContainsFunc(p.live, (*Machine).empty) {
+		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: etcd member %s may belong to it or to a Machine that is starting", m.Name, unmatchedMember)
 	}
 
-	if verdict := p.etcd.MaySpare(stranger.ID); !verdict.OK {
+	if verdict := p.etcd.MaySpare(unmatchedMember.ID); !verdict.OK {
 		return blockedByEtcd(verdict, "Machine "+m.Name+" cannot be deleted until the etcd member that may belong to it can be removed")
 	}
 
-	// What has no address yet has hardly joined: a voter that nothing links to any Machine is rather on a node without one, which may be rebooting.
-	if left := p.graceOf(stranger.ID); left > 0 && !m.HadAddress && stranger.Evidence == etcd.NoEvidence && !stranger.Learner {
+	// A Machine without an address is unlikely to have joined. The voter may be a rebooting node that has no Machine.
+	if left := p.graceOf(unmatchedMember.ID); left > 0 && !m.HadAddress && unmatchedMember.Evidence == etcd.NoEvidence && !unmatchedMember.Learner {
 		d := wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s, which never had an address: etcd member %s matches no Machine and will be removed if still unmatched after %s",
-			m.Name, stranger, minutes(OrphanGrace))
+			m.Name, unmatchedMember, minutes(OrphanGrace))
 		d.RetryAfter = min(left, pollInterval)
 
 		return d
 	}
 
-	through := p.heir(stranger.ID).Host
+	through := p.leaderCandidate(unmatchedMember.ID).Host
 
-	return do(RemoveEtcdMember{m.Name, stranger.ID, through}, controlplanev1.PlanLeavingEtcdReason,
-		"Machine %s is being deleted and reports no etcd status; etcd member %s matches no remaining Machine: removing it through Machine %s", m.Name, stranger, through)
+	return do(RemoveEtcdMember{m.Name, unmatchedMember.ID, through}, controlplanev1.PlanLeavingEtcdReason,
+		"Machine %s is being deleted and reports no etcd status; etcd member %s matches no remaining Machine: removing it through Machine %s", m.Name, unmatchedMember, through)
 }
 
-// justAdded is true for a member without a vote that nothing links to a machine. It may be that of any which says that it has no etcd data: etcd has
-// a member before its node can say so. If that lasts as long as for any orphan, it is none of theirs.
+// justAdded is true for an unmatched learner. etcd lists a member before its node reports it, so it may belong to any
+// Machine without etcd data until OrphanGrace has passed.
 func (p *planner) justAdded(member etcd.MemberState) bool {
 	return member.Learner && member.Orphan() && p.graceOf(member.ID) > 0
 }
 
-// ShutdownWait is how long a node may take to shut down, or refuse to. After that its Machine is let go as it is.
+// ShutdownWait limits the wait for a shutdown, after which the Machine is released anyway.
 const ShutdownWait = time.Minute
 
-// shutDown keeps a node that comes up from joining etcd once its Machine is let go: it would take its vote with it, and one of two voters is no
-// quorum. One that was a member and has left does not join again by itself. As long as a member is on no machine the node stays up: once it is down
-// it cannot say any more that the member is not its own.
+// shutDown stops a starting node from joining etcd after its release, which could break a two-member quorum. Former
+// members do not rejoin. While a member is unmatched the node stays up, so that it can report that the member is not its
+// own.
 func (p *planner) shutDown(m *Machine) *Decision {
 	if !p.initialized || !m.empty() || len(m.RecordedMembers) > 0 || len(p.etcd.Unowned()) > 0 {
 		return nil
@@ -333,12 +330,11 @@ func (p *planner) shutDown(m *Machine) *Decision {
 	}
 }
 
-// mayJoin keeps a Machine whose node may be coming up and cannot be shut down, since it does not say that it has no etcd data: it tells nothing, or
-// its disk is not there yet, or it has just been added. Beside a single member it would be the second voter and take the quorum with it, unless
-// somebody looks between the two: nobody does while the control plane is paused. Once the node says so or has joined, its Machine goes as others do.
+// mayJoin holds a starting Machine that cannot be shut down because it has not confirmed that it has no etcd data. It
+// could become the second voter and then break quorum unnoticed, for example during a pause.
 func (p *planner) mayJoin(m *Machine) *Decision {
-	comesUp := p.young(m) && m.HadAddress && len(m.RecordedMembers) == 0
-	if !comesUp || p.etcd.Voters() > 1 || m.empty() || !m.ShutdownCalled.IsZero() {
+	isStarting := p.young(m) && m.HadAddress && len(m.RecordedMembers) == 0
+	if !isStarting || p.etcd.Voters() > 1 || m.empty() || !m.ShutdownCalled.IsZero() {
 		return nil
 	}
 
@@ -348,7 +344,7 @@ func (p *planner) mayJoin(m *Machine) *Decision {
 		m.Name, minutes(StartWait))
 }
 
-// blockedByEtcd turns a no of package etcd into a decision.
+// blockedByEtcd converts a negative etcd verdict into a decision.
 func blockedByEtcd(verdict etcd.Verdict, what string) *Decision {
 	reason := controlplanev1.PlanEtcdUnknownReason
 
@@ -367,7 +363,7 @@ func blockedByEtcd(verdict etcd.Verdict, what string) *Decision {
 	return wait(reason, "%s: %s", what, verdict.Message)
 }
 
-// stage says in words how far a Machine's deletion is.
+// stage describes the progress of a Machine's deletion.
 func (m *Machine) stage() string {
 	if m.StorageBlocker != "" {
 		return m.StorageBlocker

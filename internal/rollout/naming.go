@@ -67,8 +67,8 @@ func MachineName(text string, naming Naming) (string, error) {
 	return name, nil
 }
 
-// CheckNaming says what is wrong with a spec.machineNaming.template, or nil: whatever the Cluster is called, names must be valid, and differ
-// as what is random differs. It never quotes more than the template and what becomes of it.
+// CheckNaming checks that a spec.machineNaming.template yields valid, distinct names for any Cluster. Errors quote only
+// the template and its output.
 func CheckNaming(text string) error {
 	for _, name := range []string{"c", strings.Repeat("c", maxName)} {
 		var made []string
@@ -103,15 +103,13 @@ func parseNaming(text string) (*template.Template, error) {
 	return parsed, plain(parsed.Root)
 }
 
-// namingFunctions are those of text/template by which a name can be made. The others write what no name may hold, and js can double a text
-// each time.
+// namingFunctions are the allowed template functions. The others emit invalid characters, and js can double its input.
 var namingFunctions = []string{"and", "or", "not", "eq", "ne", "lt", "le", "gt", "ge", "len", "index", "slice", "print", "printf"}
 
 // namingFormat is what printf may be given: each value once, and no wider than a name can be.
 var namingFormat = regexp.MustCompile(`^([^%]|%[-+ 0]*[0-9]{0,2}(\.[0-9]{0,2})?[sdv]|%%)*$`)
 
-// plain refuses what may take for ever, or more memory than a name is worth: with loops, variables and wide formats a few letters write
-// gigabytes, and one object would bring down the manager.
+// plain rejects loops, variables and wide formats, with which a short template could exhaust the manager's time or memory.
 func plain(node parse.Node) error {
 	switch n := node.(type) {
 	case *parse.ListNode:
@@ -176,7 +174,7 @@ func plainArgument(argument parse.Node) error {
 	return nil
 }
 
-// plainFormat looks at the format of a printf, which must be there to look at.
+// plainFormat checks a printf format, which must be a literal.
 func plainFormat(command *parse.CommandNode) error {
 	if called, ok := command.Args[0].(*parse.IdentifierNode); !ok || called.Ident != "printf" {
 		return nil
@@ -191,7 +189,7 @@ func plainFormat(command *parse.CommandNode) error {
 	return fmt.Errorf("%s is not allowed: printf accepts a literal format with %%s, %%d and %%v, each at most 99 wide", command)
 }
 
-// boundedText takes a text up to a length, and refuses what is longer.
+// boundedText is a writer with a size limit.
 type boundedText struct{ strings.Builder }
 
 // maxWritten is more than any name that a template writes by mistake.

@@ -21,7 +21,7 @@ func (p *planner) orphans() *Decision {
 
 	what := "matches no Machine"
 
-	orphan, doubt := p.stranger(func(string) bool { return false })
+	orphan, doubt := p.unmatchedMember(func(string) bool { return false })
 
 	switch {
 	case orphan == nil:
@@ -38,7 +38,7 @@ func (p *planner) orphans() *Decision {
 		return nil
 	}
 
-	// What is on no Machine here may be on one that has not been brought yet.
+	// An unmatched member may belong to a Machine that has not been moved yet.
 	if p.ControlPlane.ServedElsewhere {
 		p.hold(wait(controlplanev1.PlanServedElsewhereReason,
 			"Etcd member %s %s but will not be removed, because an API server responded before any known Machine ran one. Move or restore that "+
@@ -56,13 +56,13 @@ func (p *planner) orphans() *Decision {
 		return nil
 	}
 
-	through := p.heir(orphan.ID).Host
+	through := p.leaderCandidate(orphan.ID).Host
 
 	return do(RemoveEtcdMember{"", orphan.ID, through}, controlplanev1.PlanRemovingOrphanReason,
 		"Etcd member %s %s: removing it through Machine %s", orphan, what, through)
 }
 
-// spare is what an orphan's removal waits for, or nil.
+// spare returns what blocks an orphan's removal, or nil.
 func (p *planner) spare(orphan *etcd.MemberState, what string) *Decision {
 	if verdict := p.etcd.MaySpare(orphan.ID); !verdict.OK {
 		return blockedByEtcd(verdict, fmt.Sprintf("Etcd member %s %s but cannot be removed safely yet", orphan, what))
@@ -82,8 +82,8 @@ func (p *planner) spare(orphan *etcd.MemberState, what string) *Decision {
 	return p.operates(nil)
 }
 
-// graceOf is how much is left of the time that a member gets which is on no Machine, or has not started. It never runs out for others than those of
-// Orphans, since nobody notes when it began.
+// graceOf returns the remaining grace period of an unmatched or unstarted member. It only elapses for members listed by
+// Orphans.
 func (p *planner) graceOf(orphan etcd.MemberID) time.Duration {
 	since, seen := p.Orphans[orphan]
 	if !seen {
@@ -104,7 +104,7 @@ func (p *planner) neverStarted() *etcd.MemberState {
 	return nil
 }
 
-// Orphans are the etcd members that no Machine has, or has lost, and those that have not started, for the observer to note since when.
+// Orphans returns the unmatched, stale and unstarted members, so that the observer can time them.
 func Orphans(s Snapshot) []etcd.MemberID { return orphansOf(EtcdOf(s)) }
 
 func orphansOf(cluster etcd.Cluster) []etcd.MemberID {
@@ -119,13 +119,12 @@ func orphansOf(cluster etcd.Cluster) []etcd.MemberID {
 	return out
 }
 
-// NeedsNodes says whether a decision may depend on the Nodes of the workload cluster: when an etcd member is on no Machine for certain, it may
-// be on one of them.
+// NeedsNodes reports whether the decision needs the workload cluster's Nodes, which an unmatched member may run on.
 func NeedsNodes(s Snapshot) bool { return len(EtcdOf(s).Unowned()) > 0 }
 
-// stranger is a member that certainly belongs to no machine but perhaps to those that are excused. When members are left over and that
-// cannot be said, doubt says why.
-func (p *planner) stranger(excused func(name string) bool) (member *etcd.MemberState, doubt string) {
+// unmatchedMember returns a member that certainly belongs to no Machine except the excused ones. If that is uncertain, doubt
+// explains why.
+func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.MemberState, doubt string) {
 	unowned := p.etcd.Unowned()
 	if len(unowned) == 0 {
 		return nil, ""

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	// pollInterval is when to look again at what nothing watches: nodes and their etcd.
+	// pollInterval is the requeue delay while waiting on nodes or etcd.
 	pollInterval = 20 * time.Second
 
-	// actInterval is when to look again after an action: what it changes on a node nobody watches.
+	// actInterval is the requeue delay after an action.
 	actInterval = 2 * time.Second
 
-	// restInterval is when to look again although all is well: nodes fall ill, and certificates and periods of grace come due.
+	// restInterval is the requeue delay of a settled control plane.
 	restInterval = 5 * time.Minute
 
 	// OrphanGrace is how long an etcd member must have had no Machine before it is removed: longer than it takes for a Machine and its
@@ -29,7 +29,7 @@ const (
 	OrphanGrace = 5 * time.Minute
 )
 
-// planner is a Snapshot with what follows from it.
+// planner is a Snapshot with derived state.
 type planner struct {
 	*Snapshot
 
@@ -40,24 +40,24 @@ type planner struct {
 	ours, live, leaving []*Machine
 	byName              map[string]*Machine // only of many
 
-	// initialized is true once the API server has answered: by status, by record, by a Machine that has a Node, or by one that was brought to what
-	// answered before.
+	// initialized is true once the API server has responded, according to status, the record, a linked Node, or a Machine
+	// moved to an already serving cluster.
 	initialized bool
 
-	// held is what there is to say about a step that waits and lets others go on.
+	// held collects the waits that do not block later steps.
 	held []Decision
 
 	remediation *RemediationNote
 }
 
-// step is one thing to look at. The first that has a decision settles it.
+// step is one stage of planning. The first step that returns a decision wins.
 type step struct {
-	// why says what the step is for, and why it has its place.
+	// why documents the step's purpose and position.
 	why  string
 	plan func(*planner) *Decision
 }
 
-// steps in their order. What protects comes before what changes; what finishes something before what begins something.
+// steps are ordered: protect before changing, and finish before starting.
 var steps = []step{
 	{"A paused control plane takes no action, including deletion.", (*planner).paused},
 	{"A deleted control plane waits for the workers, then removes its hooks and Machines regardless of health.", (*planner).deletion},
@@ -73,7 +73,7 @@ var steps = []step{
 	{"An unhealthy machine is replaced before anything else is changed.", (*planner).remediate},
 	{"Outdated Machines are replaced before scaling, so that every new Machine is up to date.", (*planner).roll},
 	{"The number of Machines must match spec.replicas.", (*planner).scale},
-	{"The control plane is settled once every Machine is healthy.", (*planner).comeUp},
+	{"The control plane is settled once every Machine is healthy.", (*planner).awaitHealthy},
 }
 
 // Plan decides what happens next.
@@ -105,7 +105,7 @@ func newPlanner(s *Snapshot) *planner {
 			p.byName[m.Name] = m
 		}
 
-		// What answered at the endpoint before any Machine here ran etcd runs beside the etcd of those that were brought.
+		// The API server seen earlier uses the etcd of the Machines that have since been moved here.
 		p.initialized = p.initialized || m.ShowsAPIServer() || (s.ControlPlane.ServedElsewhere && (m.hasData() || len(m.RecordedMembers) > 0))
 
 		if m.Ours {
@@ -128,7 +128,7 @@ func newPlanner(s *Snapshot) *planner {
 	return p
 }
 
-// many is from how many on Machines are looked up in a map.
+// many is the number of Machines from which lookups use a map.
 const many = 16
 
 // machine finds a Machine by its name, or nil.
@@ -146,10 +146,10 @@ func (p *planner) machine(name string) *Machine {
 	return nil
 }
 
-// finish adds what steps before the deciding one had to say, and when to look again.
+// finish adds the held waits and the requeue delay.
 func (p *planner) finish(d Decision) Decision {
 	if !acts(d.Action) && len(p.held) > 0 {
-		d = p.said(d)
+		d = p.heldWaits(d)
 	}
 
 	d.Remediation = p.note(d)
@@ -179,8 +179,8 @@ func (p *planner) note(d Decision) *RemediationNote {
 	return nil
 }
 
-// said is all that steps are waiting for. The reason is that of the first.
-func (p *planner) said(last Decision) Decision {
+// heldWaits merges the held waits, using the first one's reason.
+func (p *planner) heldWaits(last Decision) Decision {
 	all := p.held
 	if _, waits := last.Action.(Wait); waits {
 		all = append(slices.Clip(all), last)
@@ -203,12 +203,12 @@ func (p *planner) said(last Decision) Decision {
 	return d
 }
 
-// hold says that something waits, and lets the next steps go on.
+// hold records a wait without blocking later steps.
 func (p *planner) hold(d *Decision) { p.held = append(p.held, *d) }
 
 func wait(reason, format string, args ...any) *Decision { return do(Wait{}, reason, format, args...) }
 
-// do is a decision. Its message may quote what others say, at any length: it is cut to what status has room for.
+// do builds a decision, truncating the message to fit status.
 func do(action Action, reason, format string, args ...any) *Decision {
 	return &Decision{Action: action, Reason: reason, Message: prose.Shorten(fmt.Sprintf(format, args...))}
 }
@@ -235,7 +235,7 @@ func (p *planner) clusterMissing() *Decision {
 
 func (p *planner) adopt() *Decision {
 	for i := range p.Machines {
-		// One that goes and has our hook waits for us: without an owner nobody would have it leave etcd, and it would hang for ever.
+		// Also adopt a deleted Machine with the etcd hook, or its deletion would hang.
 		if m := &p.Machines[i]; m.Orphan && (m.Deletion == nil || m.Hook) {
 			return do(AdoptMachine{m.Name}, controlplanev1.PlanAdoptingReason, "Adopting control-plane Machine %s, which has no owner", m.Name)
 		}
@@ -244,8 +244,7 @@ func (p *planner) adopt() *Decision {
 	return nil
 }
 
-// protect covers Machines that were not made by us, or whose hook was taken off. One that is being deleted gets it back as long as it
-// is a member of etcd that has to leave, and its infrastructure is there.
+// protect adds missing hooks. A deleted Machine gets one only while it has an etcd member and its infrastructure exists.
 func (p *planner) protect() *Decision {
 	for _, m := range p.ours {
 		if m.Hook {
@@ -281,7 +280,7 @@ func (p *planner) recordMember() *Decision {
 
 func (p *planner) recordAddress() *Decision {
 	for _, m := range p.ours {
-		// Of one that nothing keeps there may be no time to lose (see strip).
+		// Removing the member of a released Machine is more urgent (see strip).
 		noted := m.AddressRecorded || len(m.RecordedMembers) > 0 || (m.Deletion != nil && !m.Hook)
 		if !noted && (len(m.Addresses) > 0 || m.NodeName != "") {
 			return do(RecordAddress{m.Name}, controlplanev1.PlanRecordingReason, "Recording that Machine %s has an address", m.Name)
@@ -291,19 +290,19 @@ func (p *planner) recordAddress() *Decision {
 	return nil
 }
 
-// comeUp waits for machines and members that are not well, or not yet.
-func (p *planner) comeUp() *Decision {
+// awaitHealthy waits for unhealthy or starting Machines and members.
+func (p *planner) awaitHealthy() *Decision {
 	if !p.initialized {
 		return nil // bootstrap has said what it waits for
 	}
 
 	for _, m := range p.live {
-		switch complaint := p.complaint(m, required); {
-		case complaint == "":
-		case m.NodeName == "", p.comesUp(m):
-			return wait(controlplanev1.PlanWaitingForMachineReason, "%s", complaint)
+		switch healthProblem := p.healthProblem(m, required); {
+		case healthProblem == "":
+		case m.NodeName == "", p.isStarting(m):
+			return wait(controlplanev1.PlanWaitingForMachineReason, "%s", healthProblem)
 		default:
-			return wait(controlplanev1.PlanMachineUnhealthyReason, "%s", complaint)
+			return wait(controlplanev1.PlanMachineUnhealthyReason, "%s", healthProblem)
 		}
 	}
 
@@ -316,7 +315,7 @@ func (p *planner) comeUp() *Decision {
 	return nil
 }
 
-// untilRollout is when to look again at rest: before long, and when spec.rollout.after makes a difference.
+// untilRollout returns the idle requeue delay, shortened for spec.rollout.after.
 func (p *planner) untilRollout() time.Duration {
 	after := p.ControlPlane.Spec.Rollout.After.Time
 	if after.After(p.Now) {

@@ -14,7 +14,7 @@ import (
 type BootstrapRecord struct {
 	Machine string `json:"machine"`
 
-	// Done is true once the Kubernetes API server has answered. From then on nothing is ever bootstrapped.
+	// Done is true once the Kubernetes API server has responded. From then on nothing is ever bootstrapped.
 	Done bool `json:"done,omitempty"`
 }
 
@@ -49,9 +49,8 @@ func ParseBootstrapMark(value string, set bool) BootstrapMark {
 	return mark
 }
 
-// LoseEtcd heeds a user's word that the etcd which was bootstrapped on a machine is gone (see EtcdLostAnnotation): a record of it counts no more,
-// nor does status, which cannot tell one etcd from the next. The record of the next one names another machine, and counts. As long as the machine
-// exists, nothing is lost.
+// LoseEtcd applies EtcdLostAnnotation: it discards the matching bootstrap record and the initialized status. A later
+// record names another Machine and still counts. It has no effect while the named Machine exists.
 func (s *Snapshot) LoseEtcd(machine string) {
 	c := &s.ControlPlane
 	if machine == "" || slices.ContainsFunc(s.Machines, func(m Machine) bool { return m.Name == machine }) ||

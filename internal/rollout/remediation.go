@@ -19,33 +19,35 @@ import (
 // minHealthyPeriod is the default of spec.remediation.minHealthyPeriodSeconds.
 const minHealthyPeriod = time.Hour
 
-// no is a gate's answer about a remediation.
-type no struct {
+// rejection is a gate's rejection of a remediation.
+type rejection struct {
 	// deferred is true when something else has to be over first; otherwise the machine cannot be replaced.
 	deferred bool
 	message  string
 
-	// after is when to look again, or zero.
+	// after is the requeue delay, or zero.
 	after time.Duration
 }
 
-func later(format string, args ...any) *no {
-	return &no{deferred: true, message: fmt.Sprintf(format, args...)}
+func later(format string, args ...any) *rejection {
+	return &rejection{deferred: true, message: fmt.Sprintf(format, args...)}
 }
 
-func never(format string, args ...any) *no { return &no{message: fmt.Sprintf(format, args...)} }
+func never(format string, args ...any) *rejection {
+	return &rejection{message: fmt.Sprintf(format, args...)}
+}
 
 // remediation must hold before an unhealthy machine is deleted.
 var remediation = []struct {
 	why   string
-	check func(p *planner, m *Machine) *no
+	check func(p *planner, m *Machine) *rejection
 }{
-	{"Cluster deletion takes precedence.", func(p *planner, _ *Machine) *no { return deferral(clusterStays(p, nil)) }},
-	{"A pending topology version change would make the replacement outdated immediately.", func(p *planner, _ *Machine) *no { return deferral(topologySettled(p, nil)) }},
+	{"Cluster deletion takes precedence.", func(p *planner, _ *Machine) *rejection { return deferral(clusterStays(p, nil)) }},
+	{"A pending topology version change would make the replacement outdated immediately.", func(p *planner, _ *Machine) *rejection { return deferral(topologySettled(p, nil)) }},
 	{"A node that Ichor is rebooting is not unhealthy.", noOperationInterferes},
-	{"A Machine is remediated only if its replacement can be created.", func(p *planner, m *Machine) *no { return deferral(replaceable(p, m)) }},
+	{"A Machine is remediated only if its replacement can be created.", func(p *planner, m *Machine) *rejection { return deferral(replaceable(p, m)) }},
 	{"Another replacement will not fix a failure that recurs on each one.", retryLimits},
-	{"One deletion at a time, unless deletions are blocked by unhealthy members and this Machine has no healthy member to lose.", nobodyElseLeaves},
+	{"One deletion at a time, unless deletions are blocked by unhealthy members and this Machine has no healthy member to lose.", noOtherDeletion},
 	{"The previous replacement is created first, unless this Machine or a pending deletion blocks it.", replacementFirst},
 	{"Before initialization, the bootstrap Machine may hold the only copy of etcd.", notTheFirst},
 	{"The only machine has all the data.", notTheOnly},
@@ -54,9 +56,8 @@ var remediation = []struct {
 	{"The remaining members must form a quorum.", quorumStays},
 }
 
-// remediate replaces a machine of which a MachineHealthCheck or a user says that it is unhealthy: the first that may be, since another one may
-// be what the first waits for. It notes down what it does before it deletes the Machine, so that the replacement is known as one whatever
-// happens in between.
+// remediate replaces the first unhealthy Machine that passes the gates, since a blocked one may be waiting for it. It
+// writes the record before deleting, so the replacement is recognized after a restart.
 func (p *planner) remediate() *Decision {
 	all := p.unhealthy()
 	if len(all) == 0 {
@@ -76,8 +77,8 @@ func (p *planner) remediate() *Decision {
 	return nil
 }
 
-// mayReplace is the first gate's no, or nil.
-func (p *planner) mayReplace(m *Machine) *no {
+// mayReplace returns the first gate's rejection, or nil.
+func (p *planner) mayReplace(m *Machine) *rejection {
 	for _, each := range remediation {
 		if n := each.check(p, m); n != nil {
 			return n
@@ -102,7 +103,7 @@ func (p *planner) replace(m *Machine) *Decision {
 	return do(DeleteMachine{m.Name}, controlplanev1.PlanRemediatingReason, "%s", message)
 }
 
-func (p *planner) refuse(m *Machine, n *no) {
+func (p *planner) refuse(m *Machine, n *rejection) {
 	reason := controlplanev1.MachineCannotBeRemediatedReason
 	if n.deferred {
 		reason = controlplanev1.MachineRemediationDeferredReason
@@ -134,7 +135,7 @@ func (p *planner) replaces() *RemediationRecord {
 	return record
 }
 
-// replaced is true when the Machine that a remediation has made is there.
+// replaced is true once the replacement Machine exists.
 func (p *planner) replaced(record *RemediationRecord) bool {
 	return slices.ContainsFunc(p.ours, func(m *Machine) bool {
 		return m.RemediationFor != nil && m.RemediationFor.Machine == record.Machine
@@ -167,18 +168,18 @@ func (m *Machine) unhealthy() bool {
 		meta.IsStatusConditionFalse(m.Conditions, clusterv1.MachineOwnerRemediatedCondition)
 }
 
-// unhealthy are the unhealthy machines, the one whose replacement helps most first: that of which it is noted down already, the one that a
-// user asks for, then one that never got a node, one whose member is ill, one whose components are.
+// unhealthy orders the unhealthy Machines: already recorded, requested by a user, without a Node, unhealthy member,
+// unhealthy components.
 func (p *planner) unhealthy() []*Machine {
 	all := filter(p.live, (*Machine).unhealthy)
 
 	rank := func(m *Machine) []int {
 		record := p.ControlPlane.Remediation
 		out := []int{truth(record == nil || record.Machine != m.Name), truth(!m.RemediateRequested), truth(m.NodeName != "")}
-		out = append(out, truth(m.says(controlplanev1.MachineEtcdMemberHealthyCondition)))
+		out = append(out, truth(m.conditionStatus(controlplanev1.MachineEtcdMemberHealthyCondition)))
 
 		for _, name := range required {
-			out = append(out, truth(m.says(name)))
+			out = append(out, truth(m.conditionStatus(name)))
 		}
 
 		return out
@@ -198,7 +199,7 @@ func truth(b bool) int {
 }
 
 // nextRecord is the record of a machine's remediation, or why there may be none now.
-func (p *planner) nextRecord(m *Machine) (RemediationRecord, *no) {
+func (p *planner) nextRecord(m *Machine) (RemediationRecord, *rejection) {
 	spec := p.ControlPlane.Spec.Remediation
 	next := RemediationRecord{Machine: m.Name, Timestamp: p.Now.UTC().Truncate(time.Second)}
 
@@ -211,7 +212,7 @@ func (p *planner) nextRecord(m *Machine) (RemediationRecord, *no) {
 		retry = time.Duration(*spec.RetryPeriodSeconds) * time.Second
 	}
 
-	// With this record the one of before is forgotten, and its retries are not.
+	// The new record replaces the previous one but keeps its retry count.
 	if pending := p.replaces(); pending != nil {
 		next.RetryCount = pending.RetryCount
 	}
@@ -237,8 +238,8 @@ func (p *planner) nextRecord(m *Machine) (RemediationRecord, *no) {
 	return next, nil
 }
 
-// deferral is the no of another list's gate.
-func deferral(d *Decision) *no {
+// deferral converts another gate's decision into a deferred remediation.
+func deferral(d *Decision) *rejection {
 	if d == nil {
 		return nil
 	}
@@ -246,7 +247,7 @@ func deferral(d *Decision) *no {
 	return later("%s", d.Message)
 }
 
-func retryLimits(p *planner, m *Machine) *no {
+func retryLimits(p *planner, m *Machine) *rejection {
 	// Once the record is written the attempt counts as made.
 	if record := p.ControlPlane.Remediation; record != nil && record.Machine == m.Name {
 		return nil
@@ -257,7 +258,7 @@ func retryLimits(p *planner, m *Machine) *no {
 	return n
 }
 
-func nobodyElseLeaves(p *planner, m *Machine) *no {
+func noOtherDeletion(p *planner, m *Machine) *rejection {
 	for _, member := range p.etcd.MembersOf(m.Name) {
 		if member.Healthy() {
 			return deferral(nobodyLeaves(p, m))
@@ -279,8 +280,8 @@ func nobodyElseLeaves(p *planner, m *Machine) *no {
 	return nil
 }
 
-func replacementFirst(p *planner, m *Machine) *no {
-	// One that goes and is here still waits for a new member (see nobodyElseLeaves), and none is made before this machine is gone.
+func replacementFirst(p *planner, m *Machine) *rejection {
+	// A remaining deleted Machine waits for a new member (see noOtherDeletion), which cannot be added until this one is gone.
 	record := p.replaces()
 	if record == nil || p.obstructs(m) || len(p.leaving) > 0 {
 		return nil
@@ -291,12 +292,12 @@ func replacementFirst(p *planner, m *Machine) *no {
 
 // obstructs is true for a machine whose etcd members are all dead: as long as they count, etcd takes in no other (etcd.Cluster.MayAdd).
 func (p *planner) obstructs(m *Machine) bool {
-	members := p.mayHave(m)
+	members := p.possibleMembers(m)
 
 	return len(members) > 0 && !slices.ContainsFunc(members, etcd.MemberState.Healthy)
 }
 
-func notTheFirst(p *planner, m *Machine) *no {
+func notTheFirst(p *planner, m *Machine) *rejection {
 	record, _ := p.record()
 
 	switch {
@@ -313,7 +314,7 @@ func notTheFirst(p *planner, m *Machine) *no {
 	}
 }
 
-func notTheOnly(p *planner, _ *Machine) *no {
+func notTheOnly(p *planner, _ *Machine) *rejection {
 	if p.initialized && len(p.ours) <= 1 {
 		return never("it is the only machine of the control plane")
 	}
@@ -321,7 +322,7 @@ func notTheOnly(p *planner, _ *Machine) *no {
 	return nil
 }
 
-func nobodyComesUp(p *planner, m *Machine) *no {
+func nobodyComesUp(p *planner, m *Machine) *rejection {
 	if !p.initialized {
 		return nil
 	}
@@ -336,15 +337,15 @@ func nobodyComesUp(p *planner, m *Machine) *no {
 	return nil
 }
 
-func anotherServes(p *planner, m *Machine) *no {
-	if !p.initialized || slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsWell() }) {
+func anotherServes(p *planner, m *Machine) *rejection {
+	if !p.initialized || slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsHealthy() }) {
 		return nil
 	}
 
 	return never("no other machine has a healthy API server, controller manager and scheduler")
 }
 
-func quorumStays(p *planner, m *Machine) *no {
+func quorumStays(p *planner, m *Machine) *rejection {
 	if !p.initialized {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// roll replaces machines that are not as the spec wants them, as far as the strategy allows.
+// roll replaces machines that are not up to date, as far as the strategy allows.
 func (p *planner) roll() *Decision {
 	if !p.initialized {
 		return nil
@@ -22,7 +22,7 @@ func (p *planner) roll() *Decision {
 		return nil
 	}
 
-	m := p.goner(outdated)
+	m := p.nextToDelete(outdated)
 	message := "Machine " + m.Name + " is being replaced: " + m.differs()
 
 	if len(p.live) >= p.replicas()+p.surge() {
@@ -38,7 +38,7 @@ func (p *planner) roll() *Decision {
 		return do(p.create(), controlplanev1.PlanRollingOutReason, "%s", message+"; creating its replacement first")
 	}
 
-	// A machine that is to be replaced and is not well must not keep its replacement from being made: it goes first then.
+	// Delete an unhealthy outdated Machine first, so that it cannot block its replacement.
 	if !m.well() && len(p.live) > 1 && p.pass(removal, m) == nil {
 		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message+"; deleting it first because it is unhealthy")
 	}
@@ -46,7 +46,7 @@ func (p *planner) roll() *Decision {
 	return d
 }
 
-// outdated are the machines to replace. What others have to do about the rest is held.
+// outdated returns the Machines to replace, and holds a wait for the other outdated ones.
 func (p *planner) outdated() []*Machine {
 	strategy := p.strategy()
 
@@ -88,7 +88,7 @@ func (p *planner) outdated() []*Machine {
 	return replace
 }
 
-// strategy is the one that the spec says. Machines are replaced when it says none, nor any setting of InPlace.
+// strategy returns the rollout strategy, applying the default.
 func (p *planner) strategy() controlplanev1.RolloutStrategy {
 	strategy := p.ControlPlane.Spec.Rollout.Strategy
 	strategy.Type = StrategyOf(&p.ControlPlane.Spec)
@@ -130,7 +130,7 @@ func (p *planner) scale() *Decision {
 
 		return do(p.create(), controlplanev1.PlanScalingUpReason, "Scaling up: %d of %d Machines exist", have, want)
 	case have > want:
-		m := p.goner(p.live)
+		m := p.nextToDelete(p.live)
 		if d := p.pass(removal, m); d != nil {
 			return d
 		}
@@ -145,9 +145,9 @@ func (p *planner) create() CreateMachine {
 	return CreateMachine{FailureDomain: p.emptiest(), Remediation: p.replaces()}
 }
 
-// goner is the machine of some that goes first: those that users ask for, those that are unhealthy, those that are not well, those that are
-// outdated, those in the failure domain with most machines, and then the oldest. Whatever else goes waits for one that is not well.
-func (p *planner) goner(among []*Machine) *Machine {
+// nextToDelete picks by priority: requested by a user, marked for remediation, failing health conditions, outdated, in the
+// fullest failure domain, oldest. An unhealthy Machine would block any other choice.
+func (p *planner) nextToDelete(among []*Machine) *Machine {
 	outdated := func(m *Machine) bool { return len(m.Differences) > 0 }
 
 	for _, class := range []func(*Machine) bool{
@@ -179,7 +179,7 @@ func filter(machines []*Machine, keep func(*Machine) bool) []*Machine {
 	return out
 }
 
-// differs says what is not as the spec wants it.
+// differs describes a Machine's differences.
 func (m *Machine) differs() string {
 	out := make([]string, 0, len(m.Differences))
 	for _, d := range m.Differences {

@@ -24,18 +24,17 @@ type Snapshot struct {
 	// Machines are all control-plane Machines of the Cluster, by label, whoever owns them, those that are being deleted included.
 	Machines []Machine
 
-	// Workers are the names of what else there is of Machines and MachinePools of the Cluster.
+	// Workers names the Cluster's other Machines and MachinePools.
 	Workers []string
 
 	// Nodes of the workload cluster.
 	Nodes Nodes
 
-	// Orphans says since when the observer has seen etcd members that no Machine has (see Orphans). It may forget them at any time: the
-	// period of grace then begins again.
+	// Orphans records when each orphaned member was first seen. Losing it restarts the grace period.
 	Orphans map[etcd.MemberID]time.Time
 }
 
-// Cluster is what the CAPI Cluster says.
+// Cluster is the relevant state of the Cluster object.
 type Cluster struct {
 	Name     string
 	Paused   bool
@@ -54,21 +53,21 @@ type Cluster struct {
 	UpgradeStep     string
 }
 
-// ControlPlane is what the TalosControlPlane says, and what is known of its cluster's secrets.
+// ControlPlane is the state of the TalosControlPlane and the cluster's secrets.
 type ControlPlane struct {
 	Name     string
 	Paused   bool
 	Deleting bool
 	Spec     controlplanev1.TalosControlPlaneSpec
 
-	// Orphaning is true while it is deleted in such a way that what belongs to it stays, and the garbage collector has not let all of that go.
+	// Orphaning is true during a deletion with --cascade=orphan, until the garbage collector has finished.
 	Orphaning bool
 
-	// Initialized is true once the Kubernetes API server has answered, ever, by status or by any other evidence.
+	// Initialized is true once the Kubernetes API server has responded, ever, by status or by any other evidence.
 	Initialized bool
 
-	// Serving is true when an API server that the cluster's authority vouches for has just answered at the endpoint, although etcd was never
-	// bootstrapped from here (see Begins). ServedElsewhere is true when that is noted down, and the endpoint is still the same.
+	// Serving is true if an API server signed by the cluster CA just responded although Ichor never bootstrapped etcd (see
+	// Begins). ServedElsewhere is true if that is recorded for the current endpoint.
 	Serving, ServedElsewhere bool
 
 	// SecretsProblem says why the cluster's secrets bundle cannot be used; empty when it can.
@@ -108,8 +107,8 @@ type Machine struct {
 	FailureDomain string
 	Version       string
 
-	// Addresses are its IP addresses; HadAddress is true if it ever had one, as far as that can be known. AddressRecorded is true when that
-	// is noted down on the Machine and outlasts its status.
+	// Addresses are its IP addresses; HadAddress is true if it ever had one, as far as that can be known. AddressRecorded is
+	// true when that is recorded on the Machine and outlasts its status.
 	Addresses                   []string
 	HadAddress, AddressRecorded bool
 
@@ -129,10 +128,10 @@ type Machine struct {
 	// RemediationFor is the record of the remediation that it was made by, or nil.
 	RemediationFor *RemediationRecord
 
-	// RecordedMembers are the etcd members that its node has said it was, as noted down on the Machine.
+	// RecordedMembers are the member IDs in EtcdMembersAnnotation.
 	RecordedMembers []etcd.MemberID
 
-	// Operation is the name of the operation in place that is running on it, or empty.
+	// Operation is the name of the in-place operation that is running on it, or empty.
 	Operation string
 
 	// StorageBlocker explains why its volumes prevent or delay its deletion, or is empty. For a Machine that is not deleted yet, the
@@ -156,10 +155,10 @@ type Machine struct {
 	// ShutdownCalled is when its node was first asked to shut down, as far as the observer remembers. Zero: never.
 	ShutdownCalled time.Time
 
-	// Steady is true when its node says that it boots or runs, and not that it is on its way down.
+	// Steady is true if the node is booting or running rather than shutting down.
 	Steady bool
 
-	// Etcd is what its node says of etcd.
+	// Etcd is the node's view of etcd.
 	Etcd etcd.View
 }
 
@@ -188,7 +187,7 @@ type Node struct {
 	Ready     bool
 }
 
-// required are the conditions of a control-plane Machine that must be true before anything else is disturbed.
+// required are the conditions of a control-plane Machine that must be true before anything else is disrupted.
 var required = []string{
 	controlplanev1.MachineAPIServerPodHealthyCondition,
 	controlplanev1.MachineControllerManagerPodHealthyCondition,
@@ -203,14 +202,13 @@ var ofKubernetes = required[:3]
 // forOthers are those without which no other machine can join.
 var forOthers = []string{controlplanev1.MachineAPIServerPodHealthyCondition, controlplanev1.MachineEtcdMemberHealthyCondition}
 
-// ShowsAPIServer is true for a machine with a Node, which Cluster API finds through the Kubernetes API server only. One that goes and that
-// nothing of ours keeps any more shows nothing: it was let go because no API server had answered, and what answers while it goes, goes with it.
-// A control plane that counted on it would be initialized for ever, without etcd.
+// ShowsAPIServer is true if the Machine has a Node, which proves that an API server responded. Released Machines do not
+// count: their API server disappears with them, which would leave the control plane initialized without etcd.
 func (m *Machine) ShowsAPIServer() bool {
 	return m.NodeName != "" && (m.Deletion == nil || m.Hook)
 }
 
-// Host is the machine as package etcd wants it.
+// Host converts the Machine for package etcd.
 func (m *Machine) host() etcd.Host {
 	return etcd.Host{Name: m.Name, Addresses: m.Addresses, NodeName: m.NodeName, Recorded: m.RecordedMembers, View: m.Etcd}
 }

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package version holds what Ichor knows about versions: the config formats (contracts) that Talos' machinery can produce, the
-// Talos releases that nodes may run, which Kubernetes goes with which Talos, and since when Talos knows a document kind, a field or a
-// value.
+// Package version holds the compatibility tables for config contracts, Talos and Kubernetes releases, document kinds,
+// fields and values. It is pure.
 //
-// Two things are kept apart here because mixing them breaks clusters. A Contract is a format: "v1.13" is how a machine config is
-// written, and an old format stays valid on a newer Talos. A Talos is what a node runs: "v1.14.1".
-//
-// The package is pure: tables and functions over them. Every package of the module may import it; it imports Talos' machinery
-// (config, compatibility, version, gendata) and nothing of Ichor.
+// A Contract ("v1.13") is a config format and stays valid on newer Talos releases. A Talos ("v1.14.1") is the release that
+// a node runs.
 package version

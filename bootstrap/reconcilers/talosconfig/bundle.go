@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// clusterSecrets returns the contract to render with and the cluster's secrets bundle, with its Secret. The bundle is made if the cluster has
-// none, by whoever comes first; the Secrets that others read are made of it.
+// clusterSecrets returns the contract, the secrets bundle and its Secret, creating the bundle and derived Secrets if
+// needed.
 func (r *Reconciler) clusterSecrets(ctx context.Context, seen observation, config *bootstrapv1.TalosClusterConfig,
 ) (version.Contract, *secrets.Bundle, *corev1.Secret, error) {
 	found, err := r.Secrets.Find(ctx, seen.cluster)
@@ -23,7 +23,7 @@ func (r *Reconciler) clusterSecrets(ctx context.Context, seen observation, confi
 		return version.Contract{}, nil, nil, err
 	}
 
-	// Before the bundle is made: a cluster that nobody says the contract of gets no secrets either.
+	// Check first, so that a cluster with an unknown contract gets no secrets.
 	contract, err := selectContract(seen, config, found)
 	if err != nil {
 		return version.Contract{}, nil, nil, err
@@ -34,7 +34,7 @@ func (r *Reconciler) clusterSecrets(ctx context.Context, seen observation, confi
 			return version.Contract{}, nil, nil, err
 		}
 
-		// It may be another manager's, which has pinned the cluster to what it knew.
+		// Another manager may have created the bundle and pinned a different contract.
 		if contract, err = selectContract(seen, config, found); err != nil {
 			return version.Contract{}, nil, nil, err
 		}
@@ -54,7 +54,7 @@ func selectContract(seen observation, config *bootstrapv1.TalosClusterConfig, bu
 
 	contract, err := machineconfig.SelectContract(seen.config, config, pins)
 
-	// Of what the pins are from, only this function knows.
+	// Only this function knows where the pins came from.
 	if fault, ok := errors.AsType[*machineconfig.Error](err); ok && fault.Source == (machineconfig.Source{}) {
 		fault.Source = machineconfig.Source{
 			Layer: machineconfig.LayerBase, Kind: machineconfig.KindSecret, Name: secrets.BundleName(seen.cluster.Name),

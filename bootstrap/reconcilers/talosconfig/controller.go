@@ -25,7 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 )
 
-// The rights of the manager. What is only watched needs no get: reads come from the cache.
+// RBAC permissions. Cached kinds do not need get.
 //
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigs;talosclusterconfigs;talosconfigpatches;talosstorages,verbs=list;watch
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigs/status,verbs=patch
@@ -38,7 +38,7 @@ import (
 
 // Reconciler makes the bootstrap data of Machines and MachinePools from TalosConfigs.
 type Reconciler struct {
-	// Client reads from the cache, which has of Secrets only those with the cluster-name label, and writes.
+	// Client is the cached client. It only sees Secrets with the cluster-name label.
 	Client client.Client
 
 	// Inputs reads what a config is rendered from.
@@ -47,7 +47,7 @@ type Reconciler struct {
 	// APIReader reads live. It is used for Secrets of the cluster that the cache does not have, and only when a config is rendered.
 	APIReader client.Reader
 
-	// Metadata knows of every Secret and ConfigMap that it exists and when it changes, and no value.
+	// Metadata caches the metadata of all Secrets and ConfigMaps.
 	Metadata cache.Cache
 
 	// Recorder writes events.
@@ -67,28 +67,28 @@ type Reconciler struct {
 
 	failing *reporting.Failing
 
-	// told is the terminal fault of each TalosConfig that has been logged, by UID.
+	// told holds the last terminal error logged for each TalosConfig, by UID.
 	told *lru.Cache
 }
 
-// cachePause is when to look again whether a cache has seen what a config is rendered from.
-const cachePause = 200 * time.Millisecond
+// cacheDelay is the requeue delay while a cache is stale.
+const cacheDelay = 200 * time.Millisecond
 
-// noticePause is when to look again whether something is still to be said of a bundle that can be used.
-const noticePause = time.Minute
+// noticeDelay is the requeue delay while the bundle has a warning.
+const noticeDelay = time.Minute
 
-// maxTold bounds the faults that are remembered as told.
-const maxTold = 4096
+// maxReported limits the number of remembered errors.
+const maxReported = 4096
 
-// Reconcile brings one TalosConfig to its next state. Whatever it waits for is watched, see watches.go: nothing
-// polls, but for a cache that is behind and for the time of a bundle, of which no event tells.
+// Reconcile advances one TalosConfig. It is driven by watches, and polls only for a stale cache or a bundle that is not
+// valid yet.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Result, reterr error) {
 	config := &bootstrapv1.TalosConfig{}
 	if err := r.Client.Get(ctx, req.NamespacedName, config); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	// The data Secret goes with its owner; there is nothing else to clean up.
+	// The data Secret is garbage collected.
 	if !config.DeletionTimestamp.IsZero() || !r.responsible(config) {
 		return ctrl.Result{}, nil
 	}
@@ -108,10 +108,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 
 	next, done, fault := r.act(ctx, seen)
 
-	if r.isMomentary(config, fault) {
+	if r.isBrieflyStale(config, fault) {
 		ctrl.LoggerFrom(ctx).V(3).Info("Waiting for a cache", "because", fault.Error())
 
-		return ctrl.Result{RequeueAfter: cachePause}, nil
+		return ctrl.Result{RequeueAfter: cacheDelay}, nil
 	}
 
 	_, rendering := next.(render)
@@ -128,7 +128,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 	}
 
 	if err := r.report(ctx, before, config, done, fault); err != nil {
-		// Alone: beside a fault that is terminal it would not be tried again, and nobody would read of the fault.
+		// Drop a terminal error, which would prevent retrying the status write.
 		if errors.Is(fault, reconcile.TerminalError(nil)) {
 			fault = nil
 		}
@@ -136,14 +136,14 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 		return ctrl.Result{}, errors.Join(fault, err)
 	}
 
-	if err := r.tellOnce(ctx, config, fault); err != nil {
+	if err := r.logOnce(ctx, config, fault); err != nil {
 		return ctrl.Result{}, err
 	}
 
 	return noticed(done), nil
 }
 
-// act decides and does, with time left to say what has failed. The step is nil when it could not be decided on.
+// act decides and executes, leaving time to report a failure. The step is nil if observation failed.
 func (r *Reconciler) act(ctx context.Context, seen observation) (step, outcome, error) {
 	ctx, cancel := reporting.WithTimeToTell(ctx)
 	defer cancel()
@@ -159,7 +159,7 @@ func (r *Reconciler) act(ctx context.Context, seen observation) (step, outcome, 
 	return next, done, err
 }
 
-// notice adds to a bundle that can be used what is to be known of it.
+// notice adds any warning about a usable bundle.
 func (r *Reconciler) notice(ctx context.Context, seen observation, done *outcome) (err error) {
 	if seen.cluster != nil && done.bundle.status == metav1.ConditionTrue {
 		done.bundle.message, err = r.Secrets.Notice(ctx, seen.cluster)
@@ -168,18 +168,17 @@ func (r *Reconciler) notice(ctx context.Context, seen observation, done *outcome
 	return err
 }
 
-// noticed has a TalosConfig looked at again that says something of the time of the cluster's bundle: the end of that is no event.
+// noticed requeues while the bundle has a time-based warning, since no event marks its end.
 func noticed(done outcome) ctrl.Result {
 	if done.bundle.status != metav1.ConditionTrue || done.bundle.message == "" {
 		return ctrl.Result{}
 	}
 
-	return ctrl.Result{RequeueAfter: noticePause}
+	return ctrl.Result{RequeueAfter: noticeDelay}
 }
 
-// tellOnce returns an error for controller-runtime to log. A fault that a user must mend, and that is looked at again because of something
-// else, has been logged and is no news: it is in the conditions.
-func (r *Reconciler) tellOnce(ctx context.Context, config *bootstrapv1.TalosConfig, fault error) error {
+// logOnce suppresses a terminal error that was already logged. The conditions still show it.
+func (r *Reconciler) logOnce(ctx context.Context, config *bootstrapv1.TalosConfig, fault error) error {
 	if fault == nil {
 		r.told.Remove(config.UID)
 	}
@@ -199,7 +198,7 @@ func (r *Reconciler) tellOnce(ctx context.Context, config *bootstrapv1.TalosConf
 	return fault
 }
 
-// responsible says whether this manager reconciles the TalosConfig. Other objects may wake any.
+// responsible applies the watch filter, which mapped events bypass.
 func (r *Reconciler) responsible(config *bootstrapv1.TalosConfig) bool {
 	return r.WatchFilter == "" || config.Labels[clusterv1.WatchLabel] == r.WatchFilter
 }

@@ -14,9 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// notCreated reports that the API server has not taken the data Secret. A refusal, such as that of a quota, an admission policy or a webhook,
-// is shown to the user, who may be able to lift it; nothing that is watched tells of that, so it is tried again. Everything else goes away by
-// itself; see notYet.
+// notCreated reports a failed Secret creation. A rejection by a quota, policy or webhook is shown to the user and retried.
+// For transient errors see notYet.
 func (r *Reconciler) notCreated(ctx context.Context, secret *corev1.Secret, err error) (outcome, error) {
 	err = clustersecrets.CreateFault(ctx, r.Client, secret, err)
 	fault := fmt.Errorf("secret %s: create: %w", secret.Name, err)

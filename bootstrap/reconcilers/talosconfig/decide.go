@@ -40,11 +40,10 @@ type (
 	// adopt takes over bootstrap data that the Machine already has, and Ichor has not written: it is never written over.
 	adopt struct{ name string }
 
-	// refuse leaves a Secret of the name alone that belongs to something else, or would.
+	// refuse reports that the Secret name is taken or reserved.
 	refuse struct{ reason, message string }
 
-	// forgo does without a Secret: what has become of it, which the message tells, came after the machine had joined, which never reads it
-	// again.
+	// forgo accepts a Secret that was lost or changed after the machine joined and no longer needs it.
 	forgo struct{ message string }
 )
 
@@ -57,8 +56,7 @@ func (adopt) isStep()   {}
 func (refuse) isStep()  {}
 func (forgo) isStep()   {}
 
-// decide says what to do next. It is a pure function, and its order is the specification: what exists is looked at before
-// what is waited for, so that a machine that has its config keeps it whatever happens around it.
+// decide picks the next step. It is pure. Existing data is checked before any wait, so a machine always keeps its config.
 func decide(seen observation) step {
 	config, owner := seen.config, seen.owner
 
@@ -93,14 +91,13 @@ func decide(seen observation) step {
 	return render{again: owner.dataSecretName != "" || ptr.Deref(config.Status.Initialization.DataSecretCreated, false)}
 }
 
-// mayHaveJoined says that the machine has booted of a Secret that is gone, and nobody knows any more whether it is a node. After a move it is: clusterctl
-// moves no Machine that has not joined, and drops the status that says so, which Cluster API finds out again. Another config would be none that a machine has,
-// with a format and inputs of today.
+// mayHaveJoined is true if the Secret is gone and the status that shows whether the machine joined was lost, as in a move.
+// A new render would not match what the node booted from.
 func mayHaveJoined(seen observation) bool {
 	return seen.owner.provisioned && seen.owner.dataSecretName == seen.config.Name && !ptr.Deref(seen.config.Status.Initialization.DataSecretCreated, false)
 }
 
-// unready says what a render has to wait for, with an owner there. The zero value is nothing.
+// unready returns what blocks the render of an owned TalosConfig, or the zero value.
 func unready(seen observation) wait {
 	owner, cluster := seen.owner, seen.cluster
 
@@ -136,14 +133,14 @@ func unready(seen observation) wait {
 	return wait{}
 }
 
-// joinedMessage is why nothing is wrong with a machine whose Secret is.
+// joinedMessage explains why a lost Secret is harmless.
 const joinedMessage = "the machine has joined and does not read it again"
 
 // decideSecret says what to do about a Secret with the TalosConfig's name.
 func decideSecret(seen observation) step {
 	holder := holderOf(seen.secret, seen.config, seen.owner)
 
-	// A machine that runs must not be called unready, and be replaced, for what it does not need.
+	// A running machine must not be marked unready, and replaced, over a Secret it no longer needs.
 	if owner := seen.owner; owner != nil && owner.joined {
 		switch {
 		case holder == holderOther && owner.dataSecretName == seen.secret.Name:
@@ -175,7 +172,7 @@ func decideSecret(seen observation) step {
 }
 
 func foreignMessage(secret *corev1.Secret) string {
-	// Nobody must be told to delete such a one, whatever is in it.
+	// Never advise deleting one of the cluster's own Secrets.
 	if cluster, ok := secrets.ReservedFor(secret.Name); ok {
 		return fmt.Sprintf("Secret %s exists and its name is reserved by Cluster %s: keep the Secret and give the TalosConfig another name",
 			secret.Name, cluster)

@@ -19,9 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// describe returns the annotations of the data Secret of a name that say what it holds: config contract, hash, inputs, and their fingerprint if
-// there is one. An input of that name, as the Machine and its TalosConfig are, is noted without: so what the machines of a pool are rendered from
-// is the same text for all, of which a cache needs one.
+// describe returns the data Secret's annotations: contract, hash, inputs and optional fingerprint. Input names equal to
+// the Secret's are omitted, so the cache can intern one value per pool.
 func describe(name string, config machineconfig.Config, in renderInputs) (map[string]string, error) {
 	inputs := make([]bootstrapv1.RenderedInput, 0, len(config.Inputs))
 
@@ -56,8 +55,8 @@ func describe(name string, config machineconfig.Config, in renderInputs) (map[st
 	return annotations, nil
 }
 
-// description is what the annotations of a data Secret say. What a user has removed or broken is left empty: the status
-// would be refused with it, and with it everything else that the status says.
+// description holds the parsed annotations. Invalid values are left empty, or the API server would reject the whole
+// status.
 type description struct {
 	contract, hash string
 	inputs         []bootstrapv1.RenderedInput
@@ -100,7 +99,7 @@ const (
 	maxLayer    = 16
 )
 
-// fits says whether the status may hold the input.
+// fits reports whether the status may hold the input.
 func fits(input bootstrapv1.RenderedInput) bool {
 	within := func(text string, limit int) bool { return text != "" && utf8.RuneCountInString(text) <= limit }
 

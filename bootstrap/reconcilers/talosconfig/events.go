@@ -29,14 +29,14 @@ const (
 	actionReport = "Report"
 )
 
-// recordCreated tells of a Secret that was there before. That of a new machine is no event: there would be one for each, which says nothing
-// that the TalosConfig does not, is a write, and is kept by Kubernetes' library for minutes to recognise a series.
+// recordCreated emits an event only for a recreated Secret. One per new machine would add a write and memory but no
+// information.
 func (r *Reconciler) recordCreated(config *bootstrapv1.TalosConfig, secret *corev1.Secret, rendered machineconfig.Config, again bool) {
 	metrics.Rendered()
 
 	if again {
 		before := "before the machine had joined"
-		if isPools(config) {
+		if ownedByPool(config) {
 			before = "but new MachinePool instances need it"
 		}
 
@@ -71,7 +71,7 @@ func (r *Reconciler) recordClaimed(config *bootstrapv1.TalosConfig, secret *core
 		"Restored the TalosConfig's ownership of bootstrap data Secret %s", secret.Name)
 }
 
-// recordFault writes one event for each condition that turned bad or changed what it says; a fault that stays is told once.
+// recordFault emits an event for each condition that newly fails or changes its message.
 func (r *Reconciler) recordFault(before, config *bootstrapv1.TalosConfig) {
 	for _, conditionType := range summarized {
 		now := conditions.Get(config, conditionType)
@@ -87,10 +87,10 @@ func (r *Reconciler) recordFault(before, config *bootstrapv1.TalosConfig) {
 	}
 }
 
-// unwritten is how it is remembered that a status cannot be written.
+// unwritten is the deduplication key for rejected status writes.
 func unwritten(config *bootstrapv1.TalosConfig) string { return "status of " + string(config.UID) }
 
-// recordUnwritten tells, once, that the API server refuses the status, which cannot say so itself. Cluster API waits for it.
+// recordUnwritten emits one event when the API server rejects a status write, which blocks Cluster API.
 func (r *Reconciler) recordUnwritten(config *bootstrapv1.TalosConfig, err error) {
 	answer := secrets.AnswerOf(err)
 	if last, ok := r.told.Get(unwritten(config)); ok && last == answer {

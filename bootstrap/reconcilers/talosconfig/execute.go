@@ -29,8 +29,7 @@ import (
 // dataKey is the key of the machine config in the data Secret, as Cluster API's bootstrap contract has it.
 const dataKey = "value"
 
-// execute does the step, and returns what is to be reported. A fault that only a user can mend is a terminal error: a
-// change of the object at fault wakes the TalosConfig, nothing else would help.
+// execute runs the step and returns its outcome. Input errors are terminal, because a watch reports the fix.
 func (r *Reconciler) execute(ctx context.Context, seen observation, next step) (outcome, error) {
 	switch next := next.(type) {
 	case wait:
@@ -56,7 +55,7 @@ func (r *Reconciler) execute(ctx context.Context, seen observation, next step) (
 	return outcome{}, fmt.Errorf("step %T is not known", next)
 }
 
-// keep reports what the Secret says of itself, so that a status that was lost in a move comes back, and how the cluster's secrets are.
+// keep restores status from the Secret's annotations, as needed after a move, and checks the cluster's secrets.
 func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.Secret) (outcome, error) {
 	done := kept(secret)
 	done.bundle = verdict{}
@@ -79,10 +78,10 @@ func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.
 	return done, nil
 }
 
-// isEmpty says whether the Secret has no config. The cache does not have the value, but something in its place unless it is empty.
+// isEmpty reports whether the Secret has no config. The cache stores a placeholder for non-empty values.
 func isEmpty(secret *corev1.Secret) bool { return len(secret.Data[dataKey]) == 0 }
 
-// kept is what a Secret says of itself.
+// kept is the outcome for an existing Secret.
 func kept(secret *corev1.Secret) outcome {
 	if isEmpty(secret) {
 		return damaged(secret.Name)
@@ -112,8 +111,7 @@ func (r *Reconciler) claim(ctx context.Context, seen observation, secret *corev1
 	return r.keep(ctx, seen, claimed)
 }
 
-// notClaimed reports that the API server has not let the TalosConfig own its Secret. It is tried again. A machine that has joined needs the
-// Secret no more, and is ready without.
+// notClaimed reports a failed ownership update, which is retried. A joined machine stays ready.
 func (r *Reconciler) notClaimed(ctx context.Context, seen observation, secret *corev1.Secret, err error) (outcome, error) {
 	fault := fmt.Errorf("secret %s: set its owner: %w", secret.Name, err)
 
@@ -130,23 +128,23 @@ func (r *Reconciler) notClaimed(ctx context.Context, seen observation, secret *c
 	}
 }
 
-// behindError says that a cache is behind what the config is rendered from. That ends in a moment.
-type behindError struct{ object string }
+// staleCacheError means the cache of render inputs is temporarily stale.
+type staleCacheError struct{ object string }
 
-func (e *behindError) Error() string {
+func (e *staleCacheError) Error() string {
 	return e.object + ": the controller's cache is stale; the config will be rendered once it catches up"
 }
 
 // render makes the config and the Secret.
 func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (outcome, error) {
-	// A machine boots once from what is rendered now. What was there before it is in its config, however fast one came after the other.
+	// The machine boots from this render, so it must include every input created before it.
 	behind, err := r.Inputs.Behind(ctx, seen.config.Namespace)
 	if err != nil {
 		return outcome{}, err
 	}
 
 	if behind != "" {
-		return outcome{}, &behindError{behind}
+		return outcome{}, &staleCacheError{behind}
 	}
 
 	observed, err := r.Inputs.Observe(ctx, seen.subject())
@@ -178,7 +176,7 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 	}
 
 	if err = r.Client.Create(ctx, secret); apierrors.IsAlreadyExists(err) {
-		return r.meet(ctx, seen)
+		return r.handleExistingSecret(ctx, seen)
 	}
 
 	if err != nil {
@@ -209,9 +207,9 @@ func (r *Reconciler) renderConfig(ctx context.Context, in renderInputs) (machine
 	return config, nil
 }
 
-// meet handles a Secret of the name that the cache did not have: one that another manager has just written, or one
+// handleExistingSecret handles a Secret of the name that the cache did not have: one that another manager has just written, or one
 // without the cluster-name label.
-func (r *Reconciler) meet(ctx context.Context, seen observation) (outcome, error) {
+func (r *Reconciler) handleExistingSecret(ctx context.Context, seen observation) (outcome, error) {
 	secret := &corev1.Secret{}
 	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.config), secret); err != nil {
 		// Deleted again: the next try creates it.
@@ -250,8 +248,7 @@ func dataSecret(seen observation, config machineconfig.Config, in renderInputs) 
 	}, nil
 }
 
-// controllerReference does not block the owner's deletion: that would need a right on the owner's finalizers, and nothing
-// waits for the Secret to be gone.
+// controllerReference omits blockOwnerDeletion, which is not needed and would require permission on finalizers.
 func controllerReference(config *bootstrapv1.TalosConfig) metav1.OwnerReference {
 	return metav1.OwnerReference{
 		APIVersion: bootstrapv1.GroupVersion.String(),

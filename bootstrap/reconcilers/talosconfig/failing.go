@@ -15,9 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 )
 
-// explain adds to an outcome why a machine waits when a step has failed for something that is no fault of an input, and nothing else says so.
-// What failed is in the log, but for a right that the manager lacks: it may be something else each time, and a status that followed would be one
-// more write each time. What another manager has changed is looked at again at once.
+// explain adds a condition message for failures unrelated to inputs. Except for RBAC errors the message is fixed, because
+// varying error text would cause a write per retry. Conflicts are just retried.
 func (r *Reconciler) explain(seen observation, next step, done outcome, fault error) outcome {
 	_, rendering := next.(render)
 
@@ -49,15 +48,14 @@ func (r *Reconciler) explain(seen observation, next step, done outcome, fault er
 	return done
 }
 
-// isMomentary says whether a fault is that a cache is behind, and has not been so for long.
-func (r *Reconciler) isMomentary(config *bootstrapv1.TalosConfig, fault error) bool {
-	_, behind := errors.AsType[*behindError](fault)
+// isBrieflyStale reports whether the error is a cache that only recently became stale.
+func (r *Reconciler) isBrieflyStale(config *bootstrapv1.TalosConfig, fault error) bool {
+	_, behind := errors.AsType[*staleCacheError](fault)
 
 	return behind && r.failing.Say(config.UID, fault) == ""
 }
 
-// notYet reports, of a data Secret that was to be made, that it is not there, when nothing else says why: what the TalosConfig has waited for
-// has come, and must not be said to be missing for as long as something else fails. That is said from the first try on, so what lasts is said no other way.
+// notYet reports a failed creation from the first attempt, replacing any outdated "waiting" message.
 func notYet(config *bootstrapv1.TalosConfig, done outcome, fault error, said string) outcome {
 	if apierrors.IsConflict(fault) {
 		return done

@@ -60,17 +60,17 @@ func TestMomentaryFault(t *testing.T) {
 	clock := clocktesting.NewFakePassiveClock(time.Now())
 	r := &Reconciler{failing: reporting.NewFailing(clock)}
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w-1", UID: "uid"}}
-	behind := fmt.Errorf("render: %w", &behindError{"TalosConfigPatch gpu"})
+	behind := fmt.Errorf("render: %w", &staleCacheError{"TalosConfigPatch gpu"})
 
 	for i, want := range []bool{true, true, false} {
-		if got := r.isMomentary(config, behind); got != want {
+		if got := r.isBrieflyStale(config, behind); got != want {
 			t.Errorf("try %d: got %t", i, got)
 		}
 
 		clock.SetTime(clock.Now().Add(reporting.Patience/2 + 1))
 	}
 
-	if r.isMomentary(&bootstrapv1.TalosConfig{}, errors.New("another")) || r.isMomentary(&bootstrapv1.TalosConfig{}, nil) {
+	if r.isBrieflyStale(&bootstrapv1.TalosConfig{}, errors.New("another")) || r.isBrieflyStale(&bootstrapv1.TalosConfig{}, nil) {
 		t.Error("only a cache is waited for")
 	}
 
@@ -82,7 +82,7 @@ func TestMomentaryFault(t *testing.T) {
 
 // What is said of a bundle's time ends by no event.
 func TestNoticeIsLookedAtAgain(t *testing.T) {
-	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticePause} {
+	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticeDelay} {
 		if got := noticed(outcome{bundle: good(bootstrapv1.SecretsBundleAvailableReason, message)}); got.RequeueAfter != want {
 			t.Errorf("%q: got %s", message, got.RequeueAfter)
 		}

@@ -18,10 +18,10 @@ type renderInputs struct {
 	// generations of the objects that may have gone in. Secrets have none.
 	generations map[machineconfig.ObjectKey]int64
 
-	// fingerprint stands for the content of all of it, for MachinePools. It is empty where a render says what is wrong.
+	// fingerprint digests the inputs of a MachinePool. It is empty if they are invalid.
 	fingerprint string
 
-	// bundle is the Secret with the cluster's secrets, set when they were found good, so that a later fault is not theirs.
+	// bundle is set once the secrets are verified, so later errors are not attributed to them.
 	bundle *corev1.Secret
 }
 
@@ -29,8 +29,7 @@ func (o observation) subject() inputs.Subject {
 	return inputs.Subject{TalosConfig: o.config, Cluster: o.cluster, Owner: o.owner.object, Machine: o.owner.machine}
 }
 
-// resolve reads what a render needs beyond the caches, and has the cluster's secrets made if there are none. What users refer to by name
-// is read live, and once: no cache holds the values of Secrets that are not Ichor's.
+// resolve reads referenced objects live, once each, and creates the cluster's secrets if needed.
 func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inputs.Observed) (renderInputs, error) {
 	in := renderInputs{generations: observed.Generations}
 
@@ -51,7 +50,7 @@ func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inp
 		return in, err
 	}
 
-	// What cannot be told apart is rendered, which says why.
+	// If no fingerprint can be computed, the render reports why.
 	if in.fingerprint, err = machineconfig.Fingerprint(in.render); machineconfig.ReasonOf(err) != "" {
 		err = nil
 	}

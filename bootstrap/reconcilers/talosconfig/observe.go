@@ -48,7 +48,7 @@ func (o observation) logValues() []any {
 	}
 }
 
-// owner is what matters of a Machine or MachinePool.
+// owner is the relevant state of a Machine or MachinePool.
 type owner struct {
 	object      client.Object
 	machine     machineconfig.Machine
@@ -183,9 +183,8 @@ const (
 	holderOther
 )
 
-// holderOf says whom the Secret belongs to. That the names are equal proves nothing: a Machine may have been deleted and
-// made again under its name before its Secret was collected, and that Secret has the config of the old one. Nor does it that the machine
-// boots from a Secret without an owner: a user may have written it, and it would be written over. The hash says that it was rendered here.
+// holderOf determines who owns the Secret. A matching name is not enough, because it may belong to a deleted Machine of
+// the same name. An ownerless Secret may be the user's; only the hash annotation shows that Ichor rendered it.
 func holderOf(secret *corev1.Secret, config *bootstrapv1.TalosConfig, owner *owner) holder {
 	controller := metav1.GetControllerOf(secret)
 
@@ -207,7 +206,7 @@ func holderOf(secret *corev1.Secret, config *bootstrapv1.TalosConfig, owner *own
 	}
 }
 
-// isFormerSelf says whether the reference is to a TalosConfig of the name, whatever its UID.
+// isFormerSelf reports whether the reference is to a TalosConfig of the name, whatever its UID.
 func isFormerSelf(ref metav1.OwnerReference, config *bootstrapv1.TalosConfig) bool {
 	return clustersecrets.IsTalosConfig(ref) && ref.Name == config.Name
 }

@@ -40,9 +40,8 @@ func (r *Reconciler) ensurePaused(ctx context.Context, cluster *clusterv1.Cluste
 	return stop, err
 }
 
-// isPausedNow asks the cache again, right before a write: a render takes a while, and what moves a cluster sets the pause and then copies what
-// is there. Nothing is written either for what is gone, or has been made anew under its name: another machine's config would be in its way, with an
-// owner that does not exist.
+// isPausedNow rechecks the cache just before a write, because clusterctl move may have paused the cluster during the
+// render. A deleted or recreated object also counts as paused, so that no stale Secret blocks its successor.
 func (r *Reconciler) isPausedNow(ctx context.Context, seen observation) (bool, error) {
 	cluster, config := &clusterv1.Cluster{}, &bootstrapv1.TalosConfig{}
 

@@ -59,8 +59,8 @@ func machineChanged() predicate.Predicate {
 	}}
 }
 
-// isUnavailable says that the last reconcile found no data Secret where there should be one: it was deleted, and could not
-// be made again.
+// isUnavailable reports whether the last reconcile found no data Secret where there should be one: it was deleted, and
+// could not be made again.
 func isUnavailable(config *bootstrapv1.TalosConfig) bool {
 	return conditions.IsFalse(config, bootstrapv1.TalosConfigDataSecretAvailableCondition)
 }

@@ -27,7 +27,7 @@ import (
 // maxRefreshed bounds what is remembered of MachinePools.
 const maxRefreshed = 4096
 
-// refreshed is what the last render for a MachinePool has come to. It holds for as long as its inputs and the Secret stay the same.
+// refreshed is a MachinePool's last render result, valid until its inputs or Secret change.
 type refreshed struct {
 	inputs  inputs.Fingerprint
 	secret  inputs.Version
@@ -46,7 +46,7 @@ func (c *refreshCache) get(config types.UID, current inputs.Fingerprint, secret 
 	return last.outcome, ok && last.inputs == current && last.secret == secret
 }
 
-// has says whether the same inputs have been looked at before, with the Secret as it was then.
+// has reports whether the same inputs have been looked at before, with the Secret as it was then.
 func (c *refreshCache) has(config types.UID, current inputs.Fingerprint) bool {
 	cached, _ := c.results.Get(config)
 	last, ok := cached.(refreshed)
@@ -58,9 +58,8 @@ func (c *refreshCache) set(config types.UID, current inputs.Fingerprint, secret 
 	c.results.Add(config, refreshed{current, inputs.ContentVersion(secret), done})
 }
 
-// refresh sees to it that the Secret of a MachinePool has what its inputs give now. It writes only when an input has changed since the
-// Secret was rendered: a newer Ichor may render the same inputs into other bytes, and infrastructure providers that notice replace every
-// instance. A config that cannot be rendered leaves the Secret as it is: the instances that it has made run with it.
+// refresh updates a MachinePool's Secret, but only when an input changed: a newer Ichor may render different bytes, and
+// some providers then replace every instance. A failed render leaves the Secret unchanged.
 func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *corev1.Secret) (outcome, error) {
 	// A move has dropped the status; the format that the pool is pinned to is on the Secret.
 	if seen.config.Status.ConfigContract == "" {
@@ -77,7 +76,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 		return outcome{}, err
 	}
 
-	// The fingerprint knows the bundle alone; what is made of it must agree with it, too.
+	// The fingerprint covers only the bundle, so verify the derived Secrets too.
 	if _, err := r.Secrets.Look(ctx, seen.cluster, seen.owner.String()); err != nil {
 		return r.keepOld(seen, secret, current, renderInputs{}, err)
 	}
@@ -91,8 +90,8 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 		return r.keepOld(seen, secret, current, in, err)
 	}
 
-	// Another manager has written what it makes of the same inputs, of which it may know more: the Secret would be written by turns for as long as
-	// both run. It has been looked at here before, so that each of them writes once for a change.
+	// Another manager rewrote the Secret for inputs already handled here. Keep its version, or the two would overwrite each
+	// other forever.
 	if !isRenderedFrom(secret, in.fingerprint) && isRendered(secret) && r.refreshed.has(seen.config.UID, current) {
 		ctrl.LoggerFrom(ctx).Info("Keeping the machine config that another manager rendered from the same inputs", "Secret", klog.KObj(secret))
 	} else if !isRenderedFrom(secret, in.fingerprint) {
@@ -115,18 +114,19 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 	return done, nil
 }
 
-// isRenderedFrom says whether the Secret has a config that was rendered from the inputs.
+// isRenderedFrom reports whether the Secret has a config that was rendered from the inputs.
 func isRenderedFrom(secret *corev1.Secret, fingerprint string) bool {
 	return isRendered(secret) && fingerprint != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] == fingerprint
 }
 
-// isRendered says whether the Secret has a config and says what that was rendered from. One without a value or a hash was damaged.
+// isRendered reports whether the Secret has a config and says what that was rendered from. One without a value or a hash
+// was damaged.
 func isRendered(secret *corev1.Secret) bool {
 	return !isEmpty(secret) && descriptionOf(secret).hash != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] != ""
 }
 
-// update writes the config into the Secret, and returns the Secret as it is then. When it has the config already, only what that was rendered
-// from is noted. Nil: it was not written, because of what the outcome says, or of a pause.
+// update writes the config, or only the annotations if it is unchanged, and returns the Secret. It returns nil after a
+// failure or during a pause.
 func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev1.Secret, config machineconfig.Config, in renderInputs,
 ) (*corev1.Secret, outcome, error) {
 	updated, err := updatedSecret(secret, config, in)
@@ -134,12 +134,12 @@ func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev
 		return nil, outcome{}, err
 	}
 
-	// Without a value nobody can say what was there; an annotation that a user has changed differs from every hash.
+	// A missing value or a modified annotation counts as a change.
 	other := isEmpty(secret) || secret.Annotations[bootstrapv1.RenderedHashAnnotation] != config.Hash
 
 	switch {
 	case other && ptr.Deref(secret.Immutable, false):
-		done, err := cannotFollow(seen, secret)
+		done, err := immutableSecret(seen, secret)
 
 		return nil, done, err
 	case other:
@@ -200,10 +200,10 @@ func (r *Reconciler) keepOld(seen observation, secret *corev1.Secret, current in
 	done := kept(secret)
 	done.rendered = fault.rendered
 
-	// What is not known of the secrets is not said.
+	// Leave the bundle condition unchanged if it is unknown.
 	done.bundle = fault.bundle
 
-	// What is wrong with the cluster's secrets may be mended in a Secret that the fingerprint does not know of.
+	// The fix may be in a Secret that the fingerprint does not cover.
 	if clustersecrets.ReasonOf(err) == "" {
 		r.refreshed.set(seen.config.UID, current, secret, done)
 	}
@@ -211,12 +211,12 @@ func (r *Reconciler) keepOld(seen observation, secret *corev1.Secret, current in
 	return done, err
 }
 
-// notUpdated reports that the API server has not taken the new config. It is tried again.
+// notUpdated reports a failed update, which is retried.
 func notUpdated(secret *corev1.Secret, err error) (outcome, error) {
 	err = secrets.WithoutWords(err)
 	fault := fmt.Errorf("secret %s: update: %w", secret.Name, err)
 
-	// Another manager was faster, or the Secret is gone: it is looked at again.
+	// Another manager won or the Secret was deleted; retry.
 	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
 		return outcome{}, fault
 	}
@@ -232,8 +232,8 @@ func notUpdated(secret *corev1.Secret, err error) (outcome, error) {
 	return done, fault
 }
 
-// cannotFollow reports that the Secret cannot be changed. Its deletion is seen.
-func cannotFollow(seen observation, secret *corev1.Secret) (outcome, error) {
+// immutableSecret reports an immutable Secret. A watch detects its deletion.
+func immutableSecret(seen observation, secret *corev1.Secret) (outcome, error) {
 	fault := fmt.Errorf("secret %s: is immutable and cannot be updated for %s %s: delete it to regenerate it",
 		secret.Name, seen.owner.machine.Kind, seen.owner.machine.Name)
 
@@ -243,8 +243,7 @@ func cannotFollow(seen observation, secret *corev1.Secret) (outcome, error) {
 	return done, reconcile.TerminalError(fault)
 }
 
-// updatedSecret is the Secret with what is said of another config, and room for that. The cache has no values, so whatever else is in the
-// Secret stays.
+// updatedSecret returns the Secret with new annotations, ready for the new config. Other keys are preserved.
 func updatedSecret(secret *corev1.Secret, config machineconfig.Config, in renderInputs) (*corev1.Secret, error) {
 	annotations, err := describe(secret.Name, config, in)
 	if err != nil {

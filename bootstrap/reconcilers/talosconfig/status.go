@@ -45,7 +45,7 @@ func bad(reason, message string) verdict { return verdict{metav1.ConditionFalse,
 // see is the message of a condition that is false because another is.
 func see(conditionType string) string { return "See the condition " + conditionType }
 
-// follows says whether a condition is false because another is.
+// follows reports whether a condition is false because another is.
 func follows(config *bootstrapv1.TalosConfig, condition *metav1.Condition) bool {
 	waits := condition.Reason == bootstrapv1.TalosConfigWaitingForInputsReason
 	if condition.Type != bootstrapv1.TalosConfigDataSecretAvailableCondition {
@@ -63,7 +63,7 @@ func follows(config *bootstrapv1.TalosConfig, condition *metav1.Condition) bool 
 type outcome struct {
 	dataSecret, bundle, rendered verdict
 
-	// dataSecretName is empty when the step says nothing about it; what the status says then stays.
+	// dataSecretName is empty to leave the status field unchanged.
 	dataSecretName string
 
 	// described is what the data Secret holds. Nil leaves the status as it is.
@@ -128,8 +128,7 @@ func refused(next refuse) outcome {
 	return outcome{dataSecret: bad(next.reason, next.message)}
 }
 
-// failed sorts the error of a render: faults of the bundle and of the inputs go into their conditions and are terminal;
-// everything else, such as an API server that does not answer, is returned to be tried again, and tells nothing of inputs and bundle.
+// failed classifies a render error. Bundle and input errors become conditions and are terminal; others are retried.
 func failed(in renderInputs, err error) (outcome, error) {
 	done := outcome{dataSecret: bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, see(bootstrapv1.TalosConfigConfigRenderedCondition))}
 
@@ -160,7 +159,7 @@ func failed(in renderInputs, err error) (outcome, error) {
 
 // report writes the status, if it changed, in one patch.
 func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.TalosConfig, done outcome, fault error) error {
-	// Nothing was found out: the status of the last time is still the best that can be said.
+	// Nothing new is known, so keep the previous status.
 	if done == (outcome{}) {
 		return nil
 	}
@@ -214,7 +213,7 @@ func (r *Reconciler) patchStatus(ctx context.Context, before, config *bootstrapv
 
 		return nil
 	case apierrors.IsConflict(err):
-		// The cache was behind. The newer TalosConfig is on its way into it, and wakes this one.
+		// The cache was stale; its update triggers another reconcile.
 		ctrl.LoggerFrom(ctx).V(4).Info("Status update conflicted, waiting for the cache")
 
 		return nil
@@ -237,7 +236,7 @@ func setCondition(config *bootstrapv1.TalosConfig, conditionType string, v verdi
 
 func summarize(config *bootstrapv1.TalosConfig) error {
 	return conditions.SetSummaryCondition(config, config, bootstrapv1.TalosConfigReadyCondition,
-		conditions.ForConditionTypes(telling(config)),
+		conditions.ForConditionTypes(rootCauses(config)),
 		conditions.IgnoreTypesIfMissing{bootstrapv1.SecretsBundleAvailableCondition},
 		conditions.CustomMergeStrategy{MergeStrategy: conditions.DefaultMergeStrategy(
 			conditions.ComputeReasonFunc(conditions.GetDefaultComputeMergeReasonFunc(
@@ -248,14 +247,13 @@ func summarize(config *bootstrapv1.TalosConfig) error {
 		)})
 }
 
-// telling returns the conditions that say why the TalosConfig is not ready, all of them when none does. One that is false
-// because of another is left out: it would add a line to Ready, and nothing to know.
-func telling(config *bootstrapv1.TalosConfig) []string {
+// rootCauses returns the conditions that are root causes of not being ready, or all if there are none.
+func rootCauses(config *bootstrapv1.TalosConfig) []string {
 	counting := summarized
 
-	// A Machine that has its data needs the cluster's secrets no more: that they are lost must not make a cluster of machines that run one of
-	// machines that are not ready, which are replaced. A MachinePool needs them for its next instances.
-	if conditions.IsTrue(config, bootstrapv1.TalosConfigDataSecretAvailableCondition) && !isPools(config) {
+	// A lost bundle must not make running Machines unready and get them replaced. A MachinePool still needs it for new
+	// instances.
+	if conditions.IsTrue(config, bootstrapv1.TalosConfigDataSecretAvailableCondition) && !ownedByPool(config) {
 		counting = []string{bootstrapv1.TalosConfigDataSecretAvailableCondition, bootstrapv1.TalosConfigConfigRenderedCondition}
 	}
 

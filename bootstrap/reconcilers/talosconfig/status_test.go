@@ -128,7 +128,7 @@ func TestConditionsThatFollow(t *testing.T) {
 			setCondition(config, bootstrapv1.SecretsBundleAvailableCondition, test.done.bundle)
 			setCondition(config, bootstrapv1.TalosConfigConfigRenderedCondition, test.done.rendered)
 
-			if diff := cmp.Diff(test.want, telling(config)); diff != "" {
+			if diff := cmp.Diff(test.want, rootCauses(config)); diff != "" {
 				t.Error(diff)
 			}
 

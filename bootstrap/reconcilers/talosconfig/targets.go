@@ -95,7 +95,7 @@ func (r *Reconciler) targeted(ctx context.Context, namespace string, target boot
 		return nil, nil
 	}
 
-	// Of all clusters at once: each list goes through the TalosConfigs of the whole namespace.
+	// List once for all clusters, since each list scans the namespace.
 	configs, err := r.waiting(ctx, namespace, "")
 	if err != nil {
 		return nil, err
@@ -122,7 +122,8 @@ func (r *Reconciler) targeted(ctx context.Context, namespace string, target boot
 	return keys, errors.Join(faults...)
 }
 
-// selects says whether the selector selects the machine. One that is invalid concerns every machine, since it fails them.
+// selects reports whether the selector selects the machine. One that is invalid concerns every machine, since it fails
+// them.
 func selects(target bootstrapv1.MachineTargeting, machine machineconfig.Machine) bool {
 	ok, err := targeting.Machine(target, machine.Labels)
 

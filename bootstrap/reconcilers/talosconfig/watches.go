@@ -53,7 +53,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return errors.New("talosconfig: Client, APIReader, Metadata, Inputs, Recorder, Secrets and Clock must be set")
 	}
 
-	r.refreshed, r.told, r.failing = newRefreshCache(), lru.New(maxTold), reporting.NewFailing(r.Clock)
+	r.refreshed, r.told, r.failing = newRefreshCache(), lru.New(maxReported), reporting.NewFailing(r.Clock)
 	retried := reporting.Retry(r)
 	guard := consistency.NewGuard(mgr, retried)
 
@@ -144,7 +144,7 @@ func (r *Reconciler) waiting(ctx context.Context, namespace, cluster string) ([]
 	var found []*bootstrapv1.TalosConfig
 
 	for i := range configs {
-		if !ptr.Deref(configs[i].Status.Initialization.DataSecretCreated, false) || isPools(&configs[i]) ||
+		if !ptr.Deref(configs[i].Status.Initialization.DataSecretCreated, false) || ownedByPool(&configs[i]) ||
 			configs[i].Status.DataSecretName == configs[i].Name && isUnavailable(&configs[i]) {
 			found = append(found, &configs[i])
 		}
@@ -153,8 +153,8 @@ func (r *Reconciler) waiting(ctx context.Context, namespace, cluster string) ([]
 	return found, nil
 }
 
-// isPools says whether a MachinePool owns the TalosConfig.
-func isPools(config *bootstrapv1.TalosConfig) bool {
+// ownedByPool reports whether a MachinePool owns the TalosConfig.
+func ownedByPool(config *bootstrapv1.TalosConfig) bool {
 	return util.HasOwner(config.OwnerReferences, clusterv1.GroupVersion.String(), []string{machineconfig.KindMachinePool})
 }
 
@@ -211,8 +211,8 @@ func (r *Reconciler) forLabelledSecret(ctx context.Context, object client.Object
 	return r.forSecretName(ctx, client.ObjectKeyFromObject(object))
 }
 
-// forSecretName handles a Secret for its name: a data Secret, or what stands in the way of one, has its TalosConfig's; the
-// bundle and what is made of it have names that their cluster's begins.
+// forSecretName maps a Secret by name: data Secrets are named after their TalosConfig, and cluster Secrets start with the
+// cluster's name.
 func (r *Reconciler) forSecretName(ctx context.Context, secret client.ObjectKey) ([]client.ObjectKey, error) {
 	var keys []client.ObjectKey
 
@@ -231,7 +231,7 @@ func (r *Reconciler) forSecretName(ctx context.Context, secret client.ObjectKey)
 	return append(keys, keysOf(configs)...), errors.Join(client.IgnoreNotFound(err), waitingErr)
 }
 
-// forCarrier handles what may carry the secrets of a cluster whose bundle is lost: when nothing does any more, the bundle is made again.
+// forCarrier handles objects that may use a lost bundle. Once none remain, a new bundle is generated.
 func (r *Reconciler) forCarrier(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster := clustersecrets.CarrierOf(object)
 	if cluster == "" {
@@ -307,7 +307,7 @@ func (r *Reconciler) forReferenced(ctx context.Context, namespace string, object
 	return keys, errors.Join(faults...)
 }
 
-// refersTo says whether a render with the TalosClusterConfig reads the Secret.
+// refersTo reports whether a render with the TalosClusterConfig reads the Secret.
 func refersTo(config *bootstrapv1.TalosClusterConfig, name string) bool {
 	return slices.Contains(inputs.ReferencedSecrets(config), name)
 }

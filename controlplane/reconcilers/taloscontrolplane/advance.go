@@ -15,38 +15,36 @@ import (
 )
 
 const (
-	// quickest is how often a node is looked at that comes up: nobody is to wait for the manager then, and nothing tells it that a node answers.
-	quickest = time.Second
+	// minProbeInterval is the shortest probe interval for a starting node.
+	minProbeInterval = time.Second
 
-	// share is the part of a machine's age that may pass between two looks. A machine that never comes up costs ever less for that reason: each
-	// second at first, every two seconds after five minutes, and no more than others after fifty.
+	// share divides a Machine's age to give its probe interval: two seconds after five minutes, and the poll interval after
+	// fifty.
 	share = 150
 )
 
-// pace is how often the node of a machine is looked at because it comes up; zero when it does not. It does until it is well for the first time, and
-// as long as the API server has never answered. One that is being deleted is of interest as soon as nothing of ours keeps it: it may join etcd as long
-// as it runs, and then its vote must be taken from it before it goes. So is one that shuts down, whose Machine waits for that.
+// pace returns the fast probe interval of a node, or zero. It applies until the Machine is healthy and the API server has
+// responded, and to deleted Machines that are shutting down or released, which could still join etcd.
 func (r *Reconciler) pace(seen *observation, i int) time.Duration {
 	m, known := seen.machines[i].object, &seen.snapshot.Machines[i]
 
 	kept := known.Deletion != nil && known.Hook && known.ShutdownCalled.IsZero()
 
-	// One without an address cannot be asked, and its Machine is watched.
+	// A Machine without an address cannot be probed; a watch reports the address.
 	if seen.nodes == nil || seen.snapshot.ControlPlane.Deleting || !known.Ours || kept || len(m.Status.Addresses) == 0 ||
 		(seen.initialized() && well(m)) {
 		return 0
 	}
 
-	return min(r.PollInterval, max(quickest, seen.snapshot.Now.Sub(known.Created)/share))
+	return min(r.PollInterval, max(minProbeInterval, seen.snapshot.Now.Sub(known.Created)/share))
 }
 
-// well says whether all is true that a Machine needs to be ready and that its node tells.
+// well reports whether all of Ichor's readiness gates are true.
 func well(machine *clusterv1.Machine) bool {
 	return !slices.ContainsFunc(readinessGates, func(gate clusterv1.MachineReadinessGate) bool { return !conditions.IsTrue(machine, gate.ConditionType) })
 }
 
-// advanced looks at the nodes that come up, when that is due, and says whether one of them has got further. Those that are well are left alone until
-// then.
+// advanced probes only the starting nodes that are due, and reports whether any changed.
 func (r *Reconciler) advanced(ctx context.Context, seen *observation) bool {
 	var (
 		coming []*machine
@@ -61,8 +59,8 @@ func (r *Reconciler) advanced(ctx context.Context, seen *observation) bool {
 		}
 	}
 
-	// Whether the API server answers is asked beside all nodes. So is one that goes and is silent: it is most likely off, and only beside others is it
-	// given up soon, while what comes after it waits.
+	// Use a full probe to check the API server, or when a deleted node is unreachable: it only times out early when probed
+	// together with others.
 	if len(coming) == 0 || len(coming) == len(seen.machines) || !seen.initialized() || off {
 		return len(coming) > 0
 	}
@@ -92,7 +90,7 @@ func (r *Reconciler) advanced(ctx context.Context, seen *observation) bool {
 	return false
 }
 
-// same says whether a node says what it said before. That its etcd has written something meanwhile is no news.
+// same compares two observations, ignoring etcd's applied index.
 func same(one, other talos.Node) bool {
 	one.Etcd.Applied, other.Etcd.Applied = 0, 0
 

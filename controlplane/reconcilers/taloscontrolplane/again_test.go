@@ -66,13 +66,13 @@ func TestAgain(t *testing.T) {
 				t.Error(diff)
 			}
 
-			if pause := r.nextReconcile(other, ctrl.Result{}, fault).RequeueAfter; pause != retryPause {
+			if pause := r.nextReconcile(other, ctrl.Result{}, fault).RequeueAfter; pause != retryDelay {
 				t.Errorf("another control plane waits for %s", pause)
 			}
 
 			r.nextReconcile(key, test.result, nil)
 
-			if pause := r.nextReconcile(key, ctrl.Result{}, fault).RequeueAfter; pause != retryPause {
+			if pause := r.nextReconcile(key, ctrl.Result{}, fault).RequeueAfter; pause != retryDelay {
 				t.Errorf("it is the first failure since all was well, and it waits for %s", pause)
 			}
 		})

@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	// talosAuthorityKey is the key of Talos' accepted authorities in a Secret of a user's.
+	// talosAuthorityKey is the key of the accepted Talos CAs in a user's Secret.
 	talosAuthorityKey = "talos.crt"
 
 	maxAuthorities = 256
 )
 
-// authorityCache has the certificates of users' Secrets, by version of the Secret: no cache has those, and they are read once.
+// authorityCache caches the CAs from users' Secrets by resource version.
 type authorityCache struct {
 	metadata, live client.Reader
 	read           *lru.Cache
@@ -60,5 +60,5 @@ func (c *authorityCache) get(ctx context.Context, key client.ObjectKey) ([]byte,
 	return certificates, nil
 }
 
-// isOwnSecret says whether a Secret of the name is one of the cluster's as a whole.
+// isOwnSecret reports whether a Secret of the name is one of the cluster's as a whole.
 func isOwnSecret(name, cluster string) bool { return slices.Contains(secrets.OwnNames(cluster), name) }

@@ -68,7 +68,7 @@ func TestMessagesAreBounded(t *testing.T) {
 	}
 
 	seen.nodes = answers{}
-	(&Reconciler{}).judge(seen)
+	(&Reconciler{}).evaluateHealth(seen)
 
 	for _, m := range seen.machines {
 		remediation(m.object, &rollout.RemediationNote{Machine: m.object.Name, Reason: "X", Message: endless})(m.object)
@@ -90,7 +90,7 @@ func TestMessagesAreBounded(t *testing.T) {
 		}
 	}
 
-	seen.secretsFault = &clustersecrets.FaultError{Reason: "Invalid", Err: errors.New(endless)}
+	seen.secretsErr = &clustersecrets.FaultError{Reason: "Invalid", Err: errors.New(endless)}
 	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Wait{}, Reason: "X", Message: endless}, errors.New("fault "+endless))
 
 	if message := seen.controlPlane.Status.Plan.Message; message == "" || int64(utf8.RuneCountInString(message)) > *ofPlan {

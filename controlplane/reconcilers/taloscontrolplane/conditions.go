@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// setConditions sets the conditions of the control plane. They go by the conditions of the Machines, so that a node which is out of reach
-// for a short time changes none.
+// setConditions sets the conditions of the control plane. They go by the conditions of the Machines, so that a node which
+// is unreachable for a short time changes none.
 func (r *Reconciler) setConditions(ctx context.Context, seen *observation, decision rollout.Decision) {
 	tcp, machines := seen.controlPlane, seen.own()
 	members := rollout.EtcdOf(seen.snapshot)
@@ -43,14 +43,14 @@ func (r *Reconciler) setConditions(ctx context.Context, seen *observation, decis
 	say(tcp, availableCondition(seen, members), maxMessage)
 }
 
-// How long a message may be, in bytes. The API server refuses a status in which one has more than 32768 characters, and with it all that the
-// status says. Cluster API puts those of a Machine's readiness gates together in one, and those of the Machines.
+// Message limits in bytes. The API server rejects the whole status if one message exceeds 32768 characters, and Cluster
+// API concatenates messages.
 const (
 	maxMessage        = 8192
 	maxMachineMessage = 2048
 )
 
-// say sets a condition, with a message that is not too long.
+// say sets a condition, truncating the message.
 func say(of conditions.Setter, condition metav1.Condition, most int) {
 	condition.Message = prose.ShortenTo(condition.Message, most)
 	conditions.Set(of, condition)
@@ -72,20 +72,20 @@ func certificatesCondition(seen *observation) metav1.Condition {
 	condition := controlplanev1.CertificatesAvailableCondition
 
 	switch {
-	case seen.secretsFault != nil:
-		return no(condition, seen.secretsFault.Reason, sentence(prose.Shorten(seen.secretsFault.Error())))
+	case seen.secretsErr != nil:
+		return no(condition, seen.secretsErr.Reason, sentence(prose.Shorten(seen.secretsErr.Error())))
 	case seen.bundle == nil:
 		return no(condition, controlplanev1.CertificatesNotCreatedReason, "The cluster's secrets will be created with its first machine config")
 	case !seen.kubeconfigLooked && slices.Contains(ofKubeconfig, conditions.GetReason(seen.controlPlane, condition)):
 		return *conditions.Get(seen.controlPlane, condition)
-	case seen.kubeconfigFault != nil:
-		return no(condition, controlplanev1.KubeconfigNotAvailableReason, sentence(prose.Shorten(seen.kubeconfigFault.Error())))
+	case seen.kubeconfigErr != nil:
+		return no(condition, controlplanev1.KubeconfigNotAvailableReason, sentence(prose.Shorten(seen.kubeconfigErr.Error())))
 	default:
 		return yes(condition, controlplanev1.CertificatesAvailableReason, seen.kubeconfigNote)
 	}
 }
 
-// ofKubeconfig are the reasons of CertificatesAvailable by which it tells of the kubeconfig, too.
+// ofKubeconfig are the reasons of CertificatesAvailable by which it reports on the kubeconfig, too.
 var ofKubeconfig = []string{controlplanev1.KubeconfigNotAvailableReason, controlplanev1.CertificatesAvailableReason}
 
 func deletingCondition(tcp *controlplanev1.TalosControlPlane, decision rollout.Decision) metav1.Condition {
@@ -96,7 +96,7 @@ func deletingCondition(tcp *controlplanev1.TalosControlPlane, decision rollout.D
 	return yes(controlplanev1.DeletingCondition, controlplanev1.DeletingReason, decision.Message)
 }
 
-// reported are the Machines that say whether they are up to date: one that has just been made does so a moment later.
+// reported returns the Machines that already have an UpToDate condition.
 func reported(machines []*clusterv1.Machine) []*clusterv1.Machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(m *clusterv1.Machine) bool {
 		return !conditions.Has(m, controlplanev1.MachineUpToDateCondition)

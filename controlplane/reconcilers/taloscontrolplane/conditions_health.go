@@ -16,16 +16,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// etcdCondition goes by the members, and by the conditions of their Machines. As with the other components, a member whose node has told
-// nothing for longer than the grace period is not known to be ill: it may well vote, out of our reach.
+// etcdCondition combines the member list with the Machines' conditions. A member that is unreachable past the grace period
+// is unknown rather than unhealthy, because it may still vote.
 //
 //nolint:gocyclo // One case for each thing that may be said of a member.
 func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 	condition := controlplanev1.EtcdClusterHealthyCondition
 
 	if members.Agreement != etcd.Agreed {
-		// As long as no Machine is taken for unhealthy, nodes are merely out of reach.
-		if before := conditions.Get(seen.controlPlane, condition); before != nil && before.Status == metav1.ConditionTrue && seen.allSay(controlplanev1.MachineEtcdMemberHealthyCondition) {
+		// As long as no Machine is taken for unhealthy, nodes are merely unreachable.
+		if before := conditions.Get(seen.controlPlane, condition); before != nil && before.Status == metav1.ConditionTrue && seen.allTrue(controlplanev1.MachineEtcdMemberHealthyCondition) {
 			return *before
 		}
 
@@ -38,7 +38,7 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 
 	var problems, silent []string
 
-	// Alarms are among the problems of their member, of which they are told once.
+	// Report each alarm once, with its member.
 	told := map[etcd.MemberID]bool{}
 
 	for _, member := range members.Members {
@@ -100,8 +100,8 @@ func alarmed(members etcd.Cluster, id etcd.MemberID) bool {
 	return slices.ContainsFunc(members.Alarms, func(alarm etcd.Alarm) bool { return alarm.Member == id })
 }
 
-// allSay is true when there are Machines and a condition is true of each.
-func (o *observation) allSay(condition string) bool {
+// allTrue is true when there are Machines and a condition is true of each.
+func (o *observation) allTrue(condition string) bool {
 	machines := o.own()
 
 	return len(machines) > 0 && !slices.ContainsFunc(machines, func(m *clusterv1.Machine) bool { return !conditions.IsTrue(m, condition) })
@@ -151,7 +151,7 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 		return no(condition, controlplanev1.NotAvailableReason, "The control plane is being deleted")
 	case !seen.initialized():
 		return no(condition, controlplanev1.NotAvailableReason, "The Kubernetes API server has not responded yet")
-	case seen.secretsFault != nil:
+	case seen.secretsErr != nil:
 		return no(condition, controlplanev1.NotAvailableReason, "See the condition "+controlplanev1.CertificatesAvailableCondition)
 	}
 

@@ -93,7 +93,7 @@ func scalingDownCondition(seen *observation, decision rollout.Decision) metav1.C
 	return yes(controlplanev1.ScalingDownCondition, controlplanev1.ScalingDownReason, scaling("down", have, want, decision, ""))
 }
 
-// scaling is the message of a condition: how far it is, and the plan's sentence when it waits.
+// scaling builds the progress message, including any blocker from the plan.
 func scaling(direction string, have, want int, decision rollout.Decision, missing string) string {
 	message := fmt.Sprintf("Scaling %s from %d to %d replicas", direction, have, want)
 

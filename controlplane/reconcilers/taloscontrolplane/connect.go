@@ -22,14 +22,14 @@ func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) erro
 		return nil
 	}
 
-	// What the caches have is not decoded and proved again each time.
+	// Cached Secrets are not decoded and verified again.
 	state, err := r.Secrets.State(ctx, seen.cluster)
 	if err != nil {
 		return fmt.Errorf("secrets bundle: %w", err)
 	}
 
 	if state.Bundle != nil {
-		seen.bundle, seen.secretsFault = state.Bundle, state.Fault
+		seen.bundle, seen.secretsErr = state.Bundle, state.Fault
 
 		return nil
 	}
@@ -39,21 +39,21 @@ func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) erro
 	}
 
 	if seen.bundle == nil {
-		// It is made with the first machine config, unless it has been there.
+		// The bundle is created with the first machine config, unless it was lost.
 		err = r.Secrets.RefuseLost(ctx, seen.cluster)
 	} else if err = r.Secrets.RefuseLeftover(ctx, seen.cluster, seen.bundle); err == nil {
 		_, err = r.Secrets.Look(ctx, seen.cluster, "")
 	}
 
 	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {
-		seen.secretsFault, err = fault, nil
+		seen.secretsErr, err = fault, nil
 	}
 
 	return err
 }
 
-// clusterConfig is the TalosClusterConfig of the cluster, or nil. With several, nobody can tell how the nodes are reached and which authorities
-// they trust: to go by neither would dial the wrong addresses, and take nodes for foreign.
+// clusterConfig returns the cluster's TalosClusterConfig, or nil. More than one is an error, because guessing could dial
+// wrong addresses or distrust valid nodes.
 func (r *Reconciler) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) (*bootstrapv1.TalosClusterConfig, error) {
 	list := &bootstrapv1.TalosClusterConfigList{}
 	if err := r.Client.List(ctx, list, client.InNamespace(cluster.Namespace)); err != nil {
@@ -78,7 +78,7 @@ func (r *Reconciler) clusterConfig(ctx context.Context, cluster *clusterv1.Clust
 	return found, nil
 }
 
-// connect opens the way to the nodes, if there are secrets for it and something to learn.
+// connect prepares the Talos connections if the secrets exist and the nodes are needed.
 func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 	if seen.cluster == nil || seen.bundle == nil || !seen.etcdMatters() {
 		return nil
@@ -133,7 +133,7 @@ func (o *observation) etcdMatters() bool {
 	return !o.snapshot.ControlPlane.Deleting || (o.snapshot.Cluster != nil && len(o.snapshot.Workers) > 0)
 }
 
-// acceptedCAs are the authorities of nodes that are trusted beside the bundle's, while those are rotated.
+// acceptedCAs returns the additional Talos CAs trusted during a rotation.
 func (r *Reconciler) acceptedCAs(ctx context.Context, config *bootstrapv1.TalosClusterConfig) ([]byte, error) {
 	ref := config.Spec.AcceptedCAsSecretRef
 	if ref == nil {

@@ -28,8 +28,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// The rights of the manager. What it makes machines from, and those machines, are of any kind: the rights to them are aggregated from those
-// that infrastructure providers give to Cluster API's own manager.
+// RBAC permissions. Those for infrastructure kinds are aggregated from the roles that providers grant to Cluster API's
+// manager.
 //
 // +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanes,verbs=get;list;watch;patch
 // +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanes/status,verbs=patch
@@ -46,21 +46,21 @@ import (
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
 
-// Reconciler sees to TalosControlPlanes.
+// Reconciler reconciles TalosControlPlanes.
 type Reconciler struct {
-	// Client reads from the cache, which has of Secrets only those with the cluster-name label, and writes.
+	// Client is the cached client. It only sees Secrets with the cluster-name label.
 	Client client.Client
 
-	// APIReader reads live, for what must not be decided by an old copy.
+	// APIReader bypasses the cache where a stale read would be unsafe.
 	APIReader client.Reader
 
-	// Metadata knows of every Secret that it exists and when it changes, and no value.
+	// Metadata caches the metadata of all Secrets.
 	Metadata cache.Cache
 
 	// Recorder writes events.
 	Recorder events.EventRecorder
 
-	// Secrets looks at the secrets of clusters.
+	// Secrets verifies cluster secrets.
 	Secrets *clustersecrets.Keeper
 
 	// ClusterCache has the connections to workload clusters.
@@ -74,16 +74,16 @@ type Reconciler struct {
 	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to reconcile. Empty: all.
 	WatchFilter string
 
-	// GracePeriod is how long a node may be out of reach before the conditions of its Machine become unknown.
+	// GracePeriod is how long a node may be unreachable before the conditions of its Machine become unknown.
 	GracePeriod time.Duration
 
-	// HealthInterval is how often nodes are looked at when there is nothing to do.
+	// HealthInterval is the probe interval of a settled control plane.
 	HealthInterval time.Duration
 
-	// PollInterval is how often nodes are looked at while something is awaited that nothing watches.
+	// PollInterval is the probe interval while waiting on nodes.
 	PollInterval time.Duration
 
-	// deletions deletes Machines, and has what they are then.
+	// deletions deletes Machines and returns the updated object.
 	deletions capicontroller.ClientWithDeleteResponse
 
 	deferrer consistency.Deferrer
@@ -91,14 +91,14 @@ type Reconciler struct {
 
 	authorities *authorityCache
 
-	// retries says when to try again what failed.
+	// retries counts consecutive failures and computes their backoff.
 	retries workqueue.TypedRateLimiter[client.ObjectKey]
 }
 
-// conflictPause is how long to wait for the cache after somebody else has written first.
-const conflictPause = time.Second
+// conflictDelay is the requeue delay after a write conflict.
+const conflictDelay = time.Second
 
-// Reconcile brings one control plane a step further.
+// Reconcile performs at most one action on a control plane.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if err := r.Client.Get(ctx, req.NamespacedName, tcp); err != nil {
@@ -143,12 +143,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return result, err
 }
 
-// retryPause is how long to wait after the first failure. Each further one doubles it, up to the interval at which nodes are polled.
-const retryPause = time.Second
+// retryDelay is how long to wait after the first failure. Each further one doubles it, up to the interval at which nodes are polled.
+const retryDelay = time.Second
 
-// newRetries makes what says when to try again.
+// newRetries returns an exponential backoff capped at longest.
 func newRetries(longest time.Duration) workqueue.TypedRateLimiter[client.ObjectKey] {
-	return workqueue.NewTypedItemExponentialFailureRateLimiter[client.ObjectKey](min(retryPause, longest), longest)
+	return workqueue.NewTypedItemExponentialFailureRateLimiter[client.ObjectKey](min(retryDelay, longest), longest)
 }
 
 // nextReconcile sets the latest time of the next reconcile. After a failure that is at most the poll interval, so that one
@@ -168,13 +168,13 @@ func (r *Reconciler) nextReconcile(key client.ObjectKey, result ctrl.Result, fau
 	return ctrl.Result{RequeueAfter: pause}
 }
 
-// step looks at the control plane, decides, does the one thing that was decided, and reports.
+// step observes, decides, executes and reports.
 func (r *Reconciler) step(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (ctrl.Result, error) {
 	seen, err := r.observe(ctx, cluster, tcp)
 	if err != nil {
 		counted(actionObserve, err)
 
-		return ctrl.Result{}, errors.Join(fmt.Errorf("observe: %w", err), r.reportBlind(ctx, tcp))
+		return ctrl.Result{}, errors.Join(fmt.Errorf("observe: %w", err), r.reportObservationFailed(ctx, tcp))
 	}
 
 	decision := r.decide(ctx, seen)
@@ -185,15 +185,15 @@ func (r *Reconciler) step(ctx context.Context, cluster *clusterv1.Cluster, tcp *
 		counted(actionReport, err)
 	}
 
-	// Somebody else has written first: what to do is decided anew when the cache has it.
+	// Decide again once the cache has the conflicting write.
 	if apierrors.IsConflict(fault) {
-		return ctrl.Result{RequeueAfter: conflictPause}, err
+		return ctrl.Result{RequeueAfter: conflictDelay}, err
 	}
 
 	return result, errors.Join(fault, err)
 }
 
-// decide has the planner decide. What changes something is decided by what nodes say now, and not by what they said a while ago.
+// decide calls the planner. An action based on cached node state is planned again after a fresh probe.
 func (r *Reconciler) decide(ctx context.Context, seen *observation) rollout.Decision {
 	if seen.invalid != nil && !seen.snapshot.ControlPlane.Deleting {
 		return rollout.Decision{
@@ -213,12 +213,12 @@ func (r *Reconciler) decide(ctx context.Context, seen *observation) rollout.Deci
 	return r.checkStorage(ctx, seen, decision)
 }
 
-// responsible says whether this manager reconciles the control plane. Other objects may wake any.
+// responsible applies the watch filter, which mapped events bypass.
 func (r *Reconciler) responsible(tcp *controlplanev1.TalosControlPlane) bool {
 	return r.WatchFilter == "" || tcp.Labels[clusterv1.WatchLabel] == r.WatchFilter
 }
 
-// acts says whether an action changes something.
+// acts reports whether an action changes something.
 func acts(action rollout.Action) bool {
 	_, rests := action.(rollout.Rest)
 	_, waits := action.(rollout.Wait)

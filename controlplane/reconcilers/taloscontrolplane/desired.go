@@ -22,7 +22,7 @@ const (
 	clusterKind           = clusterv1.ClusterKind
 )
 
-// carried are the annotations on a Machine that are ours and stay as they are when the rest is applied.
+// carried are Ichor's Machine annotations that an apply must preserve.
 var carried = []string{controlplanev1.PreTerminateHookAnnotation, controlplanev1.RemediationForAnnotation}
 
 // labelsFor are the labels of a control plane's Machines, TalosConfigs and infrastructure machines.
@@ -49,7 +49,7 @@ func annotationsFor(tcp *controlplanev1.TalosControlPlane) map[string]string {
 	return out
 }
 
-// newMachine is a Machine to be made, without what it refers to.
+// newMachine builds a Machine without its references.
 func newMachine(tcp *controlplanev1.TalosControlPlane, cluster, name string, action rollout.CreateMachine) *clusterv1.Machine {
 	machine := machineFor(tcp, cluster, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: tcp.Namespace}})
 	machine.Spec.Version = tcp.Spec.Version
@@ -63,7 +63,7 @@ func newMachine(tcp *controlplanev1.TalosControlPlane, cluster, name string, act
 	return machine
 }
 
-// machineFor is a Machine as it should be: what reaches it without a rollout is the control plane's, everything else its own.
+// machineFor returns the desired state of an existing Machine, changing only the fields that propagate without a rollout.
 func machineFor(tcp *controlplanev1.TalosControlPlane, cluster string, existing *clusterv1.Machine) *clusterv1.Machine {
 	template := &tcp.Spec.MachineTemplate.Spec
 
@@ -72,7 +72,7 @@ func machineFor(tcp *controlplanev1.TalosControlPlane, cluster string, existing 
 		ObjectMeta: metav1.ObjectMeta{
 			Name: existing.Name, Namespace: existing.Namespace, UID: existing.UID,
 			Labels: labelsFor(tcp, cluster), Annotations: annotationsFor(tcp),
-			// From birth, so that Cluster API does not take it for one without an owner.
+			// Set at creation, so that Cluster API never treats the Machine as standalone.
 			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(tcp, controlplanev1.GroupVersion.WithKind(talosControlPlaneKind))},
 		},
 		Spec: clusterv1.MachineSpec{
@@ -102,7 +102,7 @@ func deletionFor(timeouts controlplanev1.MachineDeletionTimeouts) clusterv1.Mach
 	}
 }
 
-// gatesFor are ours and the user's, each once.
+// gatesFor merges Ichor's readiness gates with the user's.
 func gatesFor(own []clusterv1.MachineReadinessGate) []clusterv1.MachineReadinessGate {
 	out := slices.Clone(readinessGates)
 

@@ -23,7 +23,7 @@ const (
 // actionKubeconfig is the action of events about the kubeconfig.
 const actionKubeconfig = "KeepKubeconfig"
 
-// recordAction tells what was done, once for each time that it is done. What is merely noted down is no news.
+// recordAction emits one event per action, except for bookkeeping.
 func (r *Reconciler) recordAction(seen *observation, decision rollout.Decision, fault error) {
 	if _, waits := errors.AsType[*notYetError](fault); waits || apierrors.IsConflict(fault) {
 		return
@@ -32,7 +32,7 @@ func (r *Reconciler) recordAction(seen *observation, decision rollout.Decision, 
 	name := rollout.Name(decision.Action)
 	counted(name, fault)
 
-	machine, news := tale(decision.Action)
+	machine, news := eventSubject(decision.Action)
 
 	var related runtime.Object
 	if m, err := seen.machine(machine); err == nil {
@@ -48,8 +48,8 @@ func (r *Reconciler) recordAction(seen *observation, decision rollout.Decision, 
 	}
 }
 
-// tale is the Machine that an action is about, if it is about one, and whether the action is news.
-func tale(action rollout.Action) (machine string, news bool) {
+// eventSubject returns the Machine that an action concerns, if any, and whether it warrants an event.
+func eventSubject(action rollout.Action) (machine string, news bool) {
 	switch action := action.(type) {
 	case rollout.Rest, rollout.Wait, rollout.RecordBootstrap, rollout.RecordRemediation, rollout.ClearRemediation:
 		return "", false

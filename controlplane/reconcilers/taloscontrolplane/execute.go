@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// execute does the one thing that was decided. What reaches machines without a rollout is seen to when nothing else is done or it
-// could not be, and so is the kubeconfig; without it the API server of a new cluster would never be found to answer.
+// execute runs the action. If there is none or it fails, it propagates Machine fields and maintains the kubeconfig, which
+// is needed to detect the first API server.
 func (r *Reconciler) execute(ctx context.Context, seen *observation, decision rollout.Decision) error {
 	if !acts(decision.Action) {
 		return r.settleCounted(ctx, seen)
@@ -30,8 +30,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 
 	r.recordAction(seen, decision, err)
 
-	// What fails may fail for days. Everything else must not wait for it: kubeconfigs expire, and a Machine that drains for ever needs its new
-	// timeout.
+	// A persistent failure must not block kubeconfig renewal or a new drain timeout.
 	if err != nil && !apierrors.IsConflict(err) && ctx.Err() == nil {
 		if other := r.settleCounted(ctx, seen); !apierrors.IsConflict(other) {
 			err = errors.Join(err, other)
@@ -51,15 +50,15 @@ func (r *Reconciler) settleCounted(ctx context.Context, seen *observation) error
 	return err
 }
 
-// settle sees to what may change at any time.
+// settle performs the maintenance that is safe at any time.
 func (r *Reconciler) settle(ctx context.Context, seen *observation) error {
 	if seen.cluster == nil || !seen.controlPlane.DeletionTimestamp.IsZero() {
 		return nil
 	}
 
-	seen.kubeconfigFault, seen.kubeconfigLooked = r.ensureKubeconfig(ctx, seen), true
+	seen.kubeconfigErr, seen.kubeconfigLooked = r.ensureKubeconfig(ctx, seen), true
 
-	return errors.Join(seen.kubeconfigFault, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), r.releaseUnusedEntry(ctx, seen))
+	return errors.Join(seen.kubeconfigErr, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), r.releaseUnusedEntry(ctx, seen))
 }
 
 //nolint:gocyclo // One case for each action.
@@ -110,7 +109,7 @@ func (r *Reconciler) act(ctx context.Context, seen *observation, decision rollou
 	return fmt.Errorf("action %T is not known", decision.Action)
 }
 
-// each does something for every machine, also when it fails for one. A conflict is the whole's: then all are looked at again.
+// each runs for every Machine despite errors. A conflict requeues the whole control plane.
 func each(machines []string, do func(name string) error) error {
 	var faults []error
 

@@ -307,7 +307,7 @@ func TestFailedStepIsReturned(t *testing.T) {
 	p.Client = failing{Client: p.Client, list: func(string) error { return failure }}
 
 	result, err := p.Reconcile(p.ctx, ctrl.Request{NamespacedName: lifeKey})
-	if !errors.Is(err, failure) || result.RequeueAfter != retryPause {
-		t.Errorf("got %v, %v; want the error and a retry within %s", result, err, retryPause)
+	if !errors.Is(err, failure) || result.RequeueAfter != retryDelay {
+		t.Errorf("got %v, %v; want the error and a retry within %s", result, err, retryDelay)
 	}
 }

@@ -39,21 +39,21 @@ var readinessGates = []clusterv1.MachineReadinessGate{
 	{ConditionType: controlplanev1.MachineTalosHealthyCondition},
 }
 
-// components are the static pods of a control-plane machine, by the condition that tells of each.
+// components are the static pods of a control-plane machine, by the condition that reports on each.
 var components = map[string]string{
 	controlplanev1.MachineAPIServerPodHealthyCondition:         "kube-apiserver",
 	controlplanev1.MachineControllerManagerPodHealthyCondition: "kube-controller-manager",
 	controlplanev1.MachineSchedulerPodHealthyCondition:         "kube-scheduler",
 }
 
-// judge sets the conditions of the Machines by what their nodes say, and those that decisions are made by.
-func (r *Reconciler) judge(seen *observation) {
+// evaluateHealth derives the Machines' conditions, for status and for the planner, from the probes.
+func (r *Reconciler) evaluateHealth(seen *observation) {
 	if !seen.etcdMatters() {
 		return
 	}
 
 	members := rollout.EtcdOf(seen.snapshot)
-	mute := seen.muteFor()
+	disconnectedSince := seen.disconnectedFor()
 	ready := seen.readyNodes()
 
 	for i, m := range seen.machines {
@@ -74,7 +74,7 @@ func (r *Reconciler) judge(seen *observation) {
 			noteHostname(now, misnamed(&m.config.Spec, out.Name, node))
 		}
 
-		silent := mute
+		silent := disconnectedSince
 		if asked {
 			silent = last.silent(seen.snapshot.Now)
 		}
@@ -83,7 +83,7 @@ func (r *Reconciler) judge(seen *observation) {
 			say(m.object, r.graced(each, conditions.Get(m.stored, each.Type), silent), maxMachineMessage)
 		}
 
-		// Who is out of reach for a short time is not unhealthy, and yet no other is to be disturbed meanwhile.
+		// A briefly unreachable node is not unhealthy, but it blocks disrupting others.
 		out.Conditions = slices.Clone(m.object.Status.Conditions)
 
 		for _, each := range now {
@@ -100,36 +100,35 @@ func replace(all []metav1.Condition, by metav1.Condition) {
 	}
 }
 
-// muteFor is for how long nobody has been able to ask the nodes, and zero when somebody can. It counts from the first reconcile that finds it
-// so.
-func (o *observation) muteFor() time.Duration {
+// disconnectedFor returns how long probing has been impossible, or zero.
+func (o *observation) disconnectedFor() time.Duration {
 	switch {
 	case o.nodes != nil:
-		o.plane.mute = time.Time{}
+		o.plane.disconnectedSince = time.Time{}
 
 		return 0
-	case o.plane.mute.IsZero():
-		o.plane.mute = o.snapshot.Now
+	case o.plane.disconnectedSince.IsZero():
+		o.plane.disconnectedSince = o.snapshot.Now
 	}
 
-	return o.snapshot.Now.Sub(o.plane.mute)
+	return o.snapshot.Now.Sub(o.plane.disconnectedSince)
 }
 
-// answerOf is what a node has said, or why it has said nothing.
+// answerOf returns a node's last observation or error.
 func (o *observation) answerOf(last view, asked bool) talos.Node {
 	switch {
 	case asked:
 		return last.node
 	case o.disconnected != "":
 		return talos.Node{Err: fmt.Errorf("cannot query the nodes: %s", o.disconnected)}
-	case o.nodes == nil && o.secretsFault != nil:
+	case o.nodes == nil && o.secretsErr != nil:
 		return talos.Node{Err: fmt.Errorf("cannot query the nodes: see the condition %s of the TalosControlPlane", controlplanev1.CertificatesAvailableCondition)}
 	default:
 		return talos.Node{Err: errors.New("the node has not been probed yet")}
 	}
 }
 
-// graced leaves a condition as it was as long as the node has not been out of reach for longer than the grace period.
+// graced keeps a condition unchanged while the node is unreachable within the grace period.
 func (r *Reconciler) graced(now metav1.Condition, before *metav1.Condition, silent time.Duration) metav1.Condition {
 	never := before == nil || before.Reason == controlplanev1.MachineNotInspectedReason
 
@@ -145,7 +144,7 @@ func (r *Reconciler) graced(now metav1.Condition, before *metav1.Condition, sile
 	}
 }
 
-// health is what a node says of its machine, or that it says nothing. othersReady says whether the Node of another machine is ready.
+// health derives conditions from a node's observation. othersReady is true if another Machine's Node is ready.
 func health(name string, node talos.Node, members etcd.Cluster, othersReady bool) []metav1.Condition {
 	if node.Err != nil {
 		message := sentence(prose.Shorten(node.Err.Error()))
@@ -204,10 +203,10 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 	case at < 0:
 		return no(condition, controlplanev1.MachineEtcdMemberMissingReason, joined("The machine has no etcd member", node.Etcd.Problem))
 	case own[at].Name == "":
-		return no(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, ifItLasts))
+		return no(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, stuckMemberAdvice))
 	case own[at].Learner:
 		return no(condition, controlplanev1.MachineNotHealthyReason,
-			fmt.Sprintf("Etcd member %s is a learner and cannot vote until it catches up. %s", own[at].ID, ifItLasts))
+			fmt.Sprintf("Etcd member %s is a learner and cannot vote until it catches up. %s", own[at].ID, stuckMemberAdvice))
 	case !own[at].Healthy():
 		return no(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s", own[at].ID, own[at].Problem))
 	default:
@@ -215,8 +214,7 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 	}
 }
 
-// follows is true for a node whose member votes and follows a leader that does. A leader without a quorum steps down, so etcd has one then, whoever
-// else is out of reach: it is not this node that is not well.
+// follows is true for a voter that follows a voting leader. That implies quorum, because a leader without one steps down.
 func follows(node talos.Node, members etcd.Cluster) bool {
 	leader, known := members.Member(node.Etcd.Leader)
 	self, votes := members.Member(node.Etcd.Self)
@@ -224,10 +222,10 @@ func follows(node talos.Node, members etcd.Cluster) bool {
 	return node.Etcd.Answered && known && votes && !leader.Learner && !self.Learner
 }
 
-// ifItLasts is what to do about a member that does not come to vote.
-const ifItLasts = "If this persists, check the etcd logs on the node (talosctl logs etcd), or delete the Machine to replace it"
+// stuckMemberAdvice is the advice for a member that is not promoted.
+const stuckMemberAdvice = "If this persists, check the etcd logs on the node (talosctl logs etcd), or delete the Machine to replace it"
 
-// upToDate is the condition that Cluster API and people read. Each line of the message is a difference, as Cluster API has them.
+// upToDate builds the UpToDate condition, with one difference per line as Cluster API expects.
 func upToDate(machine *clusterv1.Machine, differences []rollout.Difference) metav1.Condition {
 	condition := controlplanev1.MachineUpToDateCondition
 

@@ -15,9 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// talosHealth is as strict as Talos itself, but for a Node that is not ready as long as no other machine's is either: that is how a cluster
-// looks that has no network plugin yet, or one that fails everywhere. Etcd and the Kubernetes control plane do without, and the plugin may be
-// what comes last.
+// talosHealth follows Talos' readiness, but tolerates a NotReady Node while no other Node is ready. That indicates a
+// missing or broken CNI, which the control plane does not need.
 func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 	var problems, notes []string
 
@@ -33,7 +32,7 @@ func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 		notes = idle
 	}
 
-	services := unwell(node)
+	services := unhealthyServices(node)
 
 	if !node.Ready {
 		some, note := unmet(node, othersReady, len(services) > 0)
@@ -59,8 +58,8 @@ func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 	return no(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, sentence(prose.Named(problems)))
 }
 
-// unwell is what is wrong with the services that run, and with those that must.
-func unwell(node talos.Node) []string {
+// unhealthyServices lists the problems of running and required services.
+func unhealthyServices(node talos.Node) []string {
 	var out []string
 
 	for _, service := range node.Services {
@@ -72,7 +71,7 @@ func unwell(node talos.Node) []string {
 	return out
 }
 
-// waiting are the services that do not run and that Kubernetes does without, each with its state.
+// waiting lists optional services that are not running.
 func waiting(node talos.Node) []string {
 	var out []string
 
@@ -85,8 +84,7 @@ func waiting(node talos.Node) []string {
 	return out
 }
 
-// unmet is what Talos says keeps a node from being ready, and a note about a Node that is not ready while no other is. What the services say
-// themselves is not said again.
+// unmet returns Talos' unmet readiness checks other than services, and a note if no Node is ready.
 func unmet(node talos.Node, othersReady, servicesTold bool) (problems []string, note string) {
 	for _, each := range node.Unmet {
 		if each.Name == servicesCheck && servicesTold {
@@ -105,7 +103,7 @@ func unmet(node talos.Node, othersReady, servicesTold bool) (problems []string, 
 	return problems, note
 }
 
-// Talos' words for what a node that has booted, and one that has not, is doing, and for its checks of the services and the Kubernetes Node.
+// Names of Talos stages and readiness checks.
 const (
 	runningStage   = "running"
 	bootingStage   = "booting"
@@ -113,7 +111,7 @@ const (
 	nodeReadyCheck = "nodeReady"
 )
 
-// readyNodes is how many nodes of ours say that their Kubernetes Node is ready.
+// readyNodes counts the control plane's ready Nodes.
 func (o *observation) readyNodes() int {
 	ready := 0
 
@@ -132,8 +130,8 @@ func nodeReady(node talos.Node) bool {
 		!slices.ContainsFunc(node.Unmet, func(unmet talos.Unmet) bool { return unmet.Name == nodeReadyCheck })
 }
 
-// misnamed says that a node calls itself otherwise than its TalosConfig wants it to be called; empty when it does not. That is no fault, since
-// a patch may name it, and nothing depends on it: members are known by their IDs, Nodes by their provider IDs.
+// misnamed describes a hostname that differs from hostname.source, or returns "". It is informational: a patch may set the
+// name, and members and Nodes are matched by ID.
 func misnamed(spec *bootstrapv1.TalosConfigSpec, machine string, node talos.Node) string {
 	// What follows a dot in the name is the domain.
 	wanted, _, _ := strings.Cut(machine, ".")

@@ -304,7 +304,7 @@ func TestNobodyCanAsk(t *testing.T) {
 
 	judged := func(after time.Duration, way nodes, disconnected string) string {
 		m := &machine{object: stored.DeepCopy(), stored: stored.DeepCopy()}
-		r.judge(&observation{
+		r.evaluateHealth(&observation{
 			machines: []*machine{m}, plane: p, nodes: way, disconnected: disconnected,
 			snapshot: rollout.Snapshot{Now: begin.Add(after), Machines: []rollout.Machine{{Name: "cp-1", Ours: true}}},
 		})

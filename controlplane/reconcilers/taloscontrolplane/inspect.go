@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
-// nodes ask the nodes of a cluster, and have them do something. It is internal/talos.
+// nodes is the part of internal/talos that the reconciler uses.
 type nodes interface {
 	Observe(ctx context.Context, names ...string) map[string]talos.Node
 	Bootstrap(ctx context.Context, machine string) error
@@ -28,14 +28,14 @@ type nodes interface {
 	ShutDown(ctx context.Context, machine string) error
 }
 
-// inspect puts into the snapshot what nodes say: now, if that is asked for or due or one that comes up has news, and otherwise what they have said a
-// while ago. All are asked at once, so that what they say of each other is of one time.
+// inspect adds node state to the snapshot. It probes when forced, due, or when a starting node changed, and otherwise
+// reuses the last result. Nodes are probed together for a consistent view.
 func (r *Reconciler) inspect(ctx context.Context, seen *observation, now bool) {
 	if now || r.due(seen) || r.advanced(ctx, seen) {
 		r.ask(ctx, seen)
 	}
 
-	// What was said before the way to the nodes was lost counts no more: nobody could act by it.
+	// Discard earlier observations when the nodes can no longer be contacted.
 	for i, m := range seen.machines {
 		if seen.nodes == nil {
 			seen.snapshot.Machines[i].Etcd = etcd.View{Problem: seen.disconnected}
@@ -53,10 +53,10 @@ func (r *Reconciler) inspect(ctx context.Context, seen *observation, now bool) {
 
 	r.probe(ctx, seen)
 	seen.snapshot.ControlPlane.Serving = seen.fresh && rollout.Begins(seen.snapshot) && r.serving(ctx, seen)
-	r.judge(seen)
+	r.evaluateHealth(seen)
 }
 
-// due says whether a node has not been asked for as long as it may be, or never in this way.
+// due reports whether an observation is missing, expired or for other addresses.
 func (r *Reconciler) due(seen *observation) bool {
 	if seen.nodes == nil {
 		return false
@@ -69,7 +69,7 @@ func (r *Reconciler) due(seen *observation) bool {
 
 	for i, m := range seen.machines {
 		last, asked := seen.plane.views[m.object.UID]
-		if !asked || last.of != question(&seen.snapshot.Machines[i]) || !seen.snapshot.Now.Before(last.at.Add(interval)) {
+		if !asked || last.of != probeKey(&seen.snapshot.Machines[i]) || !seen.snapshot.Now.Before(last.at.Add(interval)) {
 			return true
 		}
 	}
@@ -77,8 +77,8 @@ func (r *Reconciler) due(seen *observation) bool {
 	return false
 }
 
-// question is what a node is asked by.
-func question(m *rollout.Machine) string {
+// probeKey identifies the parameters of a probe.
+func probeKey(m *rollout.Machine) string {
 	return fmt.Sprint(m.Addresses, m.NodeName, m.RecordedMembers)
 }
 
@@ -98,7 +98,7 @@ func (r *Reconciler) ask(ctx context.Context, seen *observation) {
 			node.Err = fmt.Errorf("machine %s: not probed", m.object.Name)
 		}
 
-		next := view{node: node, of: question(&seen.snapshot.Machines[i]), at: seen.snapshot.Now, heard: seen.snapshot.Now}
+		next := view{node: node, of: probeKey(&seen.snapshot.Machines[i]), at: seen.snapshot.Now, heard: seen.snapshot.Now}
 
 		if last, asked := seen.plane.views[m.object.UID]; asked && next.node.Err != nil {
 			next.heard = last.heard
@@ -131,7 +131,7 @@ func (r *Reconciler) probe(ctx context.Context, seen *observation) {
 		return
 	}
 
-	// The only machine of a control plane that goes before the API server has answered goes as one that never served.
+	// A sole Machine deleted before the API server responded does not initialize the control plane.
 	if len(s.Machines) == 1 && s.Machines[0].Deletion != nil {
 		return
 	}
@@ -154,8 +154,8 @@ func (r *Reconciler) probe(ctx context.Context, seen *observation) {
 	s.ControlPlane.Initialized = true
 }
 
-// serving asks, before anything of a new cluster is begun, whether an API server of it answers at its endpoint: whoever brings the secrets of a
-// control plane that runs may bring its Machines later, or not at all. Only what the cluster's authority vouches for is an answer.
+// serving probes the endpoint before a new cluster is started, because a running cluster's secrets may be restored before
+// its Machines. Only a server signed by the cluster CA counts.
 func (r *Reconciler) serving(ctx context.Context, seen *observation) bool {
 	if seen.cluster == nil || seen.bundle == nil || !seen.cluster.Spec.ControlPlaneEndpoint.IsValid() {
 		return false
@@ -175,7 +175,7 @@ func (r *Reconciler) serving(ctx context.Context, seen *observation) bool {
 	return true
 }
 
-// silent is for how long a machine's node has not answered.
+// silent is for how long a machine's node has not responded.
 func (v view) silent(now time.Time) time.Duration {
 	if v.node.Err == nil {
 		return 0
@@ -184,7 +184,7 @@ func (v view) silent(now time.Time) time.Duration {
 	return now.Sub(v.heard)
 }
 
-// initialized says whether the Kubernetes API server has ever answered, by any evidence.
+// initialized reports whether the Kubernetes API server has ever answered, by any evidence.
 func (o *observation) initialized() bool {
 	c := &o.snapshot.ControlPlane
 	if c.Initialized || c.Bootstrap.Record.Done || c.BundleBootstrap.Record.Done || ptr.Deref(o.controlPlane.Status.Initialization.ControlPlaneInitialized, false) {

@@ -61,7 +61,7 @@ func TestJudgedBesideOthers(t *testing.T) {
 				seen.plane.views[object.UID] = view{node: node}
 			}
 
-			r.judge(seen)
+			r.evaluateHealth(seen)
 
 			var got []string
 

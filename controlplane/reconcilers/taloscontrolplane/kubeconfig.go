@@ -37,8 +37,8 @@ var rotation = secrets.Rotation{Ask: controlplanev1.RotateAnnotation, Answered: 
 // MetadataAnnotations are what Metadata must keep of annotations.
 func MetadataAnnotations() []string { return []string{rotation.Ask, rotation.Answered} }
 
-// ensureKubeconfig sees to the Secret with the administrator's kubeconfig. A user's own is left alone. It is made anew at half of its
-// certificate's life, when the authority changes, when the endpoint does, and when a user asks for it.
+// ensureKubeconfig maintains the admin kubeconfig unless it is user-managed. It is renewed at half its lifetime, when the
+// CA or endpoint changes, and on request.
 func (r *Reconciler) ensureKubeconfig(ctx context.Context, seen *observation) error {
 	endpoint := seen.cluster.Spec.ControlPlaneEndpoint
 	if !endpoint.IsValid() {
@@ -61,7 +61,7 @@ func (r *Reconciler) ensureKubeconfig(ctx context.Context, seen *observation) er
 	case err != nil:
 		return fmt.Errorf("secret %s: %w", key.Name, err)
 	case existing.Type != clusterv1.ClusterSecretType:
-		seen.noteUsersOwn(existing)
+		seen.noteUserManaged(existing)
 
 		return nil
 	}
@@ -69,9 +69,9 @@ func (r *Reconciler) ensureKubeconfig(ctx context.Context, seen *observation) er
 	return r.renewKubeconfig(ctx, seen, authority, existing)
 }
 
-// authority is the Secret with the cluster's Kubernetes authority, nil as long as there is none that can be used.
+// authority returns the Kubernetes CA Secret, or nil if it is not usable.
 func (r *Reconciler) authority(ctx context.Context, seen *observation) (*corev1.Secret, error) {
-	if seen.bundle == nil || seen.secretsFault != nil {
+	if seen.bundle == nil || seen.secretsErr != nil {
 		return nil, nil //nolint:nilerr // The condition CertificatesAvailable tells of the fault.
 	}
 
@@ -89,8 +89,8 @@ func (r *Reconciler) authority(ctx context.Context, seen *observation) (*corev1.
 	}
 }
 
-// noteUsersOwn notes that a user asks for another kubeconfig in a Secret that is never written.
-func (o *observation) noteUsersOwn(secret metav1.Object) {
+// noteUserManaged reports a rotation request on a user-managed Secret.
+func (o *observation) noteUserManaged(secret metav1.Object) {
 	if rotation.Asked(secret) {
 		o.kubeconfigNote = fmt.Sprintf("Secret %s is user-managed and was not renewed, although %s: delete it to regenerate it, or remove the annotation",
 			secret.GetName(), rotation.Reason())
@@ -104,7 +104,7 @@ func (r *Reconciler) createKubeconfig(ctx context.Context, seen *observation, au
 
 	if err := r.Metadata.Get(ctx, key, unlabelled); !apierrors.IsNotFound(err) {
 		if err == nil {
-			seen.noteUsersOwn(unlabelled)
+			seen.noteUserManaged(unlabelled)
 		}
 
 		return err
@@ -212,7 +212,7 @@ func serverOf(cluster *clusterv1.Cluster) string {
 	return "https://" + cluster.Spec.ControlPlaneEndpoint.String()
 }
 
-// stale says why a kubeconfig must be made anew; empty when it need not.
+// stale returns the reason to renew a kubeconfig, or "".
 func stale(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret, now time.Time) string {
 	config, err := clientcmd.Load(content)
 	if err != nil {
@@ -252,7 +252,7 @@ func staleUser(user *api.AuthInfo, authority *corev1.Secret, now time.Time) stri
 		return "" // that is not the kubeconfig's fault
 	}
 
-	// What Cluster API issues is valid from when the authority is, however old that is: only the end says when it was made.
+	// Cluster API copies NotBefore from the CA, so only NotAfter reveals the certificate's age.
 	switch {
 	case certificate.CheckSignatureFrom(parent) != nil:
 		return "the certificate authority has changed"

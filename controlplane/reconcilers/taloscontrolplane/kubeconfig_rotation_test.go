@@ -110,8 +110,8 @@ func TestKubeconfigIsNotRotated(t *testing.T) {
 		t.Helper()
 
 		seen := w.seen()
-		if seen.kubeconfigFault, seen.kubeconfigLooked = w.Reconciler.ensureKubeconfig(t.Context(), seen), true; seen.kubeconfigFault != nil {
-			t.Fatal(seen.kubeconfigFault)
+		if seen.kubeconfigErr, seen.kubeconfigLooked = w.Reconciler.ensureKubeconfig(t.Context(), seen), true; seen.kubeconfigErr != nil {
+			t.Fatal(seen.kubeconfigErr)
 		}
 
 		if got := certificatesCondition(seen); got.Status != metav1.ConditionTrue || got.Message != want {

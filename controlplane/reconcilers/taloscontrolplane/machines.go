@@ -29,8 +29,7 @@ var (
 	controlPlaneGVK = capicontroller.StructuredObject(controlplanev1.GroupVersion, talosControlPlaneKind)
 )
 
-// createMachine makes infrastructure machine, TalosConfig and Machine, all of one name. What has been made is removed when a later one
-// cannot be.
+// createMachine creates the infrastructure machine, TalosConfig and Machine under one name, and cleans up on failure.
 func (r *Reconciler) createMachine(ctx context.Context, seen *observation, action rollout.CreateMachine) error {
 	if err := r.activate(ctx, seen); err != nil {
 		return err
@@ -42,7 +41,7 @@ func (r *Reconciler) createMachine(ctx context.Context, seen *observation, actio
 	}
 
 	if err := r.createNamed(ctx, seen, action, name); err != nil {
-		// The next attempt has another name, and is no news.
+		// Each attempt uses a new name, which must not change the message.
 		return fmt.Errorf("create Machine: %s", strings.ReplaceAll(err.Error(), name, "NEW"))
 	}
 
@@ -86,7 +85,7 @@ func (r *Reconciler) createNamed(ctx context.Context, seen *observation, action 
 	}
 
 	if err != nil {
-		return r.notMade(ctx, seen, err, name, config, infrastructure)
+		return r.handleCreateFailure(ctx, seen, err, name, config, infrastructure)
 	}
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(tcp, machineGVK, made.GetResourceVersion())
@@ -94,13 +93,13 @@ func (r *Reconciler) createNamed(ctx context.Context, seen *observation, action 
 	return nil
 }
 
-// lookBound is how long the last look at a Machine may take that could not be made. The reconcile's own time may be over by then.
-const lookBound = 5 * time.Second
+// finalReadTimeout limits the final read after a failed creation, which may outlast the reconcile deadline.
+const finalReadTimeout = 5 * time.Second
 
-// notMade cleans up after a Machine that could not be made. One whose making was not answered may exist, or be made yet: what belongs to it is
-// left then, and the sweep removes it when it is old.
-func (r *Reconciler) notMade(ctx context.Context, seen *observation, first error, name string, objects ...client.Object) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookBound)
+// handleCreateFailure cleans up after a failed creation. If the outcome is unknown, the Machine may still appear, so cleanup is left
+// to sweep.
+func (r *Reconciler) handleCreateFailure(ctx context.Context, seen *observation, first error, name string, objects ...client.Object) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalReadTimeout)
 	defer cancel()
 
 	machine := &clusterv1.Machine{}
@@ -117,11 +116,11 @@ func (r *Reconciler) notMade(ctx context.Context, seen *observation, first error
 	}
 }
 
-// answered says whether the API server has refused something, rather than not said what came of it.
+// answered distinguishes a definite rejection from an unknown outcome.
 func answered(err error) bool {
 	_, said := errors.AsType[*apierrors.StatusError](err)
 
-	// What is not of the API server itself is a proxy's before it.
+	// Other responses come from a proxy.
 	return said && !apierrors.IsTimeout(err) && !apierrors.IsServerTimeout(err) && !apierrors.IsUnexpectedServerError(err)
 }
 
@@ -151,7 +150,7 @@ func (r *Reconciler) freeName(ctx context.Context, seen *observation) (string, e
 	return "", fmt.Errorf("TalosControlPlane %s: spec.machineNaming.template generates names that are already in use", seen.controlPlane.Name)
 }
 
-// taken says whether a Machine, a TalosConfig or an infrastructure machine has a name.
+// taken reports whether a Machine, a TalosConfig or an infrastructure machine has a name.
 func (r *Reconciler) taken(ctx context.Context, seen *observation, name string) (bool, error) {
 	key := client.ObjectKey{Namespace: seen.controlPlane.Namespace, Name: name}
 
@@ -175,7 +174,7 @@ func (r *Reconciler) taken(ctx context.Context, seen *observation, name string) 
 
 	err := seen.ofKind(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.Client.Get(ctx, key, infrastructure) })
 
-	// Without the right to read the kind a machine can be made all the same, and hardly ever has another its name.
+	// Creation works without read permission, and collisions are rare.
 	return err == nil, ctx.Err()
 }
 
@@ -197,7 +196,7 @@ func (r *Reconciler) cleanUp(ctx context.Context, first error, objects ...client
 	return errors.Join(faults...)
 }
 
-// deleteMachine deletes a Machine if it is still what the decision was made by.
+// deleteMachine deletes a Machine if it is unchanged since the decision.
 func (r *Reconciler) deleteMachine(ctx context.Context, seen *observation, name string) error {
 	m, err := seen.machine(name)
 	if err != nil {
@@ -243,12 +242,12 @@ func (r *Reconciler) adopt(ctx context.Context, seen *observation, name string) 
 		return fmt.Errorf("adopt Machine %s: %w", name, err)
 	}
 
-	// Owners are one list: it must be as it was looked at.
+	// The patch replaces the whole owner list, so it needs a lock.
 	return r.changeAsSeen(ctx, seen, m, wanted)
 }
 
-// stays looks live whether the control plane is there and not being deleted, before it becomes the owner of what is there already. A cache that is
-// behind may see an object whose owner the garbage collector has taken off because it is to stay, and not yet why.
+// stays verifies live that the control plane is not being deleted before it adopts an object. A stale cache may show an
+// orphaned object before the deletion that orphaned it.
 func (r *Reconciler) stays(ctx context.Context, seen *observation) (bool, error) {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.controlPlane), tcp); client.IgnoreNotFound(err) != nil {
@@ -287,7 +286,7 @@ func (r *Reconciler) recordMember(ctx context.Context, seen *observation, action
 		return r.annotateMachine(ctx, seen, action.Machine, controlplanev1.EtcdMembersAnnotation, &members)
 	}
 
-	// They are one list, too: what another manager has noted down since must not be lost.
+	// The lock preserves IDs that another manager has recorded.
 	wanted := m.stored.DeepCopy()
 	metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, controlplanev1.EtcdMembersAnnotation, members)
 
@@ -299,15 +298,15 @@ func (r *Reconciler) changeAsSeen(ctx context.Context, seen *observation, m *mac
 	return r.changed(seen, m, wanted, r.Client.Patch(ctx, wanted, client.MergeFromWithOptions(m.stored, client.MergeFromWithOptimisticLock{})))
 }
 
-// annotateMachine sets an annotation of ours on a Machine, or removes it with nil. Whatever else has changed on the Machine since it was read makes no
-// difference to what nobody else writes, and Cluster API writes to one that comes up again and again.
+// annotateMachine sets an annotation, or removes it with nil. It takes no lock, because only Ichor writes it and Cluster
+// API updates starting Machines often.
 func (r *Reconciler) annotateMachine(ctx context.Context, seen *observation, name, annotation string, value *string) error {
 	m, err := seen.machine(name)
 	if err != nil {
 		return err
 	}
 
-	// Another Machine of the name is refused by its UID.
+	// The UID guards against a recreated Machine.
 	change, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": m.stored.UID, "annotations": map[string]*string{annotation: value}}})
 	if err != nil {
 		return err
@@ -318,7 +317,7 @@ func (r *Reconciler) annotateMachine(ctx context.Context, seen *observation, nam
 	return r.changed(seen, m, after, r.Client.Patch(ctx, after, client.RawPatch(types.MergePatchType, change)))
 }
 
-// changed takes over what a Machine is after its metadata was changed, or was not.
+// changed updates the observation with the result of a metadata patch.
 func (r *Reconciler) changed(seen *observation, m *machine, after *clusterv1.Machine, err error) error {
 	switch {
 	case apierrors.IsNotFound(err):

@@ -104,7 +104,7 @@ func TestMachineThatCannotBeMade(t *testing.T) {
 			held := &deferring{}
 			r := &Reconciler{Client: all, APIReader: live, deferrer: held}
 
-			err := r.notMade(ctx, &observation{controlPlane: planeWith(nil)}, test.fault, "cp-1", config)
+			err := r.handleCreateFailure(ctx, &observation{controlPlane: planeWith(nil)}, test.fault, "cp-1", config)
 			if made := err == nil; made != test.made || !made && !errors.Is(err, test.fault) {
 				t.Errorf("made: %t, %v", made, err)
 			}

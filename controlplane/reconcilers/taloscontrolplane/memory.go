@@ -17,8 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// memory is what the process remembers of control planes. It may be lost at any time: it says for how long something has lasted, and saves
-// calls.
+// memory holds timers and cached results. Losing it is safe.
 type memory struct {
 	mu     sync.Mutex
 	planes map[types.NamespacedName]*plane
@@ -33,13 +32,13 @@ type plane struct {
 	// cluster is the key of its connections.
 	cluster types.NamespacedName
 
-	// mute says since when nobody can ask nodes; zero when somebody can.
-	mute time.Time
+	// disconnectedSince is when probing became impossible, or zero.
+	disconnectedSince time.Time
 
-	// views are what nodes said, by the UID of their Machine.
+	// views are the last observations, by Machine UID.
 	views map[types.UID]view
 
-	// orphans says since when etcd members have been seen that no Machine has.
+	// orphans records when each unmatched member was first seen.
 	orphans map[etcd.MemberID]time.Time
 
 	// leaveFailed are the Machines whose member was asked to leave and did not; forwards are how often one was asked to give up
@@ -53,8 +52,7 @@ type plane struct {
 	// shutdowns are when Machines were first asked to shut down.
 	shutdowns map[types.UID]time.Time
 
-	// applied says what was applied to the objects of a Machine, by its UID and their kind, and how each was then: it is not applied again as
-	// long as both are the same.
+	// applied holds a digest of the last apply and its result, by Machine UID and kind, to skip no-op applies.
 	applied map[types.UID]map[schema.GroupKind]string
 
 	// opened is the cluster's bundle, and the Secret that it was decoded from. The connections to the nodes hold it, too.
@@ -66,18 +64,18 @@ type plane struct {
 	settled bool
 }
 
-// view is what a node said.
+// view is one observation of a node.
 type view struct {
 	node talos.Node
 
-	// of is what the node was asked by: other addresses are another question.
+	// of identifies the probe's parameters, such as the addresses.
 	of string
 
-	// at is when it was asked, heard when it last answered, or was first asked here.
+	// at is the last probe; heard is the last response, or else the first probe.
 	at, heard time.Time
 }
 
-// of returns what is remembered of a control plane. Another of its name is not it.
+// of returns a control plane's state, resetting it if the UID changed.
 func (m *memory) of(key types.NamespacedName, uid types.UID) *plane {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -150,7 +148,7 @@ func (p *plane) bundle(secret *corev1.Secret, read func(*corev1.Secret) (*secret
 	return opened, nil
 }
 
-// note notes which etcd members are on no Machine, and forgets those that no longer are.
+// note updates the first-seen times of unmatched members.
 func (p *plane) note(orphans []etcd.MemberID, now time.Time) {
 	seen := make(map[etcd.MemberID]time.Time, len(orphans))
 

@@ -13,13 +13,12 @@ const (
 	resultFailure = "Failure"
 )
 
-// What is in the metric beside actions: each failure of what comes before and after them. What succeeds does so all the time, and is not
-// counted.
+// Values of the action label for the other phases of a reconcile. Only failures are counted.
 const (
-	// actionObserve is to read what there is. Without it nothing is decided.
+	// actionObserve is reading the current state.
 	actionObserve = "Observe"
 
-	// actionSettle is what is done when nothing else is.
+	// actionSettle is routine maintenance.
 	actionSettle = "Settle"
 
 	// actionReport is to write the conditions and the status.

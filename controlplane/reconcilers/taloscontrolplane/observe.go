@@ -46,30 +46,30 @@ type observation struct {
 	// all are the Machines of the cluster, workers too. They are the cache's own, and are not changed.
 	all []clusterv1.Machine
 
-	// bundle is the Secret with the cluster's secrets bundle, nil when there is none; secretsFault what is wrong with the secrets.
-	bundle       *corev1.Secret
-	secretsFault *clustersecrets.FaultError
+	// bundle is the Secret with the cluster's secrets bundle, nil when there is none; secretsErr what is wrong with the secrets.
+	bundle     *corev1.Secret
+	secretsErr *clustersecrets.FaultError
 
-	// kubeconfigFault is what is wrong with the kubeconfig, if that was looked at.
-	kubeconfigFault  error
+	// kubeconfigErr is the kubeconfig error, if it was checked.
+	kubeconfigErr    error
 	kubeconfigLooked bool
 
-	// kubeconfigNote is what there is to say about a kubeconfig with which nothing is wrong.
+	// kubeconfigNote is an informational message about the kubeconfig.
 	kubeconfigNote string
 
-	// nodes ask nodes; nil when nobody can.
+	// nodes is nil if the nodes cannot be contacted.
 	nodes nodes
 
-	// disconnected says why nobody can ask nodes although the secrets are there.
+	// disconnected explains why nodes is nil although the secrets exist.
 	disconnected string
 
 	// fresh is true when every node was asked in this reconcile.
 	fresh bool
 
-	// invalid says that an annotation of ours cannot be read.
+	// invalid is the error from parsing an Ichor annotation.
 	invalid error
 
-	// released is true when the control plane has been let go: there is nothing to report on.
+	// released is true once the finalizer is removed.
 	released bool
 
 	// template is the metadata of what machines are made from, nil when that does not exist.
@@ -166,7 +166,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 	}
 
 	if err := r.connect(ctx, seen); err != nil {
-		// As if no node answered: the control plane says so, and is looked at again.
+		// Treat all nodes as unreachable.
 		ctrl.LoggerFrom(ctx).Error(err, "Cannot connect to the nodes")
 
 		seen.disconnected = err.Error()
@@ -204,7 +204,7 @@ func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) err
 
 		seen.machines = append(seen.machines, m)
 
-		// Who goes need not be compared with anything, and must go also when the kinds of its machines are gone.
+		// Deletion needs no comparison and must work even if the infrastructure CRDs are gone.
 		if !seen.controlPlane.DeletionTimestamp.IsZero() {
 			continue
 		}
@@ -213,7 +213,7 @@ func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) err
 			return err
 		}
 
-		// What is not known makes no difference, and must not keep a member from leaving.
+		// A failed read must not block a member from leaving.
 		if m.infrastructure, err = r.infrastructure(ctx, seen, m.object); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to determine the Machine's infrastructure template", "Machine", klog.KObj(m.object))
 		}
@@ -264,7 +264,7 @@ func hasTalosConfig(machine *clusterv1.Machine) bool {
 	return ref.APIGroup == bootstrapv1.GroupVersion.Group && ref.Kind == talosConfigKind
 }
 
-// workers are the names of what else there is of machines. They matter only when the control plane goes.
+// workers names the other Machines and MachinePools, which matter only for deletion.
 func (r *Reconciler) workers(ctx context.Context, seen *observation) ([]string, error) {
 	if seen.controlPlane.DeletionTimestamp.IsZero() || seen.clusterName == "" {
 		return nil, nil
@@ -295,7 +295,7 @@ func (r *Reconciler) workers(ctx context.Context, seen *observation) ([]string, 
 	return names, nil
 }
 
-// clusterOf is what the Cluster says.
+// clusterOf converts the Cluster for the planner.
 func clusterOf(cluster *clusterv1.Cluster) *rollout.Cluster {
 	if cluster == nil {
 		return nil
@@ -321,7 +321,7 @@ func clusterOf(cluster *clusterv1.Cluster) *rollout.Cluster {
 	return out
 }
 
-// controlPlaneOf is what the TalosControlPlane says, and what is known of the cluster's secrets.
+// controlPlaneOf converts the TalosControlPlane and the state of its secrets for the planner.
 func (o *observation) controlPlaneOf() rollout.ControlPlane {
 	tcp := o.controlPlane
 	record, set := tcp.Annotations[controlplanev1.BootstrapAnnotation]
@@ -339,19 +339,19 @@ func (o *observation) controlPlaneOf() rollout.ControlPlane {
 	if o.cluster != nil {
 		out.Initialized = out.Initialized || ptr.Deref(o.cluster.Status.Initialization.ControlPlaneInitialized, false)
 
-		// What answered at another endpoint says nothing of this one.
+		// A response from another endpoint does not count.
 		endpoint, served := tcp.Annotations[controlplanev1.ServedElsewhereAnnotation]
 		out.ServedElsewhere = served && endpoint == o.cluster.Spec.ControlPlaneEndpoint.String()
 	}
 
-	// What is left of an earlier Cluster of the name, and about to go, says nothing of this one: it would be initialized for ever, without etcd.
-	if o.bundle != nil && (o.secretsFault == nil || !o.secretsFault.Leftover) {
+	// Ignore leftovers of an earlier Cluster with this name, which would mark this one initialized without etcd.
+	if o.bundle != nil && (o.secretsErr == nil || !o.secretsErr.Leftover) {
 		record, set := o.bundle.Annotations[controlplanev1.BootstrapAnnotation]
 		out.BundleBootstrap = rollout.ParseBootstrapMark(record, set)
 	}
 
-	if o.secretsFault != nil {
-		out.SecretsProblem = o.secretsFault.Error()
+	if o.secretsErr != nil {
+		out.SecretsProblem = o.secretsErr.Error()
 	}
 
 	if value, ok := tcp.Annotations[controlplanev1.RemediationInProgressAnnotation]; ok {
@@ -382,7 +382,7 @@ func (o *observation) readMachines() {
 			o.invalid = errors.Join(o.invalid, err)
 		}
 
-		// A machine of another bootstrap provider has no Talos that is ours.
+		// Ichor does not manage nodes of other bootstrap providers.
 		out.Orphan = out.Orphan && hasTalosConfig(m.object)
 		out.LeaveFailed = o.plane.leaveFailed[m.object.UID]
 		out.BootstrapCalled = o.plane.bootstraps[m.object.UID]

@@ -16,9 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// ensurePaused keeps the Paused condition, and says whether to stop here: because of a pause, or because the condition was written and the
-// changed object comes back from the cache. While it is paused the plan says so, and the generation is observed: nobody else notes it then,
-// and tools that wait for a change to be seen would wait until the pause ends.
+// ensurePaused maintains the Paused condition and reports whether to stop, because of a pause or to wait for the cache. It
+// also updates the plan and observedGeneration, so that tools do not wait for the pause to end.
 func (r *Reconciler) ensurePaused(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (bool, error) {
 	isPaused, changed, err := paused.EnsurePausedCondition(ctx, r.Client, cluster, tcp)
 	if err != nil || !isPaused || changed {

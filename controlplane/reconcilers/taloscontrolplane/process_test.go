@@ -243,7 +243,7 @@ func (p *process) reconcile() time.Duration {
 	}
 
 	if err != nil && result.IsZero() {
-		return retryPause
+		return retryDelay
 	}
 
 	return result.RequeueAfter

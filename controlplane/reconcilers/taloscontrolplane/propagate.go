@@ -25,14 +25,13 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// Two field managers apply: one has what a machine is made with, the other labels and annotations of TalosConfig and infrastructure machine,
-// which follow the template.
+// One field manager owns the fields set at creation. The other owns the labels and annotations that follow the template.
 const (
 	fieldManager         = "ichor-controlplane"
 	metadataFieldManager = "ichor-controlplane-metadata"
 )
 
-// propagate has reach the machines what reaches them without a rollout: labels, annotations, timeouts, taints and readiness gates.
+// propagate updates labels, annotations, timeouts, taints and readiness gates without a rollout.
 func (r *Reconciler) propagate(ctx context.Context, seen *observation) error {
 	var faults []error
 
@@ -55,8 +54,7 @@ func (r *Reconciler) propagateTo(ctx context.Context, seen *observation, m *mach
 		return err
 	}
 
-	// The owner is among what is applied. Who has meanwhile been told to let the Machine go (kubectl delete --cascade=orphan) must not take it
-	// back: it would be deleted.
+	// The apply includes the owner reference, which must not be restored after --cascade=orphan.
 	after, err := r.applyOnce(ctx, seen, m, fieldManager, wanted, m.stored.ResourceVersion, stateOf(m.stored, m.stored.Spec))
 	if err != nil {
 		return fmt.Errorf("machine %s: %w", m.stored.Name, err)
@@ -89,7 +87,7 @@ func (r *Reconciler) propagateTo(ctx context.Context, seen *observation, m *mach
 	return nil
 }
 
-// propagateToLeaving has reach a Machine that is being deleted what its deletion depends on.
+// propagateToLeaving updates the fields that affect a Machine's ongoing deletion.
 func (r *Reconciler) propagateToLeaving(ctx context.Context, seen *observation, m *machine) error {
 	template := &seen.controlPlane.Spec.MachineTemplate.Spec
 
@@ -97,7 +95,7 @@ func (r *Reconciler) propagateToLeaving(ctx context.Context, seen *observation, 
 	wanted.Spec.Deletion = deletionFor(template.Deletion)
 	wanted.Spec.Taints = template.Taints
 
-	// Cluster API has a default for this one, which must not be removed and set for ever.
+	// Cluster API defaults this field, so clearing it would loop.
 	if wanted.Spec.Deletion.NodeDeletionTimeoutSeconds == nil {
 		wanted.Spec.Deletion.NodeDeletionTimeoutSeconds = m.stored.Spec.Deletion.NodeDeletionTimeoutSeconds
 	}
@@ -113,14 +111,14 @@ func (r *Reconciler) propagateToLeaving(ctx context.Context, seen *observation, 
 	return nil
 }
 
-// propagateMetadata has reach the labels and annotations of the template an object of a machine.
+// propagateMetadata applies the template's labels and annotations to an object.
 func (r *Reconciler) propagateMetadata(ctx context.Context, seen *observation, m *machine, object metav1.Object, apiVersion, kind string) error {
 	wanted := &unstructured.Unstructured{}
 	wanted.SetAPIVersion(apiVersion)
 	wanted.SetKind(kind)
 	wanted.SetNamespace(object.GetNamespace())
 	wanted.SetName(object.GetName())
-	// One that is gone meanwhile must not be made.
+	// Do not recreate an object that was just deleted.
 	wanted.SetUID(object.GetUID())
 	wanted.SetLabels(labelsFor(seen.controlPlane, seen.clusterName))
 	wanted.SetAnnotations(annotationsFor(seen.controlPlane))
@@ -137,8 +135,7 @@ func (r *Reconciler) propagateMetadata(ctx context.Context, seen *observation, m
 	return nil
 }
 
-// applyOnce applies unless that was done to the object as it is. With a version it is a conflict when the object has another by now. It returns the
-// object as it is after, nil when nothing was applied.
+// applyOnce skips applies that were already made, returning nil. A version acts as an optimistic lock.
 func (r *Reconciler) applyOnce(
 	ctx context.Context, seen *observation, m *machine, manager string, wanted *unstructured.Unstructured, version, state string,
 ) (*unstructured.Unstructured, error) {
@@ -156,13 +153,13 @@ func (r *Reconciler) applyOnce(
 	return after, nil
 }
 
-// apply has the API server merge an object into what is stored, which it then holds.
+// apply performs a server-side apply and updates the object.
 func (r *Reconciler) apply(ctx context.Context, manager string, object *unstructured.Unstructured) error {
 	return r.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.ForceOwnership, client.FieldOwner(manager))
 }
 
-// applyNew makes an object whose labels and annotations follow the template. The manager of the metadata takes those over before the other
-// lets go of them; what only the infrastructure's template says stays the other's.
+// applyNew creates an object and transfers the control plane's labels and annotations to the metadata field manager. Those
+// from the infrastructure template are not transferred.
 func (r *Reconciler) applyNew(ctx context.Context, seen *observation, object *unstructured.Unstructured) error {
 	rest := object.DeepCopy()
 
@@ -174,7 +171,7 @@ func (r *Reconciler) applyNew(ctx context.Context, seen *observation, object *un
 	rest.SetLabels(without(rest.GetLabels(), labelsFor(seen.controlPlane, seen.clusterName)))
 	rest.SetAnnotations(without(rest.GetAnnotations(), annotationsFor(seen.controlPlane)))
 
-	// Providers write to what is new, too.
+	// Infrastructure providers also write to new objects.
 	err := retry.RetryOnConflict(takeoverTries, func() error { return r.takeOver(ctx, seen, object, rest) })
 	if err != nil {
 		return fmt.Errorf("%s: %w", object.GetKind(), err)
@@ -183,11 +180,10 @@ func (r *Reconciler) applyNew(ctx context.Context, seen *observation, object *un
 	return nil
 }
 
-// takeoverTries are as many as a provider writes within a moment, and more.
+// takeoverTries limits conflict retries.
 var takeoverTries = wait.Backoff{Steps: 10, Duration: 10 * time.Millisecond, Factor: 1.5, Jitter: 0.1}
 
-// takeOver has the manager of the metadata take it over, and the other have the rest. That has the owner in it, which is not given to what has lost
-// it meanwhile.
+// takeOver splits field ownership between the two managers, without restoring an owner reference that was removed.
 func (r *Reconciler) takeOver(ctx context.Context, seen *observation, object, rest *unstructured.Unstructured) error {
 	metadata := &unstructured.Unstructured{}
 	metadata.SetGroupVersionKind(object.GroupVersionKind())
@@ -211,7 +207,7 @@ func (r *Reconciler) takeOver(ctx context.Context, seen *observation, object, re
 	return r.apply(ctx, fieldManager, applied)
 }
 
-// ownedBy says whether the control plane is among the owners of an object, whether or not it controls it.
+// ownedBy reports whether the control plane is among the owners of an object, whether or not it controls it.
 func ownedBy(object metav1.Object, tcp *controlplanev1.TalosControlPlane) bool {
 	return slices.ContainsFunc(object.GetOwnerReferences(), func(ref metav1.OwnerReference) bool { return ref.UID == tcp.UID })
 }
@@ -228,7 +224,7 @@ func without(all, some map[string]string) map[string]string {
 	return out
 }
 
-// toUnstructured is an object as it is applied: without what has not been said.
+// toUnstructured converts an object for apply, omitting unset fields.
 func toUnstructured(scheme *runtime.Scheme, object client.Object) (*unstructured.Unstructured, error) {
 	out := &unstructured.Unstructured{}
 	if err := scheme.Convert(object, out, nil); err != nil {
@@ -241,7 +237,7 @@ func toUnstructured(scheme *runtime.Scheme, object client.Object) (*unstructured
 	return out, nil
 }
 
-// stateOf stands for what of an object others may change and applying may mend.
+// stateOf digests the fields that others may change and an apply would restore.
 func stateOf(object metav1.Object, spec any) string {
 	return digest(map[string]any{
 		"labels": object.GetLabels(), "annotations": object.GetAnnotations(), "owners": object.GetOwnerReferences(), "spec": spec,

@@ -20,7 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// recordBootstrap writes the record to the Secret first, which outlives the control plane, and each only if it is what was looked at.
+// recordBootstrap writes the record to the Secret first, because it outlives the control plane. Both writes use optimistic
+// locks.
 func (r *Reconciler) recordBootstrap(ctx context.Context, seen *observation, record rollout.BootstrapRecord) error {
 	if seen.bundle == nil {
 		return fmt.Errorf("record the bootstrap: Secret %s does not exist", secrets.BundleName(seen.clusterName))
@@ -35,7 +36,7 @@ func (r *Reconciler) recordBootstrap(ctx context.Context, seen *observation, rec
 			return err
 		}
 
-		// What the API server says of a Secret may quote it.
+		// API errors may quote the Secret.
 		if err != nil {
 			return fmt.Errorf("record the bootstrap in Secret %s: %w", wanted.Name, secrets.WithoutWords(err))
 		}
@@ -54,7 +55,7 @@ func (r *Reconciler) recordRemediation(ctx context.Context, seen *observation, r
 	return r.annotate(ctx, seen, controlplanev1.RemediationInProgressAnnotation, record.Marshal())
 }
 
-// annotate sets an annotation on the control plane, or removes it when the value is empty, if the control plane is what was looked at.
+// annotate sets an annotation on the control plane with an optimistic lock. An empty value removes it.
 func (r *Reconciler) annotate(ctx context.Context, seen *observation, name, value string) error {
 	return r.changeControlPlane(ctx, seen, func(tcp *controlplanev1.TalosControlPlane) {
 		if value == "" {
@@ -86,7 +87,7 @@ var notBegun = []error{
 	talos.ErrNotReady, talos.ErrNotFound, talos.ErrPrecondition, talos.ErrUnsupported,
 }
 
-// bootstrap calls Bootstrap, after a last look at what is stored now: no cache may be behind in this.
+// bootstrap verifies the record with a live read, then calls Bootstrap.
 func (r *Reconciler) bootstrap(ctx context.Context, seen *observation, machine string) error {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.controlPlane), tcp); err != nil {
@@ -104,8 +105,7 @@ func (r *Reconciler) bootstrap(ctx context.Context, seen *observation, machine s
 	return r.callBootstrap(ctx, seen, machine)
 }
 
-// callBootstrap remembers when it called. Whoever says that it has begun, or does not say, is not asked again soon: a second call would stop
-// the etcd that the first one starts.
+// callBootstrap records the time of any call that may have succeeded, because an early retry would stop the starting etcd.
 func (r *Reconciler) callBootstrap(ctx context.Context, seen *observation, machine string) error {
 	m, err := seen.machine(machine)
 	if err != nil {
@@ -120,7 +120,7 @@ func (r *Reconciler) callBootstrap(ctx context.Context, seen *observation, machi
 
 	switch {
 	case errors.Is(err, talos.ErrAlreadyExists):
-		// Data that is there already is that of an earlier call: the record was the machine's then, too.
+		// Existing data comes from an earlier call under the same record.
 		return nil
 	case errors.Is(err, talos.ErrNotReady):
 		return &notYetError{err}
@@ -129,8 +129,8 @@ func (r *Reconciler) callBootstrap(ctx context.Context, seen *observation, machi
 	}
 }
 
-// notYetError is what a node cannot do yet and will be able to without anybody's doing, as when its time is not in sync: the plan says so, and
-// nothing has failed.
+// notYetError marks a wait that resolves itself, such as an unsynchronized clock. The plan reports it, but it is not a
+// reconcile error.
 type notYetError struct{ error }
 
 func (e *notYetError) Unwrap() error { return e.error }
@@ -143,7 +143,7 @@ func (r *Reconciler) leaveEtcd(ctx context.Context, seen *observation, action ro
 
 	err = seen.nodes.LeaveEtcd(ctx, action.Machine, action.Member)
 
-	// A node that has not even been asked may yet do it.
+	// A call that never reached the node can be retried.
 	if err != nil && !errors.Is(err, talos.ErrUnreachable) && !errors.Is(err, talos.ErrNoAddress) {
 		seen.plane.leaveFailed[m.object.UID] = true
 	}
@@ -170,7 +170,7 @@ func (r *Reconciler) forwardLeadership(ctx context.Context, seen *observation, a
 	return err
 }
 
-// shutDownNode remembers when it first tried, whatever came of it: a node that cannot be shut down keeps its Machine no longer than others.
+// shutDownNode records the first attempt regardless of outcome, so that ShutdownWait also limits failures.
 func (r *Reconciler) shutDownNode(ctx context.Context, seen *observation, machine string) error {
 	m, err := seen.machine(machine)
 	if err != nil {
@@ -184,7 +184,7 @@ func (r *Reconciler) shutDownNode(ctx context.Context, seen *observation, machin
 	return seen.nodes.ShutDown(ctx, machine)
 }
 
-// release lets the control plane go.
+// release removes the finalizer.
 func (r *Reconciler) release(ctx context.Context, seen *observation) error {
 	err := r.changeControlPlane(ctx, seen, func(tcp *controlplanev1.TalosControlPlane) {
 		controllerutil.RemoveFinalizer(tcp, controlplanev1.TalosControlPlaneFinalizer)

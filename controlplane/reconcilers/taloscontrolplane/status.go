@@ -26,11 +26,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// afterAction is when to look again after an action: what it has changed on nodes is not watched.
+// afterAction is the requeue delay after an action.
 const afterAction = time.Second
 
-// report writes what has been found out into the status of the Machines and of the control plane, each in one patch if it has changed, and
-// says when to look again.
+// report patches the changed status of the Machines and the control plane, and returns the requeue delay.
 func (r *Reconciler) report(ctx context.Context, seen *observation, decision rollout.Decision, fault error) (ctrl.Result, error) {
 	if seen.released {
 		return ctrl.Result{}, nil
@@ -58,26 +57,24 @@ func (r *Reconciler) report(ctx context.Context, seen *observation, decision rol
 	}
 
 	if conflict {
-		return ctrl.Result{RequeueAfter: conflictPause}, errors.Join(faults...)
+		return ctrl.Result{RequeueAfter: conflictDelay}, errors.Join(faults...)
 	}
 
 	return ctrl.Result{RequeueAfter: r.next(seen, decision)}, errors.Join(faults...)
 }
 
-// blindAfter is how many times in a row the look at a control plane must have failed before its plan says so. One failure is often over with
-// the next try.
-const blindAfter = 2
+// maxObservationFailures is the number of consecutive read failures before the plan reports them.
+const maxObservationFailures = 2
 
-// reportBlind says in the plan that nothing is known. Whoever reads a plan of yesterday takes it for today's. It is written once, in words that
-// are always the same: what the API server has said is in the log.
-func (r *Reconciler) reportBlind(ctx context.Context, tcp *controlplanev1.TalosControlPlane) error {
+// reportObservationFailed replaces a stale plan with a fixed message, so that it is written only once. The error is logged.
+func (r *Reconciler) reportObservationFailed(ctx context.Context, tcp *controlplanev1.TalosControlPlane) error {
 	key := client.ObjectKeyFromObject(tcp)
-	if tcp.Status.Plan.Reason == controlplanev1.PlanObservationFailedReason || r.retries.NumRequeues(key) < blindAfter {
+	if tcp.Status.Plan.Reason == controlplanev1.PlanObservationFailedReason || r.retries.NumRequeues(key) < maxObservationFailures {
 		return nil
 	}
 
-	// The look may have taken all the time that there is.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookBound)
+	// The failed read may have used up the deadline.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalReadTimeout)
 	defer cancel()
 
 	before := tcp.DeepCopy()
@@ -103,7 +100,7 @@ func (r *Reconciler) reportBlind(ctx context.Context, tcp *controlplanev1.TalosC
 	}
 }
 
-// next is when to look again although nothing that is watched has changed.
+// next returns the requeue delay.
 func (r *Reconciler) next(seen *observation, decision rollout.Decision) time.Duration {
 	_, rests := decision.Action.(rollout.Rest)
 	seen.plane.settled = rests
@@ -198,7 +195,7 @@ func counting(machines []*clusterv1.Machine, condition string) *int32 {
 	return &n
 }
 
-// setPlan writes the decision down. Since says since when action and reason are what they are.
+// setPlan stores the decision. Since changes only with the action or reason.
 func setPlan(tcp *controlplanev1.TalosControlPlane, decision rollout.Decision, problem string, now time.Time) {
 	plan := controlplanev1.PlanStatus{
 		Action: rollout.Name(decision.Action), Reason: decision.Reason, Message: decision.Message, Since: metav1.NewTime(now.Truncate(time.Second)),
@@ -217,7 +214,7 @@ func setPlan(tcp *controlplanev1.TalosControlPlane, decision rollout.Decision, p
 	tcp.Status.Plan = plan
 }
 
-// setLastRemediation tells of the newest remediation that is known of. What is known no longer stays in status.
+// setLastRemediation reports the latest remediation, keeping the previous value if none is recorded.
 func setLastRemediation(seen *observation) {
 	last := seen.snapshot.ControlPlane.Remediation
 

@@ -39,8 +39,8 @@ func (r *Reconciler) reportMachines(ctx context.Context, seen *observation, deci
 	return errors.Join(faults...)
 }
 
-// reportHealth applies the conditions that are ours alone. Cluster API writes to a Machine again and again while it comes up: if this had to find
-// the Machine as the cache has it, each would keep the other from writing, and more so the busier the API server is.
+// reportHealth applies Ichor's conditions without a lock, which would keep conflicting with Cluster API's frequent
+// updates.
 func (r *Reconciler) reportHealth(ctx context.Context, seen *observation, m *machine) error {
 	said := ours(m.object)
 	if equality.Semantic.DeepEqual(ours(m.stored), said) {
@@ -57,8 +57,7 @@ func (r *Reconciler) reportHealth(ctx context.Context, seen *observation, m *mac
 	object.SetNamespace(m.object.Namespace)
 	object.SetName(m.object.Name)
 
-	// A UID would say nothing: of a change of status the API server ignores all metadata but the version. So a Machine that was made anew under the
-	// name since it was read has the conditions of the one before until it is looked at.
+	// Status updates ignore the UID, so a recreated Machine may carry its predecessor's conditions until the next reconcile.
 	err = r.Client.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.ForceOwnership, client.FieldOwner(fieldManager))
 	if err != nil {
 		return client.IgnoreNotFound(err)
@@ -101,7 +100,7 @@ func (r *Reconciler) reportRemediation(ctx context.Context, m *machine, note *ro
 	return nil
 }
 
-// gone says whether all that is wrong is that the object does not exist any more.
+// gone reports whether the only error is NotFound.
 func gone(err error) bool {
 	if apierrors.IsNotFound(err) {
 		return true

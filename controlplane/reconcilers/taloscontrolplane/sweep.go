@@ -18,11 +18,11 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// sweepAge is how old what is left of a Machine that was never made must be: longer than it takes to make one.
+// sweepAge is the minimum age of leftovers, longer than any Machine creation.
 const sweepAge = 2 * time.Minute
 
-// sweep removes the TalosConfigs and infrastructure machines of Machines that were never made, because the manager ended in between. They
-// belong to the control plane and to no Machine; an infrastructure machine that has one is that Machine's business.
+// sweep deletes the TalosConfigs and infrastructure machines left by an interrupted creation: those owned by the control
+// plane and by no Machine.
 func (r *Reconciler) sweep(ctx context.Context, seen *observation) error {
 	configs := &bootstrapv1.TalosConfigList{}
 	if err := r.listOwn(ctx, seen, configs); err != nil {
@@ -45,7 +45,7 @@ func (r *Reconciler) sweep(ctx context.Context, seen *observation) error {
 	return errors.Join(faults...)
 }
 
-// infrastructureMachines are the control plane's, of the kind that it makes now. Those of an earlier template's kind are left.
+// infrastructureMachines lists the control plane's objects of the current template's kind only.
 func (r *Reconciler) infrastructureMachines(ctx context.Context, seen *observation) ([]metav1.PartialObjectMetadata, error) {
 	if seen.template == nil {
 		return nil, nil
@@ -78,7 +78,7 @@ func (r *Reconciler) listOwn(ctx context.Context, seen *observation, list client
 }
 
 func (r *Reconciler) sweepOne(ctx context.Context, seen *observation, object client.Object) error {
-	// Of a restored backup's objects, which may come before their Machines, the owner has the name of this control plane, and is another.
+	// Restored objects may arrive before their Machines. Their owner has this name but another UID.
 	if _, err := seen.machine(object.GetName()); err == nil || !ownedBy(object, seen.controlPlane) || metav1.GetControllerOf(object) != nil ||
 		!object.GetDeletionTimestamp().IsZero() || seen.snapshot.Now.Sub(object.GetCreationTimestamp().Time) < sweepAge {
 		return nil

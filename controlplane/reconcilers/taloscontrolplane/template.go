@@ -20,10 +20,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// metadataReader reads of an object of an unknown kind the metadata alone, which a cache can have of any kind.
+// metadataReader serves reads of arbitrary kinds from the metadata cache.
 type metadataReader struct{ client.Reader }
 
-// Get gets the metadata of what is asked for as a whole.
+// Get reads only the object's metadata.
 func (r metadataReader) Get(ctx context.Context, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
 	whole, ok := object.(*unstructured.Unstructured)
 	if !ok {
@@ -49,22 +49,21 @@ func (r metadataReader) Get(ctx context.Context, key client.ObjectKey, object cl
 	return nil
 }
 
-// kindBound is how long the metadata of one kind may take to be read. The first read of a kind waits until the cache has all of it, which without
-// rights is never: a reconcile must not wait for that as long as it may take.
-const kindBound = 5 * time.Second
+// kindReadTimeout limits a read of one kind. The first read waits for an informer, which never syncs without RBAC permissions.
+const kindReadTimeout = 5 * time.Second
 
-// ofKind reads something of a kind unless that has failed in this reconcile, and remembers a failure. That an object does not exist is none.
+// ofKind skips kinds that already failed in this reconcile. NotFound is not a failure.
 func (o *observation) ofKind(ctx context.Context, kind schema.GroupKind, read func(context.Context) error) error {
 	if err := o.unread[kind]; err != nil {
 		return err
 	}
 
-	bounded, cancel := context.WithTimeout(ctx, kindBound)
+	bounded, cancel := context.WithTimeout(ctx, kindReadTimeout)
 	defer cancel()
 
 	err := read(bounded)
 
-	// When the caller has stopped that says nothing of the kind.
+	// Cancellation is not a failure of the kind.
 	if err == nil || apierrors.IsNotFound(err) || ctx.Err() != nil {
 		return err
 	}
@@ -73,7 +72,7 @@ func (o *observation) ofKind(ctx context.Context, kind schema.GroupKind, read fu
 
 	switch {
 	case bounded.Err() != nil:
-		err = fmt.Errorf("%s cannot be read within %s: %s", kind, kindBound, rights)
+		err = fmt.Errorf("%s cannot be read within %s: %s", kind, kindReadTimeout, rights)
 	case apierrors.IsForbidden(err):
 		err = fmt.Errorf("%w: %s", err, rights)
 	}
@@ -164,7 +163,7 @@ func (r *Reconciler) observeTemplate(ctx context.Context, seen *observation) err
 	return nil
 }
 
-// ownTemplate has the template belong to the Cluster: a move takes it along then.
+// ownTemplate makes the Cluster an owner of the template, so that clusterctl move includes it.
 func (r *Reconciler) ownTemplate(ctx context.Context, seen *observation) error {
 	template := seen.template
 	if template == nil {
@@ -178,7 +177,7 @@ func (r *Reconciler) ownTemplate(ctx context.Context, seen *observation) error {
 		return nil
 	}
 
-	// As with what the control plane owns: a template that is to stay when its Cluster goes must not get it for an owner again.
+	// Do not restore the owner of a deliberately orphaned template.
 	cluster := &clusterv1.Cluster{}
 	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.cluster), cluster); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("%s %s: make the Cluster an owner: %w", template.Kind, template.Name, err)

@@ -87,7 +87,7 @@ func TestKindsWithoutRights(t *testing.T) {
 			t.Error("infrastructure machines were listed")
 		}
 
-		if took := time.Since(begun); took != 2*kindBound {
+		if took := time.Since(begun); took != 2*kindReadTimeout {
 			t.Errorf("two kinds took %s", took)
 		}
 
