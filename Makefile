@@ -59,7 +59,7 @@ clean: ## Remove build output
 ##@ Generate
 
 .PHONY: generate
-generate: generate-documents generate-deepcopy generate-crds generate-rbac generate-webhooks generate-metrics generate-infrastructure generate-longhorn ## Regenerate all generated files
+generate: generate-documents generate-deepcopy generate-crds generate-rbac generate-webhooks generate-metrics generate-api-reference generate-infrastructure generate-longhorn ## Regenerate all generated files
 
 .PHONY: generate-documents
 generate-documents: ## Generate the typed Talos documents and their reference from Talos machinery
@@ -98,6 +98,10 @@ generate-infrastructure: generate-deepcopy ## CustomResourceDefinitions and role
 generate-longhorn: generate-deepcopy ## CustomResourceDefinitions of the simulated Longhorn
 	rm -f $(LONGHORN)/config/crd/*.yaml
 	$(CONTROLLER_GEN) crd paths=./$(LONGHORN)/api/... output:crd:dir=$(LONGHORN)/config/crd
+
+.PHONY: generate-api-reference
+generate-api-reference: generate-crds ## The API reference in docs/api.md
+	go run ./internal/tools/apidoc
 
 .PHONY: generate-metrics
 generate-metrics: generate-deepcopy ## The table of metrics in docs/observability.md

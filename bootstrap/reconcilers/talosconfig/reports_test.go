@@ -160,7 +160,7 @@ func TestReportsFollowLabels(t *testing.T) {
 	// A name that is nearly that of a Cluster, and one by reference only.
 	config, patch := &bootstrapv1.TalosClusterConfig{}, &bootstrapv1.TalosConfigPatch{}
 	w.change(config, "c", func() { config.Spec.ClusterSelector, config.Spec.ClusterName = nil, "cc" })
-	w.reports("c", "SecretsBundleAvailable", "False", "NoCluster", ContainSubstring(`no Cluster "cc"`))
+	w.reports("c", "SecretsBundleAvailable", "False", "NoCluster", ContainSubstring(`Cluster "cc" does not exist`))
 	w.change(patch, "sysctls", func() {
 		patch.Spec.ClusterSelector, patch.Spec.MachineSelector = nil, nil
 	})

@@ -190,7 +190,7 @@ func TestConditions(t *testing.T) {
 			controlplanev1.RemediatingCondition, "True Remediating: Machine cp-2: it waits for etcd",
 		},
 		"unhealthy, and left alone": {
-			says(clusterv1.MachineHealthCheckSucceededCondition, not, "", 2), controlplanev1.RemediatingCondition, "False NotRemediating: Machine cp-2 not healthy",
+			says(clusterv1.MachineHealthCheckSucceededCondition, not, "", 2), controlplanev1.RemediatingCondition, "False NotRemediating: Machine cp-2: unhealthy",
 		},
 	}
 

@@ -210,7 +210,7 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 				return []client.Object{machineWithData(), bundleOf(d, "mine"), madeOf(d, bundleOf(d, "lost"))["c-talosconfig"]}
 			},
 			config: ref, reason: bootstrapv1.SecretsBundleMismatchReason,
-			texts: []string{"secret mine is not the bundle of Cluster c, which runs", "secret c-talosconfig"},
+			texts: []string{"secret mine is not the bundle of the running Cluster c", "secret c-talosconfig"},
 		},
 		"a bundle to copy that is the lost one": {
 			prepare: func(*desk) []client.Object { return []client.Object{machineWithData()} }, config: own,

@@ -327,7 +327,7 @@ func TestRefusals(t *testing.T) {
 	})
 
 	_, err = d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
-	d.fault(err, bootstrapv1.SecretsBundleNotAvailableReason, "secret c-talos", "left out")
+	d.fault(err, bootstrapv1.SecretsBundleNotAvailableReason, "secret c-talos", "omitted")
 	d.Expect(token).NotTo(BeEmpty())
 	d.Expect(err.Error()).NotTo(ContainSubstring(token))
 
