@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pausing keeps the Paused condition of Ichor's objects, as Cluster API's contract wants it. The reconcilers of the bootstrap provider
-// import it. It is not pure: it writes status.
+// Package pausing maintains the Paused condition that the Cluster API contract requires.
 package pausing
 
 import (
@@ -13,19 +12,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Ensure keeps the Paused condition of an object, whose Cluster may be nil, and says whether to stop here: because of a pause, or because the
-// condition was written and the changed object comes back from the cache. The version is that of the object after the last write, empty
-// without one.
+// Ensure maintains an object's Paused condition and reports whether to stop, because of a pause or to wait for the cache.
+// cluster may be nil. version is the resource version after the last write, if any.
 //
-// The generation is observed while the object is paused, too: nobody else notes it then, and tools that wait for a change to be seen, such as
-// those that go by kstatus, would wait until the pause ends.
+// It updates observedGeneration during a pause, so that tools such as kstatus do not wait for the pause to end.
 func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, object paused.ConditionSetter, observed *int64,
 ) (stop bool, version string, err error) {
 	noting := &notingClient{Client: c}
 
 	isPaused, changed, err := paused.EnsurePausedCondition(ctx, noting, cluster, object)
 	if err != nil && noting.fault != nil {
-		// Cluster API's error is an aggregate, through which nobody sees what the API server has answered.
+		// Cluster API's aggregate error hides the API status.
 		err = fmt.Errorf("set the condition %s: %w", clusterv1.PausedCondition, noting.fault)
 	}
 
@@ -47,18 +44,17 @@ func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, ob
 	return true, noting.version, nil
 }
 
-// notingClient notes the resource version that a patch of the status has led to. Cluster API's function patches a copy of the object, and
-// does not tell.
+// notingClient captures the resource version after a status patch, which Cluster API's helper does not return.
 type notingClient struct {
 	client.Client
 
 	version string
 
-	// fault is the last answer that was none.
+	// fault is the error of the last patch.
 	fault error
 }
 
-// Status is the writer that notes.
+// Status returns the capturing writer.
 func (c *notingClient) Status() client.SubResourceWriter {
 	return notingWriter{c.Client.Status(), c}
 }
@@ -69,7 +65,7 @@ type notingWriter struct {
 	client *notingClient
 }
 
-// Patch patches and notes.
+// Patch patches and captures the result.
 func (w notingWriter) Patch(ctx context.Context, object client.Object, patch client.Patch, options ...client.SubResourcePatchOption) error {
 	err := w.SubResourceWriter.Patch(ctx, object, patch, options...)
 	if w.client.fault = err; err == nil {

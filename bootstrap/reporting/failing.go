@@ -21,22 +21,22 @@ import (
 )
 
 const (
-	// Patience is how long looks at an object may fail before its conditions say so, and how long what they say then stays: an API server that
-	// has too much to do must not be written to for every object and every try.
+	// Patience is how long a failure must last before conditions report it, and how long that message is kept. It spares an
+	// overloaded API server a write per retry.
 	Patience = 30 * time.Second
 
-	// maxFailing bounds the objects that are remembered as failing: more than a management cluster has machines. If there were more that fail at once, each
-	// would be forgotten before its next try, and nothing said of any.
+	// maxFailing limits the tracked objects. It must exceed the number of machines, or entries would be evicted before they
+	// are reported.
 	maxFailing = 1 << 15
 )
 
-// Unanswered is what is said of errors that end by themselves. It is the same for all of them: what fails may be something else each time.
+// Unanswered is the fixed message for transient errors, whose text may vary.
 const Unanswered = "API server requests keep failing (see the controller logs)"
 
-// timeToTell is what a look leaves of the time that Cluster API's controller gives a reconcile.
+// timeToTell is the part of the reconcile deadline reserved for writing status.
 const timeToTell = 10 * time.Second
 
-// WithTimeToTell ends a look some time before the reconcile must: what is not answered at all could never be told otherwise.
+// WithTimeToTell returns a context that expires before the reconcile deadline, leaving time to report a timeout in status.
 func WithTimeToTell(ctx context.Context) (context.Context, context.CancelFunc) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -46,28 +46,28 @@ func WithTimeToTell(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithDeadline(ctx, deadline.Add(-timeToTell))
 }
 
-// Failing knows since when each object could not be looked at for something that is no fault of what users have written.
+// Failing tracks how long each object has had errors unrelated to its inputs.
 type Failing struct {
 	clock   clock.PassiveClock
 	mu      sync.Mutex
 	objects *lru.Cache
 }
 
-// failure is what is known of one object. Said is empty until its conditions say something.
+// failure is one object's state. said is empty until it is reported.
 type failure struct {
 	since, told time.Time
 	said        string
 }
 
-// NewFailing returns one that knows of no failure.
+// NewFailing returns an empty tracker.
 func NewFailing(clock clock.PassiveClock) *Failing {
 	return &Failing{clock: clock, objects: lru.New(maxFailing)}
 }
 
-// Say is what a condition is to say of the error that a look at an object has ended with: at once that the manager lacks a right, which lasts
-// until somebody gives it, and everything else when it has lasted. It is empty for what is not to be told, or not yet.
+// Say returns the condition message for an error, or "" if it should not be reported yet. RBAC errors are reported
+// immediately, others after Patience.
 func (f *Failing) Say(object types.UID, err error) string {
-	// What another has changed is looked at again at once, and a manager that ends says nothing.
+	// Conflicts and shutdown are not reported.
 	if err == nil || apierrors.IsConflict(err) || errors.Is(err, context.Canceled) {
 		return ""
 	}
@@ -89,7 +89,7 @@ func (f *Failing) Say(object types.UID, err error) string {
 		said = Unanswered
 	}
 
-	// Answers that differ from try to try are not followed.
+	// Keep the message stable when errors vary.
 	if said != known.said && (known.said == "" || said != "" && now.Sub(known.told) >= Patience) {
 		known.said, known.told = said, now
 	}
@@ -99,8 +99,7 @@ func (f *Failing) Say(object types.UID, err error) string {
 	return known.said
 }
 
-// NotRead reports with conditions of an object why it could not be looked at, when it is time to say so, and returns the error of the look, so that
-// it is tried again.
+// NotRead reports a read failure in the object's conditions when due, and returns the error so that it is retried.
 func (f *Failing) NotRead(ctx context.Context, writer Writer, before, now Object, fault error, conditionTypes ...string) (ctrl.Result, error) {
 	said := f.Say(now.GetUID(), fault)
 	if said == "" {
@@ -116,7 +115,7 @@ func (f *Failing) NotRead(ctx context.Context, writer Writer, before, now Object
 	return ctrl.Result{}, errors.Join(fault, err)
 }
 
-// Passed notes that the object could be looked at.
+// Passed clears an object's failure.
 func (f *Failing) Passed(object types.UID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

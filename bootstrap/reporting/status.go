@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 )
 
-// conflictPause is how long to wait for the cache after somebody else has written first.
+// conflictPause is the requeue delay after a write conflict.
 const conflictPause = time.Second
 
 // Condition returns a condition for conditions.Set, which knows its generation and time.
@@ -34,8 +34,8 @@ type Object interface {
 	conditions.Setter
 }
 
-// SetPaused sets the Paused condition of an object that can be paused by its annotation only, and says whether it is. Cluster API's own
-// function writes at once, and so twice for a new object. A Cluster that is paused stops no report: several may be targeted.
+// SetPaused sets the Paused condition from the object's annotation, without writing it, and reports whether it is paused.
+// Paused Clusters are ignored, because the object may target several.
 func SetPaused(object Object, kind string) bool {
 	if annotations.HasPaused(object) {
 		conditions.Set(object, Condition(clusterv1.PausedCondition, metav1.ConditionTrue, clusterv1.PausedReason,
@@ -54,13 +54,12 @@ type Writer struct {
 	Client client.StatusClient
 	Kind   capicontroller.GroupVersionKindType
 
-	// Deferrer has the next reconcile see what this one has written. One that sees the status of before may find nothing to write, and what was
-	// written in between would stay: a change of the status alone wakes nobody.
+	// Deferrer delays the next reconcile until the cache has this write. A stale read could skip a needed update, and status
+	// changes trigger no reconcile.
 	Deferrer consistency.Deferrer
 }
 
-// Write writes the status of an object, if it has changed, in one patch. When somebody else has written in the meantime, nothing is, and
-// the result says when to look again. That the object is gone is no error.
+// Write patches the status if it changed. It requeues on a conflict and ignores NotFound.
 func (w Writer) Write(ctx context.Context, before, now client.Object) (ctrl.Result, error) {
 	if equality.Semantic.DeepEqual(before, now) {
 		return ctrl.Result{}, nil

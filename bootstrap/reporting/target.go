@@ -12,8 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
-// NoCluster says why an object of the namespace targets none of the namespace's Clusters, which are all that it can target. A name that
-// is nearly that of one is taken for a mistake.
+// NoCluster explains why an object targets no Cluster in its namespace, and suggests a similar name.
 func NoCluster(target bootstrapv1.ClusterTargeting, namespace string, clusters []clusterv1.Cluster) string {
 	if target.ClusterName == "" {
 		return fmt.Sprintf("spec.clusterSelector selects none of the %d Clusters in namespace %s", len(clusters), namespace)

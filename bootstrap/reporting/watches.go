@@ -21,7 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 )
 
-// MapFunc names what a change of an object concerns. An error comes from a cache; what is named beside it is woken all the same.
+// MapFunc maps a changed object to the objects to reconcile. Results are enqueued even with an error.
 type MapFunc func(context.Context, client.Object) ([]client.ObjectKey, error)
 
 // requests are the requests for what forObject names. The periodic reconcile makes up for what an error has hidden.
@@ -39,12 +39,12 @@ func (forObject MapFunc) requests(ctx context.Context, object client.Object) []r
 	return requests
 }
 
-// Wake wakes at once.
+// Wake enqueues immediately.
 func Wake(forObject MapFunc) handler.EventHandler {
 	return handler.EnqueueRequestsFromMapFunc(forObject.requests)
 }
 
-// WakeLater wakes some time after the first of many changes: each object once, however many there were.
+// WakeLater batches changes, enqueuing each object once after a delay.
 func WakeLater(forObject MapFunc, after time.Duration) handler.EventHandler {
 	type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
@@ -69,8 +69,7 @@ func Metadata(metadata cache.Cache, kind string, wakes handler.EventHandler, mgr
 	return source.Kind[client.Object](metadata, object, wakes, predicates.TypedResourceIsChanged[client.Object](mgr.GetScheme(), mgr.GetLogger()))
 }
 
-// Own lets through what a report on an object itself depends on: its spec, labels, annotations (the watch filter, the pause), and the
-// periodic event. Left out is the status, which mostly the report itself has written.
+// Own accepts resyncs and changes to spec, labels or annotations, and ignores status updates.
 func Own() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, now := e.ObjectOld, e.ObjectNew

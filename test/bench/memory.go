@@ -150,6 +150,8 @@ func renderedMemory(ctx context.Context, s sizes, world *scale.World, fleet *sca
 		return rendering, rendered, err
 	}
 
+	progress("rendered %d configs, peak %.0f MB", s.configs, float64(rendering.Peak)/megabyte)
+
 	if err = checkAllReady(ctx, world.Admin, fleet.Namespace, s.configs); err != nil {
 		return rendering, rendered, err
 	}

@@ -22,16 +22,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 )
 
-// The rights of the manager that this reconciler needs are those of the TalosConfigs'.
+// The TalosConfig reconciler's RBAC markers cover this reconciler.
 
 const (
-	// maxTold bounds the faults that are remembered as told, one for each cluster.
+	// maxTold limits the number of clusters whose last reported error is remembered.
 	maxTold = 1024
 
-	// longest is how long the next look at a talosconfig may be put off: a timer of half a year would not follow a clock that is set.
+	// longest caps the requeue delay, because a six-month timer would miss clock changes.
 	longest = 24 * time.Hour
 
-	// conflictPause is how long to wait for the cache after somebody else has written first.
+	// conflictPause is the requeue delay after a write conflict.
 	conflictPause = time.Second
 )
 
@@ -40,7 +40,7 @@ type Reconciler struct {
 	// Client reads from the manager's cache.
 	Client client.Client
 
-	// Metadata knows of every Secret that it exists and when it changes, and no value.
+	// Metadata caches the metadata of all Secrets.
 	Metadata cache.Cache
 
 	// Secrets keeps the secrets of clusters.
@@ -52,11 +52,11 @@ type Reconciler struct {
 	// WatchFilter is the value of the watch-filter label on the TalosConfigs of the Clusters to reconcile. Empty: all.
 	WatchFilter string
 
-	// told is the fault of each cluster that has been told, by UID.
+	// told holds the last reported error, by Cluster UID.
 	told *lru.Cache
 }
 
-// Reconcile sees to the secrets of one Cluster.
+// Reconcile maintains the secrets of one Cluster.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	cluster := &clusterv1.Cluster{}
 	if err := r.Client.Get(ctx, req.NamespacedName, cluster); err != nil {
@@ -77,8 +77,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return r.report(cluster, next, err)
 }
 
-// responsible says whether the Cluster has a TalosConfig that this manager reconciles. The Secrets of other Talos providers have the same
-// names, and are theirs until a machine of the cluster has a TalosConfig.
+// responsible reports whether the Cluster has a TalosConfig that this manager reconciles. The Secrets of other Talos
+// providers have the same names, and are theirs until a machine of the cluster has a TalosConfig.
 func (r *Reconciler) responsible(ctx context.Context, cluster *clusterv1.Cluster) (bool, error) {
 	labels := client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}
 	if r.WatchFilter != "" {
@@ -95,7 +95,7 @@ func (r *Reconciler) responsible(ctx context.Context, cluster *clusterv1.Cluster
 	return len(configs.Items) > 0, nil
 }
 
-// report says when to come again, and tells a fault once.
+// report returns the requeue delay and reports each error once.
 func (r *Reconciler) report(cluster *clusterv1.Cluster, next time.Time, err error) (ctrl.Result, error) {
 	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {
 		news := r.tell(cluster, fault)
@@ -104,7 +104,7 @@ func (r *Reconciler) report(cluster *clusterv1.Cluster, next time.Time, err erro
 		case fault.Again:
 			return ctrl.Result{}, err
 		case news:
-			// What is at fault is watched.
+			// A watch reports the fix.
 			return ctrl.Result{}, reconcile.TerminalError(err)
 		}
 
@@ -127,7 +127,7 @@ func (r *Reconciler) report(cluster *clusterv1.Cluster, next time.Time, err erro
 	return ctrl.Result{RequeueAfter: min(max(next.Sub(r.Clock.Now()), time.Second), longest)}, nil
 }
 
-// tell writes an event unless it has been the last thing that was told of the Cluster, and says whether it did.
+// tell emits an event unless it repeats the last one, and reports whether it did.
 func (r *Reconciler) tell(cluster *clusterv1.Cluster, fault *clustersecrets.FaultError) bool {
 	if last, ok := r.told.Get(cluster.UID); ok && last == fault.Error() {
 		return false

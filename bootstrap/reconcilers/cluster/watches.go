@@ -32,7 +32,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// carrierSettle is how long machines that begin or end to carry secrets are gathered: a cluster gets them by the hundred.
+// carrierSettle batches changes to the machines that use the bundle, which can arrive by the hundred.
 const carrierSettle = time.Second
 
 // SetupWithManager adds the reconciler to the manager, with everything that it watches:
@@ -77,7 +77,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// forSecret names the Cluster whose own the Secret would be by its name.
+// forSecret maps a Secret to the Cluster that reserves its name.
 func forSecret(_ context.Context, object client.Object) []reconcile.Request {
 	cluster, ok := secrets.ClusterOf(object.GetName())
 	if !ok {
@@ -111,7 +111,7 @@ func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object)
 	var keys []client.ObjectKey
 
 	for i := range clusters.Items {
-		// A selector that is none is told by the TalosClusterConfig.
+		// The TalosClusterConfig reports an invalid selector.
 		if targeted, err := targeting.Cluster(config.Spec.ClusterTargeting, config.Namespace, &clusters.Items[i]); targeted && err == nil {
 			keys = append(keys, client.ObjectKeyFromObject(&clusters.Items[i]))
 		}
@@ -130,7 +130,7 @@ func (r *Reconciler) forUserBundle(ctx context.Context, object client.Object) ([
 	var keys []client.ObjectKey
 
 	for i := range configs.Items {
-		// It is that of one Cluster, which is named.
+		// secretsRef requires clusterName.
 		if spec := &configs.Items[i].Spec; spec.SecretsRef != nil && spec.SecretsRef.Name == object.GetName() && spec.ClusterName != "" {
 			keys = append(keys, client.ObjectKey{Namespace: object.GetNamespace(), Name: spec.ClusterName})
 		}
@@ -139,7 +139,7 @@ func (r *Reconciler) forUserBundle(ctx context.Context, object client.Object) ([
 	return keys, nil
 }
 
-// forCarrier handles what may carry the secrets of its cluster.
+// forCarrier handles objects that may use the cluster's bundle.
 func forCarrier(_ context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster := clustersecrets.CarrierOf(object)
 	if cluster == "" {
@@ -162,8 +162,7 @@ func requestFor(namespace, cluster string) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: namespace, Name: cluster}}}
 }
 
-// clusterNamed lets a TalosConfig through when it is new or gets its labels, which Cluster API sets later. Of a change of anything else
-// a cluster's secrets know nothing.
+// clusterNamed accepts TalosConfigs that are new or whose labels changed; Cluster API sets them after creation.
 func clusterNamed() predicate.Predicate {
 	return predicate.Funcs{
 		UpdateFunc: func(e event.UpdateEvent) bool { return !maps.Equal(e.ObjectOld.GetLabels(), e.ObjectNew.GetLabels()) },

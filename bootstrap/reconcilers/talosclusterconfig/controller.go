@@ -42,16 +42,16 @@ type Reconciler struct {
 	// Inputs reads what a TalosClusterConfig refers to.
 	Inputs *inputs.Reader
 
-	// Metadata knows of every Secret that it exists and when it changes, and no value.
+	// Metadata caches the metadata of all Secrets.
 	Metadata cache.Cache
 
-	// Secrets judges the secrets of clusters.
+	// Secrets verifies cluster secrets.
 	Secrets *clustersecrets.Keeper
 
-	// Labels gives what is referred to the label that a move goes by.
+	// Labels adds the move label to referenced objects.
 	Labels *moving.Labeller
 
-	// Settle is how long machines that begin or end to carry secrets are gathered: a cluster gets them by the hundred.
+	// Settle batches changes to the machines that use the bundle, which can arrive by the hundred.
 	Settle time.Duration
 
 	// WatchFilter is the value of the watch-filter label on the TalosClusterConfigs to report on. Empty: all.
@@ -68,7 +68,7 @@ const (
 	maxClusters = 16384
 )
 
-// lookAgain is how long a finding is kept that nothing which is watched ends.
+// lookAgain is the lifetime of a result that no watch invalidates.
 const lookAgain = time.Minute
 
 // clusterKey is a cluster under a TalosClusterConfig.
@@ -113,7 +113,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		conditions.Delete(config, bootstrapv1.MovableCondition)
 	}
 
-	// A label that cannot be set hides nothing of what is reported.
+	// A labeling failure must not block the status update.
 	result, err := r.writer.Write(ctx, before, config)
 	if result.IsZero() && (!found.notices.Empty() || slices.ContainsFunc(found.bundles, func(finding bundleFinding) bool { return finding.again })) {
 		result.RequeueAfter = lookAgain
@@ -122,7 +122,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return result, errors.Join(err, labelErr)
 }
 
-// look is judge with time left to say that it fails.
+// look calls judge, leaving time to report a timeout.
 func (r *Reconciler) look(ctx context.Context, seen observation) (judgement, error) {
 	ctx, cancel := reporting.WithTimeToTell(ctx)
 	defer cancel()

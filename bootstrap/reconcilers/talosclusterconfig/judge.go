@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// judgement is what was found in the object and in the Secrets. It holds no value of any.
+// judgement is the result of validating the object and its Secrets. It holds no secret values.
 type judgement struct {
 	objectJudgement
 
@@ -42,7 +42,7 @@ type objectJudgement struct {
 type bundleFinding struct {
 	reason, cluster, message string
 
-	// again says that nothing which is watched tells when it is over.
+	// again requests polling, because no watch reports the fix.
 	again bool
 }
 
@@ -56,7 +56,7 @@ type rememberedCluster struct {
 	found []bundleFinding
 }
 
-// judge looks into the Secrets, each only if it or what it is judged by has changed since the last time.
+// judge validates the Secrets, reusing results whose inputs are unchanged.
 func (r *Reconciler) judge(ctx context.Context, seen observation) (judgement, error) {
 	var (
 		found judgement
@@ -139,8 +139,7 @@ func (r *Reconciler) judgeCluster(ctx context.Context, config *bootstrapv1.Talos
 
 	var found []bundleFinding
 
-	// Whether Secrets of an earlier cluster are in the way depends on machines, whose number changes no version; whether the bundle to copy is
-	// another Cluster's, on that one's.
+	// These results depend on state outside the cache key: the machines, or another Cluster's bundle.
 	unsteady := !made && config.Spec.SecretsRef != nil
 	for _, fault := range faults {
 		found = append(found, bundleFinding{fault.Reason, cluster.Name, fault.Error(), fault.Again})

@@ -22,7 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// observation is what the caches say.
+// observation is the cached state.
 type observation struct {
 	config *bootstrapv1.TalosClusterConfig
 
@@ -30,15 +30,15 @@ type observation struct {
 	clusters []clusterv1.Cluster
 	others   []clusterv1.Cluster
 
-	// faults are of the selection: a selector that is none, others that target one of the clusters.
+	// faults are targeting errors: an invalid selector or a competing TalosClusterConfig.
 	faults []error
 
-	// object changes with everything that is judged of the object alone, and states with what is of each of the clusters.
+	// object and states are the cache keys for the object and for each cluster.
 	object objectState
 	states []clusterState
 }
 
-// objectState is what a judgement of the object holds for.
+// objectState is the cache key for validating the object.
 type objectState struct {
 	config  inputs.Version
 	secrets []secretState
@@ -53,7 +53,7 @@ func (s objectState) equal(other objectState) bool {
 	return s.config == other.config && slices.Equal(s.secrets, other.secrets)
 }
 
-// clusterState is what a judgement of a cluster's secrets holds for.
+// clusterState is the cache key for validating a cluster's secrets.
 type clusterState struct {
 	cluster     types.UID
 	initialized bool
@@ -67,7 +67,7 @@ type clusterState struct {
 	// secrets are the cluster's own, in the order of clustersecrets.Checked.
 	secrets []secretState
 
-	// lost says that the bundle does not exist and must not be made again.
+	// lost reports whether the bundle does not exist and must not be made again.
 	lost string
 }
 
@@ -186,7 +186,7 @@ func (s clusterState) versionOf(name string) inputs.Version {
 
 func (s clusterState) exists(name string) bool { return s.versionOf(name) != inputs.Version{} }
 
-// lost says why a bundle that does not exist must not be made again; it is empty when it is still to be made.
+// lost explains why a missing bundle must not be regenerated, or returns "" if it was never created.
 func (r *Reconciler) lost(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	err := r.Secrets.RefuseLost(ctx, cluster)
 

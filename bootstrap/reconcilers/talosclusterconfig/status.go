@@ -31,8 +31,7 @@ func report(config *bootstrapv1.TalosClusterConfig, seen observation, found judg
 	}
 }
 
-// bundleCondition is the worst that is said of a bundle, with the messages of all that are at fault. The fault is empty when none keeps
-// machines from being rendered.
+// bundleCondition merges the bundle results, using the worst. The fault is empty unless rendering is blocked.
 func bundleCondition(seen observation, found judgement) (condition metav1.Condition, fault string) {
 	of := func(status metav1.ConditionStatus, reason, message string) metav1.Condition {
 		return reporting.Condition(bootstrapv1.SecretsBundleAvailableCondition, status, reason, message)
@@ -69,7 +68,7 @@ func bundleCondition(seen observation, found judgement) (condition metav1.Condit
 	return of(metav1.ConditionTrue, bootstrapv1.SecretsBundleAvailableReason, found.notices.String()), ""
 }
 
-// orNotCreatable is what is said of moves when the object itself can be created anew, and otherwise that it cannot.
+// orNotCreatable overrides the Movable condition if validation would reject recreating the object.
 func orNotCreatable(config *bootstrapv1.TalosClusterConfig, movable *metav1.Condition) *metav1.Condition {
 	fault := validation.NotCreatable(config)
 	if fault == "" {

@@ -73,7 +73,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// clusterChanged lets through what selects a Cluster, that its control plane answers, and whether it is paused.
+// clusterChanged accepts changes to a Cluster's labels, initialization and pause.
 func clusterChanged() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, isCluster := e.ObjectOld.(*clusterv1.Cluster)
@@ -89,7 +89,8 @@ func (r *Reconciler) forConfig(ctx context.Context, object client.Object) ([]cli
 	return r.matching(ctx, object.GetNamespace(), func(*bootstrapv1.TalosClusterConfig) bool { return true })
 }
 
-// forCluster wakes those that target the Cluster, and those that say which Clusters there are because they target none.
+// forCluster maps a Cluster to the configs that target it, and to those that target nothing and list the existing
+// Clusters.
 func (r *Reconciler) forCluster(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster, ok := object.(*clusterv1.Cluster)
 	if !ok {
@@ -113,8 +114,7 @@ func saysNoCluster(config *bootstrapv1.TalosClusterConfig) bool {
 	})
 }
 
-// beganToSayNoCluster lets through the report that there is no Cluster. Which there are is said with it, and one that came while that was decided
-// and written has woken nobody: what said nothing of Clusters yet was not concerned.
+// beganToSayNoCluster accepts the transition to NoCluster, to catch a Cluster created while that status was being written.
 func beganToSayNoCluster() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, isConfig := e.ObjectOld.(*bootstrapv1.TalosClusterConfig)
@@ -137,7 +137,7 @@ func (r *Reconciler) forSecret(ctx context.Context, object client.Object) ([]cli
 	return keys, errors.Join(ofErr, err2)
 }
 
-// ownedCluster is the Cluster whose own the Secret would be by its name; nil when there is none.
+// ownedCluster returns the Cluster that reserves the Secret's name, or nil.
 func (r *Reconciler) ownedCluster(ctx context.Context, namespace, secret string) (*clusterv1.Cluster, error) {
 	name, ok := secrets.ClusterOf(secret)
 	if !ok {
@@ -160,7 +160,7 @@ func (r *Reconciler) cluster(ctx context.Context, namespace, name string) (*clus
 	return cluster, nil
 }
 
-// forCarrier handles what may carry the secrets of its cluster.
+// forCarrier handles objects that may use the cluster's bundle.
 func (r *Reconciler) forCarrier(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster, err := r.cluster(ctx, object.GetNamespace(), clustersecrets.CarrierOf(object))
 	if cluster == nil || err != nil {

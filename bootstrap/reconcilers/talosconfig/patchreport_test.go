@@ -87,7 +87,7 @@ spec:
     sysctlConfig: {params: {vm.max_map_count: "262144"}}
 `)
 	w.counts("again", 2, 0)
-	w.patchSays("again", "Effective", "False", "ChangesNothing", Equal("Changes nothing on Machine w-1 and 1 like it"))
+	w.patchSays("again", "Effective", "False", "ChangesNothing", Equal("Changes nothing on Machine w-1 and 1 similar"))
 	w.patchSays("again", "Ready", "True", "Ready")
 
 	// A machine that has joined runs what it was given, as long as nothing else is known of it.

@@ -40,16 +40,16 @@ type Reconciler struct {
 	// Inputs reads what configs are rendered from.
 	Inputs *inputs.Reader
 
-	// Metadata knows of every Secret and ConfigMap that it exists and when it changes, and no value.
+	// Metadata caches the metadata of all Secrets and ConfigMaps.
 	Metadata cache.Cache
 
-	// Labels gives what is referred to the label that a move goes by.
+	// Labels adds the move label to referenced objects.
 	Labels *moving.Labeller
 
 	// Clock gives the time for surveys, and for the certificates of the bundles that stand in for the clusters' own.
 	Clock clock.PassiveClock
 
-	// Settle is how long changes of other objects are gathered before the patches of their namespace are looked at again.
+	// Settle is how long to batch changes before reevaluating a namespace's patches.
 	Settle time.Duration
 
 	// WatchFilter is the value of the watch-filter label on the TalosConfigPatches to report on. Empty: all.
@@ -64,7 +64,7 @@ type Reconciler struct {
 	bundles  map[string]*secrets.Bundle
 }
 
-// judged are the conditions that are unknown when nothing could be judged.
+// judged are the conditions set to Unknown when inputs cannot be read.
 var judged = []string{
 	bootstrapv1.TalosConfigPatchValidCondition, bootstrapv1.TalosConfigPatchEffectiveCondition, bootstrapv1.TalosConfigPatchReadyCondition,
 }
@@ -102,7 +102,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 	found, unread := surveyed.patches[patch.Name], ""
 
-	// Of machines that could be judged is said what was found, once it is time to say why others could not.
+	// Report partial results once the read failure is due to be reported.
 	if found.unread == nil {
 		r.failing.Passed(patch.UID)
 	} else if unread = r.failing.Say(patch.UID, found.unread); unread == "" {
@@ -123,13 +123,13 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		conditions.Delete(patch, bootstrapv1.MovableCondition)
 	}
 
-	// A label that cannot be set hides nothing of what is reported.
+	// A labeling failure must not block the status update.
 	result, err := r.writer.Write(ctx, before, patch)
 
 	return result, errors.Join(err, labelErr, found.unread)
 }
 
-// look is survey with time left to say that it fails.
+// look calls survey, leaving time to report a timeout.
 func (r *Reconciler) look(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) (*survey, time.Duration, error) {
 	ctx, cancel := reporting.WithTimeToTell(ctx)
 	defer cancel()

@@ -121,8 +121,7 @@ func (p *pass) render(ctx context.Context, seen inputs.Observed, pin string) (ve
 	return found, nil
 }
 
-// config renders with a bundle that stands in for the cluster's own: no patch can touch what is in it. An endpoint that the
-// infrastructure has not given yet is made up for the same reason.
+// config renders with a placeholder bundle and, if needed, a placeholder endpoint. Patches can change neither.
 func (p *pass) config(ctx context.Context, seen inputs.Observed, pin string) (machineconfig.Config, error) {
 	if err := seen.Err(); err != nil {
 		return machineconfig.Config{}, err
@@ -152,7 +151,7 @@ func (p *pass) config(ctx context.Context, seen inputs.Observed, pin string) (ma
 	return machineconfig.Render(in)
 }
 
-// standIn is a bundle that no cluster has, one for each contract.
+// standIn returns the placeholder bundle for a contract.
 func (r *Reconciler) standIn(contract version.Contract) (*secrets.Bundle, error) {
 	r.standIns.Lock()
 	defer r.standIns.Unlock()

@@ -18,15 +18,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// report sets conditions and counts. Unread is what is to be said of machines that could not be judged, empty when all could. The Clusters are those of
-// the namespace.
+// report sets conditions and counts. unread explains any machines that could not be evaluated.
 func report(patch *bootstrapv1.TalosConfigPatch, found *findings, unread string, clusters []clusterv1.Cluster) {
 	patch.Status.Machines = bootstrapv1.PatchMachinesStatus{Selected: new(found.selected), Applied: new(found.applied)}
 
 	valid := validCondition(found, unread)
 	ready := reporting.Condition(bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionTrue, bootstrapv1.TalosConfigPatchReadyReason, valid.Message)
 
-	// That too many machines differ for all to be rendered is no fault: tools that wait for what they have applied would wait for ever.
+	// Reaching the render limit must not make the patch unready, or GitOps tools would wait forever.
 	switch {
 	case valid.Status == metav1.ConditionFalse:
 		ready.Status, ready.Reason = metav1.ConditionFalse, bootstrapv1.TalosConfigPatchNotReadyReason

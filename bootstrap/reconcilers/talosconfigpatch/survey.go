@@ -21,20 +21,20 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// maxRendered is for how many groups of machines a patch has renders made. A patch with more is one on machines of which no two are alike.
+// maxRendered limits the number of machine groups rendered per patch.
 const maxRendered = 256
 
-// survey is what is known of all patches of a namespace, for one state of the caches. Nothing in it changes once it is made.
+// survey is an immutable evaluation of all patches in a namespace.
 type survey struct {
 	patches map[string]*findings
 	changes uint64
 	made    time.Time
 
-	// unread says that something could not be read, of which nothing that is watched tells when it can.
+	// unread is true after a read failure, which needs polling.
 	unread bool
 }
 
-// lasts is how long a survey is good when nothing has changed. One that lacks something is made again as soon as any.
+// lasts returns the survey's lifetime. Incomplete surveys expire sooner.
 func (s *survey) lasts(settle time.Duration) time.Duration {
 	if s.unread {
 		return settle
@@ -43,7 +43,7 @@ func (s *survey) lasts(settle time.Duration) time.Duration {
 	return maxAge
 }
 
-// has says whether the patch is in it as it is now.
+// has reports whether the survey covers the current version of the patch.
 func (s *survey) has(patch *bootstrapv1.TalosConfigPatch) bool {
 	found, ok := s.patches[patch.Name]
 
@@ -57,14 +57,14 @@ type findings struct {
 	// clusters have a machine that it applies to.
 	clusters sets.Set[string]
 
-	// selected, applied, rendered and failed count machines: those that it applies to, those whose node runs it as it is, those that were
-	// rendered with it, with and without a fault, and those of them that have one.
+	// selected, applied, rendered and failed count the machines that the patch targets, that run its current generation, that
+	// were evaluated, and that failed to render.
 	selected, applied, rendered, failed int32
 
 	// own faults are those of the patch on a machine, foreign ones those of other objects.
 	own, foreign prose.Findings
 
-	// unread is why machines that it applies to could not be judged, which is no fault of what users have written: the first such error.
+	// unread is the first read error that prevented evaluating a machine.
 	unread error
 
 	// ineffective are machines on which the patch changes nothing.
@@ -74,7 +74,7 @@ type findings struct {
 	groups, skipped int
 }
 
-// make looks at all machines of a namespace.
+// make evaluates all machines of a namespace.
 func (r *Reconciler) make(ctx context.Context, namespace string) (*survey, error) {
 	groups, patches, err := r.Inputs.Groups(ctx, namespace)
 	if err != nil {
@@ -97,7 +97,7 @@ func (r *Reconciler) make(ctx context.Context, namespace string) (*survey, error
 	return made, nil
 }
 
-// pass is one making of a survey: all renders of it see one state of what is read live.
+// pass builds one survey. Its renders share their live reads.
 type pass struct {
 	*Reconciler
 
@@ -164,7 +164,7 @@ func (p *pass) look(ctx context.Context, made *survey, group inputs.Group) error
 	return nil
 }
 
-// lacks notes that machines could not be judged. Patches that are not on them are not concerned.
+// lacks records a read failure for the patches that apply to these machines.
 func (s *survey) lacks(applied []*findings, why error) {
 	s.unread = true
 
@@ -206,8 +206,8 @@ func (p *pass) count(ctx context.Context, applied []*findings, group inputs.Grou
 	return machines, nil
 }
 
-// runs are the generations of the patches that the machine's node runs, by name: what is noted down of the node, else what the machine
-// was given to boot from, once it has joined with it.
+// runs returns the patch generations that a node runs: from the running-inputs annotation, or else from the bootstrap data
+// once it has joined.
 func (p *pass) runs(ctx context.Context, owner metav1.Object) (map[string]int64, error) {
 	machine, ok := owner.(*clusterv1.Machine)
 
@@ -238,7 +238,7 @@ func (p *pass) runs(ctx context.Context, owner metav1.Object) (map[string]int64,
 	return generations(config.Status.Inputs), nil
 }
 
-// noted reads the annotation, which many machines have the same of.
+// noted parses the annotation, caching by value.
 func (p *pass) noted(text string) map[string]int64 {
 	if known, ok := p.running[text]; ok {
 		return known
@@ -290,7 +290,7 @@ func (f *findings) add(name string, machines int32, verdict verdict) {
 	}
 }
 
-// nameOf is "Machine w-1", or "Machine w-1 and 34 like it".
+// nameOf returns "Machine w-1" or "Machine w-1 and 34 similar".
 func nameOf(group inputs.Group) string {
 	name := group.Machine.Kind + " " + group.Machine.Name
 	if rest := len(group.Owners) - 1; rest > 0 {

@@ -29,9 +29,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// SetupWithManager adds the reconciler to the manager. A patch is looked at again when it changes, and some time after anything in its
-// namespace that a render depends on has: one patch's render depends on all others that apply to the machine. What has not changed for a
-// group of machines is not rendered again, so this costs a comparison.
+// SetupWithManager registers the reconciler. A patch is reconciled when it changes, and after a delay when any render
+// input in its namespace does, because patches affect each other. Unchanged machine groups are not rendered again.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
 	if r.Client == nil || r.Inputs == nil || r.Metadata == nil || r.Labels == nil || r.Clock == nil {
 		return errors.New("talosconfigpatch: Client, Inputs, Metadata, Labels and Clock must be set")
@@ -40,7 +39,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	r.judged, r.windows, r.bundles = lru.New(maxJudged), newWindows(), map[string]*secrets.Bundle{}
 	r.failing = reporting.NewFailing(r.Clock)
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfigpatch")
-	// A little later than a survey may be made: one that a patch's own change has caused is not too young then.
+	// Wait slightly longer than the minimum survey interval.
 	later := r.Settle + r.Settle/ownShare
 	all := reporting.WakeLater(r.all, later)
 	retried := reporting.Retry(r)
@@ -75,7 +74,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// changed leaves out what only changes a status, but for a Machine that has joined. Of annotations, what the node runs counts.
+// changed ignores status updates, except for a Machine joining, and annotations other than the running inputs.
 func changed() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		return e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() ||
@@ -86,7 +85,7 @@ func changed() predicate.Predicate {
 	}}
 }
 
-// joined tells a Machine that has become a Node with the config that it was given.
+// joined reports whether a Machine has joined.
 func joined(object client.Object) bool {
 	machine, ok := object.(*clusterv1.Machine)
 
@@ -137,7 +136,7 @@ func (r *Reconciler) all(ctx context.Context, object client.Object) ([]client.Ob
 	return keys, nil
 }
 
-// responsible says whether this manager reports on the patch.
+// responsible reports whether this manager reports on the patch.
 func (r *Reconciler) responsible(patch *bootstrapv1.TalosConfigPatch) bool {
 	return r.WatchFilter == "" || patch.Labels[clusterv1.WatchLabel] == r.WatchFilter
 }

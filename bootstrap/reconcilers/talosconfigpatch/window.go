@@ -20,7 +20,7 @@ const (
 	// maxAge is how long a survey is good when nothing that is watched has changed. The periodic reconcile finds out what was missed.
 	maxAge = time.Minute
 
-	// ownShare is the part of Settle after which a patch that has changed itself may have a new survey.
+	// ownShare is the fraction of Settle after which an edited patch may trigger a survey.
 	ownShare = 5
 )
 
@@ -58,15 +58,15 @@ func (w *windows) of(namespace string) *window {
 	return created
 }
 
-// survey returns a survey of the patch's namespace with the patch as it is, or how long to wait until one may be made: a survey is
-// made at most once in Settle however many patches there are and however much changes, and sooner only for a patch that has itself changed.
+// survey returns a survey that covers the patch, or the delay until one is allowed. Surveys run at most once per Settle,
+// or sooner for an edited patch.
 func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) (*survey, time.Duration, error) {
 	window := r.windows.of(patch.Namespace)
 
 	window.making.Lock()
 	defer window.making.Unlock()
 
-	// Before anything is read: what changes from here on counts for the next one.
+	// Do this before reading, so that later changes trigger another survey.
 	changes := window.changes.Load()
 
 	if last := window.last; last != nil {

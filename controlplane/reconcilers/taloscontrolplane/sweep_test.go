@@ -60,7 +60,9 @@ func newSweepWorld(t *testing.T) *sweepWorld {
 		Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "192.0.2.1", Port: 6443}},
 	}
 	w.plane = &controlplanev1.TalosControlPlane{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp", Annotations: map[string]string{
+			controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue,
+		}},
 		Spec:       controlplanev1.TalosControlPlaneSpec{Replicas: new(int32(3)), Version: "v1.36.1"},
 	}
 	w.plane.Spec.MachineTemplate.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{

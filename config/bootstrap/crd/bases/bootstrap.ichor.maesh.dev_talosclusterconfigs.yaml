@@ -64,8 +64,8 @@ spec:
             properties:
               acceptedCAsSecretRef:
                 description: |-
-                  acceptedCAsSecretRef names a Secret of this namespace with extra trust roots, for a rotation of certificate authorities:
-                  PEM certificates under one or more of the keys "talos.crt", "kubernetes.crt" and "aggregator.crt" (contract 1.14 and later).
+                  acceptedCAsSecretRef names a Secret in this namespace with additional trusted CAs, for CA rotation. It holds PEM
+                  certificates under one or more of the keys "talos.crt", "kubernetes.crt" and "aggregator.crt" (contract 1.14 and later).
                 properties:
                   name:
                     default: ""
@@ -82,8 +82,8 @@ spec:
                 - message: name must be set
                   rule: has(self.name) && self.name != ''
               allowSchedulingOnControlPlanes:
-                description: 'allowSchedulingOnControlPlanes says whether ordinary
-                  pods may run on control-plane nodes. Unset: Disabled.'
+                description: allowSchedulingOnControlPlanes specifies whether ordinary
+                  pods may run on control-plane nodes. Defaults to Disabled.
                 enum:
                 - Enabled
                 - Disabled
@@ -154,15 +154,15 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               network:
-                description: network of the cluster.
+                description: network configures the cluster's networking.
                 minProperties: 1
                 properties:
                   cni:
-                    description: 'cni is the pod network. Unset: Flannel, which Talos
-                      deploys.'
+                    description: cni is the pod network. Defaults to Flannel, which
+                      Talos deploys.
                     properties:
                       type:
-                        description: type says how the pod network is deployed.
+                        description: type specifies how the pod network is deployed.
                         enum:
                         - Flannel
                         - None
@@ -186,16 +186,16 @@ spec:
                     - message: urls must be set with type Manifests, and only then
                       rule: (self.type == 'Manifests') == has(self.urls)
                   kubePrismPort:
-                    description: 'kubePrismPort is the port of the in-node load balancer
-                      for the Kubernetes API; 0 turns it off. Unset: Talos'' default,
-                      7445.'
+                    description: |-
+                      kubePrismPort is the port of the in-node load balancer for the Kubernetes API; 0 turns it off. Defaults to Talos'
+                      default, 7445.
                     format: int32
                     maximum: 65535
                     minimum: 0
                     type: integer
                   kubeProxy:
-                    description: 'kubeProxy Disabled leaves kube-proxy out, for networks
-                      that replace it. Unset: Enabled.'
+                    description: kubeProxy Disabled leaves kube-proxy out, for networks
+                      that replace it. Defaults to Enabled.
                     enum:
                     - Enabled
                     - Disabled
@@ -209,8 +209,8 @@ spec:
                     be pulled from instead, and how to authenticate to it.'
                   properties:
                     authSecretRef:
-                      description: authSecretRef names a Secret of this namespace
-                        with exactly one of the keys "password" (with username), "auth",
+                      description: |-
+                        authSecretRef names a Secret in this namespace with exactly one of the keys "password" (with username), "auth",
                         "identityToken".
                       properties:
                         name:
@@ -235,14 +235,13 @@ spec:
                           host.
                         properties:
                           overridePath:
-                            description: 'overridePath uses the url''s path as it
-                              is instead of appending "/v2". Unset: false. A bool
-                              as in Talos.'
+                            description: overridePath uses the url's path as it is
+                              instead of appending "/v2". Defaults to false.
                             type: boolean
                           url:
                             description: |-
-                              url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". Credentials in it are refused:
-                              use authSecretRef of the mirror host's own entry.
+                              url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". It must not contain credentials:
+                              use authSecretRef in the mirror host's own entry.
                             maxLength: 1024
                             minLength: 8
                             pattern: ^https?://[^@\s]+$
@@ -256,26 +255,25 @@ spec:
                       x-kubernetes-list-type: atomic
                     host:
                       description: |-
-                        host is the registry host as image names have it, with a port if it has one, or "*" for every host without an entry.
-                        Credentials and TLS settings belong to the host that is contacted.
+                        host is the registry host as written in image names, including any port, or "*" for all hosts without an entry. Set
+                        credentials and TLS on the host that is actually contacted.
                       maxLength: 253
                       minLength: 1
                       pattern: ^(\*|[A-Za-z0-9.-]+(:[0-9]{1,5})?|\[[0-9a-fA-F:]+\](:[0-9]{1,5})?)$
                       type: string
                     skipFallback:
-                      description: 'skipFallback means that the host itself is never
-                        contacted when all endpoints fail. Unset: false. A bool as
-                        in Talos.'
+                      description: skipFallback means that the host itself is never
+                        contacted when all endpoints fail. Defaults to false.
                       type: boolean
                     tls:
-                      description: tls says how the host's certificate is checked
-                        and which client certificate is shown to it.
+                      description: tls configures server verification and the client
+                        certificate.
                       minProperties: 1
                       properties:
                         caSecretRef:
-                          description: 'caSecretRef names a Secret of this namespace
-                            with the key "ca.crt": PEM certificates that the host''s
-                            certificate is checked against.'
+                          description: |-
+                            caSecretRef names a Secret in this namespace with the key "ca.crt": PEM certificates that the host's certificate is
+                            checked against.
                           properties:
                             name:
                               default: ""
@@ -292,7 +290,7 @@ spec:
                           - message: name must be set
                             rule: has(self.name) && self.name != ''
                         clientCertificateSecretRef:
-                          description: clientCertificateSecretRef names a Secret of
+                          description: clientCertificateSecretRef names a Secret in
                             this namespace with the keys "tls.crt" and "tls.key".
                           properties:
                             name:
@@ -310,8 +308,8 @@ spec:
                           - message: name must be set
                             rule: has(self.name) && self.name != ''
                         insecureSkipVerify:
-                          description: 'insecureSkipVerify accepts any certificate
-                            of the host. Unset: false. A bool as in Talos.'
+                          description: insecureSkipVerify accepts any certificate
+                            of the host. Defaults to false.
                           type: boolean
                       type: object
                     username:
@@ -335,9 +333,9 @@ spec:
                 x-kubernetes-list-type: map
               secretsRef:
                 description: |-
-                  secretsRef names a Secret of this namespace with a Talos secrets bundle (key "bundle") to use instead of a generated
-                  one. It is copied once into <cluster>-talos; a later difference is an error. It needs clusterName, and must not be the
-                  bundle of another Cluster: two clusters with the same secrets have the same administrators.
+                  secretsRef names a Secret in this namespace with a Talos secrets bundle (key "bundle") to use instead of a generated
+                  one. It is copied once into <cluster>-talos; a later difference is an error. It requires clusterName and must not be
+                  another Cluster's bundle, because that Cluster's administrators would gain access.
                 properties:
                   name:
                     default: ""
@@ -354,67 +352,67 @@ spec:
                 - message: name must be set
                   rule: has(self.name) && self.name != ''
               talos:
-                description: talos says which Talos the nodes run and which config
-                  format new machines get.
+                description: talos specifies the Talos version of the nodes and the
+                  config format of new machines.
                 minProperties: 1
                 properties:
                   bootVersion:
                     description: |-
                       bootVersion is the Talos version of the image that new Machines boot, if it is older than version. Their bootstrap data is
-                      validated for it, and they are upgraded after they join. Unset: version.
+                      validated for it, and they are upgraded after they join. Defaults to version.
                     maxLength: 64
                     minLength: 6
                     pattern: ^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$
                     type: string
                   cloudProvider:
                     description: |-
-                      cloudProvider External turns on Talos' external cloud provider setting: the kubelet waits for a cloud controller
-                      manager to set the Node's provider ID. Unset: None.
+                      cloudProvider External turns on Talos' external cloud provider setting: the kubelet waits for a cloud controller manager
+                      to set the Node's provider ID. Defaults to None.
                     enum:
                     - None
                     - External
                     type: string
                   configContract:
                     description: |-
-                      configContract is the config format of new machines, for example "v1.13". Unset: pinned once, at the cluster's first
-                      render, to the minor of version, and unchanged by later upgrades.
+                      configContract is the config format of new machines, for example "v1.13". By default it is pinned to the minor of
+                      version at the cluster's first render. Upgrades do not change it.
                     maxLength: 6
                     minLength: 4
                     pattern: ^v1\.[0-9]{1,3}$
                     type: string
                   installer:
-                    description: installer says where installer images come from.
+                    description: installer specifies where installer images come from.
                     minProperties: 1
                     properties:
                       platform:
                         description: |-
-                          platform of the installer image, for example metal, vmware or nocloud. It must be said for a new machine with an
-                          install section; a running node keeps its own.
+                          platform of the installer image, for example metal, vmware or nocloud. Required for new machines with an install
+                          section. Running nodes keep their platform.
                         maxLength: 63
                         minLength: 1
                         pattern: ^[a-z0-9-]+$
                         type: string
                       registry:
-                        description: 'registry of the installer images, with an optional
-                          path. Unset: factory.talos.dev.'
+                        description: registry of the installer images, with an optional
+                          path. Defaults to factory.talos.dev.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._-]+)*$
                         type: string
                       secureBoot:
-                        description: 'secureBoot selects the installer for machines
-                          that boot with Secure Boot. Unset: Disabled.'
+                        description: secureBoot selects the installer for machines
+                          that boot with Secure Boot. Defaults to Disabled.
                         enum:
                         - Enabled
                         - Disabled
                         type: string
                     type: object
                   pools:
-                    description: pools have other Talos settings for the machines
-                      that they select; the first that matches wins.
+                    description: pools override these settings for selected machines.
+                      The first match wins.
                     items:
-                      description: TalosPool is the Talos settings of the machines
-                        that it selects, where they differ from the cluster's.
+                      description: TalosPool overrides the cluster's Talos settings
+                        for selected machines.
                       properties:
                         bootVersion:
                           description: bootVersion overrides spec.talos.bootVersion
@@ -424,28 +422,28 @@ spec:
                           pattern: ^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$
                           type: string
                         installer:
-                          description: installer of the pool, field by field over
-                            the cluster's.
+                          description: installer overrides individual fields of the
+                            cluster's installer.
                           minProperties: 1
                           properties:
                             platform:
                               description: |-
-                                platform of the installer image, for example metal, vmware or nocloud. It must be said for a new machine with an
-                                install section; a running node keeps its own.
+                                platform of the installer image, for example metal, vmware or nocloud. Required for new machines with an install
+                                section. Running nodes keep their platform.
                               maxLength: 63
                               minLength: 1
                               pattern: ^[a-z0-9-]+$
                               type: string
                             registry:
-                              description: 'registry of the installer images, with
-                                an optional path. Unset: factory.talos.dev.'
+                              description: registry of the installer images, with
+                                an optional path. Defaults to factory.talos.dev.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._-]+)*$
                               type: string
                             secureBoot:
-                              description: 'secureBoot selects the installer for machines
-                                that boot with Secure Boot. Unset: Disabled.'
+                              description: secureBoot selects the installer for machines
+                                that boot with Secure Boot. Defaults to Disabled.
                               enum:
                               - Enabled
                               - Disabled
@@ -542,13 +540,13 @@ spec:
                     type: string
                 type: object
                 x-kubernetes-validations:
-                - message: a pool has a version of its own only beside spec.talos.version,
-                    which settles the config contract
+                - message: a pool version requires spec.talos.version, which determines
+                    the config contract
                   rule: has(self.version) || !has(self.pools) || !self.pools.exists(pool,
                     has(pool.version))
               talosAPI:
-                description: talosAPI says how the controllers reach the Talos API
-                  of nodes.
+                description: talosAPI specifies how the controllers reach the Talos
+                  API of nodes.
                 minProperties: 1
                 properties:
                   addressTypes:
@@ -598,7 +596,7 @@ spec:
             x-kubernetes-validations:
             - message: exactly one of clusterName and clusterSelector must be set
               rule: has(self.clusterName) != has(self.clusterSelector)
-            - message: 'secretsRef needs clusterName: a secrets bundle is that of
+            - message: 'secretsRef needs clusterName: a secrets bundle belongs to
                 one cluster'
               optionalOldSelf: true
               rule: '!has(self.secretsRef) || has(self.clusterName) || oldSelf.hasValue()

@@ -129,8 +129,8 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               deletions:
-                description: deletions remove documents or fields, after documents
-                  are merged. A target that does not exist is no error.
+                description: deletions remove documents or fields after documents
+                  are merged. Missing targets are ignored.
                 items:
                   description: PatchDeletion removes a document, or one field of it.
                   properties:
@@ -147,8 +147,8 @@ spec:
                       type: string
                     path:
                       description: |-
-                        path of the field to remove, as a JSON Pointer within the document. FIELD=VALUE names an element of a list.
-                        Unset: the whole document is removed.
+                        path of the field to remove, as a JSON Pointer within the document. FIELD=VALUE selects a list element. Omit it to
+                        remove the whole document.
                       maxLength: 512
                       minLength: 2
                       pattern: ^(/([^/~]|~[01])+)+$
@@ -12660,12 +12660,12 @@ spec:
                 x-kubernetes-map-type: atomic
               priority:
                 description: 'priority orders the patches of one layer: lower first,
-                  then by name. Unset: 0.'
+                  then by name. Defaults to 0.'
                 format: int32
                 type: integer
               role:
-                description: role limits the patch to control-plane machines or to
-                  workers. With layer Role, and only then.
+                description: role limits the patch to control-plane machines or workers.
+                  Required with layer Role, forbidden otherwise.
                 enum:
                 - ControlPlane
                 - Worker
@@ -12750,7 +12750,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               machines:
-                description: machines counts the machines that the patch concerns.
+                description: machines counts the targeted machines.
                 minProperties: 1
                 properties:
                   applied:

@@ -27,8 +27,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: TalosConfigTemplate is the template that MachineDeployments,
-          MachineSets and cluster classes make TalosConfigs from.
+        description: TalosConfigTemplate is the template from which MachineDeployments,
+          MachineSets and ClusterClasses create TalosConfigs.
         properties:
           apiVersion:
             description: |-
@@ -48,7 +48,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is what TalosConfigs are made from.
+            description: spec is the immutable template.
             properties:
               template:
                 description: template of the TalosConfig.
@@ -82,16 +82,16 @@ spec:
                     properties:
                       configContract:
                         description: |-
-                          configContract is the config format for this machine, for example "v1.13": the minor of the Talos image
-                          that it boots. Unset: the cluster's pinned contract. It is a format, never an upgrade. A Machine keeps that of its first
-                          render; of a MachinePool, a change is for the instances that it gets from then on.
+                          configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it boots.
+                          Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its first
+                          render; in a MachinePool, a change applies to new instances.
                         maxLength: 6
                         minLength: 4
                         pattern: ^v1\.[0-9]{1,3}$
                         type: string
                       hostname:
-                        description: hostname says where the machine's hostname comes
-                          from.
+                        description: hostname specifies where the machine's hostname
+                          comes from.
                         minProperties: 1
                         properties:
                           source:
@@ -106,8 +106,8 @@ spec:
                         - source
                         type: object
                       install:
-                        description: 'install says where and how Talos is installed.
-                          Unset: the machine boots an image that has Talos on it.'
+                        description: install specifies where and how Talos is installed.
+                          Omit it for machines that boot a Talos disk image.
                         minProperties: 1
                         properties:
                           disk:
@@ -137,14 +137,14 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           image:
-                            description: image is the installer image. It overrides
-                              the one made from the cluster's Talos version and schematic.
+                            description: image overrides the installer image derived
+                              from the cluster's Talos version and schematic.
                             maxLength: 512
                             minLength: 1
                             type: string
                           wipe:
-                            description: 'wipe says whether the disk is wiped before
-                              the installation. Unset: false. A bool as in Talos.'
+                            description: wipe specifies whether the disk is wiped
+                              before the installation. Defaults to false.
                             type: boolean
                         type: object
                         x-kubernetes-validations:
@@ -173,8 +173,8 @@ spec:
                         - name
                         x-kubernetes-list-type: map
                       platform:
-                        description: 'platform says how the config is validated. Unset:
-                          Metal when install is set, else Cloud.'
+                        description: platform selects how the config is validated.
+                          Defaults to Metal if install is set, otherwise Cloud.
                         enum:
                         - Metal
                         - Cloud

@@ -39,7 +39,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          TalosStorage prepares the nodes that it targets for a storage system, and keeps its data safe while they are disturbed.
+          TalosStorage prepares the nodes that it targets for a storage system, and keeps its data safe while they are disrupted.
           Where several match a machine, the first by name governs it.
         properties:
           apiVersion:
@@ -60,7 +60,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is what nodes are prepared for.
+            description: spec is the desired storage configuration.
             properties:
               clusterName:
                 description: clusterName is the name of the one Cluster this applies
@@ -117,19 +117,19 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               delete:
-                description: delete says what must hold before a machine is deleted.
+                description: delete specifies the requirements for deleting a machine.
                 minProperties: 1
                 properties:
                   stallTimeoutSeconds:
                     description: |-
-                      stallTimeoutSeconds is how long an evacuation may stand still before it is reported as stalled. It never turns into permission.
-                      Unset: 1800.
+                      stallTimeoutSeconds is how long an evacuation may make no progress before it is reported as stalled. Deletion stays
+                      blocked. Defaults to 1800.
                     format: int32
                     maximum: 86400
                     minimum: 60
                     type: integer
                   strategy:
-                    description: 'strategy before a deletion. Unset: Evict.'
+                    description: strategy before a deletion. Defaults to Evict.
                     enum:
                     - WaitHealthy
                     - Evict
@@ -196,14 +196,15 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               maxConcurrentDisruptions:
-                description: 'maxConcurrentDisruptions is how many nodes with this
-                  storage may be disturbed at a time. Unset: 1.'
+                description: maxConcurrentDisruptions is how many nodes with this
+                  storage may be disrupted at a time. Defaults to 1.
                 format: int32
                 maximum: 100
                 minimum: 1
                 type: integer
               namespace:
-                description: 'namespace that the storage system runs in. Unset: longhorn-system.'
+                description: namespace that the storage system runs in. Defaults to
+                  longhorn-system.
                 maxLength: 63
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -226,12 +227,12 @@ spec:
                 - longhorn-v2
                 type: string
               reboot:
-                description: reboot says what must hold before a node is rebooted.
+                description: reboot specifies the requirements for rebooting a node.
                 minProperties: 1
                 properties:
                   instanceManagerPods:
-                    description: 'instanceManagerPods says whether a drain evicts
-                      Longhorn''s instance managers: Evict or Skip. Unset: Evict.'
+                    description: 'instanceManagerPods specifies whether a drain evicts
+                      Longhorn''s instance managers: Evict or Skip. Defaults to Evict.'
                     enum:
                     - Evict
                     - Skip
@@ -241,9 +242,10 @@ spec:
                     - type: integer
                     - type: string
                     description: |-
-                      minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Unset: Auto, which is
-                      one less than the volume's replica count, but at least one, at most two, and no more than there are other storage nodes.
-                      Replicas that share a node count once. It also applies to delete strategy WaitHealthy, with a minimum of one.
+                      minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Defaults to Auto,
+                      which is one less than the volume's replica count, but at least one, at most two, and no more than there are other
+                      storage nodes. Replicas that share a node count once. It also applies to delete strategy WaitHealthy, with a minimum of
+                      one.
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: minHealthyElsewhere must be Auto or a number from 0
@@ -251,24 +253,24 @@ spec:
                       rule: 'type(self) == int ? self >= 0 && self <= 20 : self ==
                         ''Auto'''
                   singleReplica:
-                    description: 'singleReplica says what to do about volumes with
-                      one replica on the node: Block, or AllowStopped (allow when
-                      detached). Unset: Block.'
+                    description: |-
+                      singleReplica specifies what to do about volumes with one replica on the node: Block, or AllowStopped (allow when
+                      detached). Defaults to Block.
                     enum:
                     - Block
                     - AllowStopped
                     type: string
                   strategy:
-                    description: 'strategy before a reboot. Unset: WaitHealthy.'
+                    description: strategy before a reboot. Defaults to WaitHealthy.
                     enum:
                     - WaitHealthy
                     - Evict
                     - None
                     type: string
                   strictLocal:
-                    description: 'strictLocal says what to do about volumes with data
-                      locality strict-local: Block, or AllowWithAcknowledgement. Unset:
-                      Block.'
+                    description: |-
+                      strictLocal specifies what to do about volumes with data locality strict-local: Block, or AllowWithAcknowledgement.
+                      Defaults to Block.
                     enum:
                     - Block
                     - AllowWithAcknowledgement
@@ -278,8 +280,8 @@ spec:
                 anyOf:
                 - type: integer
                 - type: string
-                description: 'storageReserved is the space on the disk that Longhorn
-                  leaves free, for example "10Gi". Unset: none.'
+                description: storageReserved is the space on the disk that Longhorn
+                  leaves free, for example "10Gi". Defaults to none.
                 pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                 x-kubernetes-int-or-string: true
               volume:
@@ -296,8 +298,8 @@ spec:
                     description: encryption of the volume.
                     properties:
                       keys:
-                        description: keys that open the volume, by slot. At least
-                          one.
+                        description: keys unlock the volume, one per slot. At least
+                          one is required.
                         items:
                           description: StorageEncryptionKey is one key that opens
                             a volume.
@@ -340,22 +342,22 @@ spec:
                     - keys
                     type: object
                   filesystem:
-                    description: 'filesystem of the volume. Unset: xfs. The longhorn-v2
-                      preset has none.'
+                    description: filesystem of the volume. Defaults to xfs. The longhorn-v2
+                      preset has none.
                     enum:
                     - xfs
                     - ext4
                     type: string
                   maxSize:
                     description: |-
-                      maxSize is the greatest size of the partition, for example "500GiB", or a share of the disk, for example "80%". Unset:
+                      maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk, for example "80%". Defaults to
                       the whole disk.
                     maxLength: 32
                     minLength: 1
                     pattern: ^[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
                     type: string
                   minSize:
-                    description: minSize is the least size of the partition, for example
+                    description: minSize is the minimum partition size, for example
                       "10GiB".
                     maxLength: 32
                     minLength: 1

@@ -112,14 +112,14 @@ spec:
             description: spec is the desired control plane.
             properties:
               machineNaming:
-                description: machineNaming says how Machines are named.
+                description: machineNaming specifies how Machines are named.
                 minProperties: 1
                 properties:
                   template:
                     description: |-
-                      template of the names, in Go's template syntax, with the variables .cluster.name, .talosControlPlane.name and .random,
-                      which must be in it: five random letters and digits. Unset: "{{ .talosControlPlane.name }}-{{ .random }}". A name of more
-                      than 63 characters is cut to 58 and gets five random ones.
+                      template is a Go template with the variables .cluster.name, .talosControlPlane.name and .random (five random characters,
+                      required). Defaults to "{{ .talosControlPlane.name }}-{{ .random }}". Names longer than 63 characters are truncated to
+                      58 and get five random characters.
                     maxLength: 256
                     minLength: 1
                     type: string
@@ -129,12 +129,12 @@ spec:
                       rule: self.matches('[{][{]-? *[.]random *-?[}][}]')
                 type: object
               machineTemplate:
-                description: machineTemplate says how Machines are made.
+                description: machineTemplate specifies how Machines are created.
                 properties:
                   metadata:
                     description: |-
-                      metadata is the labels and annotations of Machines, infrastructure machines and TalosConfigs. A change reaches
-                      existing ones without a rollout.
+                      metadata holds labels and annotations for Machines, infrastructure machines and TalosConfigs. Changes propagate without
+                      a rollout.
                     minProperties: 1
                     properties:
                       annotations:
@@ -160,33 +160,34 @@ spec:
                     description: spec of the Machines.
                     properties:
                       deletion:
-                        description: deletion says how long the steps of a Machine's
+                        description: deletion specifies how long the steps of a Machine's
                           deletion may take.
                         minProperties: 1
                         properties:
                           nodeDeletionTimeoutSeconds:
-                            description: 'nodeDeletionTimeoutSeconds bounds the attempts
-                              to delete the Node. 0: no limit. Unset: Cluster API''s
-                              default for Machines.'
+                            description: |-
+                              nodeDeletionTimeoutSeconds bounds the attempts to delete the Node. 0: no limit. Defaults to Cluster API's default for
+                              Machines.
                             format: int32
                             minimum: 0
                             type: integer
                           nodeDrainTimeoutSeconds:
-                            description: 'nodeDrainTimeoutSeconds bounds the drain
-                              of the Node. Unset or 0: no limit.'
+                            description: nodeDrainTimeoutSeconds bounds the drain
+                              of the Node. Unset or 0 means no limit.
                             format: int32
                             minimum: 0
                             type: integer
                           nodeVolumeDetachTimeoutSeconds:
-                            description: 'nodeVolumeDetachTimeoutSeconds bounds the
-                              wait for volumes to be detached. Unset or 0: no limit.'
+                            description: nodeVolumeDetachTimeoutSeconds bounds the
+                              wait for volumes to be detached. Unset or 0 means no
+                              limit.
                             format: int32
                             minimum: 0
                             type: integer
                         type: object
                       infrastructureRef:
-                        description: infrastructureRef refers to the infrastructure
-                          provider's template for the machines. Another one is a rollout.
+                        description: infrastructureRef references the infrastructure
+                          machine template. Changing it triggers a rollout.
                         properties:
                           apiGroup:
                             description: |-
@@ -220,9 +221,8 @@ spec:
                         - name
                         type: object
                       readinessGates:
-                        description: readinessGates are conditions of a Machine that
-                          must be true for it to be ready, beside those that Ichor
-                          sets.
+                        description: readinessGates are additional conditions that
+                          must be true for a Machine to be ready.
                         items:
                           description: MachineReadinessGate contains the type of a
                             Machine condition to be used as a readiness gate.
@@ -317,24 +317,24 @@ spec:
                 - spec
                 type: object
               nodeOperations:
-                description: nodeOperations says how the nodes of the Cluster, workers
-                  included, may be disturbed.
+                description: nodeOperations controls upgrades, config changes and
+                  reboots of all the Cluster's nodes, including workers.
                 minProperties: 1
                 properties:
                   allowDowntime:
                     description: |-
                       allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
-                      with its sole replicas. It never covers two-member etcd or a deletion. Unset: false.
+                      with its sole replicas. It never covers two-member etcd or a deletion. Defaults to false.
                     type: boolean
                   configChanges:
-                    description: configChanges Apply, the default, brings a node's
-                      config to what is rendered for it. Report says what differs.
+                    description: configChanges is Apply (default), which applies config
+                      changes to running nodes, or Report, which only reports them.
                     enum:
                     - Apply
                     - Report
                     type: string
                   drain:
-                    description: drain says how a node is emptied before it is rebooted.
+                    description: drain configures the drain before a reboot.
                     minProperties: 1
                     properties:
                       skipSelectors:
@@ -395,16 +395,15 @@ spec:
                         x-kubernetes-list-type: atomic
                       timeoutSeconds:
                         description: |-
-                          timeoutSeconds is how long a drain may take before it is given up: the node is then put back into service, and the message
-                          says what could not be moved. Nothing is ever forced. Unset: 1800.
+                          timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported. Eviction is
+                          never forced. Defaults to 1800.
                         format: int32
                         minimum: 1
                         type: integer
                     type: object
                   etcdSnapshot:
-                    description: 'etcdSnapshot says whether a snapshot of etcd is
-                      taken before control-plane nodes are upgraded. Unset: it is
-                      not.'
+                    description: etcdSnapshot configures an etcd snapshot before control-plane
+                      upgrades. Disabled by default.
                     properties:
                       directory:
                         description: directory is an absolute path inside the manager's
@@ -426,13 +425,14 @@ spec:
                         - "Off"
                         type: string
                       retention:
-                        description: 'retention is how many snapshots are kept. Older
-                          ones are deleted after a new one is stored. Unset: 10.'
+                        description: retention is how many snapshots are kept. Older
+                          ones are deleted after a new one is stored. Defaults to
+                          10.
                         format: int32
                         minimum: 1
                         type: integer
                       s3:
-                        description: s3 is a bucket of a service that speaks S3.
+                        description: s3 is an S3-compatible bucket.
                         properties:
                           bucket:
                             description: bucket to write to.
@@ -440,7 +440,7 @@ spec:
                             minLength: 3
                             type: string
                           credentialsSecretRef:
-                            description: credentialsSecretRef names a Secret of this
+                            description: credentialsSecretRef names a Secret in this
                               namespace with the keys "accessKeyID" and "secretAccessKey".
                             properties:
                               name:
@@ -470,7 +470,7 @@ spec:
                             minLength: 1
                             type: string
                           region:
-                            description: 'region of the bucket. Unset: us-east-1.'
+                            description: region of the bucket. Defaults to us-east-1.
                             maxLength: 63
                             minLength: 1
                             type: string
@@ -480,9 +480,9 @@ spec:
                         - endpoint
                         type: object
                       schedule:
-                        description: 'schedule is a five-field cron expression in
-                          UTC for regular snapshots, for example "0 */6 * * *". Unset:
-                          none.'
+                        description: schedule is a five-field cron expression in UTC
+                          for regular snapshots, for example "0 */6 * * *". Defaults
+                          to none.
                         maxLength: 128
                         minLength: 9
                         type: string
@@ -507,8 +507,9 @@ spec:
                         cluster must meet before an operation begins.
                       properties:
                         deletions:
-                          description: 'deletions set to Hold also holds the drain
-                            of deleted Machines while the gate is closed. Unset: Ignore.'
+                          description: deletions set to Hold also holds the drain
+                            of deleted Machines while the gate is closed. Defaults
+                            to Ignore.
                           enum:
                           - Ignore
                           - Hold
@@ -521,8 +522,8 @@ spec:
                           minLength: 1
                           type: string
                         message:
-                          description: message says what is wrong when the expression
-                            is not true.
+                          description: message is reported when the expression is
+                            not true.
                           maxLength: 256
                           minLength: 1
                           type: string
@@ -532,8 +533,8 @@ spec:
                           minLength: 1
                           type: string
                         object:
-                          description: object of the workload cluster. One that is
-                            missing or cannot be read keeps the gate shut.
+                          description: object in the workload cluster. The gate stays
+                            closed if it is missing or unreadable.
                           properties:
                             apiVersion:
                               description: apiVersion of the object, for example "apps/v1".
@@ -628,8 +629,8 @@ spec:
                     - type: integer
                     - type: string
                     description: |-
-                      maxUnavailableWorkers is how many workers may be unavailable at a time, for whatever reason: a number, or a percentage of all
-                      workers, rounded down and at least 1. Unset: 1. Control-plane nodes go one at a time always.
+                      maxUnavailableWorkers limits how many workers may be unavailable at once, for any reason: a number, or a percentage of
+                      all workers (rounded down, at least 1). Defaults to 1. Control-plane nodes are always handled one at a time.
                     maxLength: 4
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
@@ -637,26 +638,26 @@ spec:
                         from 1% to 100%
                       rule: 'type(self) == int ? self >= 1 : self.matches(''^([1-9]|[1-9][0-9]|100)%$'')'
                   mode:
-                    description: mode Automatic, the default, does what is due. PlanOnly
-                      says what it would do.
+                    description: mode is Automatic (default), which runs pending operations,
+                      or PlanOnly, which only reports them.
                     enum:
                     - Automatic
                     - PlanOnly
                     type: string
                   order:
-                    description: order says which nodes come first.
+                    description: order specifies which nodes come first.
                     minProperties: 1
                     properties:
                       canary:
-                        description: 'canary OnePerPool does one node of each pool
-                          before the others. Unset: None.'
+                        description: canary set to OnePerPool updates one node of
+                          each pool before the rest. Defaults to None.
                         enum:
                         - None
                         - OnePerPool
                         type: string
                       pools:
-                        description: pools are names of nodeOperations.pools, in the
-                          order in which they are done; the others come after them.
+                        description: pools lists names from nodeOperations.pools in
+                          processing order. Unlisted pools come last.
                         items:
                           maxLength: 63
                           minLength: 1
@@ -667,22 +668,21 @@ spec:
                         x-kubernetes-list-type: set
                     type: object
                   pools:
-                    description: pools have other settings for the machines that they
-                      select; the first that matches wins. What a pool does not say
-                      is as above.
+                    description: pools override these settings for selected machines.
+                      The first match wins, and unset fields are inherited.
                     items:
                       description: |-
-                        NodeOperationsPool has other settings for the machines that it selects. Order, gates, storage safety and snapshots of etcd are matters of
-                        the whole Cluster.
+                        NodeOperationsPool overrides settings for selected machines. Order, gates, storage safety and etcd snapshots are
+                        cluster-wide.
                       properties:
                         configChanges:
-                          description: configChanges of the pool, in place of nodeOperations.configChanges.
+                          description: configChanges overrides nodeOperations.configChanges.
                           enum:
                           - Apply
                           - Report
                           type: string
                         drain:
-                          description: drain of the pool's nodes, in place of nodeOperations.drain.
+                          description: drain overrides nodeOperations.drain.
                           minProperties: 1
                           properties:
                             skipSelectors:
@@ -744,8 +744,8 @@ spec:
                               x-kubernetes-list-type: atomic
                             timeoutSeconds:
                               description: |-
-                                timeoutSeconds is how long a drain may take before it is given up: the node is then put back into service, and the message
-                                says what could not be moved. Nothing is ever forced. Unset: 1800.
+                                timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported. Eviction is
+                                never forced. Defaults to 1800.
                               format: int32
                               minimum: 1
                               type: integer
@@ -802,8 +802,8 @@ spec:
                           - type: integer
                           - type: string
                           description: |-
-                            maxUnavailableWorkers is how many workers of the pool may be unavailable at a time: a number, or a percentage of the pool's
-                            workers, rounded down and at least 1. The limit for all workers holds as well. Unset: only that.
+                            maxUnavailableWorkers limits how many of the pool's workers may be unavailable at once: a number, or a percentage of the
+                            pool (rounded down, at least 1). The cluster-wide limit always applies too.
                           maxLength: 4
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
@@ -823,8 +823,7 @@ spec:
                           minLength: 1
                           type: string
                         readyTimeoutSeconds:
-                          description: readyTimeoutSeconds of the pool's nodes, in
-                            place of nodeOperations.readyTimeoutSeconds.
+                          description: readyTimeoutSeconds overrides nodeOperations.readyTimeoutSeconds.
                           format: int32
                           minimum: 60
                           type: integer
@@ -837,14 +836,14 @@ spec:
                           type: string
                         strategy:
                           description: |-
-                            strategy InPlace, the default, changes the nodes that exist. Replace leaves them alone until the user rolls their
-                            MachineDeployment.
+                            strategy is InPlace (default), which updates existing nodes, or Replace, which leaves them unchanged until you roll
+                            their MachineDeployment.
                           enum:
                           - InPlace
                           - Replace
                           type: string
                         windows:
-                          description: windows of the pool, in place of nodeOperations.windows.
+                          description: windows overrides nodeOperations.windows.
                           items:
                             description: MaintenanceWindow is a recurring time in
                               which operations may begin.
@@ -873,8 +872,8 @@ spec:
                                 minLength: 1
                                 type: string
                               timeZone:
-                                description: 'timeZone of cron, for example "Europe/Berlin".
-                                  Unset: UTC.'
+                                description: timeZone of cron, for example "Europe/Berlin".
+                                  Defaults to UTC.
                                 maxLength: 64
                                 minLength: 1
                                 type: string
@@ -902,27 +901,30 @@ spec:
                   readyTimeoutSeconds:
                     description: |-
                       readyTimeoutSeconds is how long a node may take to become ready after a reboot before the operation counts as failed.
-                      Unset: 1200.
+                      Defaults to 1200.
                     format: int32
                     minimum: 60
                     type: integer
                   rebootMode:
-                    description: 'rebootMode is Default, which uses kexec where possible,
-                      or PowerCycle, which boots through the firmware. Unset: Default.'
+                    description: rebootMode is Default, which uses kexec where possible,
+                      or PowerCycle, which boots through the firmware. Defaults to
+                      Default.
                     enum:
                     - Default
                     - PowerCycle
                     type: string
                   storageSafety:
-                    description: storageSafety Auto, the default, disturbs no node
-                      whose volumes that would endanger. Off asks no storage system.
+                    description: |-
+                      storageSafety is Auto (default), which blocks disruptions that would endanger a volume, or Off, which skips storage
+                      checks.
                     enum:
                     - Auto
                     - "Off"
                     type: string
                   windows:
-                    description: 'windows are the times at which an operation may
-                      begin; one that has begun is never interrupted. Unset: always.'
+                    description: |-
+                      windows restrict when an operation may start. Running operations are never interrupted. By default there is no
+                      restriction.
                     items:
                       description: MaintenanceWindow is a recurring time in which
                         operations may begin.
@@ -950,8 +952,8 @@ spec:
                           minLength: 1
                           type: string
                         timeZone:
-                          description: 'timeZone of cron, for example "Europe/Berlin".
-                            Unset: UTC.'
+                          description: timeZone of cron, for example "Europe/Berlin".
+                            Defaults to UTC.
                           maxLength: 64
                           minLength: 1
                           type: string
@@ -978,29 +980,29 @@ spec:
                 minProperties: 1
                 properties:
                   maxRetry:
-                    description: 'maxRetry is how many retries there may be in a row.
-                      Unset: no limit.'
+                    description: maxRetry limits consecutive retries. Unlimited by
+                      default.
                     format: int32
                     minimum: 0
                     type: integer
                   minHealthyPeriodSeconds:
                     description: |-
-                      minHealthyPeriodSeconds is the time after a remediation from which a new fault counts as another one, and retries are
-                      counted from 0 again. Unset: 3600.
+                      minHealthyPeriodSeconds is the time after a remediation at which a new failure counts as unrelated and resets the retry
+                      count. Defaults to 3600.
                     format: int32
                     minimum: 0
                     type: integer
                   retryPeriodSeconds:
-                    description: 'retryPeriodSeconds is the least time between a remediation
-                      and its retry. Unset or 0: none.'
+                    description: retryPeriodSeconds is the minimum time between a
+                      remediation and its retry. Defaults to 0.
                     format: int32
                     minimum: 0
                     type: integer
                 type: object
               replicas:
                 description: |-
-                  replicas is how many control-plane machines there should be: an odd number, since etcd gains nothing from an even one.
-                  Unset: 1.
+                  replicas is the desired number of control-plane machines. It must be odd, because an even number adds no etcd fault
+                  tolerance. Defaults to 1.
                 format: int32
                 type: integer
                 x-kubernetes-validations:
@@ -1011,18 +1013,18 @@ spec:
                     an even number of members'
                   rule: self < 1 || self % 2 == 1
               rollout:
-                description: rollout says when and how machines are brought up to
-                  date.
+                description: rollout specifies when and how machines are brought up
+                  to date.
                 minProperties: 1
                 properties:
                   after:
                     description: |-
-                      after is the time from which every Machine that was made before it is replaced, whether or not anything else has changed, with
-                      type InPlace too. With type OnDelete they are only reported as not up to date.
+                      after triggers, at the given time, replacement of all Machines created before it, even with strategy InPlace. With
+                      OnDelete they are only reported as outdated.
                     format: date-time
                     type: string
                   strategy:
-                    description: strategy says how.
+                    description: strategy specifies how outdated machines are updated.
                     minProperties: 1
                     properties:
                       inPlace:
@@ -1031,8 +1033,8 @@ spec:
                         properties:
                           fallback:
                             description: |-
-                              fallback None, the default, reports what cannot be done in place and waits for the user. Replace replaces the machine, as
-                              type RollingUpdate does with maxSurge 1.
+                              fallback handles changes that cannot be applied in place. None (default) reports them and waits. Replace replaces the
+                              machine, like RollingUpdate with maxSurge 1.
                             enum:
                             - None
                             - Replace
@@ -1044,16 +1046,16 @@ spec:
                         properties:
                           maxSurge:
                             description: |-
-                              maxSurge is how many machines there may be above replicas: 1, the default, makes the new machine first; 0 removes the old
-                              one first, and needs at least 3 replicas.
+                              maxSurge is the number of machines allowed above replicas. 1 (default) creates the new machine first. 0 deletes the old
+                              one first and requires at least 3 replicas.
                             format: int32
                             maximum: 1
                             minimum: 0
                             type: integer
                         type: object
                       type:
-                        description: 'type of the strategy. Unset: RollingUpdate,
-                          or InPlace when inPlace is set.'
+                        description: type of the strategy. Defaults to RollingUpdate,
+                          or InPlace when inPlace is set.
                         enum:
                         - InPlace
                         - RollingUpdate
@@ -1073,15 +1075,15 @@ spec:
                 properties:
                   configContract:
                     description: |-
-                      configContract is the config format for this machine, for example "v1.13": the minor of the Talos image
-                      that it boots. Unset: the cluster's pinned contract. It is a format, never an upgrade. A Machine keeps that of its first
-                      render; of a MachinePool, a change is for the instances that it gets from then on.
+                      configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it boots.
+                      Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its first
+                      render; in a MachinePool, a change applies to new instances.
                     maxLength: 6
                     minLength: 4
                     pattern: ^v1\.[0-9]{1,3}$
                     type: string
                   hostname:
-                    description: hostname says where the machine's hostname comes
+                    description: hostname specifies where the machine's hostname comes
                       from.
                     minProperties: 1
                     properties:
@@ -1097,8 +1099,8 @@ spec:
                     - source
                     type: object
                   install:
-                    description: 'install says where and how Talos is installed. Unset:
-                      the machine boots an image that has Talos on it.'
+                    description: install specifies where and how Talos is installed.
+                      Omit it for machines that boot a Talos disk image.
                     minProperties: 1
                     properties:
                       disk:
@@ -1128,14 +1130,14 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       image:
-                        description: image is the installer image. It overrides the
-                          one made from the cluster's Talos version and schematic.
+                        description: image overrides the installer image derived from
+                          the cluster's Talos version and schematic.
                         maxLength: 512
                         minLength: 1
                         type: string
                       wipe:
-                        description: 'wipe says whether the disk is wiped before the
-                          installation. Unset: false. A bool as in Talos.'
+                        description: wipe specifies whether the disk is wiped before
+                          the installation. Defaults to false.
                         type: boolean
                     type: object
                     x-kubernetes-validations:
@@ -1164,8 +1166,8 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                   platform:
-                    description: 'platform says how the config is validated. Unset:
-                      Metal when install is set, else Cloud.'
+                    description: platform selects how the config is validated. Defaults
+                      to Metal if install is set, otherwise Cloud.
                     enum:
                     - Metal
                     - Cloud
@@ -1187,7 +1189,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: rollout.strategy.rollingUpdate.maxSurge 0 removes a machine
-                before its replacement is there and needs at least 3 replicas
+                before its replacement exists and needs at least 3 replicas
               rule: '!has(self.rollout) || !has(self.rollout.strategy) || !has(self.rollout.strategy.rollingUpdate)
                 || !has(self.rollout.strategy.rollingUpdate.maxSurge) || self.rollout.strategy.rollingUpdate.maxSurge
                 != 0 || (has(self.replicas) && self.replicas >= 3)'
@@ -1196,7 +1198,7 @@ spec:
             minProperties: 1
             properties:
               availableReplicas:
-                description: availableReplicas is the number of those whose Available
+                description: availableReplicas is the number of Machines whose Available
                   condition is true.
                 format: int32
                 type: integer
@@ -1286,13 +1288,13 @@ spec:
                     type: string
                 type: object
               initialization:
-                description: initialization provides observations of the control plane's
-                  initialization, as the Cluster API contract wants them.
+                description: initialization reports whether the control plane is initialized,
+                  as the Cluster API contract requires.
                 minProperties: 1
                 properties:
                   controlPlaneInitialized:
-                    description: controlPlaneInitialized is true from the time on
-                      that the Kubernetes API server has answered.
+                    description: controlPlaneInitialized is true once the Kubernetes
+                      API server has responded.
                     type: boolean
                 type: object
               lastRemediation:
@@ -1354,14 +1356,13 @@ spec:
                     minLength: 1
                     type: string
                   message:
-                    description: 'message is a sentence for people: what happens and
-                      why, or what blocks it. Of several things it names the first
-                      five.'
+                    description: message explains the action or what blocks it. Lists
+                      are limited to five items.
                     maxLength: 8192
                     minLength: 1
                     type: string
                   reason:
-                    description: reason is one word for programs.
+                    description: reason is a machine-readable identifier in CamelCase.
                     maxLength: 64
                     minLength: 1
                     type: string
@@ -1375,7 +1376,7 @@ spec:
                 - since
                 type: object
               readyReplicas:
-                description: readyReplicas is the number of those whose Ready condition
+                description: readyReplicas is the number of Machines whose Ready condition
                   is true.
                 format: int32
                 type: integer
@@ -1384,26 +1385,24 @@ spec:
                 format: int32
                 type: integer
               selector:
-                description: selector of the control plane's Machines, as the scale
-                  subresource wants it.
+                description: selector matches the control plane's Machines, for the
+                  scale subresource.
                 maxLength: 4096
                 minLength: 1
                 type: string
               upToDateReplicas:
-                description: upToDateReplicas is the number of those whose UpToDate
+                description: upToDateReplicas is the number of Machines whose UpToDate
                   condition is true.
                 format: int32
                 type: integer
               version:
-                description: version is the oldest of versions, for tools that know
-                  no other field.
+                description: version is the oldest entry in versions.
                 maxLength: 256
                 minLength: 1
                 type: string
               versions:
-                description: 'versions are the Kubernetes versions of the machines,
-                  oldest first: what the kubelet reports, else what the Machine asks
-                  for.'
+                description: versions are the machines' Kubernetes versions, oldest
+                  first, from the kubelet or else from the Machine's spec.
                 items:
                   description: StatusVersion groups version-related status information.
                   properties:

@@ -27,8 +27,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: TalosControlPlaneTemplate is the template that cluster classes
-          make TalosControlPlanes from.
+        description: TalosControlPlaneTemplate is the template from which ClusterClasses
+          create TalosControlPlanes.
         properties:
           apiVersion:
             description: |-
@@ -48,7 +48,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is what TalosControlPlanes are made from.
+            description: spec is the immutable template.
             properties:
               template:
                 description: template of the TalosControlPlane.
@@ -78,18 +78,18 @@ spec:
                         type: object
                     type: object
                   spec:
-                    description: 'spec of the TalosControlPlane, without what the
-                      Cluster''s topology says: replicas, version, infrastructureRef.'
+                    description: 'spec of the TalosControlPlane, without the fields
+                      that the topology sets: replicas, version and infrastructureRef.'
                     properties:
                       machineNaming:
-                        description: machineNaming says how Machines are named.
+                        description: machineNaming specifies how Machines are named.
                         minProperties: 1
                         properties:
                           template:
                             description: |-
-                              template of the names, in Go's template syntax, with the variables .cluster.name, .talosControlPlane.name and .random,
-                              which must be in it: five random letters and digits. Unset: "{{ .talosControlPlane.name }}-{{ .random }}". A name of more
-                              than 63 characters is cut to 58 and gets five random ones.
+                              template is a Go template with the variables .cluster.name, .talosControlPlane.name and .random (five random characters,
+                              required). Defaults to "{{ .talosControlPlane.name }}-{{ .random }}". Names longer than 63 characters are truncated to
+                              58 and get five random characters.
                             maxLength: 256
                             minLength: 1
                             type: string
@@ -99,7 +99,7 @@ spec:
                               rule: self.matches('[{][{]-? *[.]random *-?[}][}]')
                         type: object
                       machineTemplate:
-                        description: machineTemplate says how Machines are made.
+                        description: machineTemplate specifies how Machines are created.
                         minProperties: 1
                         properties:
                           metadata:
@@ -131,27 +131,27 @@ spec:
                             minProperties: 1
                             properties:
                               deletion:
-                                description: deletion says how long the steps of a
-                                  Machine's deletion may take.
+                                description: deletion specifies how long the steps
+                                  of a Machine's deletion may take.
                                 minProperties: 1
                                 properties:
                                   nodeDeletionTimeoutSeconds:
-                                    description: 'nodeDeletionTimeoutSeconds bounds
-                                      the attempts to delete the Node. 0: no limit.
-                                      Unset: Cluster API''s default for Machines.'
+                                    description: |-
+                                      nodeDeletionTimeoutSeconds bounds the attempts to delete the Node. 0: no limit. Defaults to Cluster API's default for
+                                      Machines.
                                     format: int32
                                     minimum: 0
                                     type: integer
                                   nodeDrainTimeoutSeconds:
-                                    description: 'nodeDrainTimeoutSeconds bounds the
-                                      drain of the Node. Unset or 0: no limit.'
+                                    description: nodeDrainTimeoutSeconds bounds the
+                                      drain of the Node. Unset or 0 means no limit.
                                     format: int32
                                     minimum: 0
                                     type: integer
                                   nodeVolumeDetachTimeoutSeconds:
-                                    description: 'nodeVolumeDetachTimeoutSeconds bounds
+                                    description: nodeVolumeDetachTimeoutSeconds bounds
                                       the wait for volumes to be detached. Unset or
-                                      0: no limit.'
+                                      0 means no limit.
                                     format: int32
                                     minimum: 0
                                     type: integer
@@ -215,26 +215,25 @@ spec:
                             type: object
                         type: object
                       nodeOperations:
-                        description: nodeOperations says how the nodes of the Cluster,
-                          workers included, may be disturbed.
+                        description: nodeOperations controls upgrades, config changes
+                          and reboots of all the Cluster's nodes, including workers.
                         minProperties: 1
                         properties:
                           allowDowntime:
                             description: |-
                               allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
-                              with its sole replicas. It never covers two-member etcd or a deletion. Unset: false.
+                              with its sole replicas. It never covers two-member etcd or a deletion. Defaults to false.
                             type: boolean
                           configChanges:
-                            description: configChanges Apply, the default, brings
-                              a node's config to what is rendered for it. Report says
-                              what differs.
+                            description: configChanges is Apply (default), which applies
+                              config changes to running nodes, or Report, which only
+                              reports them.
                             enum:
                             - Apply
                             - Report
                             type: string
                           drain:
-                            description: drain says how a node is emptied before it
-                              is rebooted.
+                            description: drain configures the drain before a reboot.
                             minProperties: 1
                             properties:
                               skipSelectors:
@@ -296,16 +295,15 @@ spec:
                                 x-kubernetes-list-type: atomic
                               timeoutSeconds:
                                 description: |-
-                                  timeoutSeconds is how long a drain may take before it is given up: the node is then put back into service, and the message
-                                  says what could not be moved. Nothing is ever forced. Unset: 1800.
+                                  timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported. Eviction is
+                                  never forced. Defaults to 1800.
                                 format: int32
                                 minimum: 1
                                 type: integer
                             type: object
                           etcdSnapshot:
-                            description: 'etcdSnapshot says whether a snapshot of
-                              etcd is taken before control-plane nodes are upgraded.
-                              Unset: it is not.'
+                            description: etcdSnapshot configures an etcd snapshot
+                              before control-plane upgrades. Disabled by default.
                             properties:
                               directory:
                                 description: directory is an absolute path inside
@@ -327,15 +325,14 @@ spec:
                                 - "Off"
                                 type: string
                               retention:
-                                description: 'retention is how many snapshots are
-                                  kept. Older ones are deleted after a new one is
-                                  stored. Unset: 10.'
+                                description: retention is how many snapshots are kept.
+                                  Older ones are deleted after a new one is stored.
+                                  Defaults to 10.
                                 format: int32
                                 minimum: 1
                                 type: integer
                               s3:
-                                description: s3 is a bucket of a service that speaks
-                                  S3.
+                                description: s3 is an S3-compatible bucket.
                                 properties:
                                   bucket:
                                     description: bucket to write to.
@@ -344,7 +341,7 @@ spec:
                                     type: string
                                   credentialsSecretRef:
                                     description: credentialsSecretRef names a Secret
-                                      of this namespace with the keys "accessKeyID"
+                                      in this namespace with the keys "accessKeyID"
                                       and "secretAccessKey".
                                     properties:
                                       name:
@@ -374,7 +371,8 @@ spec:
                                     minLength: 1
                                     type: string
                                   region:
-                                    description: 'region of the bucket. Unset: us-east-1.'
+                                    description: region of the bucket. Defaults to
+                                      us-east-1.
                                     maxLength: 63
                                     minLength: 1
                                     type: string
@@ -384,9 +382,9 @@ spec:
                                 - endpoint
                                 type: object
                               schedule:
-                                description: 'schedule is a five-field cron expression
+                                description: schedule is a five-field cron expression
                                   in UTC for regular snapshots, for example "0 */6
-                                  * * *". Unset: none.'
+                                  * * *". Defaults to none.
                                 maxLength: 128
                                 minLength: 9
                                 type: string
@@ -411,9 +409,9 @@ spec:
                                 workload cluster must meet before an operation begins.
                               properties:
                                 deletions:
-                                  description: 'deletions set to Hold also holds the
+                                  description: deletions set to Hold also holds the
                                     drain of deleted Machines while the gate is closed.
-                                    Unset: Ignore.'
+                                    Defaults to Ignore.
                                   enum:
                                   - Ignore
                                   - Hold
@@ -426,8 +424,8 @@ spec:
                                   minLength: 1
                                   type: string
                                 message:
-                                  description: message says what is wrong when the
-                                    expression is not true.
+                                  description: message is reported when the expression
+                                    is not true.
                                   maxLength: 256
                                   minLength: 1
                                   type: string
@@ -437,9 +435,8 @@ spec:
                                   minLength: 1
                                   type: string
                                 object:
-                                  description: object of the workload cluster. One
-                                    that is missing or cannot be read keeps the gate
-                                    shut.
+                                  description: object in the workload cluster. The
+                                    gate stays closed if it is missing or unreadable.
                                   properties:
                                     apiVersion:
                                       description: apiVersion of the object, for example
@@ -537,8 +534,8 @@ spec:
                             - type: integer
                             - type: string
                             description: |-
-                              maxUnavailableWorkers is how many workers may be unavailable at a time, for whatever reason: a number, or a percentage of all
-                              workers, rounded down and at least 1. Unset: 1. Control-plane nodes go one at a time always.
+                              maxUnavailableWorkers limits how many workers may be unavailable at once, for any reason: a number, or a percentage of
+                              all workers (rounded down, at least 1). Defaults to 1. Control-plane nodes are always handled one at a time.
                             maxLength: 4
                             x-kubernetes-int-or-string: true
                             x-kubernetes-validations:
@@ -546,27 +543,26 @@ spec:
                                 a percentage from 1% to 100%
                               rule: 'type(self) == int ? self >= 1 : self.matches(''^([1-9]|[1-9][0-9]|100)%$'')'
                           mode:
-                            description: mode Automatic, the default, does what is
-                              due. PlanOnly says what it would do.
+                            description: mode is Automatic (default), which runs pending
+                              operations, or PlanOnly, which only reports them.
                             enum:
                             - Automatic
                             - PlanOnly
                             type: string
                           order:
-                            description: order says which nodes come first.
+                            description: order specifies which nodes come first.
                             minProperties: 1
                             properties:
                               canary:
-                                description: 'canary OnePerPool does one node of each
-                                  pool before the others. Unset: None.'
+                                description: canary set to OnePerPool updates one
+                                  node of each pool before the rest. Defaults to None.
                                 enum:
                                 - None
                                 - OnePerPool
                                 type: string
                               pools:
-                                description: pools are names of nodeOperations.pools,
-                                  in the order in which they are done; the others
-                                  come after them.
+                                description: pools lists names from nodeOperations.pools
+                                  in processing order. Unlisted pools come last.
                                 items:
                                   maxLength: 63
                                   minLength: 1
@@ -577,24 +573,22 @@ spec:
                                 x-kubernetes-list-type: set
                             type: object
                           pools:
-                            description: pools have other settings for the machines
-                              that they select; the first that matches wins. What
-                              a pool does not say is as above.
+                            description: pools override these settings for selected
+                              machines. The first match wins, and unset fields are
+                              inherited.
                             items:
                               description: |-
-                                NodeOperationsPool has other settings for the machines that it selects. Order, gates, storage safety and snapshots of etcd are matters of
-                                the whole Cluster.
+                                NodeOperationsPool overrides settings for selected machines. Order, gates, storage safety and etcd snapshots are
+                                cluster-wide.
                               properties:
                                 configChanges:
-                                  description: configChanges of the pool, in place
-                                    of nodeOperations.configChanges.
+                                  description: configChanges overrides nodeOperations.configChanges.
                                   enum:
                                   - Apply
                                   - Report
                                   type: string
                                 drain:
-                                  description: drain of the pool's nodes, in place
-                                    of nodeOperations.drain.
+                                  description: drain overrides nodeOperations.drain.
                                   minProperties: 1
                                   properties:
                                     skipSelectors:
@@ -656,8 +650,8 @@ spec:
                                       x-kubernetes-list-type: atomic
                                     timeoutSeconds:
                                       description: |-
-                                        timeoutSeconds is how long a drain may take before it is given up: the node is then put back into service, and the message
-                                        says what could not be moved. Nothing is ever forced. Unset: 1800.
+                                        timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported. Eviction is
+                                        never forced. Defaults to 1800.
                                       format: int32
                                       minimum: 1
                                       type: integer
@@ -715,8 +709,8 @@ spec:
                                   - type: integer
                                   - type: string
                                   description: |-
-                                    maxUnavailableWorkers is how many workers of the pool may be unavailable at a time: a number, or a percentage of the pool's
-                                    workers, rounded down and at least 1. The limit for all workers holds as well. Unset: only that.
+                                    maxUnavailableWorkers limits how many of the pool's workers may be unavailable at once: a number, or a percentage of the
+                                    pool (rounded down, at least 1). The cluster-wide limit always applies too.
                                   maxLength: 4
                                   x-kubernetes-int-or-string: true
                                   x-kubernetes-validations:
@@ -736,8 +730,7 @@ spec:
                                   minLength: 1
                                   type: string
                                 readyTimeoutSeconds:
-                                  description: readyTimeoutSeconds of the pool's nodes,
-                                    in place of nodeOperations.readyTimeoutSeconds.
+                                  description: readyTimeoutSeconds overrides nodeOperations.readyTimeoutSeconds.
                                   format: int32
                                   minimum: 60
                                   type: integer
@@ -750,14 +743,14 @@ spec:
                                   type: string
                                 strategy:
                                   description: |-
-                                    strategy InPlace, the default, changes the nodes that exist. Replace leaves them alone until the user rolls their
-                                    MachineDeployment.
+                                    strategy is InPlace (default), which updates existing nodes, or Replace, which leaves them unchanged until you roll
+                                    their MachineDeployment.
                                   enum:
                                   - InPlace
                                   - Replace
                                   type: string
                                 windows:
-                                  description: windows of the pool, in place of nodeOperations.windows.
+                                  description: windows overrides nodeOperations.windows.
                                   items:
                                     description: MaintenanceWindow is a recurring
                                       time in which operations may begin.
@@ -787,8 +780,8 @@ spec:
                                         minLength: 1
                                         type: string
                                       timeZone:
-                                        description: 'timeZone of cron, for example
-                                          "Europe/Berlin". Unset: UTC.'
+                                        description: timeZone of cron, for example
+                                          "Europe/Berlin". Defaults to UTC.
                                         maxLength: 64
                                         minLength: 1
                                         type: string
@@ -816,30 +809,30 @@ spec:
                           readyTimeoutSeconds:
                             description: |-
                               readyTimeoutSeconds is how long a node may take to become ready after a reboot before the operation counts as failed.
-                              Unset: 1200.
+                              Defaults to 1200.
                             format: int32
                             minimum: 60
                             type: integer
                           rebootMode:
-                            description: 'rebootMode is Default, which uses kexec
-                              where possible, or PowerCycle, which boots through the
-                              firmware. Unset: Default.'
+                            description: rebootMode is Default, which uses kexec where
+                              possible, or PowerCycle, which boots through the firmware.
+                              Defaults to Default.
                             enum:
                             - Default
                             - PowerCycle
                             type: string
                           storageSafety:
-                            description: storageSafety Auto, the default, disturbs
-                              no node whose volumes that would endanger. Off asks
-                              no storage system.
+                            description: |-
+                              storageSafety is Auto (default), which blocks disruptions that would endanger a volume, or Off, which skips storage
+                              checks.
                             enum:
                             - Auto
                             - "Off"
                             type: string
                           windows:
-                            description: 'windows are the times at which an operation
-                              may begin; one that has begun is never interrupted.
-                              Unset: always.'
+                            description: |-
+                              windows restrict when an operation may start. Running operations are never interrupted. By default there is no
+                              restriction.
                             items:
                               description: MaintenanceWindow is a recurring time in
                                 which operations may begin.
@@ -868,8 +861,8 @@ spec:
                                   minLength: 1
                                   type: string
                                 timeZone:
-                                  description: 'timeZone of cron, for example "Europe/Berlin".
-                                    Unset: UTC.'
+                                  description: timeZone of cron, for example "Europe/Berlin".
+                                    Defaults to UTC.
                                   maxLength: 64
                                   minLength: 1
                                   type: string
@@ -898,38 +891,39 @@ spec:
                         minProperties: 1
                         properties:
                           maxRetry:
-                            description: 'maxRetry is how many retries there may be
-                              in a row. Unset: no limit.'
+                            description: maxRetry limits consecutive retries. Unlimited
+                              by default.
                             format: int32
                             minimum: 0
                             type: integer
                           minHealthyPeriodSeconds:
                             description: |-
-                              minHealthyPeriodSeconds is the time after a remediation from which a new fault counts as another one, and retries are
-                              counted from 0 again. Unset: 3600.
+                              minHealthyPeriodSeconds is the time after a remediation at which a new failure counts as unrelated and resets the retry
+                              count. Defaults to 3600.
                             format: int32
                             minimum: 0
                             type: integer
                           retryPeriodSeconds:
-                            description: 'retryPeriodSeconds is the least time between
-                              a remediation and its retry. Unset or 0: none.'
+                            description: retryPeriodSeconds is the minimum time between
+                              a remediation and its retry. Defaults to 0.
                             format: int32
                             minimum: 0
                             type: integer
                         type: object
                       rollout:
-                        description: rollout says when and how machines are brought
+                        description: rollout specifies when and how machines are brought
                           up to date.
                         minProperties: 1
                         properties:
                           after:
                             description: |-
-                              after is the time from which every Machine that was made before it is replaced, whether or not anything else has changed, with
-                              type InPlace too. With type OnDelete they are only reported as not up to date.
+                              after triggers, at the given time, replacement of all Machines created before it, even with strategy InPlace. With
+                              OnDelete they are only reported as outdated.
                             format: date-time
                             type: string
                           strategy:
-                            description: strategy says how.
+                            description: strategy specifies how outdated machines
+                              are updated.
                             minProperties: 1
                             properties:
                               inPlace:
@@ -938,8 +932,8 @@ spec:
                                 properties:
                                   fallback:
                                     description: |-
-                                      fallback None, the default, reports what cannot be done in place and waits for the user. Replace replaces the machine, as
-                                      type RollingUpdate does with maxSurge 1.
+                                      fallback handles changes that cannot be applied in place. None (default) reports them and waits. Replace replaces the
+                                      machine, like RollingUpdate with maxSurge 1.
                                     enum:
                                     - None
                                     - Replace
@@ -951,16 +945,16 @@ spec:
                                 properties:
                                   maxSurge:
                                     description: |-
-                                      maxSurge is how many machines there may be above replicas: 1, the default, makes the new machine first; 0 removes the old
-                                      one first, and needs at least 3 replicas.
+                                      maxSurge is the number of machines allowed above replicas. 1 (default) creates the new machine first. 0 deletes the old
+                                      one first and requires at least 3 replicas.
                                     format: int32
                                     maximum: 1
                                     minimum: 0
                                     type: integer
                                 type: object
                               type:
-                                description: 'type of the strategy. Unset: RollingUpdate,
-                                  or InPlace when inPlace is set.'
+                                description: type of the strategy. Defaults to RollingUpdate,
+                                  or InPlace when inPlace is set.
                                 enum:
                                 - InPlace
                                 - RollingUpdate
@@ -981,15 +975,15 @@ spec:
                         properties:
                           configContract:
                             description: |-
-                              configContract is the config format for this machine, for example "v1.13": the minor of the Talos image
-                              that it boots. Unset: the cluster's pinned contract. It is a format, never an upgrade. A Machine keeps that of its first
-                              render; of a MachinePool, a change is for the instances that it gets from then on.
+                              configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it boots.
+                              Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its first
+                              render; in a MachinePool, a change applies to new instances.
                             maxLength: 6
                             minLength: 4
                             pattern: ^v1\.[0-9]{1,3}$
                             type: string
                           hostname:
-                            description: hostname says where the machine's hostname
+                            description: hostname specifies where the machine's hostname
                               comes from.
                             minProperties: 1
                             properties:
@@ -1006,9 +1000,9 @@ spec:
                             - source
                             type: object
                           install:
-                            description: 'install says where and how Talos is installed.
-                              Unset: the machine boots an image that has Talos on
-                              it.'
+                            description: install specifies where and how Talos is
+                              installed. Omit it for machines that boot a Talos disk
+                              image.
                             minProperties: 1
                             properties:
                               disk:
@@ -1038,16 +1032,14 @@ spec:
                                 type: array
                                 x-kubernetes-list-type: atomic
                               image:
-                                description: image is the installer image. It overrides
-                                  the one made from the cluster's Talos version and
-                                  schematic.
+                                description: image overrides the installer image derived
+                                  from the cluster's Talos version and schematic.
                                 maxLength: 512
                                 minLength: 1
                                 type: string
                               wipe:
-                                description: 'wipe says whether the disk is wiped
-                                  before the installation. Unset: false. A bool as
-                                  in Talos.'
+                                description: wipe specifies whether the disk is wiped
+                                  before the installation. Defaults to false.
                                 type: boolean
                             type: object
                             x-kubernetes-validations:
@@ -1077,8 +1069,8 @@ spec:
                             - name
                             x-kubernetes-list-type: map
                           platform:
-                            description: 'platform says how the config is validated.
-                              Unset: Metal when install is set, else Cloud.'
+                            description: platform selects how the config is validated.
+                              Defaults to Metal if install is set, otherwise Cloud.
                             enum:
                             - Metal
                             - Cloud
