@@ -23,7 +23,7 @@ func TestReservedNames(t *testing.T) {
 
 	for _, name := range []string{"c-ca", "later-talos"} {
 		w.machine(name, worker, "")
-		w.condition(name, dataSecret, "NameReserved", contains("Secret "+name, "is reserved by Cluster", "another name")...)
+		w.condition(name, dataSecret, "NameReserved", contains("Secret name "+name, "is reserved by Cluster", "another name")...)
 	}
 
 	w.machine("w-1", worker, "")

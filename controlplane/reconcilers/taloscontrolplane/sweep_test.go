@@ -63,7 +63,7 @@ func newSweepWorld(t *testing.T) *sweepWorld {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp", Annotations: map[string]string{
 			controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue,
 		}},
-		Spec:       controlplanev1.TalosControlPlaneSpec{Replicas: new(int32(3)), Version: "v1.36.1"},
+		Spec: controlplanev1.TalosControlPlaneSpec{Replicas: new(int32(3)), Version: "v1.36.1"},
 	}
 	w.plane.Spec.MachineTemplate.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
 		APIGroup: builder.InfrastructureGroupVersion.Group, Kind: template.GetKind(), Name: "cp",
