@@ -32,14 +32,14 @@ spec:
         templateRef:
           apiVersion: infrastructure.ichor.maesh.dev/v1alpha1
           kind: SimMachineTemplate
-          name: ichor
+          name: ichor-worker
   variables:
   - name: talosVersion
     required: false
     schema:
       openAPIV3Schema:
         type: string
-        description: Talos that new machines boot, such as v1.14.1. Another one replaces the machines. Unset, that of the template SimMachineTemplate ichor.
+        description: The Talos version that new machines boot, such as v1.14.1. Changing it replaces the machines. Defaults to the image of the machine templates.
         pattern: ^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$
   - name: configContract
     required: false
@@ -257,6 +257,15 @@ apiVersion: infrastructure.ichor.maesh.dev/v1alpha1
 kind: SimMachineTemplate
 metadata:
   name: ichor
+spec:
+  template:
+    spec:
+      image: ghcr.io/siderolabs/installer:v1.14.1
+---
+apiVersion: infrastructure.ichor.maesh.dev/v1alpha1
+kind: SimMachineTemplate
+metadata:
+  name: ichor-worker
 spec:
   template:
     spec:

@@ -29,29 +29,53 @@ var _ = Describe("QuickStart", func() {
 	})
 })
 
-func scaleInput() capie2e.MachineDeploymentScaleSpecInput {
-	return capie2e.MachineDeploymentScaleSpecInput{
-		E2EConfig: e2eConfig, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: management, ArtifactFolder: *artifacts,
-		SkipCleanup: *skipCleanup, InfrastructureProvider: &infrastructure, ControlPlaneWaiters: waiters,
-	}
-}
-
-var _ = Describe("MachineDeploymentScale", func() { capie2e.MachineDeploymentScaleSpec(ctx, scaleInput) })
-
-var _ = Describe("MachineDeploymentScale on CAPD", Label("capd"), func() {
+var _ = Describe("MachineDeploymentScale", func() {
 	capie2e.MachineDeploymentScaleSpec(ctx, func() capie2e.MachineDeploymentScaleSpecInput {
-		for _, name := range []string{"KUBERNETES_CA", "ETCD_CA"} {
-			certificate, key, err := builder.RSAAuthority(name)
-			Expect(err).NotTo(HaveOccurred())
-			GinkgoT().Setenv(name+"_CERT_B64", base64.StdEncoding.EncodeToString(certificate))
-			GinkgoT().Setenv(name+"_KEY_B64", base64.StdEncoding.EncodeToString(key))
+		return capie2e.MachineDeploymentScaleSpecInput{
+			E2EConfig: e2eConfig, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: management, ArtifactFolder: *artifacts,
+			SkipCleanup: *skipCleanup, InfrastructureProvider: &infrastructure, ControlPlaneWaiters: waiters,
 		}
-
-		input := scaleInput()
-		input.InfrastructureProvider, input.Flavor = new("docker"), "capd"
-
-		return input
 	})
+})
+
+// Upstream's scale spec ends by requiring an Available Cluster, which one without a control-plane provider never is. This runs its scaling steps.
+var _ = It("MachineDeploymentScale on CAPD", Label("capd"), func() {
+	for _, name := range []string{"KUBERNETES_CA", "ETCD_CA"} {
+		certificate, key, err := builder.RSAAuthority(name)
+		Expect(err).NotTo(HaveOccurred())
+		GinkgoT().Setenv(name+"_CERT_B64", base64.StdEncoding.EncodeToString(certificate))
+		GinkgoT().Setenv(name+"_KEY_B64", base64.StdEncoding.EncodeToString(key))
+	}
+
+	const spec = "capd-scale"
+
+	namespace, cancelWatches := framework.SetupSpecNamespace(ctx, spec, management, *artifacts, nil)
+	result, workerIntervals := &clusterctl.ApplyClusterTemplateAndWaitResult{}, e2eConfig.GetIntervals(spec, "wait-worker-nodes")
+
+	defer func() {
+		framework.DumpSpecResourcesAndCleanup(ctx, spec, management, clusterctlConfig, *artifacts, namespace, cancelWatches, result.Cluster, e2eConfig.GetIntervals, *skipCleanup)
+	}()
+
+	clusterctl.ApplyClusterTemplateAndWait(ctx, clusterctl.ApplyClusterTemplateAndWaitInput{
+		ClusterProxy: management, ControlPlaneWaiters: waiters,
+		ConfigCluster: clusterctl.ConfigClusterInput{
+			LogFolder: *artifacts, ClusterctlConfigPath: clusterctlConfig, KubeconfigPath: management.GetKubeconfigPath(),
+			InfrastructureProvider: "docker", Flavor: "capd", Namespace: namespace.Name, ClusterName: spec,
+			KubernetesVersion: e2eConfig.MustGetVariable(capie2e.KubernetesVersion), ControlPlaneMachineCount: new(int64(1)), WorkerMachineCount: new(int64(1)),
+		},
+		WaitForClusterIntervals:      e2eConfig.GetIntervals(spec, "wait-cluster"),
+		WaitForControlPlaneIntervals: e2eConfig.GetIntervals(spec, "wait-control-plane"),
+		WaitForMachineDeployments:    workerIntervals,
+	}, result)
+
+	for _, replicas := range []int32{3, 1} {
+		framework.ScaleAndWaitMachineDeployment(ctx, framework.ScaleAndWaitMachineDeploymentInput{
+			ClusterProxy: management, Cluster: result.Cluster, MachineDeployment: result.MachineDeployments[0],
+			Replicas: replicas, WaitForMachineDeployments: workerIntervals,
+		})
+	}
+
+	framework.VerifyMachinesReady(ctx, framework.VerifyMachinesReadyInput{Lister: management.GetClient(), Namespace: namespace.Name, Name: spec})
 })
 
 var _ = Describe("MachineDeploymentRemediation", func() {

@@ -25,7 +25,7 @@ func generatesClusters(t *testing.T, w *World, _ *subject) {
 		"topology": {
 			"Cluster": 1, "TalosClusterConfig": 1,
 			// clusterctl adds the class that the cluster is of.
-			"ClusterClass": 1, "TalosControlPlaneTemplate": 1, "TalosConfigTemplate": 1, "SimClusterTemplate": 1, "SimMachineTemplate": 1,
+			"ClusterClass": 1, "TalosControlPlaneTemplate": 1, "TalosConfigTemplate": 1, "SimClusterTemplate": 1, "SimMachineTemplate": 2,
 		},
 	} {
 		t.Run("flavor "+flavor, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
@@ -58,6 +59,17 @@ func TestBareMetal(t *testing.T) {
 		})
 		s.Eventually(func() []clusterv1.Machine { return s.Machines(5) }).Should(HaveEach(HaveField("Spec.Version", "v1.36.2")))
 		s.available()
+	})
+	s.Step("upgrade Talos in place", func() {
+		machines, config := names(s.Machines(5)), &bootstrapv1.TalosClusterConfig{}
+		s.Patch(config, play.Cluster, func() { config.Spec.Talos.Version, config.Spec.Talos.Installer.Platform = "v1.14.2", "metal" })
+
+		for _, name := range machines {
+			s.Eventually(s.Node(name).Version).Should(Equal("v1.14.2"))
+		}
+
+		s.settled(3)
+		s.Expect(names(s.Machines(5))).To(ConsistOf(machines))
 	})
 	s.deleteCluster()
 }
