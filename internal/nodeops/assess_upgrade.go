@@ -54,9 +54,17 @@ func (a *assessor) upgrade() (Work, Blocker) {
 
 	return Work{
 		Kind: KindUpgrade, Goal: goal, Key: Digest(installer), Signature: goal, Reboot: true,
-		Summary:   fmt.Sprintf("upgrade Talos from %s to %s", a.Current, a.Target),
+		Summary:   describeUpgrade(a.Current, a.Target),
 		Installer: installer, Target: a.Target, Legacy: !a.running.Contract().AtLeast(13) || a.active.HasKernelArgs(),
 	}, Blocker{}
+}
+
+func describeUpgrade(from, to System) string {
+	if from.Schematic == to.Schematic {
+		from.Schematic, to.Schematic = "", ""
+	}
+
+	return fmt.Sprintf("upgrade Talos from %s to %s", from, to)
 }
 
 // checkPath verifies what installers before Talos 1.14 do not.

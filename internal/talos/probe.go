@@ -63,7 +63,7 @@ func (f facts) notReady() string {
 
 	switch {
 	case len(unmet) > 0:
-		return "Talos reports unmet conditions: " + strings.Join(unmet, ", ")
+		return "Talos reports unmet conditions: " + strings.Join(slices.Compact(unmet), ", ")
 	case !f.ready || f.stage != runtimeres.MachineStageRunning.String():
 		return "Talos is in stage " + f.stage
 	default:
