@@ -11,13 +11,33 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/storage"
 )
+
+func (s *show) applyPatch() error {
+	section("Apply a sysctl patch to the running workers: one first, then the rest, without a reboot")
+
+	if err := s.command("kubectl", "apply", "-f", "examples/first-patch"); err != nil {
+		return err
+	}
+
+	if err := s.followPlan(func(*controlplanev1.TalosControlPlane) bool {
+		patch := &bootstrapv1.TalosConfigPatch{}
+
+		return s.client.Get(s.ctx, client.ObjectKey{Namespace: "default", Name: "dirty-ratio"}, patch) == nil && ptr.Deref(patch.Status.Machines.Applied, 0) == workers
+	}); err != nil {
+		return err
+	}
+
+	return s.command("kubectl", "get", "talosconfigpatch", "dirty-ratio")
+}
 
 func (s *show) installLonghorn() error {
 	section("Install a simulated Longhorn with two volumes; one replica of the claim default/postgres has failed")

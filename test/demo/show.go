@@ -34,7 +34,7 @@ func (s *show) run() error {
 		return err
 	}
 
-	for _, step := range []func() error{s.create, s.explain, s.installLonghorn, s.startUpgrade, s.finishUpgrade, s.removeWorker} {
+	for _, step := range []func() error{s.create, s.explain, s.applyPatch, s.installLonghorn, s.startUpgrade, s.finishUpgrade, s.removeWorker} {
 		if err := step(); err != nil {
 			return err
 		}
