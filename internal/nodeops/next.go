@@ -115,6 +115,10 @@ func (o *Operation) start(s State, work Work) State {
 	s.Record = Record{ID: o.Granted, Work: work, Before: Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""}}
 	s.History.Postponed = nil
 
+	if !o.armed() {
+		s.History.Armed = nil
+	}
+
 	if work.Kind == KindUpgrade {
 		s.History.Upgraded = ""
 	}

@@ -63,6 +63,8 @@ func (o *Operation) drain() Decision {
 	case o.Undrained != "" && o.elapsed() > o.Settings.DrainTimeout:
 		return o.postpone("the drain timed out after %s and was undone: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
 			o.Settings.DrainTimeout, cmp.Or(record.Message, o.Undrained))
+	case o.Uncordoned:
+		return Decision{o.State.At(StepDrain, o.Now), Drain{}} // the drain counts from the cordon
 	case o.Undrained != "":
 		return Decision{o.State.Waiting("%s", o.Undrained), Drain{}}
 	case record.Step == StepDrain:
@@ -114,6 +116,10 @@ func (o *Operation) recheck() Decision {
 		return o.booted()
 	}
 
+	if o.Uncordoned {
+		return store(o.State.At(StepDrain, o.Now)) // for example, the user uncordoned the node during a pause
+	}
+
 	if unsafe := o.unsafe(); unsafe != "" {
 		return o.blocked(unsafe)
 	}
@@ -156,7 +162,9 @@ func (o *Operation) awaitBoot() Decision {
 
 func (o *Operation) booted() Decision {
 	s := o.State
-	s.History.Armed = nil
+	if s.History.Armed != nil {
+		s.Record.Unconfirmed, s.History.Armed = s.History.Armed.Unconfirmed, nil
+	}
 
 	if s.Record.Work.Kind == KindReboot {
 		s.History.Rebooted = s.Record.Work.Goal

@@ -20,15 +20,22 @@ import (
 
 type event func(*nodeops.Operation)
 
-func late(o *nodeops.Operation)        { o.Now = o.Now.Add(time.Hour) }
-func soon(o *nodeops.Operation)        { o.Now = o.Now.Add(2 * time.Minute) }
-func unhealthy(o *nodeops.Operation)   { o.Unhealthy = "its Node is not ready" }
-func undrained(o *nodeops.Operation)   { o.Undrained = "waiting for pod x" }
-func unreadable(o *nodeops.Operation)  { o.Disruption.Storage = storage.Unreadable(errors.New("forbidden")) }
+func late(o *nodeops.Operation)      { o.Now = o.Now.Add(time.Hour) }
+func soon(o *nodeops.Operation)      { o.Now = o.Now.Add(2 * time.Minute) }
+func unhealthy(o *nodeops.Operation) { o.Unhealthy = "its Node is not ready" }
+func undrained(o *nodeops.Operation) { o.Undrained = "waiting for pod x" }
+func unreadable(o *nodeops.Operation) {
+	o.Disruption.Storage = storage.Unreadable(errors.New("forbidden"))
+}
 func rebooted(o *nodeops.Operation)    { o.Node.BootID = "second" }
 func unconfirmed(o *nodeops.Operation) { o.State.Record.Unconfirmed = true }
-func armed(o *nodeops.Operation)       { o.State.History.Armed = &nodeops.Armed{BootID: "first", Work: upgrade} }
-func upgraded(o *nodeops.Operation)    { rebooted(o); o.Node.System, o.Assessment.Work = target, nodeops.Work{} }
+func armed(o *nodeops.Operation) {
+	o.State.History.Armed = &nodeops.Armed{BootID: "first", Work: upgrade}
+}
+func upgraded(o *nodeops.Operation) {
+	rebooted(o)
+	o.Node.System, o.Assessment.Work = target, nodeops.Work{}
+}
 func retargeted(o *nodeops.Operation) {
 	o.Assessment.Goals[nodeops.KindUpgrade], o.Assessment.Work = "other", nodeops.Work{Kind: nodeops.KindUpgrade, Key: "other"}
 }
@@ -115,6 +122,7 @@ func TestNext(t *testing.T) {
 		"installer still runs":      {"Install", []event{soon, func(o *nodeops.Operation) { o.Installing = true }}, "Install", ""},
 		"stream lost":               {"Install", []event{soon}, "Recheck", ""},
 		"deleted":                   {"Install", []event{func(o *nodeops.Operation) { o.Deleting = true }}, "Restore", ""},
+		"uncordoned meanwhile":      {"Recheck", []event{func(o *nodeops.Operation) { o.Uncordoned = true }}, "Drain", ""},
 		"etcd healthy":              {"Recheck", []event{members("+++")}, "Reboot Reboot()", ""},
 		"own member down":           {"Recheck", []event{members("-++")}, "Reboot Reboot()", ""},
 		"other member down":         {"Recheck", []event{armed, members("++++-")}, "Recheck", "the next boot starts Talos v1.14.1"},

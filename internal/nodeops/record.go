@@ -108,6 +108,9 @@ type History struct {
 type Armed struct {
 	BootID string `json:"bootID"`
 	Work   Work   `json:"work"`
+
+	// Unconfirmed is true if the installer's result is unknown.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }
 
 // Postponed delays the next attempt at a piece of work.

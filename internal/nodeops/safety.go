@@ -4,6 +4,7 @@ package nodeops
 
 import (
 	"cmp"
+	"slices"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -98,6 +99,13 @@ func (d Disruption) checkStorage() Blocker {
 func (d Disruption) Evicts() bool {
 	return d.Storage != nil && d.Storage.Installed() && d.Storage.Reachable(d.Request.Node) &&
 		d.Request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyEvict
+}
+
+// SkipsInstanceManagers reports whether Longhorn's instance managers stay during the drain. They also do if a volume may go down with
+// the node, because Longhorn never removes the PodDisruptionBudget that protects a last replica.
+func (d Disruption) SkipsInstanceManagers() bool {
+	return d.Request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip ||
+		d.Storage != nil && slices.ContainsFunc(d.Storage.Reboot(d.Request).Volumes, func(v storage.VolumeVerdict) bool { return v.Offline })
 }
 
 func (d Disruption) otherStorageNodes() int {

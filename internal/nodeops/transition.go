@@ -62,8 +62,7 @@ func (s State) Fail(now time.Time, format string, args ...any) State {
 
 // Installed returns the state after the installer has ended without a known failure.
 func (s State) Installed(now time.Time, confirmed bool) State {
-	s.History.Armed = &Armed{BootID: s.Record.Before.BootID, Work: s.Record.Work}
-	s.Record.Unconfirmed = !confirmed
+	s.History.Armed = &Armed{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: !confirmed}
 
 	return s.At(StepRecheck, now)
 }

@@ -72,7 +72,10 @@ func (v *volumeState) rebootOnlyReplica(request *Request) VolumeVerdict {
 // offline permits a volume to go down with the node if it is detached, or if the drain is still to detach it.
 func (v *volumeState) offline(request *Request, reason Reason) VolumeVerdict {
 	if v.detached() || (!request.Drained && v.Status.CurrentNodeID == request.Node) {
-		return warn("will be unavailable until the node is back")
+		result := warn("will be unavailable until the node is back")
+		result.Offline = true
+
+		return result
 	}
 
 	return deny(reason, "has no replica on another node and is still attached, so stop the workload that uses it")

@@ -111,6 +111,9 @@ type VolumeVerdict struct {
 
 	// evictable is true if the volume stops blocking once eviction is requested.
 	evictable bool
+
+	// Offline is true if the volume is permitted to go down with the node.
+	Offline bool `json:"-"`
 }
 
 // String names the volume by its claim and explains its result.

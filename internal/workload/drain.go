@@ -29,7 +29,8 @@ type Drain struct {
 	Client kubernetes.Interface
 	Node   *corev1.Node
 
-	// Since is when the drain started. Later pods that tolerate the cordon would return after every eviction, and stay.
+	// Since is when the Node was cordoned. Later pods tolerate the cordon or bypass the scheduler, so they would return after every
+	// eviction. They stay unless they have volumes.
 	Since time.Time
 
 	// Skip selects pods that stay, and Keep is the UID of one more.
@@ -139,14 +140,12 @@ func (d *Drain) helper(ctx context.Context) *drain.Helper {
 }
 
 func (d *Drain) stays(pod corev1.Pod) bool {
-	cordon := corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}
-
 	switch {
 	case d.Keep != "" && pod.UID == d.Keep,
 		d.OnlyWithVolumes && len(claimsOf(&pod)) == 0,
 		d.Storage != (pod.Namespace == d.StorageNamespace && pod.Labels[longhorn.ComponentLabel] != "share-manager"),
 		d.SkipInstanceManagers && isInstanceManager(pod),
-		pod.CreationTimestamp.After(d.Since) && tolerates(&pod, cordon):
+		pod.CreationTimestamp.After(d.Since) && len(claimsOf(&pod)) == 0:
 		return true
 	}
 

@@ -14,7 +14,6 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -39,7 +38,7 @@ func (o *operation) observe(ctx context.Context) error {
 	}
 
 	switch o.State.Record.Step {
-	case nodeops.StepDrain, nodeops.StepStopStorage:
+	case nodeops.StepDrain, nodeops.StepStopStorage, nodeops.StepRecheck:
 		if err := o.observeDrain(ctx); err != nil {
 			o.drain, o.Undrained = nil, err.Error()
 		}
@@ -143,7 +142,7 @@ func (o *operation) observeDrain(ctx context.Context) error {
 		Client: clientset, Node: node, Since: o.State.Record.Since, Skip: o.Settings.SkipSelectors,
 		OnlyWithVolumes:  o.safety.singleNode || o.Disruption.SoleHost,
 		StorageNamespace: cmp.Or(o.State.Record.StorageNamespace, policy.Namespace), Storage: o.State.Record.Step == nodeops.StepStopStorage,
-		SkipInstanceManagers: policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip,
+		SkipInstanceManagers: o.Disruption.SkipsInstanceManagers(),
 	}
 
 	if o.Disruption.SoleHost {

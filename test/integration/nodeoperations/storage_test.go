@@ -200,7 +200,7 @@ webhooks:
 	return webhook
 }
 
-func TestRebootStrategyEvict(t *testing.T) {
+func TestSingleReplicaStrategies(t *testing.T) {
 	scenario.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 1, full: true})
@@ -219,6 +219,12 @@ func TestRebootStrategyEvict(t *testing.T) {
 	c.intact(sim)
 	c.Expect(c.longhornNode(sim, "w1")).To(And(HaveField("Spec.AllowScheduling", true), HaveField("Spec.EvictionRequested", false)))
 	c.Says(storage, "longhorn", "Ready", metav1.ConditionTrue)
+
+	c.addVolume(sim, "stopped", "", "w1")
+	c.Patch(storage, "longhorn", func() { storage.Spec.Reboot = bootstrapv1.StorageRebootPolicy{SingleReplica: bootstrapv1.SingleReplicaAllowStopped} })
+	c.Steady()
+	c.setTarget(nodeops.System{Version: "v1.14.2"}, "w1")
+	c.upgraded("v1.14.2", "w1")
 }
 
 func TestSingleNode(t *testing.T) {
