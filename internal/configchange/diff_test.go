@@ -76,7 +76,7 @@ func TestDiff(t *testing.T) {
 
 func TestStages(t *testing.T) {
 	running := parse("machine: {kubelet: {image: old}}\ncluster: {apiServer: {image: old}, proxy: {image: old}}---{kind: KernelModuleConfig, name: x}")
-	desired := parse(`machine: {kubelet: {image: new}, sysctls: {a: "010"}, install: {extraKernelArgs: [x]}}
+	desired := parse(`machine: {kubelet: {image: new, extraArgs: {a: b}}, sysctls: {a: "010"}, install: {extraKernelArgs: [x]}}
 cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, name: eth0}---{kind: EnvironmentConfig}`)
 
 	for _, want := range [][]string{
@@ -84,7 +84,7 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 		{"Config:/machine/sysctls/a", "EnvironmentConfig", "KernelModuleConfig/x"},
 		{"Config:/cluster/apiServer/image"},
 		{"Config:/cluster/proxy/image"},
-		{"Config:/machine/kubelet/image"},
+		{"Config:/machine/kubelet/extraArgs/a", "Config:/machine/kubelet/image"},
 		{"Config:/machine/install/extraKernelArgs"},
 		{},
 	} {
@@ -96,6 +96,17 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 		}
 
 		running = staged
+	}
+}
+
+// The correction must not wait for the other nodes' API servers, which wait for this node to become healthy.
+func TestRepairOfAnUpgradedComponentGoesAlone(t *testing.T) {
+	running := parse("cluster: {apiServer: {image: new, extraArgs: {removed: x}}, scheduler: {image: old}}")
+	desired := parse("cluster: {apiServer: {image: new}, scheduler: {image: new}}")
+
+	now, _, err := configchange.NextStage(running, desired, configchange.Diff(running, desired, talos114))
+	if diff := cmp.Diff([]string{"Config:/cluster/apiServer/extraArgs/removed"}, must(now, err).Paths()); diff != "" {
+		t.Error(diff)
 	}
 }
 

@@ -2,7 +2,10 @@
 
 package configchange
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Component is a Kubernetes component. Components are upgraded in the order of their values.
 type Component int
@@ -34,6 +37,20 @@ func componentOf(change Change) Component {
 	for i, component := range components {
 		if change.Type == Modified && change.under(component.images...) {
 			return Component(i)
+		}
+	}
+
+	return NoComponent
+}
+
+// upgradedWith returns the component that a change configures, if that component's image changes too. The setting may be valid only
+// for the new image.
+func (c Changes) upgradedWith(change Change) Component {
+	for _, other := range c {
+		for _, image := range components[other.Component].images {
+			if change.under(strings.TrimSuffix(image, "/image")) {
+				return other.Component
+			}
 		}
 	}
 

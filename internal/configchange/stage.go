@@ -9,12 +9,10 @@ import (
 
 // NextStage returns the changes to apply first and the config that has only those. The stages are:
 //
-//  1. Try changes, because Talos cannot undo what it reads at boot.
-//  2. Reboot changes.
-//  3. The image of each Kubernetes component, in upgrade order.
+//  1. Try changes, if a reboot follows, because Talos cannot undo what it reads at boot.
+//  2. All changes that are not in a later stage. They go together, because one may refer to a file that another creates.
+//  3. The image of each Kubernetes component, in upgrade order, with the settings of that component.
 //  4. Reinstall changes.
-//
-// Other changes go with the reboot if there is one, because they may refer to a file that it creates, and otherwise with the first stage.
 func NextStage(running, desired Config, changes Changes) (Changes, []byte, error) {
 	var now, later Changes
 
@@ -53,15 +51,15 @@ func NextStage(running, desired Config, changes Changes) (Changes, []byte, error
 }
 
 func firstStage(changes Changes) func(Change) bool {
-	try, reboot, component := len(changes.With(Try)) > 0, len(changes.With(Reboot)) > 0, changes.NextComponent()
+	independent := func(c Change) bool { return c.Effect <= Reboot && changes.upgradedWith(c) == NoComponent }
 
-	switch {
-	case try && reboot:
+	switch component := changes.NextComponent(); {
+	case len(changes.With(Try)) > 0 && len(changes.With(Reboot)) > 0:
 		return func(c Change) bool { return c.Effect == Try }
-	case try || reboot:
-		return func(c Change) bool { return c.Effect <= Reboot && c.Component == NoComponent }
+	case slices.ContainsFunc(changes, independent):
+		return independent
 	case component != NoComponent:
-		return func(c Change) bool { return c.Effect <= Restart && c.Component <= component }
+		return func(c Change) bool { return changes.upgradedWith(c) == component }
 	default:
 		return func(Change) bool { return true }
 	}

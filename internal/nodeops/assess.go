@@ -30,7 +30,8 @@ type Node struct {
 	// NotReady is why Talos does not consider the node ready, or empty.
 	NotReady string
 
-	// Active is the running config, and Persistent the one that the next boot reads. They hold secrets.
+	// Active is the running config, and Persistent the one that the next boot reads. They hold secrets. After a boot from
+	// disk, Persistent is nil until a config is persisted. It then equals Active, except in try mode.
 	Active, Persistent []byte
 }
 

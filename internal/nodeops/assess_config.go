@@ -26,7 +26,7 @@ func (a *assessor) config() (Work, Blocker) {
 
 	sameInputs := a.Annotations[bootstrapv1.RunningFingerprintAnnotation] == a.Fingerprint
 	asApplied := a.Annotations[bootstrapv1.RunningHashAnnotation] == Hash(a.Node.Active)
-	nothingStaged := bytes.Equal(a.Node.Active, a.Node.Persistent)
+	nothingStaged := a.Node.Persistent == nil || bytes.Equal(a.Node.Active, a.Node.Persistent)
 
 	// A new Ichor release may render the same inputs differently. That alone applies nothing.
 	if a.InSync = nothingStaged && (sameInputs && asApplied || bytes.Equal(a.Node.Active, rendered.Bytes)); a.InSync {
@@ -67,7 +67,7 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 		return desired, err
 	}
 
-	if a.changes = configchange.Diff(a.active, desired, a.running); len(a.changes) > 0 {
+	if a.changes = configchange.Diff(a.active, desired, a.running); len(a.changes) > 0 || a.Node.Persistent == nil {
 		return desired, nil
 	}
 

@@ -6,7 +6,9 @@ import "bytes"
 
 // applied reports whether the node runs the work's config and keeps it at the next boot.
 func (o *Operation) applied() bool {
-	return Hash(o.Node.Active) == o.State.Record.Work.ConfigHash && bytes.Equal(o.Node.Active, o.Node.Persistent)
+	persisted := bytes.Equal(o.Node.Active, o.Node.Persistent) || o.Node.Persistent == nil && o.State.Record.Step != StepTry
+
+	return persisted && Hash(o.Node.Active) == o.State.Record.Work.ConfigHash
 }
 
 func (o *Operation) apply() Decision {

@@ -31,9 +31,10 @@ func UpdatesInPlace(spec *controlplanev1.TalosControlPlaneSpec, machine *cluster
 	return StrategyOf(spec) == controlplanev1.InPlaceRollout && len(differences) > 0 && allInPlace(differences)
 }
 
-// ConfigChangesInPlace reports whether a running node can go from one TalosConfig spec to another.
+// ConfigChangesInPlace reports whether a running node is certain to get from one TalosConfig spec to another. Other patches may
+// hold an impossible change, and Cluster API has no fallback once it has started an update.
 func ConfigChangesInPlace(current, desired *bootstrapv1.TalosConfigSpec) bool {
-	return current.ConfigContract == desired.ConfigContract &&
+	return current.ConfigContract == desired.ConfigContract && slices.Equal(current.PatchRefs, desired.PatchRefs) &&
 		allInPlace(configDifferences(desired, Stored{Config: &bootstrapv1.TalosConfig{Spec: *current}}))
 }
 

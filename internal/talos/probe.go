@@ -100,7 +100,7 @@ func (s *session) bootID(ctx context.Context) (string, error) {
 	return strings.TrimSpace(string(content)), err
 }
 
-// configs returns the node's configs without decoding them. A node that booted from its disk has no separate persistent config.
+// configs returns the node's configs without decoding them. A node that booted from its disk reports no persistent config.
 func (s *session) configs(ctx context.Context) (active, persistent []byte, err error) {
 	get := func(id string) ([]byte, error) {
 		spec := &configapi.MachineConfigSpec{}
@@ -123,7 +123,7 @@ func (s *session) configs(ctx context.Context) (active, persistent []byte, err e
 	}
 
 	if persistent, err = get(configres.PersistentID); errors.Is(err, ErrNotFound) {
-		return active, active, nil
+		return active, nil, nil
 	}
 
 	return active, persistent, err

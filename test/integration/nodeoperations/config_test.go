@@ -94,6 +94,10 @@ installer: {image: "registry.example.com/installer:v1.14.1"}, provisioning: {dis
 func TestChangeThatCutsTheNodeOff(t *testing.T) {
 	c := parallel(t, shape{workers: 2, talos: talos114})
 
+	// After a boot from disk, a node does not report its persistent config.
+	c.Expect(c.Node("w1").Crash(c.Ctx)).To(Succeed())
+	c.Steady()
+
 	c.Create(c.patch("firewall", `{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}}`).Role(bootstrapv1.MachineRoleWorker))
 	c.reports(controlplanev1.OperationFailedReason, "NetworkDefaultActionConfig", "Talos undid the change")
 	c.Expect(c.changes()).To(HaveExactElements(HaveSuffix(" TRY")))

@@ -183,7 +183,7 @@ func (n *Node) run(ctx context.Context, image osImage, id string) error {
 	if config == nil {
 		config, load = n.userData, n.world.load
 	}
-	installed := n.disk.installed
+	installed, fromDisk := n.disk.installed, n.disk.config != nil
 	n.mu.Unlock()
 
 	if config != nil {
@@ -202,6 +202,7 @@ func (n *Node) run(ctx context.Context, image osImage, id string) error {
 		default:
 			b.active, b.initial, b.stalled = loaded, loaded, !loaded.filesWritable()
 			n.keep(config)
+			n.persisted.Store(!fromDisk)
 		}
 	}
 	return b.up()
@@ -231,6 +232,7 @@ func (n *Node) keep(config []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.disk.config = config
+	n.persisted.Store(true)
 }
 
 // up starts everything of a boot.

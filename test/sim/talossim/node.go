@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/blang/semver/v4"
@@ -52,6 +53,10 @@ type NodeOptions struct {
 
 // Node is a simulated machine and the Talos node on it. Its methods may be called from several goroutines.
 type Node struct {
+	// persisted is true once a config was stored during this boot. Only then does the persistent config resource exist. Source: Talos,
+	// internal/app/machined/pkg/controllers/config, AcquireController.
+	persisted atomic.Bool
+
 	world   *World
 	options NodeOptions
 	address string

@@ -90,7 +90,7 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	clock.TypedSpec().Synced = !n.Faults().TimeUnsynced
 
 	all := []resource.Resource{machineType, clock, config.NewMachineConfig(c.Provider)}
-	if stored, err := parseStored(n.Config()); err == nil {
+	if stored, err := parseStored(n.Config()); err == nil && n.persisted.Load() {
 		all = append(all, config.NewMachineConfigWithID(stored, config.PersistentID))
 	}
 	if member := n.member(); member != nil && member.running() {

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package extension
+
+import (
+	"testing"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+)
+
+func TestPatches(t *testing.T) {
+	for name, test := range map[string]struct {
+		desired bootstrapv1.TalosConfigSpec
+		want    string
+	}{
+		"unchanged":    {},
+		"image":        {bootstrapv1.TalosConfigSpec{Install: bootstrapv1.InstallSpec{Image: "x"}}, `[{"op":"add","path":"/spec","value":{"install":{"image":"x"}}}]`},
+		"install disk": {desired: bootstrapv1.TalosConfigSpec{Install: bootstrapv1.InstallSpec{Disk: "/dev/sdb"}}},
+		"contract":     {desired: bootstrapv1.TalosConfigSpec{ConfigContract: "v1.14"}},
+		"patches":      {desired: bootstrapv1.TalosConfigSpec{PatchRefs: []bootstrapv1.PatchReference{{Name: "x"}}}},
+	} {
+		machine, config, err := patches("/spec", "v1.36.1", &bootstrapv1.TalosConfigSpec{}, &test.desired)
+		if err != nil || string(machine.Patch) != `[{"op":"add","path":"/spec/version","value":"v1.36.1"}]` || string(config.Patch) != test.want {
+			t.Errorf("%s: got %s and %s, %v", name, machine.Patch, config.Patch, err)
+		}
+	}
+}
