@@ -96,7 +96,10 @@ func TestKubernetesUpgradeThroughClusterClass(t *testing.T) {
 	created := suite.New(t)
 
 	for _, object := range manifests(created, "templates/clusterclass-ichor.yaml") {
-		if object.GetKind() == "ClusterClass" {
+		switch object.GetKind() {
+		case "SimClusterTemplate":
+			created.Expect(unstructured.SetNestedField(object.Object, "Full", "spec", "template", "spec", "fidelity")).To(Succeed())
+		case "ClusterClass":
 			created.Expect(unstructured.SetNestedField(object.Object, "cp", "spec", "controlPlane", "naming", "template")).To(Succeed())
 		}
 
