@@ -63,3 +63,13 @@ func (p *planner) needsSurge() bool {
 		slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.NeedsStorageNode }) &&
 		!slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.StorageBlocker == "" })
 }
+
+// heldByStorage reports whether a deleted Machine waits for storage, and keeps its etcd member meanwhile.
+func (m *Machine) heldByStorage() bool { return m.Hook && m.StorageBlocker != "" }
+
+// remediatesDuringStorageWait reports whether a Machine can be remediated while storage holds a deletion. That deletion may be waiting
+// for a surge Machine that never joins.
+func (p *planner) remediatesDuringStorageWait() bool {
+	return slices.ContainsFunc(p.leaving, (*Machine).heldByStorage) &&
+		slices.ContainsFunc(p.unhealthy(), func(m *Machine) bool { return p.mayReplace(m) == nil })
+}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
@@ -15,7 +16,35 @@ func TestDeletionsAndStorage(t *testing.T) {
 		s.Machines[1].StorageBlocker, s.Machines[1].NeedsStorageNode = "1 volume blocks node cp02", true
 	}
 
+	failedSurge := func(s *rollout.Snapshot) {
+		waitsForNode(s)
+
+		surge := settled(4).Machines[3]
+		ill(&surge)
+		surge.NodeName, surge.RecordedMembers, surge.AddressRecorded, surge.Etcd = "", nil, true, etcd.View{}
+		s.Machines = append(s.Machines, surge)
+		s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: surge.Name}
+	}
+
 	decides(t, map[string]planCase{
+		"a surge Machine that never joins is remediated": {
+			3, failedSurge, decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanRemediatingReason},
+		},
+		"it is not remediated without quorum": {
+			3, func(s *rollout.Snapshot) {
+				failedSurge(s)
+				silent(0, 2)(s)
+			},
+			wait(controlplanev1.PlanMachineDeletingReason),
+		},
+		"a Machine with a healthy member is not remediated": {
+			4, func(s *rollout.Snapshot) {
+				waitsForNode(s)
+				ill(&s.Machines[3])
+				s.Machines[3].Etcd, s.ControlPlane.Spec.Replicas = settled(4).Machines[3].Etcd, new(int32(3))
+			},
+			wait(controlplanev1.PlanMachineDeletingReason),
+		},
 		"a surge Machine receives the replicas": {3, waitsForNode, decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason}},
 		"there is only one surge Machine": {
 			4, func(s *rollout.Snapshot) {

@@ -171,11 +171,11 @@ func (p *planner) lastLeaves() bool {
 	return len(members) == 1 && p.etcd.MayRemove(members[0].ID).Reason == etcd.LastMember
 }
 
-// operates checks for an in-place operation on another Machine.
+// operates checks for an in-place operation or a storage evacuation on another Machine.
 func (p *planner) operates(beside *Machine) *Decision {
 	for _, m := range p.ours {
 		if m != beside && m.Operation != "" {
-			return wait(controlplanev1.PlanOperationRunningReason, "An in-place operation is running on Machine %s: %s", m.Name, m.Operation)
+			return wait(controlplanev1.PlanOperationRunningReason, "An operation is running on Machine %s: %s", m.Name, m.Operation)
 		}
 	}
 

@@ -122,8 +122,8 @@ var gateCases = map[string]map[string]gateCase{
 			s.ControlPlane.Spec.Remediation.MaxRetry = ptr.To[int32](1)
 			s.Machines[4].RemediationFor = &rollout.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 1}
 		}, cannot},
-		"One deletion at a time, unless deletions are blocked by unhealthy members and this Machine has no healthy member to lose.": {goes, deferred},
-		"One deletion at a time, unless deletions are blocked by unhealthy members and this Machine has no healthy member to lose. | that": {func(s *rollout.Snapshot) {
+		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.": {goes, deferred},
+		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose. | that": {func(s *rollout.Snapshot) {
 			silent(3)(s)
 			leaving(s, 0, stages[3])
 		}, ""},

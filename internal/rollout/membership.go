@@ -48,7 +48,7 @@ func (p *planner) leave() *Decision {
 	switch blocked.Reason {
 	case controlplanev1.PlanEtcdLastMemberReason, controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason:
 	default:
-		if !p.lastLeaves() && !p.needsSurge() {
+		if !p.lastLeaves() && !p.needsSurge() && !p.remediatesDuringStorageWait() {
 			return blocked
 		}
 	}

@@ -47,7 +47,7 @@ var remediation = []struct {
 	{"A node that Ichor is rebooting is not unhealthy.", noOperationInterferes},
 	{"A Machine is remediated only if its replacement can be created.", func(p *planner, m *Machine) *rejection { return deferral(replaceable(p, m)) }},
 	{"Another replacement will not fix a failure that recurs on each one.", retryLimits},
-	{"One deletion at a time, unless deletions are blocked by unhealthy members and this Machine has no healthy member to lose.", noOtherDeletion},
+	{"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.", noOtherDeletion},
 	{"The previous replacement is created first, unless this Machine or a pending deletion blocks it.", replacementFirst},
 	{"Before initialization, the bootstrap Machine may hold the only copy of etcd.", notTheFirst},
 	{"The only machine has all the data.", notTheOnly},
@@ -266,6 +266,10 @@ func noOtherDeletion(p *planner, m *Machine) *rejection {
 	}
 
 	for _, other := range p.leaving {
+		if other.heldByStorage() && !slices.ContainsFunc(p.possibleMembers(m), etcd.MemberState.Healthy) {
+			continue
+		}
+
 		if !other.Hook || !other.Deletion.AtHook {
 			return deferral(nobodyLeaves(p, m))
 		}

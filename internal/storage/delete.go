@@ -47,7 +47,7 @@ func (s *State) removal(request *Request, evict bool, operation string) Verdict 
 		r.scheduler = newScheduler(s, request)
 	}
 
-	verdict := s.evaluate(request.Node, func(v *volumeState) VolumeVerdict { return r.acceptLoss(v.Name, r.volume(v)) })
+	verdict := s.evaluateAll(request.Node, func(v *volumeState) VolumeVerdict { return r.acceptLoss(v.Name, r.volume(v)) })
 
 	if verdict.Result != ResultUnknown {
 		r.addBackingImages(&verdict)
@@ -78,7 +78,33 @@ func (r *removal) acceptLoss(name string, result VolumeVerdict) VolumeVerdict {
 	return result
 }
 
+// volume also moves empty replicas, because a volume faults at its first attachment if all their nodes are gone.
 func (r *removal) volume(v *volumeState) VolumeVerdict {
+	losesReplica := r.operation == "delete" && slices.ContainsFunc(v.replicas, func(replica *Replica) bool { return replica.Spec.NodeID == r.host.name })
+
+	switch {
+	case losesReplica && r.evictsEmpty(v):
+		return r.evict(v, copies{})
+	case v.used():
+		return r.usedVolume(v)
+	case losesReplica:
+		return warn("was never attached and loses an empty replica, so recreate it if it fails to attach")
+	}
+
+	return pass()
+}
+
+// evictsEmpty reports whether all replicas are empty and can start, so that Longhorn can attach the volume to evict it. It stays true
+// during that attachment, until the replicas are marked healthy.
+func (r *removal) evictsEmpty(v *volumeState) bool {
+	return r.scheduler != nil && !v.strictLocal() && !v.faulted() && !slices.ContainsFunc(v.replicas, func(replica *Replica) bool {
+		d := r.state.diskByID[replica.Spec.DiskID]
+
+		return !replica.empty() || replica.Spec.NodeID == "" || d == nil || !d.Conditions.ready() || !d.host.ready() || !d.host.runs(v.Spec.DataEngine)
+	}) && v.activity().Result == ResultOK
+}
+
+func (r *removal) usedVolume(v *volumeState) VolumeVerdict {
 	stored, activity := v.storedOn(r.host.name), v.activity()
 
 	switch {
@@ -155,6 +181,10 @@ func (r *removal) evict(v *volumeState, c copies) VolumeVerdict {
 		return deny(ReasonLinkedCloneSource, "cannot be moved while linked clones read from its replica, so delete the clones")
 	}
 
+	if result := r.evictionStarts(v, c); result.Result != ResultOK {
+		return result
+	}
+
 	if obstacle := r.scheduler.place(v); obstacle != nil {
 		if v.Spec.NumberOfReplicas > 1 {
 			return deny(obstacle.reason, "%s, lower its numberOfReplicas, or %s", obstacle.detail, alternative)
@@ -164,6 +194,22 @@ func (r *removal) evict(v *volumeState, c copies) VolumeVerdict {
 	}
 
 	return pending(ReasonReplicaOnNode, "its data must move to another node"+v.progressSuffix())
+}
+
+// evictionStarts denies the states in which Longhorn accepts an eviction request but never creates the new replica.
+func (r *removal) evictionStarts(v *volumeState, c copies) VolumeVerdict {
+	// Longhorn attaches a detached volume to its owner. Ownership leaves a node that is down, but not one that is cordoned.
+	if owner := r.state.host(v.Status.OwnerID); !v.attached() && owner.reachable() && !owner.runs(v.Spec.DataEngine) {
+		return deny(ReasonReplicaStranded, "can be moved only by attaching it to its owner node, where no instance manager runs, so uncordon node %s and check that one starts", owner.name)
+	}
+
+	// Longhorn's EvictReplicas counts any empty replica as the replacement, even one that cannot be scheduled.
+	needsReplacement := c.here > 0 && !c.rebuildingElsewhere && c.elsewhere < v.Spec.NumberOfReplicas
+	if needsReplacement && slices.ContainsFunc(v.replicas, (*Replica).awaitsLocalDisk) {
+		return deny(ReasonLocalReplicaUnscheduled, "cannot be moved while its local replica cannot be scheduled on its pod's node, so set dataLocality to disabled, or move the pod")
+	}
+
+	return pass()
 }
 
 // addBackingImages blocks on each backing image that has no ready copy on another node.

@@ -19,6 +19,9 @@ type Deletion struct {
 	// Request has no Node if the Machine never had one. Request.Drained is true once the pre-drain hook is removed.
 	Request Request
 
+	// MayHaveNode is true if the Machine may have a Node that Request does not name, because a move or restore dropped its status.
+	MayHaveNode bool
+
 	// ControlPlane is true if the deletion needs the lease's one control-plane entry.
 	ControlPlane bool
 
@@ -133,7 +136,7 @@ func (q *deletionQueue) next(d Deletion) Step {
 
 func (q *deletionQueue) exemption(d Deletion) string {
 	switch {
-	case d.Request.Node == "":
+	case d.Request.Node == "" && (!d.MayHaveNode || q.state.Installed()):
 		return "The Machine never had a Node"
 	case d.Request.Policy.Delete.Strategy == bootstrapv1.StorageStrategyNone:
 		return "TalosStorage spec.delete.strategy is None"
@@ -199,7 +202,7 @@ func (q *deletionQueue) proceed(d Deletion, verdict Verdict) Step {
 	step := Step{
 		Action: StepAllowDrain, Reason: controlplanev1.StorageEvacuatedReason,
 		Message: prose.InOrder(append([]string{verdict.Message()}, verdict.Warnings...)),
-		SkipInstanceManagers: !q.state.Reachable(d.Request.Node) ||
+		SkipInstanceManagers: !q.state.Reachable(d.Request.Node) || q.state.sharesVolumeWithMissingNode(d.Request.Node) ||
 			slices.ContainsFunc(verdict.Volumes, func(v VolumeVerdict) bool { return v.Reason == ReasonDataLossAccepted }),
 	}
 	if d.Terminating {
@@ -207,4 +210,14 @@ func (q *deletionQueue) proceed(d Deletion, verdict Verdict) Step {
 	}
 
 	return step
+}
+
+// sharesVolumeWithMissingNode reports whether a volume stored on the node has an unfailed replica on a Node that no longer exists.
+// Longhorn's ListVolumePDBProtectedHealthyReplicasRO then fails, so the node keeps its PodDisruptionBudget.
+func (s *State) sharesVolumeWithMissingNode(node string) bool {
+	return slices.ContainsFunc(s.host(node).volumes, func(v *volumeState) bool {
+		return v.storedOn(node) && slices.ContainsFunc(v.replicas, func(r *Replica) bool {
+			return r.Spec.HealthyAt != "" && r.Spec.FailedAt == "" && s.host(r.Spec.NodeID).kubernetes == nil
+		})
+	})
 }

@@ -148,6 +148,7 @@ type Volume struct {
 	} `json:"spec"`
 	Status struct {
 		State                  string `json:"state"`
+		OwnerID                string `json:"ownerID"`
 		Robustness             string `json:"robustness"`
 		CurrentNodeID          string `json:"currentNodeID"`
 		CurrentMigrationNodeID string `json:"currentMigrationNodeID"`
@@ -177,6 +178,7 @@ type Replica struct {
 	Spec struct {
 		VolumeName        string `json:"volumeName"`
 		NodeID            string `json:"nodeID"`
+		HardNodeAffinity  string `json:"hardNodeAffinity"`
 		DiskID            string `json:"diskID"`
 		Active            bool   `json:"active"`
 		HealthyAt         string `json:"healthyAt"`
@@ -189,6 +191,11 @@ type Replica struct {
 
 // empty reports whether the replica was never started or is being rebuilt.
 func (r *Replica) empty() bool { return r.Spec.HealthyAt == "" && r.Spec.FailedAt == "" }
+
+// awaitsLocalDisk reports whether data locality binds the replica to a node on which Longhorn has not scheduled it.
+func (r *Replica) awaitsLocalDisk() bool {
+	return r.empty() && r.Spec.NodeID == "" && r.Spec.HardNodeAffinity != ""
+}
 
 // Engine serves an attached volume from its replicas.
 type Engine struct {

@@ -276,6 +276,17 @@ func (s *State) link(v *volumeState) {
 
 // evaluate applies check to every volume that uses the node and has data.
 func (s *State) evaluate(node string, check func(*volumeState) VolumeVerdict) Verdict {
+	return s.evaluateAll(node, func(v *volumeState) VolumeVerdict {
+		if !v.used() {
+			return pass()
+		}
+
+		return check(v)
+	})
+}
+
+// evaluateAll also applies check to volumes that were never attached.
+func (s *State) evaluateAll(node string, check func(*volumeState) VolumeVerdict) Verdict {
 	h := s.host(node)
 
 	switch {
@@ -296,7 +307,7 @@ func (s *State) evaluate(node string, check func(*volumeState) VolumeVerdict) Ve
 		case v.deleting():
 		case missing != "":
 			result = VolumeVerdict{Result: ResultUnknown, Reason: ReasonDataIncomplete, Detail: "cannot be evaluated without its " + missing}
-		case v.used():
+		default:
 			result = check(v)
 		}
 

@@ -64,17 +64,18 @@ const (
 
 // Reasons about eviction.
 const (
-	ReasonReplicaOnNode      Reason = "ReplicaOnNode"
-	ReasonBackingImageOnNode Reason = "BackingImageOnNode"
-	ReasonReplicaStranded    Reason = "ReplicaStranded"
-	ReasonNoNodeLeft         Reason = "NoNodeLeft"
-	ReasonNoSpace            Reason = "NoSpace"
-	ReasonTagMismatch        Reason = "TagMismatch"
-	ReasonTopologyMismatch   Reason = "TopologyMismatch"
-	ReasonZoneAntiAffinity   Reason = "ZoneAntiAffinity"
-	ReasonRebuildLimitZero   Reason = "RebuildLimitZero"
-	ReasonLinkedCloneSource  Reason = "LinkedCloneSource"
-	ReasonDataLossAccepted   Reason = "DataLossAccepted"
+	ReasonReplicaOnNode           Reason = "ReplicaOnNode"
+	ReasonBackingImageOnNode      Reason = "BackingImageOnNode"
+	ReasonReplicaStranded         Reason = "ReplicaStranded"
+	ReasonLocalReplicaUnscheduled Reason = "LocalReplicaUnscheduled"
+	ReasonNoNodeLeft              Reason = "NoNodeLeft"
+	ReasonNoSpace                 Reason = "NoSpace"
+	ReasonTagMismatch             Reason = "TagMismatch"
+	ReasonTopologyMismatch        Reason = "TopologyMismatch"
+	ReasonZoneAntiAffinity        Reason = "ZoneAntiAffinity"
+	ReasonRebuildLimitZero        Reason = "RebuildLimitZero"
+	ReasonLinkedCloneSource       Reason = "LinkedCloneSource"
+	ReasonDataLossAccepted        Reason = "DataLossAccepted"
 )
 
 // Verdict is the result of a check of one node. The zero value is not ok.

@@ -95,7 +95,7 @@ func (o *observation) deletionOf(machine *clusterv1.Machine) (storage.Deletion, 
 	request.Drained = !metav1.HasAnnotation(machine.ObjectMeta, preDrainHook)
 
 	return storage.Deletion{
-		Machine: machine.Name, Request: request,
+		Machine: machine.Name, Request: request, MayHaveNode: o.initialized && machine.Spec.ProviderID != "",
 		// The holder of the control-plane entry may be waiting for the removal of this Machine's dead etcd member.
 		ControlPlane: util.IsControlPlaneMachine(machine) && !conditions.IsFalse(machine, controlplanev1.MachineEtcdMemberHealthyCondition),
 		Terminating:  deletionStage(machine) == clusterv1.MachineDeletingWaitingForPreTerminateHookReason,

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/annotations"
@@ -17,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -33,6 +35,9 @@ type observation struct {
 
 	// awaitsLonghorn is true if the cluster becomes protected once Longhorn is installed.
 	awaitsLonghorn bool
+
+	// initialized is true if the control plane was ever initialized.
+	initialized bool
 }
 
 func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*observation, error) {
@@ -55,6 +60,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	}
 
 	seen := &observation{cluster: cluster, key: client.ObjectKeyFromObject(cluster), storages: storages, memo: r.memoOf(cluster)}
+	seen.initialized = everInitialized(cluster, tcp)
 	protectAll := false
 
 	if cluster.DeletionTimestamp.IsZero() && tcp.NodeOperationsEnabled() && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff {
@@ -71,6 +77,14 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	})
 
 	return seen, nil
+}
+
+// everInitialized also reads the bootstrap record, which survives a move or restore. An invalid record counts as initialized.
+func everInitialized(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
+	value, set := tcp.Annotations[controlplanev1.BootstrapAnnotation]
+	mark := rollout.ParseBootstrapMark(value, set)
+
+	return mark.Record.Done || mark.Problem != "" || ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }
 
 func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.TalosControlPlane, protectAll bool) {

@@ -108,8 +108,14 @@ func (r *Reconciler) converged(ctx context.Context, m *clusterv1.Machine, object
 
 	return err == nil && m.Status.NodeRef.IsDefined() && slices.ContainsFunc(config.Status.Inputs, func(input bootstrapv1.RenderedInput) bool {
 		return input.Kind == "TalosStorage" && cmp.Or(input.Name, m.Spec.Bootstrap.ConfigRef.Name) == object.Name &&
-			ptr.Deref(input.Generation, 0) >= object.Generation // A move resets the generation to 1.
+			sameGeneration(ptr.Deref(input.Generation, 0), object.Generation)
 	})
+}
+
+// sameGeneration accepts a generation from before a move, which resets the current one to 1, only until the next edit. Strict equality
+// would never hold again for a Machine whose inputs are known only from its bootstrap data.
+func sameGeneration(running, current int64) bool {
+	return running == current || (current == 1 && running > 1)
 }
 
 func (r *Reconciler) observeWorkload(ctx context.Context, c *cluster, object *bootstrapv1.TalosStorage) {

@@ -46,3 +46,17 @@ func TestMisconfiguredNode(t *testing.T) {
 		NewWithT(t).Expect(conditions.Get(object, condition)).To(And(HaveField("Status", metav1.ConditionFalse), HaveField("Message", MatchRegexp(pattern))))
 	}
 }
+
+func TestSameGeneration(t *testing.T) {
+	for name, test := range map[string]struct {
+		running, current int64
+		want             bool
+	}{
+		"current":             {5, 5, true},
+		"edited":              {5, 6, false},
+		"moved":               {5, 1, true},
+		"edited after a move": {5, 2, false},
+	} {
+		NewWithT(t).Expect(sameGeneration(test.running, test.current)).To(Equal(test.want), name)
+	}
+}
