@@ -32,10 +32,12 @@ func unconfirmed(o *nodeops.Operation) { o.State.Record.Unconfirmed = true }
 func armed(o *nodeops.Operation) {
 	o.State.History.Armed = &nodeops.Armed{BootID: "first", Work: upgrade}
 }
+
 func upgraded(o *nodeops.Operation) {
 	rebooted(o)
 	o.Node.System, o.Assessment.Work = target, nodeops.Work{}
 }
+
 func retargeted(o *nodeops.Operation) {
 	o.Assessment.Goals[nodeops.KindUpgrade], o.Assessment.Work = "other", nodeops.Work{Kind: nodeops.KindUpgrade, Key: "other"}
 }

@@ -221,7 +221,9 @@ func TestSingleReplicaStrategies(t *testing.T) {
 	c.Says(storage, "longhorn", "Ready", metav1.ConditionTrue)
 
 	c.addVolume(sim, "stopped", "", "w1")
-	c.Patch(storage, "longhorn", func() { storage.Spec.Reboot = bootstrapv1.StorageRebootPolicy{SingleReplica: bootstrapv1.SingleReplicaAllowStopped} })
+	c.Patch(storage, "longhorn", func() {
+		storage.Spec.Reboot = bootstrapv1.StorageRebootPolicy{SingleReplica: bootstrapv1.SingleReplicaAllowStopped}
+	})
 	c.Steady()
 	c.setTarget(nodeops.System{Version: "v1.14.2"}, "w1")
 	c.upgraded("v1.14.2", "w1")

@@ -16,6 +16,7 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -51,7 +52,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	harness.Parallel(6)
+	utilruntime.Must(harness.Parallel(4))
 	scenario.Main(m, &suite, stage.Options{
 		Machines:         machines.Options{Schematics: map[string][]string{schematic: {"iscsi-tools"}}},
 		CAPIFeatureGates: map[string]bool{"ClusterTopology": true, "RuntimeSDK": true, "InPlaceUpdates": true},

@@ -72,7 +72,7 @@ func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) e
 	if err := b.show(); err != nil {
 		return err
 	}
-	_, err := config.RuntimeValidate(ctx, b.state, cloud)
+	_, err := config.ValidateAtRuntime(ctx, b.state, cloud)
 	return err
 }
 

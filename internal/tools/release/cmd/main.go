@@ -35,10 +35,10 @@ func main() {
 		os.Exit(1)
 	}
 
-	fmt.Fprintf(os.Stdout, "wrote %s\n", options.Output)
+	_, _ = fmt.Fprintf(os.Stdout, "wrote %s\n", options.Output)
 
 	if *repository {
-		fmt.Fprintf(os.Stdout, "use it with: clusterctl init --config %s --bootstrap ichor ...\n", filepath.Join(options.Output, release.ConfigFile))
+		_, _ = fmt.Fprintf(os.Stdout, "use it with: clusterctl init --config %s --bootstrap ichor ...\n", filepath.Join(options.Output, release.ConfigFile))
 	}
 }
 
