@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"os"
 	"regexp"
 	"strings"
 	"sync"
@@ -18,6 +19,8 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -227,10 +230,26 @@ func TestMoveDuringInstall(t *testing.T) {
 	moved.upgradedOnce(c.workers...)
 }
 
+// provideInClusterConfig replaces the service account files, from which the ClusterCache of a self-hosted manager takes the host and CA.
+func (c *cluster) provideInClusterConfig() {
+	config, err := stage.KubernetesConfig(c.Ctx, c.Client, c.Key(scenario.Cluster))
+	c.Expect(err).NotTo(HaveOccurred())
+
+	dir := c.t.TempDir()
+	c.Expect(os.WriteFile(dir+"/ca.crt", config.CAData, 0o600)).To(Succeed())
+	c.Expect(clientcmd.WriteToFile(clientcmdapi.Config{
+		Clusters: map[string]*clientcmdapi.Cluster{"self": {Server: config.Host, CertificateAuthority: dir + "/ca.crt"}},
+		Contexts: map[string]*clientcmdapi.Context{"self": {Cluster: "self"}}, CurrentContext: "self",
+	}, dir+"/kubeconfig")).To(Succeed())
+	c.t.Setenv("KUBECONFIG", dir+"/kubeconfig")
+}
+
 func TestManagerEvictedByItsOwnDrain(t *testing.T) {
 	scenario.OnlyLong(t)
 
 	c := newCluster(t, shape{workers: 2, full: true})
+	c.provideInClusterConfig()
+
 	runOn := func(node string) *corev1.Pod {
 		pod := c.addPod("manager-"+node, node)
 		t.Setenv("POD_NAMESPACE", pod.Namespace)
