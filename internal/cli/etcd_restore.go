@@ -68,6 +68,11 @@ func (e *etcdCommand) restore(ctx context.Context, name string) error {
 
 // beginRestore changes nothing unless etcd is lost, or the restore of the same snapshot was interrupted.
 func (e *etcdCommand) beginRestore(ctx context.Context, checksum string) error {
+	record, err := e.bootstrapRecord(ctx)
+	if err != nil {
+		return err
+	}
+
 	machines := &clusterv1.MachineList{}
 	if err := e.client.List(ctx, machines, client.InNamespace(e.cluster.Namespace),
 		client.MatchingLabels{clusterv1.ClusterNameLabel: e.cluster.Name}, client.HasLabels{clusterv1.MachineControlPlaneLabel}); err != nil {
@@ -80,12 +85,7 @@ func (e *etcdCommand) beginRestore(ctx context.Context, checksum string) error {
 	case workload.Answers(ctx, e.client, client.ObjectKeyFromObject(e.cluster)) == nil:
 		return fmt.Errorf("etcd of Cluster %s is alive: its API server responds. Nothing was changed", e.cluster.Name)
 	case len(machines.Items) > 0:
-		return fmt.Errorf("control-plane Machine %s may still hold etcd data. If etcd is beyond repair, delete all control-plane Machines first", machines.Items[0].Name)
-	}
-
-	record, err := e.bootstrapRecord(ctx)
-	if err != nil {
-		return err
+		return fmt.Errorf("the snapshot is intact, but control-plane Machine %s may still hold etcd data. If etcd is beyond repair, delete all control-plane Machines first", machines.Items[0].Name)
 	}
 
 	before := e.tcp.DeepCopy()

@@ -45,6 +45,9 @@ type Machine struct {
 	// Unavailable is true if the Node is missing, not ready or about to be deleted.
 	Unavailable bool
 
+	// NodeDown is true if the Node is known not to be ready.
+	NodeDown bool
+
 	// RunsManager is true if the manager's own Pod runs on the node.
 	RunsManager bool
 

@@ -90,6 +90,7 @@ func TestAdmit(t *testing.T) {
 		"deletion holds the lease": {func(f *fleet) { f.get("b2").Deleting, f.get("b2").Leased = true, true }, "", "other workers go first"},
 		"disconnected":             {func(f *fleet) { f.Disconnected = true }, "", "API server is unreachable"},
 		"closed gate":              {func(f *fleet) { f.Checks.Gates = blocked }, "", "the blocker"},
+		"repair passes a gate":     {func(f *fleet) { f.Checks.Gates, f.get("b1").Unavailable, f.get("b1").NodeDown = blocked, true, true }, "b1", ""},
 		"no snapshot":              {func(f *fleet) { f.needs("cp", upgrade); f.Checks.Snapshot = blocked }, "", "the blocker"},
 		"canaries":                 {(*fleet).canaries, "a1 b1", ""},
 		"one canary done":          {func(f *fleet) { f.canaries(); f.finished("a1", upgrade) }, "b1", ""},
@@ -168,4 +169,23 @@ func must[T any](value T, err error) T {
 	}
 
 	return value
+}
+
+func TestNextDeletion(t *testing.T) {
+	for name, test := range map[string]struct {
+		a, b            nodeops.Deletion
+		rebooting, want string
+	}{
+		"nothing held":        {want: "/"},
+		"one at a time":       {b: nodeops.Deletion{Held: true, Leased: true}, want: "b/a"},
+		"after a reboot":      {nodeops.Deletion{Held: true}, nodeops.Deletion{Held: true}, "c", "a/c"},
+		"dead Machine":        {b: nodeops.Deletion{Held: true, Dead: true}, rebooting: "c", want: "b/"},
+		"holds awaited lease": {nodeops.Deletion{NeedsLease: true}, nodeops.Deletion{Held: true, Leased: true}, "", "b/"},
+	} {
+		test.a.Machine, test.b.Machine = "a", "b"
+
+		if next, awaited := nodeops.NextDeletion([]nodeops.Deletion{test.a, test.b}, test.rebooting); next+"/"+awaited != test.want {
+			t.Errorf("%s: got %s/%s, want %s", name, next, awaited, test.want)
+		}
+	}
 }

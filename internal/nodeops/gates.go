@@ -30,7 +30,7 @@ var gates = []struct {
 	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
 	{"One control-plane node at a time, and no disruption while the control plane is degraded.", (*scheduler).controlPlaneStable},
 	{"Workers that are unavailable for any reason count against maxUnavailableWorkers.", (*scheduler).withinBudget},
-	{"The user's gates are open.", func(s *scheduler, _ queued) Blocker { return s.Checks.Gates }},
+	{"The user's gates are open, unless the work may repair the node that closed them.", (*scheduler).gatesOpen},
 	{"etcd and all volumes survive if the node never returns.", (*scheduler).safe},
 	{"A requested etcd snapshot precedes an upgrade of the control plane.", (*scheduler).snapshotTaken},
 }
@@ -156,6 +156,14 @@ func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) Blocker {
 	default:
 		return Blocker{}
 	}
+}
+
+func (s *scheduler) gatesOpen(m queued) Blocker {
+	if m.NodeDown || m.Unavailable && !m.Work().Reboot {
+		return Blocker{}
+	}
+
+	return s.Checks.Gates
 }
 
 func (s *scheduler) safe(m queued) Blocker {

@@ -12,7 +12,7 @@ import (
 // unsafe is what speaks against disrupting the node now.
 func (o *Operation) unsafe() string { return cmp.Or(o.Unreachable, o.Disruption.Check().Message) }
 
-// prepare repeats the scheduler's checks, because the pull may have taken long, and records the state to return to.
+// prepare repeats the etcd and storage checks, because the pull may have taken long, and records the state to return to.
 func (o *Operation) prepare() Decision {
 	if unsafe := o.unsafe(); unsafe != "" {
 		return store(o.State.Postpone(o.Now, o.Timing.Grace, "%s", unsafe))

@@ -5,10 +5,11 @@ package nodeoperations
 import (
 	"context"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -22,53 +23,58 @@ func (s *scope) holdDeletions(ctx context.Context, v *clusterView) error {
 	gates := slices.DeleteFunc(slices.Clone(v.Spec.Gates), func(g controlplanev1.Gate) bool { return g.Deletions != controlplanev1.HoldDeletions })
 	wanted := len(gates) > 0 && !s.deleting()
 
-	var held []*clusterv1.Machine
-
-	draining := false
+	var deletions []nodeops.Deletion
 
 	for i := range v.all {
 		m := &v.all[i]
-		hooked, deleted := metav1.HasAnnotation(m.ObjectMeta, controlplanev1.GatesHookAnnotation), !m.DeletionTimestamp.IsZero()
+		deleted, provisioned := !m.DeletionTimestamp.IsZero(), m.Spec.ProviderID != ""
 
-		switch {
-		case !wanted || !deleted:
-			if err := s.setGatesHook(ctx, m, wanted); err != nil {
-				return err
-			}
-		case hooked:
-			held = append(held, m)
-		case m.Status.NodeRef.IsDefined():
-			draining = true
+		if wanted && deleted && provisioned {
+			deletions = append(deletions, deletionOf(m, v.lease))
+		} else if err := s.setGatesHook(ctx, m, wanted && !deleted); err != nil {
+			return err
 		}
 	}
 
-	return s.releaseDeletion(ctx, v, gates, held, draining)
+	return s.releaseDeletion(ctx, v, gates, deletions)
 }
 
-func (s *scope) releaseDeletion(ctx context.Context, v *clusterView, gates []controlplanev1.Gate, held []*clusterv1.Machine, draining bool) error {
-	if len(held) == 0 {
+func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) nodeops.Deletion {
+	return nodeops.Deletion{
+		Machine: m.Name, Held: metav1.HasAnnotation(m.ObjectMeta, controlplanev1.GatesHookAnnotation),
+		Leased:     lease.Entries[m.Name].Operation == disruption.Deletion,
+		NeedsLease: util.IsControlPlaneMachine(m) || metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreDrainHookAnnotation),
+		Dead:       !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition),
+	}
+}
+
+func (s *scope) releaseDeletion(ctx context.Context, v *clusterView, gates []controlplanev1.Gate, deletions []nodeops.Deletion) error {
+	var rebooting string
+
+	for i := range v.Machines {
+		if m := &v.Machines[i]; m.Leased && !m.Deleting && m.Work().Reboot {
+			rebooting = max(rebooting, m.Name)
+		}
+	}
+
+	next, awaited := nodeops.NextDeletion(deletions, rebooting)
+	if next == "" {
 		return nil
 	}
 
-	next := slices.MinFunc(held, func(a, b *clusterv1.Machine) int { return strings.Compare(a.Name, b.Name) })
-
-	// The lease holder goes first: the Machine that was released before may be waiting for its lease entry.
-	if i := slices.IndexFunc(held, func(m *clusterv1.Machine) bool { return v.lease.Entries[m.Name].Operation == disruption.Deletion }); i >= 0 {
-		next, draining = held[i], false
+	blocker := nodeops.Blocked(controlplanev1.OperationQueuedReason, "Machine %s must finish first", awaited)
+	if awaited == "" {
+		blocker = s.checkGates(ctx, gates)
 	}
 
-	if draining {
-		return nil
+	if !blocker.Blocks() {
+		return s.setGatesHook(ctx, v.objects[next], false)
 	}
 
-	if closed := s.checkGates(ctx, gates); closed.Blocks() {
-		v.heldDeletion = nodeops.Blocked(closed.Reason, "Waiting to delete Machine %s: %s. To delete it anyway, remove its annotation %s",
-			next.Name, closed.Message, controlplanev1.GatesHookAnnotation)
+	v.heldDeletion = nodeops.Blocked(blocker.Reason, "Waiting to delete Machine %s: %s. To delete it anyway, remove its annotation %s",
+		next, blocker.Message, controlplanev1.GatesHookAnnotation)
 
-		return nil
-	}
-
-	return s.setGatesHook(ctx, next, false)
+	return nil
 }
 
 func (s *scope) setGatesHook(ctx context.Context, machine *clusterv1.Machine, wanted bool) error {

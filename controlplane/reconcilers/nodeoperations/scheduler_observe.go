@@ -78,9 +78,9 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 	nodes, err := s.workloadNodes(ctx)
 	v.Disconnected, v.ControlPlaneChanging = err != nil, s.controlPlaneChanging(v.all)
 
-	available := make(map[string]bool, len(nodes))
+	available, down := make(map[string]bool, len(nodes)), make(map[string]bool, len(nodes))
 	for i := range nodes {
-		available[nodes[i].Name] = workload.NodeAvailable(&nodes[i])
+		available[nodes[i].Name], down[nodes[i].Name] = workload.NodeAvailable(&nodes[i]), !workload.NodeReady(&nodes[i])
 	}
 
 	kubelets := map[string]bool{}
@@ -95,6 +95,7 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 		}
 
 		m := s.machineOf(v, object, results[object.Name])
+		m.NodeDown = down[m.NodeName]
 		m.Unavailable = !results[m.Name].ready && !m.Deleting || !v.Disconnected && !available[m.NodeName]
 
 		if m.Work().Component != "" {

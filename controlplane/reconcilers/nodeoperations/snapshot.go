@@ -49,8 +49,8 @@ func (s *scope) checkSnapshot(ctx context.Context, m *nodeops.Machine) nodeops.B
 // snapshotOnSchedule starts a scheduled snapshot when one is due.
 func (s *scope) snapshotOnSchedule(ctx context.Context) {
 	record := nodeops.SnapshotRecordOf(s.tcp)
-	if !record.LastSuccessTime.IsZero() {
-		snapshotGauge.WithLabelValues(s.key.Namespace, s.key.Name).Set(float64(record.LastSuccessTime.Unix()))
+	if !record.LastSuccessTime.IsZero() || s.tcp.Spec.NodeOperations.EtcdSnapshot.Schedule != "" {
+		snapshotGauge.WithLabelValues(s.key.Namespace, s.key.Name).Set(float64(max(record.LastSuccessTime.Unix(), 0)))
 	}
 
 	if s.connection != nil && conditions.IsTrue(s.tcp, controlplanev1.InitializedCondition) && record.Due(s.tcp.Spec.NodeOperations.EtcdSnapshot.Schedule, s.Clock.Now()) {
