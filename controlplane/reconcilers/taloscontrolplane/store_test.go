@@ -53,7 +53,8 @@ var storeScheme = sync.OnceValue(func() *runtime.Scheme {
 var storeMapper = sync.OnceValue(func() meta.RESTMapper { return testrestmapper.TestOnlyStaticRESTMapper(storeScheme()) })
 
 func newFake() *fake.ClientBuilder {
-	return fake.NewClientBuilder().WithScheme(storeScheme()).WithRESTMapper(storeMapper()).WithStatusSubresource(withStatus()...)
+	return fake.NewClientBuilder().WithScheme(storeScheme()).WithRESTMapper(storeMapper()).WithStatusSubresource(withStatus()...).
+		WithIndex(&infrav1.SimMachine{}, "metadata.name", func(o client.Object) []string { return []string{o.GetName()} })
 }
 
 // storedKinds are lists of every kind that a store has objects of.

@@ -1,12 +1,10 @@
-# Lets Cluster API's core manager, and the manager of Ichor's control planes, clone templates and own what they make of them. Each gathers
-# such roles by its label.
+# Lets Cluster API's core manager clone templates and own the clones.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: capi-aggregated-role
   labels:
     cluster.x-k8s.io/aggregate-to-manager: "true"
-    controlplane.ichor.maesh.dev/aggregate-to-manager: "true"
 rules:
 - apiGroups:
   - infrastructure.ichor.maesh.dev
@@ -32,3 +30,18 @@ rules:
   - simmachines/finalizers
   verbs:
   - update
+---
+# Exactly the verbs that Ichor's release grants on real providers, so that tests fail if the manager needs more.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: controlplane-aggregated-role
+  labels:
+    controlplane.ichor.maesh.dev/aggregate-to-manager: "true"
+rules:
+- apiGroups: [infrastructure.ichor.maesh.dev]
+  resources: [simmachines]
+  verbs: [create, delete, list, patch, watch]
+- apiGroups: [infrastructure.ichor.maesh.dev]
+  resources: [simmachinetemplates]
+  verbs: [get, list, patch, watch]
