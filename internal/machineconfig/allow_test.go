@@ -83,6 +83,7 @@ func TestLegacyFormReplacesDeletedDocument(t *testing.T) {
 
 	for _, tc := range []struct{ deletions, legacy, want string }{
 		{"{kind: KubeletConfig}", "machine: {kubelet: {extraArgs: {v: ['2']}}}", "kubelet:v1.34.2"},
+		{"{kind: KubeletConfig}", "machine: {kubelet: {extraArgs: {v: ['2']}}}", "defaultRuntimeSeccompProfileEnabled: true"},
 		{"{kind: KubeSchedulerConfig}", "cluster: {scheduler: {extraArgs: {v: ['2']}}}", "kube-scheduler:v1.34.2"},
 		{"{kind: KubeControllerManagerConfig}", "cluster: {controllerManager: {extraArgs: {v: ['2']}}}", "kube-controller-manager:v1.34.2"},
 		{"{kind: KubeAPIServerConfig}, {kind: KubeAuthenticationConfig}", "cluster: {apiServer: {extraArgs: {v: ['2']}}}", "kube-apiserver:v1.34.2"},
@@ -97,4 +98,36 @@ func TestLegacyFormReplacesDeletedDocument(t *testing.T) {
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(rendered.Bytes).To(ContainSubstring(tc.want))
 	}
+}
+
+func TestDataLossBlocksUnlessAllowed(t *testing.T) {
+	t.Parallel()
+
+	for _, spec := range []string{
+		legacySpec("cluster: {etcd: {extraArgs: {unsafe-no-fsync: ['true']}}}"),
+		legacySpec("cluster: {etcd: {extraArgs: {strict-reconfig-check: ['false']}}}"),
+		"documents: [{kind: UserVolumeConfig, userVolumeConfig: {name: a, provisioning: {diskSelector: {match: system_disk}, minSize: 1GiB}}}, " +
+			"{kind: Config, config: {machine: {kubelet: {extraMounts: [{source: /var/data, destination: /var/mnt/a, type: bind}]}}}}]",
+	} {
+		g, in := NewWithT(t), input(t, "v1.13", true)
+
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", spec)}
+		g.Expect(machineconfig.Render(in)).Error().To(MatchError(HaveSuffix("[rule: data-loss]")), spec)
+
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "data-loss", spec)}
+		g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", ConsistOf(HaveSuffix("[rule: data-loss]"))), spec)
+	}
+}
+
+func TestDeletedProxyDocumentWarns(t *testing.T) {
+	t.Parallel()
+	g, in, deletions := NewWithT(t), input(t, "v1.14", true), "deletions: [{kind: KubeProxyConfig}]"
+
+	for _, spec := range []string{deletions, deletions + ", " + legacySpec("cluster: {proxy: {mode: ipvs}}")} {
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", spec)}
+		g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", ConsistOf(HaveSuffix("[rule: unpinned-proxy]"))), spec)
+	}
+
+	in.Patches = []*machineconfig.Patch{allowing(t, "a", "", deletions+", "+legacySpec("cluster: {proxy: {disabled: true}}"))}
+	g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", BeEmpty()))
 }

@@ -60,7 +60,11 @@ func legacyDefaults(deleted config.Document, documents []config.Document) config
 	switch typed := deleted.(type) {
 	case *k8s.KubeletConfigV1Alpha1:
 		if set := machine.MachineKubelet; set != nil {
-			kubelet := &v1alpha1.KubeletConfig{KubeletImage: cmp.Or(set.KubeletImage, typed.KubeletImage)}
+			kubelet := &v1alpha1.KubeletConfig{
+				KubeletImage: cmp.Or(set.KubeletImage, typed.KubeletImage),
+				KubeletDefaultRuntimeSeccompProfileEnabled: cmp.Or(set.KubeletDefaultRuntimeSeccompProfileEnabled, typed.KubeletDefaultRuntimeSeccompProfileEnabled),
+				KubeletDisableManifestsDirectory:           cmp.Or(set.KubeletDisableManifestsDirectory, new(true)),
+			}
 
 			return &v1alpha1.Config{MachineConfig: &v1alpha1.MachineConfig{MachineKubelet: kubelet}}
 		}

@@ -19,8 +19,6 @@ var suspiciousValues = map[string]struct{ contract, document, want string }{
 		`ContainerConfig/c: /mounts/0/userVolume/name: the machine has no volume "data"`,
 	},
 	"device by a name":             {"v1.14", document("PCIDriverRebindConfig", "name: nvidia, targetDriver: vfio-pci"), "PCIDriverRebindConfig/nvidia: /name: is not a PCI address"},
-	"etcd without checks":          {"v1.14", "{cluster: {etcd: {extraArgs: {strict-reconfig-check: 'false'}}}}", "Config: /cluster/etcd/extraArgs/strict-reconfig-check: allows membership changes that break etcd quorum"},
-	"etcd without syncing":         {"v1.14", "{cluster: {etcd: {extraArgs: {unsafe-no-fsync: 'true'}}}}", "Config: /cluster/etcd/extraArgs/unsafe-no-fsync: can lose committed etcd writes"},
 	"event sink with a named port": {"v1.14", document("EventSinkConfig", "endpoint: 'sink.example.com:https'"), `EventSinkConfig: /endpoint: has the port "https"`},
 	"kernel defaults off":          {"v1.13", "{machine: {kubelet: {extraArgs: {protect-kernel-defaults: 'false'}}}}", "Config: /machine/kubelet/extraArgs/protect-kernel-defaults: overrides a value that Talos manages"},
 	"legacy alias":                 {"v1.13", "{machine: {network: {extraHostEntries: [{ip: 10.0.0.5, aliases: [a, 'https://b']}]}}}", "Config: /machine/network/extraHostEntries/0/aliases/1: is not a valid hostname"},
@@ -60,11 +58,6 @@ var suspiciousValues = map[string]struct{ contract, document, want string }{
 	"udev rules in one entry":     {"v1.14", "{apiVersion: v1alpha1, kind: UdevRulesConfig, rules: [\"KERNEL==\\\"a\\\", MODE=\\\"0660\\\"\\nKERNEL==\\\"b\\\"\"]}", "UdevRulesConfig: /rules/0: has several lines"},
 	"variable of one":             {"v1.14", document("ExtensionServiceConfig", "name: nut, environment: [NAME]"), "ExtensionServiceConfig/nut: /environment/0: is not a valid environment variable"},
 	"watchdog by a name":          {"v1.14", document("WatchdogTimerConfig", "device: watchdog0"), "WatchdogTimerConfig: /device: is not a device path"},
-	"mount over a user volume": {
-		"v1.13", document("UserVolumeConfig", "name: a, provisioning: {diskSelector: {match: system_disk}, minSize: 1GiB}") +
-			"\n---\nmachine: {kubelet: {extraMounts: [{source: /var/data, destination: /var/mnt/a, type: bind}]}}",
-		"Config: /machine/kubelet/extraMounts/0: mounts /var/mnt/a, where Talos mounts UserVolumeConfig/a",
-	},
 }
 
 func TestSuspiciousValuesOnlyWarn(t *testing.T) {

@@ -23,6 +23,7 @@ const (
 	ComponentFlag     ID = "component-flag"
 	ConflictingForms  ID = "conflicting-forms"
 	ControlPlaneOnly  ID = "control-plane-only"
+	DataLoss          ID = "data-loss"
 	DiskEncryption    ID = "disk-encryption"
 	DuplicateName     ID = "duplicate-name"
 	EmptySelector     ID = "empty-selector"
@@ -51,6 +52,7 @@ const (
 	TalosVersion      ID = "talos-version"
 	TemplateSyntax    ID = "template-syntax"
 	UnfilledVariable  ID = "unfilled-variable"
+	UnpinnedProxy     ID = "unpinned-proxy"
 	UnusableVolume    ID = "unusable-volume"
 	VolumeSize        ID = "volume-size"
 	WorkerTaint       ID = "worker-taint"
@@ -76,6 +78,7 @@ var severities = map[ID]Severity{
 	ClusterNetwork:    SeverityError,
 	ComponentConfig:   SeverityError,
 	ComponentFlag:     SeverityError,
+	DataLoss:          SeverityError,
 	DiskEncryption:    SeverityError,
 	DuplicateName:     SeverityError,
 	EmptySelector:     SeverityError,
@@ -112,6 +115,7 @@ var severities = map[ID]Severity{
 	PossibleSecret:   SeverityWarning,
 	RiskyFlag:        SeverityWarning,
 	UnfilledVariable: SeverityWarning,
+	UnpinnedProxy:    SeverityWarning,
 	UnusableVolume:   SeverityWarning,
 }
 

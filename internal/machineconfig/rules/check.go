@@ -102,6 +102,7 @@ func (m *Machine) configRules(documents []config.Document) []Finding {
 		tag(ComponentConfig, m.wrongEmbedded(documents)),
 		tag(RequiredDocument, m.missingDocuments(documents)),
 		tag(KubeletMount, harmfulMounts(documents)),
+		tag(UnpinnedProxy, m.unpinnedProxy(documents)),
 		tag(Firewall, m.closedPorts(documents)),
 		tag(FlagTypo, flagTypos(documents)),
 		tag(EtcdUpgrade, m.etcdNotices(documents)),

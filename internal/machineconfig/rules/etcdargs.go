@@ -28,11 +28,11 @@ func endangersEtcd(flag string, values []string) error {
 	switch flag {
 	case "unsafe-no-fsync":
 		if !is("false") {
-			return as(RiskyFlag, errors.New("can lose committed etcd writes, and with them the cluster, when a machine stops: remove it"))
+			return as(DataLoss, errors.New("can lose committed etcd writes, and with them the cluster, when a machine stops: remove it"))
 		}
 	case "strict-reconfig-check":
 		if !is("true") {
-			return as(RiskyFlag, errors.New("allows membership changes that break etcd quorum: remove it"))
+			return as(DataLoss, errors.New("allows membership changes that break etcd quorum: remove it"))
 		}
 	case "pre-vote":
 		if !is("true") {
@@ -92,7 +92,7 @@ func etcdTimes(documents []config.Document) []Finding {
 	}}
 }
 
-// rejectedEtcdFlag reports whether endangersEtcd returns an error rather than a warning.
+// rejectedEtcdFlag reports whether endangersEtcd rejects the flag whatever its value.
 func rejectedEtcdFlag(flag string, values []string) bool {
 	err := endangersEtcd(flag, values)
 

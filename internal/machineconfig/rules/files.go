@@ -54,7 +54,7 @@ func foreignFile(name string) error {
 	case reserved:
 		return as(ClusterSecret, fmt.Errorf("%q is reserved for Talos: no file can be written below %s", name, owned))
 	case !canonical:
-		return fmt.Errorf("%q is not a clean absolute path: start it with /, without dots and double slashes", name)
+		return fmt.Errorf(`%q is not a clean absolute path: start it with / and remove ".", ".." and empty segments`, name)
 	default:
 		return nil
 	}

@@ -79,7 +79,7 @@ func hiddenVolumes(documents []config.Document) []Finding {
 func harmfulMounts(documents []config.Document) []Finding {
 	var findings, longhorn []Finding
 
-	hidden := hiddenVolumes(documents)
+	hidden := tag(DataLoss, hiddenVolumes(documents))
 
 	extraMounts(documents, func(pointer, source, destination string) {
 		switch {
