@@ -1,4 +1,4 @@
-# What the README's first patch says: every worker of the cluster demo gets it, in the layer of its role.
+# A Role patch for every worker of the cluster demo.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata:

@@ -61,7 +61,7 @@ func newDiffCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 	command := &cobra.Command{
 		Use:   "diff [--from FILE -f FILE]",
-		Short: "Show which nodes a change reaches, and which would reboot",
+		Short: "Show which nodes a config change affects and which would reboot",
 		Long: `Show which machine configs change, and which nodes would reboot. Secrets are masked.
 
 With --from and -f, compare two sets of files, for example the base and the head of a pull request. Without them, compare the desired

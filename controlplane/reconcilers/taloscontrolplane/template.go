@@ -68,7 +68,7 @@ func (o *observation) ofKind(ctx context.Context, kind schema.GroupKind, read fu
 		return err
 	}
 
-	const rights = `may the manager get, list and watch the kind? See "Rights to machines" in docs/control-plane.md`
+	const rights = `grant the manager get, list and watch on this kind; see "Infrastructure permissions" in docs/control-plane.md`
 
 	switch {
 	case bounded.Err() != nil:

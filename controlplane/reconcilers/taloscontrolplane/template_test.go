@@ -92,7 +92,7 @@ func TestKindsWithoutRights(t *testing.T) {
 		}
 
 		for what, text := range map[string]string{"missing": seen.missing, "unreadable": seen.unreadable()} {
-			if !strings.Contains(text, "FooMachineTemplate.infrastructure.example.com cannot be read within 5s") || !strings.Contains(text, `"Rights to machines"`) {
+			if !strings.Contains(text, "FooMachineTemplate.infrastructure.example.com cannot be read within 5s") || !strings.Contains(text, `"Infrastructure permissions"`) {
 				t.Errorf("%s: %s", what, text)
 			}
 		}
@@ -111,7 +111,7 @@ func TestOfKind(t *testing.T) {
 	}{
 		"there":              {nil, false, 2, ""},
 		"does not exist":     {apierrors.NewNotFound(resource, "x"), false, 2, ""},
-		"forbidden":          {apierrors.NewForbidden(resource, "x", errors.New("no")), false, 1, "Rights to machines"},
+		"forbidden":          {apierrors.NewForbidden(resource, "x", errors.New("no")), false, 1, "Infrastructure permissions"},
 		"fails":              {errors.New("no contract"), false, 1, "no contract"},
 		"the caller stopped": {context.Canceled, true, 2, ""},
 	}

@@ -181,7 +181,7 @@ func exampleFor(pointer, op string) string {
 //nolint:gocyclo // One case for each mistake.
 func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
 	if detail.Pointer == "" && detail.ID.Kind != "" && slices.ContainsFunc([]string{"machine", "cluster"}, func(key string) bool { return has(root, key) }) {
-		return "; machine: and cluster: are the legacy document, which is written without apiVersion and kind: remove these two"
+		return "; machine: and cluster: are the legacy document, so remove apiVersion and kind"
 	}
 
 	if said := wrapped(id, detail.Pointer); said != "" {

@@ -283,7 +283,7 @@ func TestChoices(t *testing.T) {
 		"args of another plugin":      {scheduler, `{"name":"InterPodAffinity","args":{"addedAffinity":{}}}`, "must match the plugin", `pluginConfig[0].args.addedAffinity: does not belong to name "InterPodAffinity"`},
 		"args with another kind":      {scheduler, `{"name":"InterPodAffinity","args":{"kind":"NodeAffinityArgs"}}`, "must match the plugin", `args.kind: does not belong to name "InterPodAffinity"`},
 		"args of a plugin elsewhere":  {scheduler, `{"name":"Coscheduling","args":{"permitWaitingTimeSeconds":5}}`, "in-tree plugins only", `args: is only supported for name DefaultPreemption`},
-		"args without a name":         {scheduler, `{"args":{}}`, "must match the plugin", `and name is ""`},
+		"args without a name":         {scheduler, `{"args":{}}`, "must match the plugin", `but name is ""`},
 		"PodSecurity":                 {admission, `{"name":"PodSecurity","configuration":{"exemptions":{"namespaces":["longhorn-system"]}}}`, "", ""},
 		"another admission plugin":    {admission, `{"name":"EventRateLimit","configuration":{"limits":[]}}`, "only for PodSecurity", `configuration: is only supported for name PodSecurity, but name is "EventRateLimit"`},
 		"PodSecurity, legacy":         {older, `{"name":"PodSecurity","configuration":{"defaults":{"enforce-version":"latest"}}}`, "", ""},

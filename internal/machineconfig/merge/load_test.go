@@ -65,7 +65,7 @@ func TestLoadErrors(t *testing.T) {
 		"number in quotes":               {patch: doc("KubePrismConfig", "", `port: "7445"`), want: "document 0 (KubePrismConfig): /port: want a whole number, found a string: write it without quotes (line 3)"},
 		"word near another":              {patch: doc("BondConfig", "bond0", "bondMode: activebackup"), want: `document 0 (BondConfig/bond0): /bondMode: invalid value "activebackup": want one of balance-rr, active-backup, balance-xor, broadcast, 802.3ad, balance-tlb, balance-alb; did you mean active-backup? (line 4)`},
 		"legacy name of a field":         {patch: doc("BondConfig", "bond0", "mode: 802.3ad"), want: `document 0 (BondConfig/bond0): /mode: unknown field; did you mean "bondMode"? (line 4)`},
-		"list in an argument":            {patch: doc("KubeletConfig", "", "extraArgs: {v: {a: b}}"), want: "document 0 (KubeletConfig): /extraArgs/v: must be a string or a list of strings, found a map (line 3)"},
+		"list in an argument":            {patch: doc("KubeletConfig", "", "extraArgs: {v: {a: b}}"), want: "document 0 (KubeletConfig): /extraArgs/v: want a string or a list of strings, found a map (line 3)"},
 		"bad URL with a password":        {patch: doc("KmsgLogConfig", "x", "url: 'tcp://user:"+secretText+"@ho st:%zz'"), want: "document 0 (KmsgLogConfig/x): /url: want a URL such as https://host:port/path (line 4)"},
 		"certificate that is not base64": {patch: "machine: {ca: {crt: '-----BEGIN', key: " + secretText + "}}", want: "document 0 (Config): /machine/ca: want base64 of PEM text (line 1)"},
 		"bad secret":                     {patch: doc("RegistryAuthConfig", "x", "password: {a: "+secretText+"}"), want: "document 0 (RegistryAuthConfig/x): /password: want a string, found a map (line 4)"},
