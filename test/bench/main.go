@@ -97,7 +97,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile patches whose name matches the regular expression; empty: all")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage, clusters, nodes, scenario")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage, admit, operations, fleet, snapshot, clusters, nodes, scenario")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "interleaved rounds for each comparison of renders")
 	flag.IntVar(&s.renderCalls, "calls", 40, "renders in a round")

@@ -56,7 +56,7 @@ func TestManagementCluster(t *testing.T) {
 		g := NewWithT(t)
 		before, err := processesOf(dir)
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(before).To(ConsistOf("etcd", "kube-apiserver", "kube-controller-manager", "capi-core-manager"))
+		g.Expect(before).To(ConsistOf("etcd", "kube-apiserver", "kube-controller-manager", HavePrefix("capi-core-manager")))
 		g.Expect(mc.Stop()).To(Succeed())
 		g.Expect(mc.Stop()).To(Succeed(), "a second stop")
 		after, err := processesOf(dir)

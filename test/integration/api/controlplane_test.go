@@ -200,7 +200,8 @@ func TestColumns(t *testing.T) {
 		}
 	}
 
-	want := "Cluster string, Available string, Desired integer, Current integer, Ready integer, Available integer, Up-to-date integer, Version string, Plan string, Age date"
+	want := "Cluster string, Available string, Desired integer, Current integer, Ready integer, Available integer, Up-to-date integer, Version string, Plan string, " +
+		"Talos string, Progress string, Age date"
 	if text := strings.Join(got, ", "); text != want {
 		t.Errorf("columns %s; want %s", text, want)
 	}
