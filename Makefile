@@ -176,6 +176,8 @@ RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./inter
 # One line per tested package: its path, then the imports of its tests.
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
+# Slow suites that test the test environment, packaging or chaos. Only make test-long runs them.
+LONG_PACKAGES = /(test/framework/(harness|scenario)|test/stress|release/packaging)$$
 
 # Trade memory for CPU time in the compiler, the linker and the servers.
 test-unit test-integration: export GOGC ?= 300
@@ -194,7 +196,7 @@ test-unit: ## Run the tests that need no test tools
 test-integration: test-tools ## Run the suites that start servers, one at a time
 	@# Compile in parallel first: -p 1 also serializes the compiler.
 	@go list -export -test ./... >/dev/null
-	$(GO_TEST) -p 1 -timeout 15m $$($(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1) $(TESTFLAGS)
+	$(GO_TEST) -p 1 -timeout 15m $$($(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(LONG_PACKAGES)') $(TESTFLAGS)
 
 .PHONY: test-race
 test-race: ## Run the tests of RACE_PACKAGES with the race detector

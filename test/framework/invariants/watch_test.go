@@ -18,6 +18,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -198,6 +199,8 @@ func TestLostMembers(t *testing.T) {
 
 // A second bootstrap makes a second cluster, which is seen as such, and by the calls.
 func TestTwoClusters(t *testing.T) {
+	tier.OnlyLong(t)
+
 	c := newCluster(t, "cp1")
 
 	config, err := c.of.Config(machine.TypeControlPlane)

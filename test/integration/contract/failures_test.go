@@ -16,6 +16,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // What FAILURES.md lists and no test elsewhere shows with Machines that Cluster API makes.
@@ -59,6 +60,8 @@ func TestUnsupportedKubernetesIsAHardFail(t *testing.T) {
 // The version of the format is no version to install, and nothing is installed unless a disk is named: a machine that boots from an
 // image of its platform is not told to install itself on a disk "".
 func TestNoInstallationWithoutADisk(t *testing.T) {
+	tier.OnlyLong(t)
+
 	w := newWorld(t)
 	w.cluster()
 	w.create(workers())

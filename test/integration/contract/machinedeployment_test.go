@@ -18,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // workers are a MachineDeployment of no machines, which are made and deleted several at once.
@@ -50,6 +51,8 @@ func (w *world) scale(replicas int32) {
 // the one key "value".
 // contract: Ready of a TalosConfig is BootstrapConfigReady of its Machine.
 func TestMachineDeploymentScales(t *testing.T) {
+	tier.OnlyLong(t)
+
 	w := newWorld(t)
 	w.cluster()
 	w.create(workers())

@@ -11,6 +11,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -19,6 +20,8 @@ import (
 //
 // contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
 func TestBegunAnew(t *testing.T) {
+	tier.OnlyLong(t)
+
 	s := newScenario(t)
 	t.Parallel()
 

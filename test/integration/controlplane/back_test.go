@@ -10,6 +10,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -22,6 +23,8 @@ const earlier = "v1.35.4"
 //
 // contract: an upgrade that fails with its first machine is taken back.
 func TestUpgradeTakenBack(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 
 	tests := map[string]struct {

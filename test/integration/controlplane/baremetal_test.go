@@ -75,6 +75,8 @@ func TestBareMetal(t *testing.T) {
 }
 
 func TestKubeletCSRPending(t *testing.T) {
+	tier.OnlyLong(t)
+
 	s := newScenario(t)
 	t.Parallel()
 

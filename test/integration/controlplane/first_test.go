@@ -12,12 +12,15 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // The first machine never boots. A better template alone replaces nothing before there is a cluster; when its user asks a MachineHealthCheck
 // for it, another machine is made in its place, and etcd is bootstrapped on that.
 func TestFirstMachineReplaced(t *testing.T) {
+	tier.OnlyLong(t)
+
 	s := newScenario(t)
 	t.Parallel()
 

@@ -191,6 +191,8 @@ func TestPropagation(t *testing.T) {
 //
 // contract: a control plane goes from any state.
 func TestDeletion(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 
 	tests := map[string]struct {

@@ -28,6 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/loopback"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -58,6 +59,8 @@ const theirs = "infrastructure.cluster.x-k8s.io"
 // The real clusterctl makes a cluster of each template in templates/. The API server accepts it with all webhooks, field by field, and a control
 // plane comes up on it: of the templates for other providers, with simulated machines in the place of theirs.
 func TestTemplates(t *testing.T) {
+	tier.OnlyLong(t)
+
 	t.Parallel()
 
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "templates", "cluster-template*.yaml"))

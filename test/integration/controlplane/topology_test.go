@@ -32,6 +32,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -43,6 +44,8 @@ var ladder = []string{"v1.34.4", "v1.35.2", "v1.36.1"}
 //
 // contract: a TalosControlPlaneTemplate works in a ClusterClass: dry runs are accepted, and nothing is written without a change.
 func TestTopology(t *testing.T) {
+	tier.OnlyLong(t)
+
 	s := newScenario(t)
 	t.Parallel()
 

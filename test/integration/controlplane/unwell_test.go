@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -31,6 +32,8 @@ const guestService = "ext-qemu-guest-agent is waiting"
 //
 // contract: a cluster without a network plugin gets all of its machines.
 func TestWithoutNetworkPlugin(t *testing.T) {
+	tier.OnlyLong(t)
+
 	s := newScenario(t)
 	t.Parallel()
 

@@ -11,11 +11,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // A manager that is killed between a cluster's first Secrets leaves some of them. The next one makes what is missing of the bundle that is
 // there, and every machine gets a config of that.
 func TestKilledBetweenTheFirstSecrets(t *testing.T) {
+	tier.OnlyLong(t)
+
 	for _, last := range append([]string{secrets.BundleName("c")}, secrets.AuthorityNames("c")...) {
 		t.Run(last, func(t *testing.T) {
 			w := newTenant(t, "killed-after-"+last)

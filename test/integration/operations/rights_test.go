@@ -25,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 const (
@@ -118,6 +119,8 @@ func (w *tenant) steady(object client.Object, name string) {
 // A manager whose rights are taken away says so on each object that waits, once, and loses nothing; when they are given back everything goes on
 // by itself. A machine that has its config hears of none of it.
 func TestRightsTakenAway(t *testing.T) {
+	tier.OnlyLong(t)
+
 	w := newTenant(t, "rights")
 	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
 	w.secret(builder.WireguardSecret, map[string]string{builder.WireguardKey: "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="})
@@ -233,6 +236,8 @@ func (w *tenant) withoutTheRest() {
 // A manager that is started without the right to see a kind says which, makes nothing of what it does not know, and works as soon as it is given the
 // right; one that waits for longer than it should ends.
 func TestStartWithoutRightToList(t *testing.T) {
+	tier.OnlyLong(t)
+
 	w := newTenant(t, "startless")
 	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
 
@@ -283,6 +288,8 @@ func (w *tenant) ends() {
 
 // A leader that may not renew its lease ends itself, and says why; the next one leads.
 func TestRightToLeasesTakenAway(t *testing.T) {
+	tier.OnlyLong(t)
+
 	w := newTenant(t, "leases")
 	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
 
