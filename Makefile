@@ -176,8 +176,8 @@ RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./inter
 # One line per tested package: its path, then the imports of its tests.
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
-# Slow suites that test the test environment, packaging or chaos. Only make test-long runs them.
-LONG_PACKAGES = /(test/framework/(harness|scenario)|test/stress|release/packaging)$$
+# Slow suites that test the test environment, packaging, load or chaos. Only make test-long runs them.
+LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/reports|stress|release/packaging)$$
 
 # Trade memory for CPU time in the compiler, the linker and the servers.
 test-unit test-integration: export GOGC ?= 300
