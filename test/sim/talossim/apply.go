@@ -69,6 +69,10 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 
 // validateAgainstMachine runs machinery's checks against the node's resources. An installed machine needs no install section on any platform.
 func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) error {
+	// The linked machinery would judge the Kubernetes version as Talos 1.14 does.
+	if !b.image.version.Contract().AtLeast(14) {
+		return nil
+	}
 	if err := b.show(); err != nil {
 		return err
 	}
