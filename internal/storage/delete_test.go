@@ -87,6 +87,22 @@ func TestEvictionObstacles(t *testing.T) {
 	}
 }
 
+func TestDeletionOfARebuildTargetQueues(t *testing.T) {
+	g := NewWithT(t)
+	s, err := longhornsim.Offline([]string{"a", "b", "c"}, longhornsim.NewVolume("v").On("a", "b").AttachedTo("c"))
+	g.Expect(err).NotTo(HaveOccurred())
+
+	for _, replica := range s.Replicas {
+		if replica.Spec.EvictionRequested = replica.Spec.NodeID == "a"; !replica.Spec.EvictionRequested {
+			replica.Spec.HealthyAt = ""
+		}
+	}
+
+	state, deletions := liveState(g, s), []storage.Deletion{{Machine: "b", Request: storage.Request{Node: "b", Policy: storage.PolicyOf(nil)}}}
+	g.Expect(state.PlanDeletions(deletions, nil)[0].Reason).To(Equal("EvacuationBlocked"))
+	g.Expect(state.PlanDeletions(deletions, map[string]storage.Holder{"a": {Node: "a", Evacuating: true}})[0].Reason).To(Equal("WaitingForDisruptionLease"))
+}
+
 func TestDeletionWithoutNodeRef(t *testing.T) {
 	unreadable := storage.Unreadable(errors.New("timeout"))
 

@@ -172,13 +172,24 @@ func (q *deletionQueue) exhausted(d Deletion) bool {
 // blocked evaluates the deletion without the lease holders, to tell a real obstacle from one that ends with their disruptions.
 func (q *deletionQueue) blocked(d Deletion) Step {
 	switch alone := q.state.Delete(d.Request); {
-	case alone.Eviction != EvictionInfeasible:
+	case alone.Eviction != EvictionInfeasible, q.awaitsEvacuation(d, alone):
 		return q.enqueue(d)
 	case alone.NeedsNode():
 		return Step{Action: StepWait, Reason: controlplanev1.StorageWaitingForCapacityReason, Message: alone.Message()}
 	default:
 		return Step{Action: StepWait, Reason: controlplanev1.StorageEvacuationBlockedReason, Message: alone.Message()}
 	}
+}
+
+// awaitsEvacuation reports whether the only obstacle is another Machine's evacuation, as when that copies a replica to this node.
+func (q *deletionQueue) awaitsEvacuation(d Deletion, verdict Verdict) bool {
+	for machine, holder := range q.holders {
+		if holder.Evacuating && machine != d.Machine {
+			return !slices.ContainsFunc(verdict.Blocking(), func(v VolumeVerdict) bool { return v.Reason != ReasonReplicaEvicting })
+		}
+	}
+
+	return false
 }
 
 func (q *deletionQueue) enqueue(d Deletion) Step {
