@@ -2,7 +2,7 @@
 # contract: v1.13
 # machine-type: worker
 # want: MachineConfig
-# want: without apiVersion and kind
+# want: remove apiVersion and kind
 apiVersion: v1alpha1
 kind: MachineConfig
 machine:

@@ -2,7 +2,7 @@
 # contract: v1.13
 # machine-type: worker
 # want: /machine/kubelet/extraMounts/0
-# want: remove the mount
+# want: move any data
 machine:
   kubelet:
     extraMounts:
