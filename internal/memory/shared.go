@@ -9,17 +9,17 @@ import (
 )
 
 const (
-	// maxTexts, maxTextBytes and maxMaps bound what is shared. Whoever has more different ones than that gets copies of some, and nothing breaks.
+	// maxTexts, maxTextBytes and maxMaps limit the intern tables. Exceeding them only causes duplicates.
 	maxTexts     = 8192
 	maxTextBytes = 2 << 20
 	maxMaps      = 1024
 
-	// maxTextLength is that of a text that is worth looking for. Longer ones are seldom the same.
+	// maxTextLength limits interned strings. Longer ones rarely repeat.
 	maxTextLength = 4096
 )
 
-// Shared has one copy of the texts and maps that many objects of a cache have in common: names of labels, kinds and clusters, the labels of a
-// MachineSet. Decoding makes a copy for each object. It may be used by many at once.
+// Shared interns strings and maps that decoding would duplicate in many cached objects, such as label keys, kinds, cluster
+// names and MachineSet labels. It is safe for concurrent use.
 type Shared struct {
 	seed maphash.Seed
 
@@ -34,7 +34,7 @@ func NewShared() *Shared {
 	return &Shared{seed: maphash.MakeSeed(), texts: map[string]string{}, maps: map[uint64]map[string]string{}}
 }
 
-// Text returns an equal text, the same for all that ask.
+// Text returns the interned copy of text.
 func (s *Shared) Text(text string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,7 +51,7 @@ func (s *Shared) text(text string) string {
 		return known
 	}
 
-	// What is forgotten stays with those that have it.
+	// Strings that were already returned stay valid.
 	if len(s.texts) >= maxTexts || s.bytes+len(text) > maxTextBytes {
 		clear(s.texts)
 
@@ -64,7 +64,7 @@ func (s *Shared) text(text string) string {
 	return text
 }
 
-// Map returns an equal map, the same for all that ask. It must not be changed by anybody. Nil stays nil.
+// Map returns the interned copy of values, which must not be modified. It returns nil for nil.
 func (s *Shared) Map(values map[string]string) map[string]string {
 	if values == nil {
 		return nil
@@ -75,7 +75,7 @@ func (s *Shared) Map(values map[string]string) map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	// Other maps may have the same sum, though hardly ever.
+	// Guard against hash collisions.
 	if known, ok := s.maps[sum]; ok && maps.Equal(known, values) {
 		return known
 	}
@@ -94,7 +94,7 @@ func (s *Shared) Map(values map[string]string) map[string]string {
 	return shared
 }
 
-// sum is the same for equal maps, whatever their order.
+// sum returns an order-independent hash.
 func (s *Shared) sum(values map[string]string) (sum uint64) {
 	for key, value := range values {
 		sum += maphash.Comparable(s.seed, [2]string{key, value})

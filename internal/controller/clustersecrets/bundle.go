@@ -21,13 +21,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Find returns the Secret with the cluster's bundle, nil when there is none. It looks into the cache first.
+// Find returns the cluster's bundle Secret, or nil if it does not exist. It tries the cache first.
 func (k *Keeper) Find(ctx context.Context, cluster *clusterv1.Cluster) (*corev1.Secret, error) {
 	return k.find(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
 }
 
-// Open returns the bundle of a Secret that Find or Make returned, and sees to everything that goes with it: the Secrets that are made of
-// it, and the Cluster as owner of all. The config is the TalosClusterConfig of the cluster, if it has one. A *FaultError is the user's to mend.
+// Open decodes a Secret returned by Find or Make, ensures the derived Secrets, and makes the Cluster the owner of all of
+// them. config may be nil. A *FaultError requires user action.
 func (k *Keeper) Open(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	secret *corev1.Secret, contract version.Contract,
 ) (*secrets.Bundle, error) {
@@ -48,8 +48,9 @@ func (k *Keeper) Open(ctx context.Context, cluster *clusterv1.Cluster, config *b
 	return bundle, k.ensure(ctx, cluster, secret, bundle, pin)
 }
 
-// Stands says so when the Secret that Open was given no longer holds the cluster's bundle. It is asked right before a config is written: a
-// machine must not boot with secrets that have been deleted or replaced while they were rendered. It reads live only when the caches disagree.
+// Stands returns an error if the Secret passed to Open no longer holds the cluster's bundle. Call it right before writing a
+// config, so that no machine boots with secrets deleted or replaced during the render. It reads live only if the caches
+// disagree.
 func (k *Keeper) Stands(ctx context.Context, opened *corev1.Secret) error {
 	key := client.ObjectKeyFromObject(opened)
 
@@ -57,7 +58,7 @@ func (k *Keeper) Stands(ctx context.Context, opened *corev1.Secret) error {
 		return err
 	}
 
-	// Either cache may be behind, and one that has just been made is in none. A new version may have another label, and the same bundle.
+	// Either cache may be stale or lack a new Secret, and a new version may differ only in metadata.
 	current, err := k.read(ctx, key)
 	if err != nil {
 		return err
@@ -70,7 +71,7 @@ func (k *Keeper) Stands(ctx context.Context, opened *corev1.Secret) error {
 	return nil
 }
 
-// decode returns the bundle of a Secret when it is complete.
+// decode returns the Secret's bundle after verifying that it is complete.
 func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secrets.Bundle, error) {
 	if err := refuseMachines(secret); err != nil {
 		return nil, err
@@ -88,9 +89,9 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 	return bundle, nil
 }
 
-// Make creates the Secret with the cluster's bundle, or returns the one that somebody else has created in the meantime. All workers of this
-// process that need it wait for one of them; other processes may try at the same time, and whoever comes second takes what the first has
-// written. It is a *FaultError if machines carry secrets already, which a new bundle would not have: then only one that the user names is copied.
+// Make creates the cluster's bundle Secret, or returns one that was created concurrently. Workers in this process share one
+// attempt; between processes, the first write wins. If machines already use secrets, Make only copies a user-provided bundle
+// and otherwise returns a *FaultError.
 func (k *Keeper) Make(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (*corev1.Secret, error) {
 	made, err, _ := k.making.Do(string(cluster.UID), func() (any, error) { return k.makeOnce(ctx, cluster, config, contract) })
@@ -108,12 +109,12 @@ func (k *Keeper) Make(ctx context.Context, cluster *clusterv1.Cluster, config *b
 
 func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (*corev1.Secret, error) {
-	// Another worker or process may have been through here, and no cache have seen it.
+	// Another worker or process may have created a bundle that is not cached yet.
 	if existing, err := k.read(ctx, keyOf(cluster, secrets.BundleName(cluster.Name))); existing != nil || err != nil {
 		return existing, err
 	}
 
-	// Only now: with a bundle that another worker has just made, the first machines may have theirs already.
+	// Check for a lost bundle only after that read: machines may already use a bundle that another worker just created.
 	existing, err := k.foundInstead(ctx, cluster, k.refuseLostLive(ctx, cluster))
 	if existing != nil {
 		return existing, nil
@@ -123,7 +124,7 @@ func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, confi
 		return nil, err
 	}
 
-	// Of two Clusters that are to have the same one, the second sees that the first has it.
+	// Serialize copies, so that the second of two Clusters naming the same bundle detects the conflict.
 	if userBundle(config) != "" {
 		k.copying.Lock()
 		defer k.copying.Unlock()
@@ -143,7 +144,7 @@ func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, confi
 		return existing, err
 	}
 
-	// It need not be read again to be compared with what was made of it.
+	// Avoid rereading the source to compare it with its copy.
 	if copied != (inputs.Version{}) {
 		k.proofs.add(proof{bundle: inputs.ContentVersion(secret), object: copied})
 	}
@@ -154,8 +155,8 @@ func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, confi
 	return secret, nil
 }
 
-// newBundle returns the bundle of a cluster that has none: the user's, with the version of its Secret, or a new one with the certificate
-// authorities that the user may have supplied. It is complete, and nothing that exists disagrees with it.
+// newBundle returns the user's bundle and its Secret's version, or generates a bundle that reuses any user-supplied CAs. The
+// result is complete and consistent with the existing Secrets.
 func (k *Keeper) newBundle(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (bundle *secrets.Bundle, origin string, copied inputs.Version, err error) {
 	supplied, err := k.supplied(ctx, k.read, cluster)
@@ -185,8 +186,8 @@ func (k *Keeper) newBundle(ctx context.Context, cluster *clusterv1.Cluster, conf
 	return bundle, "generated, reusing the existing certificate authorities and keys", copied, nil
 }
 
-// copyUserBundle returns the bundle that the TalosClusterConfig refers to. It is complete, agrees with the Secrets supplied, and is no other
-// Cluster's, whose own is looked for with others.
+// copyUserBundle returns the bundle named by spec.secretsRef. It verifies that the bundle is complete, matches the supplied
+// Secrets and belongs to no other Cluster. others reads the other Clusters' bundles.
 func (k *Keeper) copyUserBundle(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	contract version.Contract, supplied []*corev1.Secret,
 ) (*secrets.Bundle, inputs.Version, error) {
@@ -203,8 +204,8 @@ func (k *Keeper) copyUserBundle(ctx context.Context, read, others reader, cluste
 	return bundle, copied, nil
 }
 
-// supplied returns the certificate authorities and keys that exist before the bundle. They are read live, since users create them in one go
-// with everything else: a bundle that was made without one that no cache has seen yet would never agree with it.
+// supplied returns the CA and key Secrets that predate the bundle. Read them live before generating: users apply them
+// together with the Cluster, and a bundle that missed an uncached one would conflict with it permanently.
 func (k *Keeper) supplied(ctx context.Context, read reader, cluster *clusterv1.Cluster) ([]*corev1.Secret, error) {
 	var found []*corev1.Secret
 
@@ -222,7 +223,7 @@ func (k *Keeper) supplied(ctx context.Context, read reader, cluster *clusterv1.C
 			return nil, err
 		}
 
-		// Those of a deleted cluster are no user's: whoever had its kubeconfig would have this one's, too.
+		// Reusing a deleted cluster's CA would give its kubeconfigs access to this cluster.
 		if isLeftover(secret, cluster) {
 			return nil, leftover(secret, cluster)
 		}
@@ -280,8 +281,8 @@ func (k *Keeper) readUserBundle(ctx context.Context, read reader, cluster *clust
 	return bundle, inputs.ContentVersion(secret), nil
 }
 
-// compareUserBundle says so when the user's bundle has changed since it was copied. That it is gone is no fault. One version of it is read
-// once, and not for each machine.
+// compareUserBundle returns an error if the user's bundle changed after it was copied. Deleting the source is allowed. A
+// matching version is read only once.
 func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	bundle *secrets.Bundle, made *corev1.Secret,
 ) error {
@@ -309,8 +310,8 @@ func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *cl
 	})
 }
 
-// clusterPin is the contract that the TalosClusterConfig gives the cluster: what it says, or the minor of its Talos version
-// now, which a later upgrade does not change. It is unset when machines must say it themselves.
+// clusterPin returns the contract to pin the cluster to: the explicit one, or the minor of the current Talos version. Later
+// upgrades do not change the pin. It is zero if each machine must specify its own.
 func clusterPin(config *bootstrapv1.TalosClusterConfig) version.Contract {
 	contract, err := machineconfig.SelectContract(&bootstrapv1.TalosConfig{}, config, machineconfig.Pins{})
 	if err != nil {
@@ -320,7 +321,7 @@ func clusterPin(config *bootstrapv1.TalosClusterConfig) version.Contract {
 	return contract
 }
 
-// ReasonOf returns the reason of the SecretsBundleAvailable condition that a fault gives, empty when the error is none.
+// ReasonOf returns the SecretsBundleAvailable reason of a *FaultError, or "" for any other error.
 func ReasonOf(err error) string {
 	if fault, ok := errors.AsType[*FaultError](err); ok {
 		return fault.Reason

@@ -15,17 +15,17 @@ import (
 )
 
 const (
-	// maxOpenBundles bounds the decoded bundles in memory: one for each cluster that gets machines.
+	// maxOpenBundles limits the decoded bundles in memory. Each cluster that is creating machines needs one.
 	maxOpenBundles = 256
 
-	// maxProofs bounds what is remembered as proved: a few facts for each bundle.
+	// maxProofs limits the cached verification results, a few per bundle.
 	maxProofs = 8 * maxOpenBundles
 )
 
 // bundleCache keeps bundles decoded, by version of their Secret.
 type bundleCache struct{ open *lru.Cache }
 
-// opened is a decoded bundle, and from when all of its authorities are valid.
+// opened is a decoded bundle and the time from which all its CAs are valid.
 type opened struct {
 	bundle *secrets.Bundle
 	valid  time.Time
@@ -63,20 +63,20 @@ func (c *bundleCache) look(secret *corev1.Secret, clock secrets.Clock) (opened, 
 	return found, nil
 }
 
-// proof is something that holds for a version of a bundle: that it is complete for a contract, or that a version of
-// another Secret agrees with it.
+// proof identifies a check of a bundle version: completeness for a contract, or consistency with a version of another
+// Secret.
 type proof struct {
 	bundle   inputs.Version
 	contract version.Contract
 	object   inputs.Version
 }
 
-// proofCache remembers what has been proved. Certificates and keys of a bundle are parsed once, not for every machine.
+// proofCache caches passed checks, so that certificates and keys are not parsed for every machine.
 type proofCache struct{ proved *lru.Cache }
 
 func newProofCache() *proofCache { return &proofCache{lru.New(maxProofs)} }
 
-// once returns nil for what has been proved before, and otherwise the result of prove.
+// once calls prove unless the check has already passed.
 func (c *proofCache) once(p proof, prove func() error) error {
 	if _, ok := c.proved.Get(p); ok {
 		return nil
@@ -91,5 +91,5 @@ func (c *proofCache) once(p proof, prove func() error) error {
 	return nil
 }
 
-// add remembers what is known to hold.
+// add records a check as passed.
 func (c *proofCache) add(p proof) { c.proved.Add(p, nil) }

@@ -26,13 +26,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// carrier names a Machine or MachinePool of the cluster that has bootstrap data or has joined, or a TalosConfig whose data
-// Secret Cluster API has not taken over yet, always the same one; it is empty when there is none.
+// carrier deterministically names an object that uses the cluster's secrets, or returns "". That is a Machine or MachinePool
+// with bootstrap data or a Node, or a TalosConfig whose data Secret Cluster API has not picked up yet.
 func (k *Keeper) carrier(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	namespace := client.InNamespace(cluster.Namespace)
 	machines, pools := &clusterv1.MachineList{}, &clusterv1.MachinePoolList{}
 
-	// The lists are only read, so they need no copy of what may be all machines of a large namespace.
+	// The lists are read-only and may be large, so skip the deep copy.
 	if err := k.client.List(ctx, machines, namespace, client.UnsafeDisableDeepCopy); err != nil {
 		return "", fmt.Errorf("list Machines: %w", err)
 	}
@@ -48,7 +48,7 @@ func (k *Keeper) carrier(ctx context.Context, cluster *clusterv1.Cluster) (strin
 	return k.dataCarrier(ctx, cluster)
 }
 
-// dataCarrier names a TalosConfig of the cluster whose data Secret exists. Its status may have been lost, so it is not asked.
+// dataCarrier names a TalosConfig of the cluster whose data Secret exists. It ignores status, which may have been lost.
 func (k *Keeper) dataCarrier(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	list := &corev1.SecretList{}
 
@@ -68,15 +68,15 @@ func (k *Keeper) dataCarrier(ctx context.Context, cluster *clusterv1.Cluster) (s
 	})
 }
 
-// liveCarrier is dataCarrier past the caches, which may not have seen a Secret that was written a moment ago, with a bundle that is gone since.
-// It reads no values.
+// liveCarrier is dataCarrier without the caches, which may lack a Secret just rendered from a since-deleted bundle. It reads
+// only metadata.
 func (k *Keeper) liveCarrier(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	list := metadataList(corev1.SchemeGroupVersion.WithKind(machineconfig.KindSecret))
 	if err := k.live.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
 		return "", &secrets.ReadError{Object: "Secrets", Err: err}
 	}
 
-	// The rights of the manager do not let it get one of them.
+	// The manager has no RBAC permission to get a single TalosConfig.
 	configs := sync.OnceValues(func() (sets.Set[types.UID], error) {
 		list := metadataList(bootstrapv1.GroupVersion.WithKind(machineconfig.KindTalosConfig))
 		if err := k.live.List(ctx, list, client.InNamespace(cluster.Namespace)); err != nil {
@@ -105,8 +105,8 @@ func metadataList(kind schema.GroupVersionKind) *metav1.PartialObjectMetadataLis
 	return list
 }
 
-// firstThatIs names the first, by name, of the TalosConfigs that control the Secrets of a list and still exist. The Secret of one that is gone
-// goes too, and is of no machine.
+// firstThatIs names the alphabetically first existing TalosConfig that controls a Secret in list. Secrets of deleted
+// TalosConfigs await garbage collection and belong to no machine.
 func firstThatIs(list client.ObjectList, exists func(metav1.OwnerReference) (bool, error)) (string, error) {
 	first := ""
 
@@ -139,7 +139,7 @@ func firstThatIs(list client.ObjectList, exists func(metav1.OwnerReference) (boo
 	return "TalosConfig " + first, nil
 }
 
-// IsTalosConfig says whether the reference is to a TalosConfig of Ichor's. Other providers have a kind of this name, too.
+// IsTalosConfig reports whether ref is an Ichor TalosConfig. Other providers use the same kind name.
 func IsTalosConfig(ref metav1.OwnerReference) bool {
 	group, _, _ := strings.Cut(ref.APIVersion, "/")
 
@@ -176,8 +176,7 @@ func poolCarries(pool *clusterv1.MachinePool) bool {
 	return pool.Spec.Template.Spec.Bootstrap.DataSecretName != nil || len(pool.Status.NodeRefs) > 0
 }
 
-// CarrierOf returns the cluster whose secrets the object may carry: a Machine, a MachinePool, a TalosConfig or the data Secret of one. It
-// is empty for every other object.
+// CarrierOf returns the cluster name of a Machine, MachinePool, TalosConfig or data Secret, and "" for any other object.
 func CarrierOf(object client.Object) string {
 	switch object := object.(type) {
 	case *clusterv1.Machine:
@@ -195,8 +194,9 @@ func CarrierOf(object client.Object) string {
 	return ""
 }
 
-// CarrierChanged lets through what makes an object carry the secrets of its cluster, and what ends that: whether lost secrets may be made
-// again, and those of an earlier cluster be taken over, depends on it. Of a TalosConfig and its data Secret that is their beginning and end.
+// CarrierChanged accepts events in which an object starts or stops using its cluster's secrets. That decides whether a lost
+// bundle may be regenerated and an earlier Cluster's Secrets adopted. For TalosConfigs and data Secrets, these are creation
+// and deletion.
 func CarrierChanged() predicate.Predicate {
 	return predicate.Funcs{
 		CreateFunc: func(e event.CreateEvent) bool { return isCarrier(e.Object) },

@@ -17,15 +17,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Checked are the names of the Secrets that Check looks at: the cluster's bundle, its authorities and its key of service accounts. The
-// talosconfig is not among them: no machine waits for it.
+// Checked returns the names of the Secrets that Check reads: the bundle, the CAs and the service account key. The
+// talosconfig is excluded because it never blocks a machine.
 func Checked(cluster string) []string {
 	return append([]string{secrets.BundleName(cluster)}, secrets.AuthorityNames(cluster)...)
 }
 
-// Check says what keeps the machines of a cluster from being rendered for want of secrets, as Make, Open and Keep would find it, and
-// writes nothing. It says whether the cluster has a bundle: one that has none and no fault gets one with its first machine. The
-// config is the TalosClusterConfig of the cluster. Read reads a Secret of the namespace by name, nil when there is none.
+// Check is a read-only version of Make, Open and Keep: it returns the problems with a cluster's secrets that block
+// rendering. made reports whether the bundle exists; if it does not and there are no faults, the first machine creates it.
+// read returns a Secret in the cluster's namespace, or nil if it does not exist.
 func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	read func(ctx context.Context, name string) (*corev1.Secret, error),
 ) (made bool, faults []*FaultError, err error) {
@@ -54,11 +54,11 @@ func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *
 	return bundle != nil, faults, nil
 }
 
-// checkMade looks at a bundle and at everything that must agree with it.
+// checkMade verifies an existing bundle and the Secrets that must match it.
 func (k *Keeper) checkMade(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	secret *corev1.Secret,
 ) []error {
-	// What a bundle must have is the same for every contract.
+	// Bundle requirements are the same for every contract.
 	bundle, err := k.decode(secret, version.Newest())
 	if err != nil {
 		return []error{err}
@@ -90,7 +90,7 @@ func (k *Keeper) checkMade(ctx context.Context, read reader, cluster *clusterv1.
 	return append(found, k.refuseLeftovers(ctx, cluster, all))
 }
 
-// checkUnmade looks at what the bundle is going to be made of.
+// checkUnmade verifies the inputs of a bundle that does not exist yet.
 func (k *Keeper) checkUnmade(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig) []error {
 	if err := k.unlessNamed(ctx, read, k.find, cluster, config, k.refuseLost(ctx, cluster)); err != nil {
 		return []error{err}
@@ -115,7 +115,7 @@ func (k *Keeper) checkUnmade(ctx context.Context, read reader, cluster *clusterv
 	return []error{err}
 }
 
-// checkSupplied says whether a bundle can be made with the authorities and keys.
+// checkSupplied verifies that a bundle can be built from the supplied CAs and keys.
 func (k *Keeper) checkSupplied(cluster *clusterv1.Cluster, supplied []*corev1.Secret) error {
 	if len(supplied) == 0 {
 		return nil

@@ -21,11 +21,11 @@ import (
 // talosconfigLife is how long an administrator's certificate is valid.
 const talosconfigLife = 365 * 24 * time.Hour
 
-// reader reads one Secret, nil when there is none.
+// reader returns a Secret, or nil if it does not exist.
 type reader func(context.Context, client.ObjectKey) (*corev1.Secret, error)
 
-// ensure sees to the Secrets that are made of the bundle for others to read, and that the Cluster owns them and the bundle's. One that
-// says something else than the bundle is a fault: nobody would trust what is signed with it.
+// ensure creates the derived Secrets and makes the Cluster own them and the bundle. A Secret that conflicts with the bundle
+// is an error, because nodes would not trust the certificates it signs.
 func (k *Keeper) ensure(ctx context.Context, cluster *clusterv1.Cluster, bundleSecret *corev1.Secret, bundle *secrets.Bundle, pin string) error {
 	found, err := k.derived(ctx, k.cached, cluster, bundle, inputs.ContentVersion(bundleSecret))
 	if err != nil {
@@ -41,7 +41,8 @@ func (k *Keeper) ensure(ctx context.Context, cluster *clusterv1.Cluster, bundleS
 		return nil
 	}
 
-	// All workers that render the cluster's first machines come through here at once. One without a pin must not stand in for one with it.
+	// The workers rendering the first machines arrive here concurrently. The key includes the pin, so that an unpinned call
+	// cannot satisfy a pinned one.
 	_, err, _ = k.making.Do(string(cluster.UID)+"/derived/"+pin, func() (any, error) {
 		return nil, k.complete(ctx, cluster, bundleSecret, bundle, pin)
 	})
@@ -49,12 +50,11 @@ func (k *Keeper) ensure(ctx context.Context, cluster *clusterv1.Cluster, bundleS
 	return err
 }
 
-// derivedNames are the names of the Secrets that are made of the bundle.
 func derivedNames(cluster *clusterv1.Cluster) []string {
 	return append(secrets.AuthorityNames(cluster.Name), secrets.TalosconfigName(cluster.Name))
 }
 
-// derived returns those of the Secrets that exist. They agree with the bundle.
+// derived returns the existing derived Secrets after verifying them against the bundle.
 func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cluster, bundle *secrets.Bundle, made inputs.Version,
 ) (map[string]*corev1.Secret, error) {
 	found := map[string]*corev1.Secret{}
@@ -79,7 +79,7 @@ func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cl
 	return found, nil
 }
 
-// agrees says what is wrong with a Secret that exists. A talosconfig may be a user's own; see renew.
+// agrees verifies an existing Secret against the bundle. A talosconfig may be user-managed; see renew.
 func (k *Keeper) agrees(cluster *clusterv1.Cluster, bundle *secrets.Bundle, made inputs.Version, secret *corev1.Secret) error {
 	if err := refuseMachines(secret); err != nil {
 		return err
@@ -99,7 +99,7 @@ func (k *Keeper) agrees(cluster *clusterv1.Cluster, bundle *secrets.Bundle, made
 	return nil
 }
 
-// complete makes what is missing. It looks at everything before it writes anything.
+// complete creates the missing Secrets. It verifies everything before the first write.
 func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundleSecret *corev1.Secret, bundle *secrets.Bundle, pin string) error {
 	found, err := k.derived(ctx, k.find, cluster, bundle, inputs.ContentVersion(bundleSecret))
 	if err != nil {
@@ -145,7 +145,7 @@ func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundl
 	return nil
 }
 
-// make returns the Secrets that are not among those found, in the order of their names' list.
+// make builds the Secrets missing from found, in derivedNames order.
 func (k *Keeper) make(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found map[string]*corev1.Secret) ([]*corev1.Secret, error) {
 	var made []*corev1.Secret
 
@@ -164,7 +164,7 @@ func (k *Keeper) make(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found 
 		return made, nil
 	}
 
-	// It gets no endpoints of machines: none has an address before it has a config.
+	// No machine endpoints yet: a machine has no address before it has a config.
 	data, err := secrets.Talosconfig(bundle, cluster.Name, nil, talosconfigLife, k.clock.Now())
 	if err != nil {
 		return nil, invalid(err)
@@ -178,7 +178,7 @@ func (k *Keeper) make(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found 
 	return append(made, secret), nil
 }
 
-// createDerived creates the Secret, or takes the one that somebody else has created in the meantime if it agrees with the bundle.
+// createDerived creates the Secret, or adopts a concurrently created one that matches the bundle.
 func (k *Keeper) createDerived(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, made inputs.Version, secret *corev1.Secret) error {
 	existing, err := k.create(ctx, secret)
 	if err != nil {

@@ -11,13 +11,13 @@ import (
 
 // Reasons of events about a Cluster's secrets.
 const (
-	// EventSecretsBundleCreated is the reason when the bundle was made, or copied from a user's.
+	// EventSecretsBundleCreated reports that the bundle was generated or copied from a user's Secret.
 	EventSecretsBundleCreated = "SecretsBundleCreated"
 
 	// EventTalosconfigRenewed is the reason when the talosconfig got a new client certificate.
 	EventTalosconfigRenewed = "TalosconfigRenewed"
 
-	// EventSecretsFault is the reason when a user must mend something about a cluster's secrets.
+	// EventSecretsFault reports a problem with a cluster's secrets that the user must fix.
 	EventSecretsFault = "ClusterSecretsFault"
 )
 
@@ -42,7 +42,7 @@ func (k *Keeper) recordRenewed(cluster *clusterv1.Cluster, secret *corev1.Secret
 		"Renewed the client certificate in Secret %s: %s", secret.Name, reason)
 }
 
-// RecordFault writes an event about what a user must mend.
+// RecordFault emits a warning event for the error.
 func (k *Keeper) RecordFault(cluster *clusterv1.Cluster, fault *FaultError) {
 	// An event has a note of at most 1024 bytes.
 	k.recorder.Eventf(cluster, nil, corev1.EventTypeWarning, EventSecretsFault, actionKeep, "%s", prose.Shorten(fault.Error()))

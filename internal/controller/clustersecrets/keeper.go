@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// Keeper makes and keeps the Secrets of clusters. All reconcilers of a manager share one.
+// Keeper creates and maintains cluster Secrets. All reconcilers of a manager share one.
 type Keeper struct {
 	// Made is called for each bundle that was created here, to count them. It may be nil.
 	Made func()
@@ -37,16 +37,16 @@ type Keeper struct {
 	proofs  *proofCache
 	states  *stateCache
 
-	// making lets the workers that need the same thing made wait for one of them.
+	// making deduplicates concurrent attempts to create the same Secrets.
 	making singleflight.Group
 
-	// copying is held while a user's bundle is made a cluster's.
+	// copying is held while a user-provided bundle is copied.
 	copying sync.Mutex
 }
 
-// New returns a Keeper. The client reads Secrets with the cluster-name label from a cache, values of a cluster's own included; live reads
-// what the cache lacks; metadata knows of every Secret that it exists and when it changes, from a cache without values. The clock gives the
-// time for certificates, and the options change how bundles are made.
+// New returns a Keeper. cached holds the Secrets with the cluster-name label, including the values of cluster Secrets. live
+// reads uncached objects, and metadata caches the metadata of all Secrets. clock dates certificates, and options configure
+// bundle generation.
 func New(cached client.Client, live, metadata client.Reader, recorder events.EventRecorder, clock clock.PassiveClock, options ...secrets.Option,
 ) *Keeper {
 	return &Keeper{
@@ -55,15 +55,16 @@ func New(cached client.Client, live, metadata client.Reader, recorder events.Eve
 	}
 }
 
-// FaultError is what a user must mend about a cluster's secrets. It names Secret and key, and no value.
+// FaultError is a problem with a cluster's secrets that the user must fix. It names the Secret and key, never a value.
 type FaultError struct {
-	// Reason is one of the SecretsBundleAvailable condition.
+	// Reason is a SecretsBundleAvailable condition reason.
 	Reason string
 
-	// Again says that nothing which is watched tells when it is mended, so that it has to be tried again.
+	// Again means that no watch reports the fix, so the caller must retry.
 	Again bool
 
-	// Leftover says that a Secret of an earlier Cluster of the name is in the way. That ends when a machine of this one carries its content.
+	// Leftover means that a Secret belongs to an earlier Cluster of the same name. The error clears once a machine of this
+	// Cluster uses the secrets.
 	Leftover bool
 
 	Err error
@@ -81,8 +82,8 @@ func mismatch(err error) error {
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Err: err}
 }
 
-// find returns a Secret, nil when there is none. The cache lacks one without the label, which is read live. What no cache has seen yet is
-// met when it is created again.
+// find returns a Secret, or nil if it does not exist. Unlabeled Secrets are read live. A Secret that is in no cache yet is
+// found when create fails with AlreadyExists.
 func (k *Keeper) find(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
 	secret, err := k.cached(ctx, key)
 	if secret != nil || err != nil {
@@ -97,7 +98,7 @@ func (k *Keeper) find(ctx context.Context, key client.ObjectKey) (*corev1.Secret
 	return k.read(ctx, key)
 }
 
-// version is that of a Secret, whatever its labels, from the cache of metadata; it is zero when there is none.
+// version returns the version of any Secret from the metadata cache, or zero if it does not exist.
 func (k *Keeper) version(ctx context.Context, key client.ObjectKey) (inputs.Version, error) {
 	return k.versions.Version(ctx, key.Namespace, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: key.Name})
 }
@@ -107,7 +108,7 @@ func (k *Keeper) cached(ctx context.Context, key client.ObjectKey) (*corev1.Secr
 	return get(ctx, k.client, key)
 }
 
-// read reads live; nil means that there is none.
+// read bypasses the cache. It returns nil if the Secret does not exist.
 func (k *Keeper) read(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
 	return get(ctx, k.live, key)
 }
@@ -127,8 +128,7 @@ func get(ctx context.Context, from client.Reader, key client.ObjectKey) (*corev1
 	return secret, nil
 }
 
-// create creates a Secret, or returns the one of its name that is there already. What the API server refuses, by a quota or an admission
-// policy, is a fault that the user may be able to mend.
+// create creates a Secret or returns the existing one. A rejection by a quota or admission policy is a *FaultError.
 func (k *Keeper) create(ctx context.Context, secret *corev1.Secret) (existing *corev1.Secret, err error) {
 	err = k.client.Create(ctx, secret)
 

@@ -16,11 +16,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Look says what is wrong with the secrets of a cluster, as the caches know them: a *FaultError, or nil. It reads nothing live and writes
-// nothing. The carrier is a machine that has the secrets in its bootstrap data, as "Machine w-1": they must exist.
+// Look checks a cluster's cached secrets and returns a *FaultError for any problem. It does no live reads and no writes.
+// carrier names a machine that already uses the secrets, such as "Machine w-1", so a missing bundle is an error.
 //
-// Known is false when the caches cannot tell: the bundle exists without the label that the cache selects by, which it gets with the next look
-// at the cluster. A difference from the Secret that spec.secretsRef names is found by Open alone.
+// known is false if the bundle lacks the label that the cache selects by; the next Cluster reconcile adds it. Only Open
+// detects a mismatch with spec.secretsRef.
 func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier string) (known bool, err error) {
 	key := keyOf(cluster, secrets.BundleName(cluster.Name))
 
@@ -38,7 +38,7 @@ func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier s
 		return true, lost(cluster, carries(cluster, carrier))
 	}
 
-	// What a bundle must have is the same for every contract.
+	// Bundle requirements are the same for every contract.
 	bundle, err := k.decode(secret, version.Newest())
 	if err != nil {
 		return true, err
@@ -49,13 +49,13 @@ func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier s
 	return true, err
 }
 
-// Read returns the bundle of a Secret that Find returned, decoded. What must agree with it is not looked at: see Look.
+// Read decodes a Secret returned by Find. Unlike Look, it does not verify the derived Secrets.
 func (k *Keeper) Read(secret *corev1.Secret) (*secrets.Bundle, error) {
 	return k.decode(secret, version.Newest())
 }
 
-// Notice says what is wrong with the time of a cluster's bundle, as the cache has it, and keeps no machine from being rendered: authorities that are
-// not valid yet. It is empty when nothing is, or when there is no bundle that can be read.
+// Notice returns a warning if the cached bundle has CAs that are not valid yet, which does not block rendering. It returns
+// "" otherwise, or if the bundle is missing or unreadable.
 func (k *Keeper) Notice(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	secret, err := k.cached(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
 	if secret == nil || err != nil {
@@ -64,7 +64,7 @@ func (k *Keeper) Notice(ctx context.Context, cluster *clusterv1.Cluster) (string
 
 	found, err := k.bundles.look(secret, k.clock)
 	if now := k.clock.Now(); err != nil || !now.Before(found.valid) {
-		return "", nil //nolint:nilerr // Look says what is wrong with one that cannot be read
+		return "", nil //nolint:nilerr // Look reports an unreadable bundle
 	}
 
 	names, valid := secrets.Pending(found.bundle, k.clock.Now())

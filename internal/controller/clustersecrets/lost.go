@@ -17,17 +17,18 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// RefuseLost says so when nodes run with secrets that no bundle holds any more. A new bundle would give every later machine a cluster of its
-// own. The Cluster's status alone does not tell: it is set only when the control plane answers, and a move drops it.
+// RefuseLost returns an error if machines use secrets whose bundle is missing. With a new bundle, later machines would form
+// a separate cluster. Cluster status alone is not enough: it is set only once the control plane responds, and a move drops
+// it.
 func (k *Keeper) RefuseLost(ctx context.Context, cluster *clusterv1.Cluster) error {
 	_, err := k.foundInstead(ctx, cluster, k.refuseLost(ctx, cluster))
 
 	return err
 }
 
-// foundInstead returns the bundle's Secret if the fault that it is lost does not hold, and otherwise the fault, which may be nil. A machine may be
-// known before the bundle that it was rendered with: the caches of Machines and of Secrets fill independently, and another process may have
-// made both since the bundle was looked for.
+// foundInstead confirms a lost-bundle error with a live read. It returns the Secret if it exists, and otherwise fault, which
+// may be nil. A machine can appear before its bundle: their caches are independent, and another process may have created
+// both since the lookup.
 func (k *Keeper) foundInstead(ctx context.Context, cluster *clusterv1.Cluster, fault error) (*corev1.Secret, error) {
 	if ReasonOf(fault) == "" {
 		return nil, fault
@@ -50,7 +51,8 @@ func (k *Keeper) refuseLost(ctx context.Context, cluster *clusterv1.Cluster) err
 	return lostTo(ctx, cluster, k.carrier)
 }
 
-// refuseLostLive is refuseLost right before a bundle is made. No cache need have seen the last machine that was given one.
+// refuseLostLive adds a live check to refuseLost, for use right before creating a bundle. The latest data Secret may not be
+// cached yet.
 func (k *Keeper) refuseLostLive(ctx context.Context, cluster *clusterv1.Cluster) error {
 	if err := k.refuseLost(ctx, cluster); err != nil {
 		return err
@@ -59,7 +61,7 @@ func (k *Keeper) refuseLostLive(ctx context.Context, cluster *clusterv1.Cluster)
 	return lostTo(ctx, cluster, k.liveCarrier)
 }
 
-// lostTo says so when there is a carrier of the cluster's secrets.
+// lostTo returns a lost-bundle error if find names an object that uses the cluster's secrets.
 func lostTo(ctx context.Context, cluster *clusterv1.Cluster, find func(context.Context, *clusterv1.Cluster) (string, error)) error {
 	carrier, err := find(ctx, cluster)
 	if carrier == "" || err != nil {
@@ -69,13 +71,13 @@ func lostTo(ctx context.Context, cluster *clusterv1.Cluster, find func(context.C
 	return lost(cluster, carries(cluster, carrier))
 }
 
-// Initialized says that the cluster's control plane answers, so that its secrets must not be made anew.
+// Initialized reports whether the control plane is initialized, after which the secrets must not be regenerated.
 func Initialized(cluster *clusterv1.Cluster) bool {
 	return ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }
 
-// unlessNamed takes the fault back that the bundle is lost when the TalosClusterConfig names one to copy: nothing is made anew then, and a cluster that runs
-// gets its secrets. The Secret may be gone since it was copied, which is no fault as long as the copy is there.
+// unlessNamed clears a lost-bundle error if the TalosClusterConfig names a bundle to copy, because copying regenerates
+// nothing. The source Secret is required only while the copy is missing.
 func (k *Keeper) unlessNamed(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, fault error) error {
 	ref := userBundle(config)
 	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason || ref == "" || ref == secrets.BundleName(cluster.Name) {
@@ -92,8 +94,8 @@ func (k *Keeper) unlessNamed(ctx context.Context, read, others reader, cluster *
 			"%w, or create the missing Secret %s named in spec.secretsRef of TalosClusterConfig %s", fault, ref, config.Name)}
 	}
 
-	// Of the authority of the Talos API, which a bundle that was made from the files of Kubernetes alone has another of, no other Secret tells. Whoever
-	// keeps the cluster's secrets would write a new talosconfig over it.
+	// Only the talosconfig records the Talos API CA, which differs in a bundle built from the Kubernetes PKI alone. Check it
+	// now, before Keep overwrites it.
 	talosconfig, err := others(ctx, keyOf(cluster, secrets.TalosconfigName(cluster.Name)))
 	if talosconfig == nil || err != nil {
 		return err
@@ -107,8 +109,8 @@ func (k *Keeper) unlessNamed(ctx context.Context, read, others reader, cluster *
 	return nil
 }
 
-// copyForRunning copies the bundle that the user names for a cluster that runs and has none, whose machines may all have their data: nobody else needs
-// it first. That of a new cluster is made with its first machine; nil means that it is still to be.
+// copyForRunning copies the user-provided bundle for a running cluster that lacks one, where no render may come to trigger
+// the copy. It returns nil for a new cluster, whose first machine creates the bundle.
 func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster) (*corev1.Secret, error) {
 	fault := k.RefuseLost(ctx, cluster)
 	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason {
@@ -124,11 +126,12 @@ func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster)
 		return nil, fault
 	}
 
-	// What a bundle must have is the same for every contract.
+	// Bundle requirements are the same for every contract.
 	return k.Make(ctx, cluster, config, version.Newest())
 }
 
-// clusterConfig is the TalosClusterConfig of the cluster, as the cache has it; nil when there is none, or more than one, which is told elsewhere.
+// clusterConfig returns the cluster's cached TalosClusterConfig, or nil unless there is exactly one. Conflicts are reported
+// elsewhere.
 func (k *Keeper) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) (*bootstrapv1.TalosClusterConfig, error) {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := k.client.List(ctx, configs, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy); err != nil {
@@ -137,7 +140,7 @@ func (k *Keeper) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) 
 
 	config, err := machineconfig.SelectClusterConfig(cluster, configs.Items)
 	if err != nil {
-		return nil, nil //nolint:nilerr // the TalosClusterConfigs and TalosConfigs say so
+		return nil, nil //nolint:nilerr // reported on the TalosClusterConfigs and TalosConfigs
 	}
 
 	return config, nil

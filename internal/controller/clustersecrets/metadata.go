@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// belongs says whether the Cluster owns the Secret, so that it is moved and deleted with it, and whether it has the label, so that the
-// cache has it.
+// belongs reports whether the Secret has the Cluster as owner, for moves and deletion, and the label that the cache selects
+// by.
 func belongs(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	return secret.Labels[clusterv1.ClusterNameLabel] == cluster.Name && ownedBy(secret, cluster)
 }
@@ -30,9 +30,9 @@ func ownedBy(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	return slices.ContainsFunc(secret.OwnerReferences, func(ref metav1.OwnerReference) bool { return ref.UID == cluster.UID })
 }
 
-// own gives a Secret that somebody else has made, such as another Talos provider, a user or a restored backup, what our own have from the
-// start: label and owner. A pin is set as the contract annotation unless it is empty or one is set. It writes only what is missing. It is a
-// conflict when somebody else has set another pin in the meantime: whoever was about to render with this one must choose again.
+// own adds any missing label and owner to a Secret from another provider, a user or a backup. A non-empty pin becomes the
+// contract annotation unless one is set. If a different pin was set concurrently, own returns a conflict and the caller must
+// reselect the contract.
 func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret, pin string) error {
 	chosen := pin != "" && secret.Annotations[secrets.ConfigContractAnnotation] == ""
 
@@ -42,13 +42,13 @@ func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *co
 			return nil
 		}
 
-		// The lock keeps what somebody else has set in the meantime: a pin is set once.
+		// The optimistic lock ensures that a pin is set only once.
 		err := k.client.Patch(ctx, wanted, client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{}))
 		if !apierrors.IsConflict(err) {
 			return err
 		}
 
-		// Another worker or process may have done a part of it. If the Secret is gone, so is what there was to do.
+		// Another worker or process may have done part of the work. A deleted Secret needs none.
 		changed, readErr := k.read(ctx, client.ObjectKeyFromObject(secret))
 		if changed == nil {
 			return readErr
@@ -66,7 +66,7 @@ func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *co
 	return refusal(secret, "set its owner and label", err)
 }
 
-// owned returns the Secret as it should be, nil when it is.
+// owned returns the desired Secret, or nil if it is up to date.
 func owned(secret *corev1.Secret, cluster *clusterv1.Cluster, pin string) *corev1.Secret {
 	if secret.Annotations[secrets.ConfigContractAnnotation] != "" {
 		pin = ""
@@ -78,8 +78,7 @@ func owned(secret *corev1.Secret, cluster *clusterv1.Cluster, pin string) *corev
 
 	wanted := secret.DeepCopy()
 
-	// The reference to the Cluster under another UID, which a restored backup may have, is replaced: the garbage collector would take
-	// the Secret for one whose owner is gone.
+	// Replace a reference with an old Cluster UID, as left by a restore. Otherwise the Secret would be garbage collected.
 	if !ownedBy(secret, cluster) {
 		wanted.OwnerReferences = util.EnsureOwnerRef(wanted.OwnerReferences, referenceTo(cluster))
 	}
@@ -102,7 +101,7 @@ func referenceTo(cluster *clusterv1.Cluster) metav1.OwnerReference {
 	}
 }
 
-// isLeftover says whether the Secret belongs to a Cluster of the same name and another UID, and not to this one.
+// isLeftover reports whether the Secret belongs to a Cluster of the same name and another UID, and not to this one.
 func isLeftover(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	return !ownedBy(secret, cluster) && slices.ContainsFunc(secret.OwnerReferences, func(ref metav1.OwnerReference) bool {
 		group, _, _ := strings.Cut(ref.APIVersion, "/")
@@ -111,8 +110,8 @@ func isLeftover(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	})
 }
 
-// refuseLeftovers tells the Secrets of a restored cluster, whose machines carry them, from those of a deleted one, which the garbage
-// collector is about to take: a new cluster of the name must not begin with the old one's secrets.
+// refuseLeftovers rejects the Secrets of a deleted Cluster that await garbage collection, so that a new Cluster of the same
+// name does not inherit them. It accepts those of a restored Cluster, whose machines already use them.
 func (k *Keeper) refuseLeftovers(ctx context.Context, cluster *clusterv1.Cluster, all []*corev1.Secret) error {
 	at := slices.IndexFunc(all, func(secret *corev1.Secret) bool { return isLeftover(secret, cluster) })
 	if at < 0 {
@@ -127,13 +126,13 @@ func (k *Keeper) refuseLeftovers(ctx context.Context, cluster *clusterv1.Cluster
 	return leftover(all[at], cluster)
 }
 
-// RefuseLeftover is refuseLeftovers for a Secret that Find returned: it may be one that no cache has.
+// RefuseLeftover applies refuseLeftovers to a Secret returned by Find, which may be uncached.
 func (k *Keeper) RefuseLeftover(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret) error {
 	return k.refuseLeftovers(ctx, cluster, []*corev1.Secret{secret})
 }
 
-// refuseMachines tells a Secret of the cluster from a machine's bootstrap data that stands in its place: a machine whose config has the name
-// of the Secret was there before the cluster.
+// refuseMachines rejects a bootstrap data Secret that occupies the name of a cluster Secret. This happens if a config of
+// that name predates the Cluster.
 func refuseMachines(secret *corev1.Secret) error {
 	config := secrets.MachineOf(secret)
 	if config == "" {

@@ -15,12 +15,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// placeholder stands for each value of a Secret in a question that the answer may be shown to.
+// placeholder replaces Secret values in a request whose response may be shown to users.
 var placeholder = []byte("-")
 
-// CreateFault is the error of a Secret's creation in a form that may be shown and logged. The words of a quota or a policy are what the user
-// needs, and may quote the Secret; so the API server is asked once more, in a dry run, with a Secret that holds no values. What it says to
-// that is told. If it takes that one, only what kind of answer it was.
+// CreateFault makes a Secret creation error safe to show and log. Quota and policy messages are useful but may quote the
+// Secret, so it repeats the request as a dry run with placeholder values and returns that error. If the dry run succeeds or
+// fails differently, it returns the original error without its message.
 func CreateFault(ctx context.Context, writer client.Writer, secret *corev1.Secret, err error) error {
 	var answer apierrors.APIStatus
 	if !errors.As(err, &answer) {
@@ -42,12 +42,12 @@ func CreateFault(ctx context.Context, writer client.Writer, secret *corev1.Secre
 	return said
 }
 
-// refusal tells what the API server said to a change of a Secret. Its words are left out: they may quote what the Secret holds.
+// refusal wraps a Secret update error. It drops the API server's message, which may quote the Secret.
 func refusal(secret *corev1.Secret, verb string, err error) error {
 	return told(secret, verb, secrets.WithoutWords(err))
 }
 
-// told makes a fault of an error that may be shown, if the user may be able to mend it.
+// told wraps an already sanitized error, as a *FaultError if the user may be able to fix it.
 func told(secret *corev1.Secret, verb string, err error) error {
 	if err == nil {
 		return nil

@@ -15,13 +15,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// refuseShared says so when a bundle to copy is that of another Cluster of the namespace: whoever administers one of two clusters with the
-// same secrets administers the other, and their nodes find each other. What is compared is the id that Talos gives a cluster, which every
-// generated bundle has of its own. Nothing that is watched tells when the other Cluster is gone.
+// refuseShared rejects a bundle that another Cluster in the namespace uses. Clusters with the same secrets share
+// administrators, and their nodes discover each other. It compares Talos cluster IDs, which are unique per generated bundle.
+// No watch reports the other Cluster's deletion.
 //
-// What the cache has of the others' bundles is not read with others: a fleet has hundreds, of which none that is made gets another id. Those that it
-// lacks may have been made a moment ago. Two processes that copy one bundle for two Clusters in the same moment see neither's; leader election keeps
-// a second from working.
+// others reads only uncached bundles, which may be new. Cached ones can number hundreds, and their IDs never change. Two
+// processes copying the same bundle at once would miss each other; leader election prevents that.
 func (k *Keeper) refuseShared(ctx context.Context, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	bundle *secrets.Bundle,
 ) error {
@@ -63,8 +62,8 @@ func (k *Keeper) refuseShared(ctx context.Context, others reader, cluster *clust
 			"Cluster: give each Cluster its own bundle", config.Name, userBundle(config), slices.Min(sharing))}
 }
 
-// isOf says whether the Secret has the bundle. It is decoded for this alone: those of all others would take the place of the few that machines are
-// rendered with. One that cannot be read is a fault of the other Cluster.
+// isOf reports whether the Secret holds the bundle. It bypasses the bundle cache to avoid evicting bundles in use. An
+// unreadable bundle is reported on its own Cluster.
 func isOf(secret *corev1.Secret, bundle *secrets.Bundle, clock secrets.Clock) bool {
 	theirs, err := secrets.Decode(secret.Data[secrets.BundleKey], clock)
 

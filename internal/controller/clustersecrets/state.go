@@ -17,20 +17,20 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// maxStates bounds what is remembered of clusters that are asked about again and again.
+// maxStates limits the number of clusters in stateCache.
 const maxStates = 4096
 
-// State is how the secrets of a cluster are.
+// State describes a cluster's secrets.
 type State struct {
 	// Bundle is the Secret with the bundle, nil when the cluster has none.
 	Bundle *corev1.Secret
 
-	// Fault is what is wrong, nil when nothing is.
+	// Fault is the current problem, if any.
 	Fault *FaultError
 }
 
-// stateCache remembers by cluster what versions of its Secrets have come to: to read hundreds of bundles each minute would cost more than they
-// change, and take the place of those that machines are rendered with.
+// stateCache caches each cluster's result by Secret versions. Decoding hundreds of bundles a minute would be wasteful and
+// evict the bundles used for rendering.
 type stateCache struct{ known *lru.Cache }
 
 func newStateCache() *stateCache { return &stateCache{lru.New(maxStates)} }
@@ -52,8 +52,7 @@ func (c *stateCache) once(cluster types.UID, versions []inputs.Version, look fun
 	return err
 }
 
-// State says how the secrets of a cluster are, as the caches know them, and as Look and RefuseLost would find it. It reads nothing live and
-// writes nothing.
+// State applies the checks of Look and RefuseLost to the cached Secrets. It does no live reads and no writes.
 func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, error) {
 	var (
 		state    State
@@ -77,7 +76,7 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 	}
 
 	if versions[0] == (inputs.Version{}) {
-		// One without the label gets it with the next look at the cluster.
+		// The next Cluster reconcile labels an unlabeled bundle.
 		unlabelled, err := k.version(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
 		if unlabelled != (inputs.Version{}) || err != nil {
 			return state, err
@@ -109,7 +108,7 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 	return state.with(err)
 }
 
-// with puts a fault into the state. Another error is returned.
+// with stores a *FaultError in the state and returns any other error.
 func (s State) with(err error) (State, error) {
 	if fault, ok := errors.AsType[*FaultError](err); ok {
 		s.Fault = fault

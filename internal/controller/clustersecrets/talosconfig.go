@@ -19,10 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Keep sees to the secrets of a cluster that has a bundle: everything that goes with it is there and agrees with it, and the talosconfig
-// is renewed at half-life, when the authority changes and when a user asks. It returns when to come again, zero for never. A cluster whose
-// bundle has not been made is left alone; that one is lost is a *FaultError, as is everything else that the user must mend, unless a
-// TalosClusterConfig names one to copy.
+// Keep ensures that the derived Secrets exist and match the bundle. It renews the talosconfig at half its lifetime, on a CA
+// change and on request. next is when to call again, or zero for never. Keep skips a cluster that has no bundle yet.
+// Problems that the user must fix are a *FaultError, including a lost bundle unless a TalosClusterConfig names one to copy.
 func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next time.Time, err error) {
 	secret, err := k.Find(ctx, cluster)
 	if err != nil {
@@ -35,7 +34,7 @@ func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next tim
 		}
 	}
 
-	// What a bundle must have is the same for every contract.
+	// Bundle requirements are the same for every contract.
 	bundle, err := k.decode(secret, version.Newest())
 	if err != nil {
 		return time.Time{}, err
@@ -53,7 +52,7 @@ func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next tim
 	return k.renew(ctx, cluster, bundle, talosconfig)
 }
 
-// renew makes the talosconfig anew if it must be, and has it follow the endpoints of the TalosClusterConfig.
+// renew reissues the talosconfig if needed and updates its endpoints.
 func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, secret *corev1.Secret) (time.Time, error) {
 	now := k.clock.Now()
 	review := secrets.ReviewTalosconfig(secret, cluster.Name, bundle, now)
@@ -83,7 +82,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 		return review.Next, nil
 	}
 
-	// The lock keeps what somebody else has written in the meantime: of two that renew it, one does.
+	// The optimistic lock preserves concurrent writes, so only one of two renewals succeeds.
 	patch := client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{})
 	if err := k.client.Patch(ctx, wanted, patch); err != nil {
 		return time.Time{}, refusal(wanted, "renew", err)

@@ -21,23 +21,23 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// pause is when to look again whether the cache has what was written.
+// pause is the requeue delay while the cache is stale.
 const pause = 100 * time.Millisecond
 
-// Deferrer is told what a reconcile of an object has written, and holds the next one back until the cache has it.
+// Deferrer records a reconcile's writes and delays the next reconcile until they are cached.
 type Deferrer interface {
-	// DeferNextReconcileUntilCacheUpToDate notes that an object of a kind was written at a resource version.
+	// DeferNextReconcileUntilCacheUpToDate records the kind and resource version of a write.
 	DeferNextReconcileUntilCacheUpToDate(reconciled metav1.Object, kind capicontroller.GroupVersionKindType, version string)
 
 	// ClearConsistencyStore forgets an object that is gone.
 	ClearConsistencyStore(key client.ObjectKey, uid types.UID)
 }
 
-// Guard is a reconciler that holds another one back, and the Deferrer that it goes by.
+// Guard wraps a reconciler and implements Deferrer for it.
 type Guard struct {
 	reconciler reconcile.Reconciler
 
-	// version is that of a kind's cache; empty until the cache is filled.
+	// version returns the resource version of a kind's cache, or "" until it has synced.
 	version func(context.Context, schema.GroupVersionKind) (string, error)
 
 	mu      sync.Mutex
@@ -65,7 +65,7 @@ func newGuard(reconciler reconcile.Reconciler, version func(context.Context, sch
 	return &Guard{reconciler: reconciler, version: version, written: map[client.ObjectKey]map[schema.GroupVersionKind]string{}}
 }
 
-// Deferrer returns what the reconciler is to tell of its writes: Cluster API's controller when that holds reconciles back, else the Guard.
+// Deferrer returns where to record writes: Cluster API's controller if it defers reconciles itself, otherwise the Guard.
 func (g *Guard) Deferrer(built Deferrer) Deferrer {
 	if feature.Gates.Enabled(feature.ReconcilerRateLimiting) {
 		return built
@@ -74,7 +74,7 @@ func (g *Guard) Deferrer(built Deferrer) Deferrer {
 	return g
 }
 
-// Reconcile calls the reconciler, or comes back a moment later when a cache has not seen yet what was written for the object.
+// Reconcile calls the wrapped reconciler, or requeues if the object's recorded writes are not cached yet.
 func (g *Guard) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	behind, err := g.behind(ctx, req.NamespacedName)
 	if err != nil {
@@ -88,7 +88,7 @@ func (g *Guard) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, e
 	return g.reconciler.Reconcile(ctx, req)
 }
 
-// DeferNextReconcileUntilCacheUpToDate notes what was written for an object.
+// DeferNextReconcileUntilCacheUpToDate records a write made while reconciling an object.
 func (g *Guard) DeferNextReconcileUntilCacheUpToDate(reconciled metav1.Object, kind capicontroller.GroupVersionKindType, version string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -111,7 +111,7 @@ func (g *Guard) ClearConsistencyStore(key client.ObjectKey, _ types.UID) {
 	delete(g.written, key)
 }
 
-// behind says whether a cache has not seen yet what was written for an object.
+// behind reports whether any write recorded for the object is not cached yet.
 func (g *Guard) behind(ctx context.Context, key client.ObjectKey) (bool, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -122,7 +122,7 @@ func (g *Guard) behind(ctx context.Context, key client.ObjectKey) (bool, error) 
 			return false, fmt.Errorf("cache of %s: %w", kind.Kind, err)
 		}
 
-		// Versions that cannot be compared would hold it back for ever.
+		// Ignore incomparable versions, which would block forever.
 		if order, err := resourceversion.CompareResourceVersion(version, seen); seen == "" || (err == nil && order > 0) {
 			return true, nil
 		}

@@ -22,9 +22,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// Behind names an object of those that select machines and that the cache does not have as it was when this was called; it is empty when there is none.
-// A cache of one kind may be behind that of another: a Machine that was made right after a patch may be there before it. Whoever renders a config that is
-// never rendered again asks first. All who ask at the same time share an answer, which costs a list of metadata for each of the kinds.
+// Behind names a TalosClusterConfig, TalosStorage or TalosConfigPatch whose cached copy is stale as of this call, or returns
+// "". Caches are independent, so a Machine can appear before a patch created just ahead of it. Call Behind before rendering
+// a config that is never rendered again. It costs one metadata list per kind, shared by concurrent callers.
 func (r *Reader) Behind(ctx context.Context, namespace string) (string, error) {
 	return r.looks.after(namespace, func() (string, error) {
 		for _, each := range []struct {
@@ -49,7 +49,7 @@ func (r *Reader) Behind(ctx context.Context, namespace string) (string, error) {
 	})
 }
 
-// behind names one object of a kind.
+// behind names one stale object of a kind.
 func (r *Reader) behind(ctx context.Context, namespace, kind string, cached client.ObjectList) (string, error) {
 	live := &metav1.PartialObjectMetadataList{}
 	live.SetGroupVersionKind(bootstrapv1.GroupVersion.WithKind(kind + "List"))
@@ -78,7 +78,7 @@ func (r *Reader) behind(ctx context.Context, namespace, kind string, cached clie
 	return difference(known, live), nil
 }
 
-// difference names an object that is known as it was before the list was made.
+// difference names an object whose cached state predates the live list.
 func difference(known map[string]metav1.Object, live *metav1.PartialObjectMetadataList) string {
 	var names []string
 
@@ -92,7 +92,7 @@ func difference(known map[string]metav1.Object, live *metav1.PartialObjectMetada
 		delete(known, now.Name)
 	}
 
-	// What is not in the list is gone, or newer than the list.
+	// An object missing from the list is either deleted or newer than the list.
 	for name, object := range known {
 		if order, err := resourceversion.CompareResourceVersion(object.GetResourceVersion(), live.ResourceVersion); err == nil && order <= 0 {
 			names = append(names, name)
@@ -106,17 +106,17 @@ func difference(known map[string]metav1.Object, live *metav1.PartialObjectMetada
 	return slices.Min(names)
 }
 
-// maxLooks bounds the namespaces of which a look is shared. One that is forgotten is looked at once more.
+// maxLooks limits the namespaces tracked by looks. An eviction costs one extra check.
 const maxLooks = 1024
 
-// looks lets those who need to look at a namespace at the same time share a look.
+// looks shares a staleness check among concurrent callers in a namespace.
 type looks struct {
 	begun       atomic.Int64
 	mu          sync.Mutex
 	byNamespace *lru.Cache
 }
 
-// look is the last one at a namespace.
+// look is the latest check of a namespace.
 type look struct {
 	mu     sync.Mutex
 	number int64
@@ -126,14 +126,14 @@ type look struct {
 
 func newLooks() *looks { return &looks{byNamespace: lru.New(maxLooks)} }
 
-// after returns what a look finds that has begun after the call: that of somebody else, if there is one when this one's turn comes.
+// after returns the result of a check that started after this call, reusing another caller's if possible.
 func (l *looks) after(namespace string, find func() (string, error)) (string, error) {
 	called, last := l.begun.Load(), l.of(namespace)
 
 	last.mu.Lock()
 	defer last.mu.Unlock()
 
-	// Somebody else's time may have run out before ours.
+	// Do not inherit another caller's context error.
 	ended := errors.Is(last.err, context.Canceled) || errors.Is(last.err, context.DeadlineExceeded)
 	if last.number > called && !ended {
 		return last.found, last.err

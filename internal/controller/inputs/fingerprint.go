@@ -18,25 +18,25 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// Fingerprint stands for one state of everything that goes into a machine's config. It is made of the caches alone and can be
-// compared: as long as it is the same, a render gives the same bytes or the same fault.
+// Fingerprint is a hash of the cached state of all inputs to a machine config. Equal fingerprints render to the same bytes
+// or the same error.
 type Fingerprint [sha256.Size]byte
 
-// Version is one state of an object of the API server.
+// Version identifies one state of an API object.
 type Version struct {
 	UID types.UID
 
-	// Generation is that of an object with one: what counts of it is its spec.
+	// Generation is set for objects where only the spec matters.
 	Generation int64 `json:",omitempty"`
 
-	// ResourceVersion is that of an object without a generation.
+	// ResourceVersion is set for objects without a generation.
 	ResourceVersion string `json:",omitempty"`
 
 	// Allow is the allow annotation of a TalosConfigPatch, which can change without a new generation.
 	Allow string `json:",omitempty"`
 }
 
-// ContentVersion is the version of a Secret, of which any change counts. Nil is the version of one that does not exist.
+// ContentVersion returns a Version that changes with every write to the Secret. It is zero for nil.
 func ContentVersion(secret *corev1.Secret) Version {
 	if secret == nil {
 		return Version{}
@@ -49,7 +49,7 @@ func specVersion(object metav1.Object) Version {
 	return Version{UID: object.GetUID(), Generation: object.GetGeneration()}
 }
 
-// facts are what a config is made of, in a form to be hashed.
+// facts holds a config's inputs in hashable form.
 type facts struct {
 	Cluster       clusterFacts
 	Machine       machineconfig.Machine
@@ -62,7 +62,7 @@ type facts struct {
 	Secrets       map[string]any `json:",omitempty"`
 }
 
-// clusterFacts are what a render takes from the Cluster; its labels only select.
+// clusterFacts are the Cluster fields that a render uses. Labels only affect selection.
 type clusterFacts struct {
 	UID      types.UID
 	Name     string
@@ -76,8 +76,7 @@ type objectFacts struct {
 	Version Version
 }
 
-// Fingerprint is that of the observed inputs and of the version of the cluster's bundle Secret, with the config contract that the
-// machine is pinned to, if it is.
+// Fingerprint hashes the observed inputs, the bundle Secret's version and the machine's pinned config contract, if any.
 func (r *Reader) Fingerprint(ctx context.Context, seen Observed, bundle Version, pin string) (Fingerprint, error) {
 	known, err := r.facts(ctx, seen)
 	if err != nil {
@@ -90,7 +89,7 @@ func (r *Reader) Fingerprint(ctx context.Context, seen Observed, bundle Version,
 	return known.sum()
 }
 
-// facts are those of the observed inputs, without the TalosConfig's.
+// facts collects the observed inputs except the TalosConfig.
 func (r *Reader) facts(ctx context.Context, seen Observed) (facts, error) {
 	known := facts{
 		Cluster: clusterFacts{seen.Cluster.UID, seen.Cluster.Name, seen.Cluster.Spec.ControlPlaneEndpoint, seen.Cluster.Spec.ClusterNetwork},
@@ -149,7 +148,7 @@ func (f facts) sum() (Fingerprint, error) {
 	return sha256.Sum256(encoded), nil
 }
 
-// Version is that of a Secret or ConfigMap, from the metadata cache; the zero value is that of one that does not exist.
+// Version returns the version of a Secret or ConfigMap from the metadata cache, or zero if it does not exist.
 func (r *Reader) Version(ctx context.Context, namespace string, key machineconfig.ObjectKey) (Version, error) {
 	object, err := r.Metadata(ctx, namespace, key)
 	if object == nil || err != nil {
@@ -159,7 +158,7 @@ func (r *Reader) Version(ctx context.Context, namespace string, key machineconfi
 	return Version{UID: object.UID, ResourceVersion: object.ResourceVersion}, nil
 }
 
-// Metadata is that of a Secret or ConfigMap, from its cache; nil means that it does not exist.
+// Metadata returns the cached metadata of a Secret or ConfigMap, or nil if it does not exist.
 func (r *Reader) Metadata(ctx context.Context, namespace string, key machineconfig.ObjectKey) (*metav1.PartialObjectMetadata, error) {
 	object := &metav1.PartialObjectMetadata{}
 	object.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind(key.Kind))

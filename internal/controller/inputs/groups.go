@@ -19,20 +19,20 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// Group are machines whose configs differ at most by the machine's name, in a hostname that no patch touches: what a render of one finds
-// holds for all of them. Machines of one MachineSet are one group.
+// Group is a set of machines, such as those of a MachineSet, whose configs differ at most in a hostname that no patch
+// touches. Rendering one validates all of them.
 type Group struct {
-	// Observed is what the caches say of the first of the machines, by name.
+	// Observed holds the cached inputs of the first machine by name.
 	Observed
 
-	// Owners are all of them.
+	// Owners lists all machines in the group.
 	Owners []metav1.Object
 
 	key string
 }
 
-// Groups returns the machines of the namespace that have a TalosConfig, in groups, by the names of their first, and the namespace's
-// TalosConfigPatches. All of it is of one state of the caches. A machine whose Cluster does not exist is left out.
+// Groups groups the namespace's machines that have a TalosConfig and a Cluster, sorted by first machine name. It also
+// returns the namespace's TalosConfigPatches from the same cache read.
 func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*machineconfig.Patch, error) {
 	settings, err := r.settings(ctx, namespace)
 	if err != nil {
@@ -70,7 +70,7 @@ func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*mach
 	return groups, settings.patches, nil
 }
 
-// touchesHostname says whether a hostname may be more than one value in a document of its own once the patch is applied.
+// touchesHostname reports whether the patch sets or deletes a document that can hold the hostname.
 func touchesHostname(patch *machineconfig.Patch) bool {
 	spec := &patch.Object().Spec
 	sets := func(kind string) bool {
@@ -90,12 +90,12 @@ func groupKey(subject Subject, named bool) (string, error) {
 	case bootstrapv1.HostnameSourceMachineName:
 		hostname = machine.Name
 	case bootstrapv1.HostnameSourceInfrastructureMachineName:
-		// Whether there is one decides whether the machine renders.
+		// A machine without an infrastructure name fails to render, so it needs a separate group.
 		hostname = cmp.Or(machine.InfrastructureName, "/")
 	case bootstrapv1.HostnameSourceAutomatic, "":
 	}
 
-	// Names that are DNS labels are equal to every check.
+	// All DNS labels validate alike.
 	if !named && len(validation.IsDNS1123Label(hostname)) == 0 {
 		hostname = "label"
 	}
@@ -112,7 +112,7 @@ func groupKey(subject Subject, named bool) (string, error) {
 	return string(encoded), nil
 }
 
-// GroupFingerprint is that of the group's inputs, whatever its machines are called, with the contract that the Cluster is pinned to.
+// GroupFingerprint hashes the group's inputs, excluding machine names, and the Cluster's pinned contract.
 func (r *Reader) GroupFingerprint(ctx context.Context, group Group, pin string) (Fingerprint, error) {
 	known, err := r.facts(ctx, group.Observed)
 	if err != nil {
@@ -177,7 +177,7 @@ func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, err
 	return subjects, nil
 }
 
-// Applied returns the patches that apply to the machine, in order, and what is wrong with the selection.
+// Applied returns the patches that apply to the machine, in order, and any selection error.
 func (o Observed) Applied() ([]*machineconfig.Patch, error) {
 	return machineconfig.SelectPatches(o.input())
 }

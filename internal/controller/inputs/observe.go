@@ -23,8 +23,8 @@ type Reader struct {
 	looks    *looks
 }
 
-// NewReader returns a Reader. The cache has all kinds but Secrets and ConfigMaps that users write; of these, metadata knows that they
-// exist and when they change, and live reads what they hold.
+// NewReader returns a Reader. cache holds everything except user-provided Secrets and ConfigMaps. For those, metadata tracks
+// existence and versions, and live reads the values.
 func NewReader(cache, live, metadata client.Reader) *Reader {
 	return &Reader{cache: cache, live: live, metadata: metadata, patches: newPatchCache(), looks: newLooks()}
 }
@@ -40,28 +40,28 @@ type Subject struct {
 	// Owner is the Machine or MachinePool that owns the TalosConfig.
 	Owner metav1.Object
 
-	// Machine is what a render needs of the Owner.
+	// Machine holds the Owner's fields that a render needs.
 	Machine machineconfig.Machine
 }
 
-// Observed is what the caches say of a machine's inputs. What is in it must not be changed.
+// Observed holds a machine's cached inputs. Its contents are read-only.
 type Observed struct {
 	Subject
 
 	// ClusterConfig targets the Cluster. It is nil when none does, or more than one.
 	ClusterConfig *bootstrapv1.TalosClusterConfig
 
-	// Generations of the objects that may go in, by kind and name. Secrets and ConfigMaps have none.
+	// Generations holds the generation of each potential input, except Secrets and ConfigMaps.
 	Generations map[machineconfig.ObjectKey]int64
 
 	storages []bootstrapv1.TalosStorage
 	patches  []*machineconfig.Patch
 
-	// fault is what keeps the machine from being rendered, whatever is read live.
+	// fault is an error that blocks rendering regardless of live reads.
 	fault error
 }
 
-// Observe asks the caches. An error is theirs; what a user must mend is in Err of the result.
+// Observe reads a machine's inputs from the caches. It returns cache errors; Observed.Err reports configuration errors.
 func (r *Reader) Observe(ctx context.Context, subject Subject) (Observed, error) {
 	all, err := r.settings(ctx, subject.TalosConfig.Namespace)
 	if err != nil {
@@ -71,7 +71,7 @@ func (r *Reader) Observe(ctx context.Context, subject Subject) (Observed, error)
 	return all.of(subject), nil
 }
 
-// settings are what may go into the configs of a namespace's machines.
+// settings holds the potential config inputs in a namespace.
 type settings struct {
 	configs  []bootstrapv1.TalosClusterConfig
 	storages []bootstrapv1.TalosStorage
@@ -94,7 +94,7 @@ func (r *Reader) settings(ctx context.Context, namespace string) (settings, erro
 	return settings{configs.Items, storages.Items, patches}, err
 }
 
-// of is what concerns one machine.
+// of returns the inputs of one machine.
 func (s settings) of(subject Subject) Observed {
 	seen := Observed{Subject: subject, Generations: map[machineconfig.ObjectKey]int64{}, storages: s.storages, patches: s.patches}
 	seen.add(machineconfig.KindTalosConfig, subject.TalosConfig)
@@ -127,15 +127,15 @@ func (r *Reader) Patches(ctx context.Context, namespace string) ([]*machineconfi
 	return r.patches.all(list), nil
 }
 
-// Err is the fault that keeps the machine from being rendered before anything is read live: more than one TalosClusterConfig,
-// or one whose selector is invalid. It is nil when there is none.
+// Err returns any error that blocks rendering before live reads: multiple TalosClusterConfigs, or one with an invalid
+// selector.
 func (o Observed) Err() error { return o.fault }
 
 func (o Observed) add(kind string, object metav1.Object) {
 	o.Generations[machineconfig.ObjectKey{Kind: kind, Name: object.GetName()}] = object.GetGeneration()
 }
 
-// input is what is known of the config's inputs without a live read.
+// input returns the part of the render input that needs no live read.
 func (o Observed) input() machineconfig.Input {
 	return machineconfig.Input{
 		Cluster:       o.Cluster,

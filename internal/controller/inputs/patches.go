@@ -43,7 +43,7 @@ func (c *patchCache) all(list *bootstrapv1.TalosConfigPatchList) []*machineconfi
 	patches := make([]*machineconfig.Patch, len(list.Items))
 
 	for i := range list.Items {
-		// Apart from the list, so that a parsed patch does not hold all others in memory.
+		// Copy the item, so that a cached patch does not retain the whole list.
 		object := list.Items[i]
 		patches[i] = c.get(&object)
 	}

@@ -13,15 +13,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// Live reads Secrets and ConfigMaps of one namespace, each at most once: all that is rendered with one Live sees one state of them. It is
-// for one reconcile, and must not be kept: no cache holds the values of Secrets that are not Ichor's.
+// Live reads each Secret and ConfigMap of a namespace at most once, so all renders that share it see the same values.
+// Discard it after the reconcile: the values of user Secrets must not be cached.
 type Live struct {
 	reader    client.Reader
 	namespace string
 	seen      map[machineconfig.ObjectKey]found
 }
 
-// found is what a read has found. It is false for what does not exist. A read that has failed is not tried again for each machine.
+// found is the result of a read. Errors are kept too, so that a failed read is not retried for each machine.
 type found struct {
 	object machineconfig.Object
 	exists bool
@@ -33,8 +33,9 @@ func (r *Reader) Live(namespace string) *Live {
 	return &Live{reader: r.live, namespace: namespace, seen: map[machineconfig.ObjectKey]found{}}
 }
 
-// Resolve reads what the machine's inputs refer to and returns the input of a render, for the caller to add the secrets bundle and the
-// contract to. A missing Secret or key of the TalosClusterConfig is a machineconfig.Error; that of a patch is the render's to report.
+// Resolve reads the referenced objects and returns the render input, to which the caller adds the secrets bundle and
+// contract. A missing Secret or key is a machineconfig.Error if the TalosClusterConfig references it. The render reports
+// those that patches reference.
 func (l *Live) Resolve(ctx context.Context, seen Observed) (machineconfig.Input, error) {
 	in := seen.input()
 
@@ -74,7 +75,7 @@ func (l *Live) Credentials(ctx context.Context, config *bootstrapv1.TalosCluster
 	return machineconfig.ResolveCredentials(config, values)
 }
 
-// read puts what the object holds among the objects, unless it does not exist.
+// read adds the object's data to objects, if it exists.
 func (l *Live) read(ctx context.Context, key machineconfig.ObjectKey, objects map[machineconfig.ObjectKey]machineconfig.Object) error {
 	known, ok := l.seen[key]
 	if !ok {
@@ -95,7 +96,6 @@ func (l *Live) read(ctx context.Context, key machineconfig.ObjectKey, objects ma
 	return known.err
 }
 
-// get gets what a Secret or ConfigMap holds.
 func (l *Live) get(ctx context.Context, object machineconfig.ObjectKey) (machineconfig.Object, error) {
 	key := client.ObjectKey{Namespace: l.namespace, Name: object.Name}
 

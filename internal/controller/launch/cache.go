@@ -14,9 +14,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 )
 
-// Secrets are what a manager's cache has of them: those with the cluster-name label, which are Ichor's and Cluster API's own, and values
-// only of those whose names the function wants kept: a machine config is written once and never read back, and ten thousand of them would
-// fill the memory. The common annotations have the same value on many Secrets, which is kept once.
+// Secrets returns cache options that select Secrets with the cluster-name label, which belong to Ichor and Cluster API.
+// Values are cached only if keep accepts the name: machine configs are never read back, and ten thousand would exhaust
+// memory. The values of the common annotations are interned.
 func Secrets(keep func(name string) bool, common ...string) cache.ByObject {
 	labelled, err := labels.NewRequirement(clusterv1.ClusterNameLabel, selection.Exists, nil)
 	utilruntime.Must(err) // the label is a constant
@@ -24,8 +24,8 @@ func Secrets(keep func(name string) bool, common ...string) cache.ByObject {
 	return cache.ByObject{Label: labels.NewSelector().Add(*labelled), Transform: NewSlimmer().secret(keep, common)}
 }
 
-// NewMetadata returns a cache of the names and resource versions of all Secrets and ConfigMaps, with the annotations that are named and without any value. It is apart from
-// the manager's cache, because that one selects Secrets by label, and what users write has no label to select by.
+// NewMetadata returns a metadata-only cache of all Secrets and ConfigMaps that keeps the given annotations. It is separate
+// from the manager's cache, which selects by a label that user Secrets lack.
 func NewMetadata(mgr ctrl.Manager, namespace string, annotations ...string) (cache.Cache, error) {
 	metadata, err := cache.New(mgr.GetConfig(), cache.Options{
 		HTTPClient:        mgr.GetHTTPClient(),
@@ -45,15 +45,15 @@ func NewMetadata(mgr ctrl.Manager, namespace string, annotations ...string) (cac
 	return metadata, nil
 }
 
-// unledCache runs before the manager leads, as its own cache does: a new leader begins with a full cache.
+// unledCache runs without leader election, like the manager's cache, so that a new leader starts with a warm cache.
 type unledCache struct{ cache.Cache }
 
 // NeedLeaderElection is false.
 func (unledCache) NeedLeaderElection() bool { return false }
 
-// within limits a cache to a namespace, or to nothing when it is empty. With such a selector the cache asks for the objects of the namespace
-// alone, so that rights in it suffice. A cache of DefaultNamespaces would do so, too; but its informers are none of those that Cluster
-// API's controller can ask what they have seen, and each reconcile after a write would fail.
+// within restricts a cache to namespace, unless it is empty. The cache then makes namespaced requests, so namespaced RBAC
+// permissions suffice. DefaultNamespaces would too, but Cluster API's controller cannot read the resource version of its
+// informers, which would fail every reconcile after a write.
 func within(namespace string) fields.Selector {
 	if namespace == "" {
 		return nil

@@ -18,15 +18,14 @@ import (
 )
 
 const (
-	// definitionsTimeout bounds the wait for definitions. Ours come with the manager, and take seconds to be served.
-	// The Deployments' startup probes have more patience than that.
+	// definitionsTimeout limits the wait for CRDs. Ichor's are installed with the manager and served within seconds. The
+	// Deployments' startup probes allow more time than this.
 	definitionsTimeout  = time.Minute
 	definitionsInterval = 250 * time.Millisecond
 )
 
-// awaitDefinitions returns what a manager learns the API server's kinds by, once it knows those of the objects. An installation creates
-// definitions and Deployment at once, so that the manager may be there first, and the API server serves one definition after another.
-// Without the wait the manager would end, and be started again after a pause.
+// awaitDefinitions returns a RESTMapper provider that waits until the objects' CRDs are served. CRDs and Deployment are
+// installed together, so the manager may start first and would otherwise exit and restart with backoff.
 func awaitDefinitions(ctx context.Context, scheme *runtime.Scheme, objects []client.Object) func(*rest.Config, *http.Client) (meta.RESTMapper, error) {
 	return func(config *rest.Config, httpClient *http.Client) (meta.RESTMapper, error) {
 		mapper, err := apiutil.NewDynamicRESTMapper(config, httpClient)

@@ -24,15 +24,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 )
 
-// cacheSyncTimeout leaves a large management cluster the time to be listed.
+// cacheSyncTimeout is long enough to list a large management cluster.
 const cacheSyncTimeout = 5 * time.Minute
 
-// shutdownTimeout is how long a manager waits for its workers when it is asked to end: less than terminationGracePeriodSeconds of its Deployment,
-// after which it is killed and keeps its lease, so that the next leader has to wait for that to run out. Workers end at once, but for Cluster API's
-// on a connection to a workload cluster that has just come or failed: it waits for ever for a controller that has ended to hear of it.
+// shutdownTimeout limits the wait for workers at shutdown. It must be below the Deployment's terminationGracePeriodSeconds,
+// because a killed manager keeps its lease and delays the next leader. Workers normally stop at once, but Cluster API's can
+// block forever sending a workload cluster connection event to a stopped controller.
 const shutdownTimeout = 8 * time.Second
 
-// Manager is what a manager has of its own.
+// Manager holds the settings that differ between managers.
 type Manager struct {
 	// Name of the manager, in its lease.
 	Name string
@@ -40,16 +40,16 @@ type Manager struct {
 	// Scheme has the kinds that it reads and writes.
 	Scheme *runtime.Scheme
 
-	// Kind is what it reconciles above all, without which it is of no use.
+	// Kind is the primary reconciled kind. Its CRD is required.
 	Kind client.Object
 
-	// Objects are what its cache does with some kinds, which must be known when it is made. Of all others it keeps everything but who has
-	// written what.
+	// Objects holds per-kind cache options. These kinds must be served when the cache is created. All other kinds are cached
+	// in full, except for managed fields.
 	Objects map[client.Object]cache.ByObject
 }
 
-// New returns a manager with its endpoints, that has no webhooks and no reconcilers yet, as soon as the API server serves the definitions that
-// it needs. Each of change may alter what controller-runtime is given.
+// New waits for the required CRDs and returns a manager with its endpoints but no webhooks or reconcilers. The change
+// functions may modify the controller-runtime options.
 func (m Manager) New(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
 	restConfig = rest.CopyConfig(restConfig)
 	restConfig.QPS = options.KubeAPIQPS
@@ -81,7 +81,7 @@ func (m Manager) New(ctx context.Context, restConfig *rest.Config, options *Opti
 		return nil, fmt.Errorf("readiness check: %w", err)
 	}
 
-	// A manager that serves no webhooks yet must get no traffic: the API server would refuse what users write.
+	// Keep traffic away until the webhooks are served, or the API server would reject user writes.
 	if err := mgr.AddHealthzCheck("webhook", mgr.GetWebhookServer().StartedChecker()); err != nil {
 		return nil, fmt.Errorf("health check of the webhooks: %w", err)
 	}
@@ -99,7 +99,7 @@ func (m Manager) options(o *Options) (ctrl.Options, error) {
 		return ctrl.Options{}, fmt.Errorf("diagnostics flags: %w", err)
 	}
 
-	// It is there only when the endpoint is protected.
+	// The handler exists only if the endpoint is protected.
 	if _, ok := diagnostics.ExtraHandlers[verbosityPath]; ok {
 		diagnostics.ExtraHandlers[verbosityPath] = verbosityHandler()
 	}

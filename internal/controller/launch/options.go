@@ -30,11 +30,10 @@ type Options struct {
 	// Concurrency is how many objects of the manager's main kind are reconciled at once.
 	Concurrency int
 
-	// SyncPeriod is how often every object is reconciled without a cause.
+	// SyncPeriod is the interval at which unchanged objects are reconciled.
 	SyncPeriod time.Duration
 
-	// LeaderElect lets several managers run, of which one works. The lease is in LeaseNamespace; empty: the namespace of
-	// the manager's pod.
+	// LeaderElect enables leader election. The Lease is in LeaseNamespace, which defaults to the pod's namespace.
 	LeaderElect                         bool
 	LeaseNamespace                      string
 	LeaseDuration, RenewDeadline, Retry time.Duration
@@ -124,7 +123,7 @@ func (o *Options) AddFlags(set *pflag.FlagSet, kinds string) {
 	feature.MutableGates.AddFlag(set)
 }
 
-// Validate says which settings make no sense, by the names of their flags.
+// Validate reports invalid settings by flag name.
 func (o *Options) Validate() error {
 	faults := checkVerbosities(o.logs)
 

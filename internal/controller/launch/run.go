@@ -17,15 +17,15 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 )
 
-// Program is a manager as the command line starts it.
+// Program describes a manager binary.
 type Program struct {
 	// Name of the manager, in its user agent.
 	Name string
 
-	// Options are those that every manager has. They must be among what AddFlags and Validate see to.
+	// Options are the common settings. AddFlags and Validate must cover them.
 	Options *Options
 
-	// AddFlags adds a flag for each setting, and Validate says which of them make no sense.
+	// AddFlags registers the flags, and Validate checks their values.
 	AddFlags func(set *pflag.FlagSet)
 	Validate func() error
 

@@ -14,23 +14,22 @@ import (
 	"github.com/maesh-dev/ichor/internal/memory"
 )
 
-// Slimmer makes objects small before a cache keeps them, of the kinds of which there is one for each machine. It leaves out what nobody
-// reads, gives back the room that decoding leaves behind lists, and lets objects share what is the same in many. What it is given belongs to
-// nobody else yet, and may come through twice; what it has shared it never changes.
+// Slimmer provides cache transforms that shrink per-machine objects: they drop unused fields, trim slice capacity and intern
+// common values. A transform owns its input but may see it twice, so it never modifies an interned value.
 type Slimmer struct{ *memory.Shared }
 
-// NewSlimmer returns a Slimmer that has seen nothing yet.
+// NewSlimmer returns an empty Slimmer.
 func NewSlimmer() Slimmer { return Slimmer{memory.NewShared()} }
 
-// strippedValue stands for a value that the cache does not keep. It is not empty, so that an empty value is still seen to
-// be one, and also when an object comes through here twice.
+// strippedValue replaces uncached values. It is non-empty, so that empty values stay recognizable, even after a second
+// transform.
 var strippedValue = []byte{'-'}
 
 // strippedData are the values of most data Secrets.
 var strippedData = map[string][]byte{"value": strippedValue}
 
-// secret leaves the keys of a Secret, whether their values are empty and, of the values, only those that are wanted. The annotations that are
-// named have the same value on many.
+// secret strips a Secret's values unless keep accepts its name, preserving the keys and which values are empty. It interns
+// the values of the common annotations.
 func (s Slimmer) secret(keep func(name string) bool, common []string) toolscache.TransformFunc {
 	return func(in any) (any, error) {
 		secret, ok := in.(*corev1.Secret)
@@ -50,7 +49,7 @@ func (s Slimmer) secret(keep func(name string) bool, common []string) toolscache
 	}
 }
 
-// strip puts a sign in the place of each value that is not empty.
+// strip replaces each non-empty value with a placeholder.
 func strip(data map[string][]byte) map[string][]byte {
 	if len(data) == len(strippedData) && len(data["value"]) > 0 {
 		return strippedData
@@ -65,8 +64,8 @@ func strip(data map[string][]byte) map[string][]byte {
 	return data
 }
 
-// Metadata leaves what a watch needs to tell which object changed, whether the manager's cache has it too, and whether a move
-// takes it along, and the annotations that are named.
+// Metadata returns a transform that keeps only an object's identity and version, the cluster-name and move labels, and the
+// given annotations.
 func (s Slimmer) Metadata(annotations ...string) toolscache.TransformFunc {
 	return func(in any) (any, error) {
 		object, ok := in.(*metav1.PartialObjectMetadata)
@@ -85,14 +84,14 @@ func (s Slimmer) Metadata(annotations ...string) toolscache.TransformFunc {
 	}
 }
 
-// Meta leaves out the bookkeeping of who has written what, and the copy of the whole object, values included, that kubectl apply leaves.
+// Meta interns common metadata. It drops managed fields and the last-applied annotation, which can contain Secret values.
 func (s Slimmer) Meta(meta *metav1.ObjectMeta) {
 	meta.ManagedFields = nil
 	meta.Namespace = s.Text(meta.Namespace)
 	meta.GenerateName = s.Text(meta.GenerateName)
 	meta.Labels = s.Map(meta.Labels)
 
-	// Only if it is there: a map that is shared is never written to, and deletion of nothing is a write.
+	// Check first: deleting a missing key still counts as a write, and the map may be shared.
 	if _, ok := meta.Annotations[corev1.LastAppliedConfigAnnotation]; ok { //nolint:staticcheck // See above.
 		delete(meta.Annotations, corev1.LastAppliedConfigAnnotation)
 	}
@@ -109,7 +108,7 @@ func (s Slimmer) Meta(meta *metav1.ObjectMeta) {
 	}
 }
 
-// keys shares the keys of a map whose values are an object's own, but for those of the common keys.
+// keys interns all keys of a map, and the values of the common keys.
 func (s Slimmer) keys(values map[string]string, common []string) map[string]string {
 	if values == nil {
 		return nil
@@ -127,7 +126,7 @@ func (s Slimmer) keys(values map[string]string, common []string) map[string]stri
 	return shared
 }
 
-// Only is a shared map of those of the values that are there, or nil.
+// Only returns an interned map restricted to keys, or nil if none is present.
 func (s Slimmer) Only(values map[string]string, keys ...string) map[string]string {
 	var kept map[string]string
 
@@ -144,7 +143,7 @@ func (s Slimmer) Only(values map[string]string, keys ...string) map[string]strin
 	return s.Map(kept)
 }
 
-// Same is the text, in the memory of the other if they are equal: what belongs to a machine often has its name.
+// Same returns text, sharing other's memory if they are equal. A machine's objects often have the same name.
 func Same(text, other string) string {
 	if text == other {
 		return other

@@ -18,7 +18,7 @@ const maxVerbosity = 7
 // verbosityPath is where the diagnostics endpoint takes a new log level.
 const verbosityPath = "/debug/flags/v"
 
-// checkVerbosity says what is wrong with the log level of a flag.
+// checkVerbosity rejects a log level above maxVerbosity.
 func checkVerbosity(flag string, level uint64) error {
 	if level <= maxVerbosity {
 		return nil
@@ -38,7 +38,7 @@ func checkVerbosities(options *logs.Options) []error {
 	return faults
 }
 
-// verbosityHandler sets the log level while the manager runs, within the limit that the flag has, too.
+// verbosityHandler sets the log level at run time, up to maxVerbosity.
 func verbosityHandler() http.Handler {
 	return routes.StringFlagPutHandler(func(value string) (string, error) {
 		level, err := strconv.ParseUint(value, 10, 32)

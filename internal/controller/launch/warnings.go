@@ -10,8 +10,8 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 )
 
-// withoutSecretWarnings takes the warnings off the answers to requests for Secrets. The manager logs warnings, and an admission policy that
-// warns may quote the Secret in its text.
+// withoutSecretWarnings strips warnings from the responses to Secret requests. The manager logs warnings, and an admission
+// policy's warning may quote the Secret.
 func withoutSecretWarnings(next http.RoundTripper) http.RoundTripper {
 	return secretWarnings{next}
 }
@@ -30,10 +30,10 @@ func (t secretWarnings) RoundTrip(request *http.Request) (*http.Response, error)
 	return response, err
 }
 
-// WrappedRoundTripper is for those who look for what can be cancelled.
+// WrappedRoundTripper exposes the underlying transport for request cancellation.
 func (t secretWarnings) WrappedRoundTripper() http.RoundTripper { return t.next }
 
-// isForSecrets says whether a path is that of Secrets: /api/v1/secrets, or /api/v1/namespaces/NAMESPACE/secrets and what is below.
+// isForSecrets reports whether path is at or below /api/v1/secrets or /api/v1/namespaces/NAMESPACE/secrets.
 func isForSecrets(path string) bool {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
 	core := slices.Index(parts, "api")

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package webhook is what the validating webhooks of all kinds have in common: what an object is by itself is looked at when it is
-// created, what an update brings when it is updated; faults that were there before are tolerated where nothing was changed; an answer
-// has a bounded length, and all looks together bounded memory. It is not pure: it answers the API server.
+// Package webhook is the validating webhook framework of both providers. It validates objects on create and update,
+// tolerates existing errors in unchanged fields, and limits response size and total memory use.
 //
-// What is looked for is in package validation. The webhooks of both providers import this package; it knows none of their kinds.
+// The validation rules are in package validation.
 package webhook

@@ -16,13 +16,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// etcd37 is the minor of the first Talos whose etcd lacks flags that the one before had.
+// etcd37 is the first Talos minor with etcd 3.7, which removed some flags.
 const etcd37 = 14
 
-// lookBound is how long a look at other objects may take. What it would find is only a warning.
+// lookBound is the timeout for best-effort reads of other objects.
 const lookBound = 2 * time.Second
 
-// NeedsLaterEtcd says whether a Talos version or a config contract is one of a Talos with etcd 3.7. What is not said, or is none, is not.
+// NeedsLaterEtcd reports whether a Talos version or config contract implies etcd 3.7. It is false for an empty or invalid
+// value.
 func NeedsLaterEtcd(talosOrContract string) bool {
 	if talos, err := version.ParseTalos(talosOrContract); err == nil {
 		return talos.Contract().AtLeast(etcd37)
@@ -33,9 +34,9 @@ func NeedsLaterEtcd(talosOrContract string) bool {
 	return err == nil && contract.AtLeast(etcd37)
 }
 
-// GoneEtcdFlags warns that what is said in a field brings a Talos with etcd 3.7, while patches have flags with which that does not start. Patches
-// may be mended after this, and machines with them get no config before: it is no reason to refuse anything, nor is it one that the patches
-// cannot be read.
+// GoneEtcdFlags warns that field selects a Talos version with etcd 3.7 while patches set flags that prevent it from
+// starting. It only warns, because the patches can be fixed later and affected machines get no config until then. Errors
+// listing the patches are ignored.
 func GoneEtcdFlags(ctx context.Context, reader client.Reader, namespace, field string, applies func(*bootstrapv1.TalosConfigPatch) bool) []string {
 	ctx, cancel := context.WithTimeout(ctx, lookBound)
 	defer cancel()
@@ -63,7 +64,7 @@ func GoneEtcdFlags(ctx context.Context, reader client.Reader, namespace, field s
 	return warnings
 }
 
-// hasEtcdFlags is a quick look, which keeps most patches from being parsed.
+// hasEtcdFlags is a cheap filter that avoids parsing most patches.
 func hasEtcdFlags(patch *bootstrapv1.TalosConfigPatch) bool {
 	return slices.ContainsFunc(patch.Spec.Documents, func(document machineconfigv1alpha1.Document) bool {
 		return document.Kind == machineconfigv1alpha1.KindConfig

@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/validation"
 )
 
-// broughtBy leaves the faults that an update brings: those that the object did not have before, and those of a field that was changed.
-// A fault of a document or of an entry of a list belongs to that entry as a whole, wherever it stands now.
+// broughtBy returns the errors that an update introduces: new ones and those in changed fields. An error in a document or
+// list entry belongs to the whole entry, even if the entry moved.
 func broughtBy(before, after client.Object, old, found []validation.Fault) ([]validation.Fault, error) {
 	if len(old) == 0 {
 		return found, nil
@@ -31,7 +31,7 @@ func broughtBy(before, after client.Object, old, found []validation.Fault) ([]va
 		return nil, fmt.Errorf("compare with the stored object: %w", err)
 	}
 
-	// What is told apart by more than its place.
+	// identity identifies an error regardless of its list index.
 	type identity struct{ list, kind, pointer, document, message string }
 
 	identify := func(fault validation.Fault) identity {
@@ -73,7 +73,7 @@ func listOf(path string) string {
 	return list
 }
 
-// at is the value of a field such as "spec.registries[docker.io].host", or of the nearest one above it that can be told.
+// at returns the value at a path such as "spec.registries[docker.io].host", or at its nearest resolvable ancestor.
 func at(object map[string]any, path string) any {
 	var value any = object
 
@@ -101,7 +101,7 @@ func at(object map[string]any, path string) any {
 	return value
 }
 
-// listKeys are the fields by which the lists of our kinds find an item.
+// listKeys are the list map keys used in Ichor's CRDs.
 var listKeys = []string{"name", "host"}
 
 // item is an item of a list by its index or by its key.
@@ -121,7 +121,7 @@ func item(list []any, token string) (any, bool) {
 	return nil, false
 }
 
-// tokensOf takes a path apart at its dots, and at the brackets around what may have dots of its own.
+// tokensOf splits a path at dots and brackets. Bracketed tokens may contain dots.
 func tokensOf(path string) []string {
 	var tokens []string
 

@@ -14,21 +14,20 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
-// How many bytes of requests are read and looked at at the same time. The API server passes on any number of requests at once, each with
-// objects of up to 3 MiB, and to decode one and look at it takes many times its size: without a bound, whoever may create patches could make
-// the manager run out of memory. Ordinary objects have a few KiB. What is no larger than an ordinary request has a room of its own, so that it
-// never waits for what is large, nor for who only announces that.
+// Limits on the request bytes processed concurrently. The API server forwards any number of requests with objects of up to 3
+// MiB, and validation uses many times that, so anyone allowed to create patches could exhaust the manager's memory. Ordinary
+// requests, typically a few KiB, have a separate budget and never wait behind requests that are or claim to be large.
 const (
 	maxOrdinary       = 64 << 10
 	maxOrdinaryAtOnce = 2 << 20
 	maxLargeAtOnce    = 4 << 20
 )
 
-// readTimeout is how long a request may take to come once there is room for it. The API server sends it at once, and by default waits ten
-// seconds for the answer: who announces much and sends nothing must not keep the room from others for as long as that.
+// readTimeout limits reading the body of an admitted request. The API server sends it immediately and by default waits ten
+// seconds for the response; a stalled client must not hold the budget that long.
 const readTimeout = 2 * time.Second
 
-// Room bounds the memory of all webhooks of a manager together.
+// Room caps the total size of the admission requests that a manager processes concurrently.
 type Room struct {
 	ordinary, large *semaphore.Weighted
 	readTimeout     time.Duration
@@ -39,8 +38,8 @@ func NewRoom() *Room {
 	return &Room{semaphore.NewWeighted(maxOrdinaryAtOnce), semaphore.NewWeighted(maxLargeAtOnce), readTimeout}
 }
 
-// within has each request wait for room before anything of it is read, at most as long as the API server waits for the answer, and come
-// whole soon after.
+// within makes each request wait for budget, or until it is canceled, before its body is read. The body must then arrive
+// within the read timeout.
 func (r *Room) within(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
 		room, size := r.of(request)
@@ -62,7 +61,7 @@ func (r *Room) within(next http.Handler) http.Handler {
 	})
 }
 
-// of returns the room that the request is let into, and how much of it. One that does not say how long it is may be as long as it likes.
+// of returns the request's semaphore and weight. A request of unknown length takes the whole large budget.
 func (r *Room) of(request *http.Request) (*semaphore.Weighted, int64) {
 	switch size := request.ContentLength; {
 	case size < 0 || size > maxLargeAtOnce:
@@ -74,8 +73,8 @@ func (r *Room) of(request *http.Request) (*semaphore.Weighted, int64) {
 	}
 }
 
-// hurry bounds the time that the body takes to be read, and nothing else: the deadline ends with the body, as the server goes on to listen
-// whether the client is still there, and with the request.
+// hurry sets a deadline for reading the body only. The server clears it at the end of the body, when it starts watching for
+// a disconnect, and at the end of the request.
 func (r *Room) hurry(out http.ResponseWriter, request *http.Request) error {
 	if request.Body == nil || request.Body == http.NoBody {
 		return nil
@@ -89,15 +88,15 @@ func (r *Room) hurry(out http.ResponseWriter, request *http.Request) error {
 	return err
 }
 
-// How large a spec may be. What is larger fits into no machine's config, which is kept in a Secret of at most 1 MiB, nor does etcd take much
-// more; and no machine has as many settings. To look at it would only cost.
+// Spec size limits. A larger spec is not worth validating: a machine config must fit in a 1 MiB Secret, etcd accepts little
+// more, and no machine has that many settings.
 const (
 	maxSpec   = 1 << 20
 	maxValues = 20_000
 )
 
-// checkSize refuses a spec that is too large, before it is looked at. An update may leave it too large if it is no larger than it was: who
-// has one from before there was a bound must be able to make it smaller step by step.
+// checkSize rejects an oversized spec before validation. An update may stay oversized if it does not grow, so that objects
+// that predate the limit can be shrunk gradually.
 func checkSize(request admission.Request) *field.Error {
 	now, fault := sizeOf(request.Object.Raw)
 	if fault != nil {

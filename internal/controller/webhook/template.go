@@ -9,8 +9,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
-// ChangeOfTemplate is a Validator's Change for templates. It refuses every change: a template is what objects were made from. The topology
-// controller must be able to ask what a change would come to, and makes a new template then.
+// ChangeOfTemplate is a Validator.Change that makes templates immutable. It allows the topology controller's dry runs, which
+// decide whether to create a new template.
 func ChangeOfTemplate[T client.Object](request admission.Request, _, after T) (field.ErrorList, []string) {
 	if topology.IsDryRunRequest(request, after) {
 		return nil, nil

@@ -24,20 +24,20 @@ import (
 
 // Validator is the webhook of one kind.
 type Validator[T client.Object] struct {
-	// Room is that of all webhooks of the manager.
+	// Room is the request budget shared by the manager's webhooks.
 	Room *Room
 
-	// Look finds what is wrong with an object by itself.
+	// Look validates an object in isolation.
 	Look func(T) validation.Report
 
-	// Spec of an object. What is outside it is not looked at.
+	// Spec returns the object's spec. Updates that leave it unchanged are not validated.
 	Spec func(T) any
 
-	// Change finds what is wrong with a change of the spec. Nil: every change is allowed.
+	// Change validates a spec change. If nil, every change is allowed.
 	Change func(request admission.Request, before, after T) (field.ErrorList, []string)
 
-	// Around warns of what other objects make of an object that is created, with nil before it, or changed. Nil: of nothing. It must not take
-	// long, and says nothing when it cannot tell.
+	// Around, if set, returns warnings that depend on other objects. before is nil on create. It must be fast and return
+	// nothing if it cannot read them.
 	Around func(ctx context.Context, before, after T) []string
 
 	// Dependent finds errors that depend on other objects. It may be nil, and must return nothing if it cannot read them.
@@ -46,7 +46,7 @@ type Validator[T client.Object] struct {
 	kind schema.GroupKind
 }
 
-// Register has the manager's webhook server ask the validator about objects of the kind.
+// Register adds the validator for object's kind to the manager's webhook server.
 func Register[T client.Object](mgr ctrl.Manager, object T, validator Validator[T]) error {
 	gvk, err := apiutil.GVKForObject(object, mgr.GetScheme())
 	if err != nil {
@@ -70,12 +70,12 @@ func Register[T client.Object](mgr ctrl.Manager, object T, validator Validator[T
 	return nil
 }
 
-// pathOf is the webhook's path as the markers at the kinds' SetupWithManager have it.
+// pathOf returns the webhook path, which must match the markers on SetupWithManager.
 func pathOf(kind schema.GroupVersionKind) string {
 	return "/validate-" + strings.ReplaceAll(kind.Group, ".", "-") + "-" + kind.Version + "-" + strings.ToLower(kind.Kind)
 }
 
-// ValidateCreate refuses an object that is wrong by itself.
+// ValidateCreate rejects an invalid object.
 func (v *Validator[T]) ValidateCreate(ctx context.Context, object T) (admission.Warnings, error) {
 	request, err := admission.RequestFromContext(ctx)
 	if err != nil {
@@ -114,9 +114,8 @@ func (v *Validator[T]) around(ctx context.Context, before, after T) admission.Wa
 	return capWarnings(v.Around(ctx, before, after))
 }
 
-// ValidateUpdate refuses a change that may not be made, and faults that it brings. Faults that were there already are tolerated where
-// nothing was changed, as Kubernetes does: a rule that is newer than an object must not stop who mends something else in it, and least
-// of all who removes a finalizer.
+// ValidateUpdate rejects forbidden changes and new errors. Like Kubernetes validation ratcheting, it tolerates existing
+// errors in unchanged fields, so that a newer rule blocks neither unrelated fixes nor finalizer removal.
 func (v *Validator[T]) ValidateUpdate(ctx context.Context, before, after T) (admission.Warnings, error) {
 	if !after.GetDeletionTimestamp().IsZero() || equality.Semantic.DeepEqual(v.Spec(before), v.Spec(after)) {
 		return nil, nil
@@ -154,7 +153,7 @@ func (v *Validator[T]) ValidateUpdate(ctx context.Context, before, after T) (adm
 	return warnings, v.invalid(after, errs)
 }
 
-// ValidateDelete allows every deletion. It is not asked: the webhooks are registered for creations and updates.
+// ValidateDelete allows every deletion. The webhooks are registered only for create and update.
 func (*Validator[T]) ValidateDelete(context.Context, T) (admission.Warnings, error) { return nil, nil }
 
 func (v *Validator[T]) invalid(object T, errs field.ErrorList) error {
@@ -170,7 +169,7 @@ func (v *Validator[T]) invalid(object T, errs field.ErrorList) error {
 	return apierrors.NewInvalid(v.kind, name, capErrors(errs))
 }
 
-// What one answer holds. Who made more mistakes than that mends these first.
+// Size limits for one response.
 const (
 	maxErrors  = 64
 	maxDetail  = 1024
@@ -207,7 +206,7 @@ func capErrors(errs field.ErrorList) field.ErrorList {
 	return errs
 }
 
-// maxWarnings is how many the API server passes on whole: it cuts off what is longer than 4096 characters in all.
+// maxWarnings keeps the warnings within the 4096 characters that the API server forwards without truncation.
 const maxWarnings = 8
 
 func warningsOf(report validation.Report) admission.Warnings {
