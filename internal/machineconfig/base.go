@@ -113,11 +113,11 @@ func acceptCAs(in *Input, provider machineryconfig.Provider) error {
 	return nil
 }
 
-// maxSubnets is one of each address family.
+// maxSubnets allows one subnet per address family.
 const maxSubnets = 2
 
-// setSubnets checks the blocks before machinery sees them: it panics on one that does not parse, and leaves the rest to the
-// API server and the controller manager, which would not start.
+// setSubnets validates the CIDR blocks before passing them to machinery, which panics on a malformed block. Other invalid
+// blocks would stop the API server and controller manager from starting.
 func setSubnets(in *Input, name string, blocks []string, target *[]string) error {
 	if len(blocks) == 0 {
 		return nil
@@ -164,9 +164,9 @@ func machineError(in *Input, path string, err error) *Error {
 	return &Error{Reason: ReasonRenderFailed, Source: Source{Layer: LayerBase, Kind: in.Machine.Kind, Name: in.Machine.Name, Path: path}, Err: err}
 }
 
-// repairEncryption puts the keys that etcd's content is encrypted with where the API server looks for them. Clusters born
-// before Talos 1.3 have an AES-CBC key. Of two keys, machinery renders one for contracts up to 1.13; for 1.14 it puts the
-// AES-CBC key under the provider of the other cipher. What is encrypted in etcd could then not be read any more.
+// repairEncryption corrects the generated etcd encryption keys so that existing data stays readable. Clusters created before
+// Talos 1.3 have an AES-CBC key. Given two keys, machinery renders only one for contracts up to 1.13, and for 1.14 it puts
+// the AES-CBC key under the wrong provider.
 func repairEncryption(in *Input, provider machineryconfig.Provider) error {
 	if !in.Machine.ControlPlane {
 		return nil
@@ -191,7 +191,7 @@ func repairEncryption(in *Input, provider machineryconfig.Provider) error {
 		return map[string]any{cipher: map[string]any{"keys": []any{map[string]any{"name": name, "secret": secret}}}}
 	}
 
-	// The names and the order are those of the legacy layout: the API server finds a key by them.
+	// Keep the key names and order of the legacy layout, because the API server uses them to find a key.
 	var providers []any
 	if secretbox := in.Bundle.Secrets.SecretboxEncryptionSecret; secretbox != "" {
 		providers = append(providers, entry("secretbox", "key2", secretbox))

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
-// maxNarrowing bounds the search for the field at fault: a step that sets more values than this is named as a whole.
+// maxNarrowing limits the search for the offending field. A step that sets more values is reported as a whole.
 const maxNarrowing = 64
 
 // maxBlamed limits how many errors are attributed and reported at once.
@@ -131,7 +131,7 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 		}
 	}
 
-	// A rule of one document may be broken by another: then what the step wrote there is at fault.
+	// Prefer values in the finding's document. If the step set none, the cause is in another document.
 	if within := ofDocument(set, f.Document); len(within) > 0 {
 		set = within
 	}

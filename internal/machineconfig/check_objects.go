@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// firstUnattended is the minor of the first config contract that has the install settings in a document of their own: disks by
-// expression, and no kernel arguments.
+// firstUnattended is the minor version of the first config contract with a separate install document. That document supports
+// disk selector expressions but not kernel arguments.
 const firstUnattended = 14
 
 // CheckClusterConfig returns the machine-independent warnings and Errors of a TalosClusterConfig. It checks only the names of referenced

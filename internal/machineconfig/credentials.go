@@ -17,15 +17,15 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// Credentials are the values of the Secrets that a TalosClusterConfig refers to. They exist in memory only, and their
-// text form shows none of them.
+// Credentials holds the values of the Secrets that a TalosClusterConfig references. The values are kept in memory only and
+// are hidden when formatted.
 type Credentials struct {
 	registries  map[string]registryCredentials
 	acceptedCAs acceptedCAs
 	resolved    bool
 }
 
-// acceptedCAs are trust roots beside the cluster's own, one PEM certificate each.
+// acceptedCAs holds additional trust roots, one PEM certificate per entry.
 type acceptedCAs struct {
 	source                        Source
 	talos, kubernetes, aggregator []string
@@ -42,7 +42,7 @@ func (Credentials) String() string { return "credentials(hidden)" }
 // GoString hides the values from %#v.
 func (Credentials) GoString() string { return "credentials(hidden)" }
 
-// secretUse is a reference of a TalosClusterConfig to a Secret.
+// secretUse is a reference from a TalosClusterConfig to a Secret.
 type secretUse struct {
 	source Source
 	field  string
@@ -53,7 +53,7 @@ func (u secretUse) fault(err error) error {
 	return &Error{Reason: ReasonInvalidReference, Source: u.source, Field: u.field, Err: err}
 }
 
-// secretUses are all references that a config needs from a TalosClusterConfig, but for the one to the bundle.
+// secretUses returns the Secret references needed for rendering, except the one to the secrets bundle.
 func secretUses(config *bootstrapv1.TalosClusterConfig) []secretUse {
 	var uses []secretUse
 
@@ -77,7 +77,8 @@ func secretUses(config *bootstrapv1.TalosClusterConfig) []secretUse {
 	return uses
 }
 
-// SecretNames returns the names of the Secrets that a config needs from a TalosClusterConfig, sorted. They are read in its namespace.
+// SecretNames returns the sorted names of the Secrets that a TalosClusterConfig needs for rendering. They are in its
+// namespace.
 func SecretNames(config *bootstrapv1.TalosClusterConfig) []string {
 	if config == nil {
 		return nil
@@ -93,7 +94,7 @@ func SecretNames(config *bootstrapv1.TalosClusterConfig) []string {
 	return slices.Compact(names)
 }
 
-// reservedUses finds references to Secrets that are the cluster's own by their names.
+// reservedUses rejects references to Secret names that are reserved for the cluster.
 func reservedUses(config *bootstrapv1.TalosClusterConfig) error {
 	reserved := reservedNames(config.Spec.ClusterName, config)
 
@@ -108,9 +109,9 @@ func reservedUses(config *bootstrapv1.TalosClusterConfig) error {
 	return errors.Join(faults...)
 }
 
-// ResolveCredentials takes from Secrets, by name, what a TalosClusterConfig refers to. A Secret that does not exist is
-// left out of the map. A Secret that is missing or a cluster's own, and a missing, empty or doubled key, are Errors that name Secret and key, and
-// never a value; all of them are reported at once.
+// ResolveCredentials extracts the values that a TalosClusterConfig references from secrets, which is keyed by name and omits
+// missing Secrets. It returns an Error for every missing or reserved Secret and every missing, empty or conflicting key.
+// Errors name the Secret and key, never a value.
 func ResolveCredentials(config *bootstrapv1.TalosClusterConfig, secrets map[string]Object) (Credentials, error) {
 	credentials := Credentials{registries: map[string]registryCredentials{}, resolved: true}
 

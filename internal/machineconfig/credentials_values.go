@@ -15,11 +15,11 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// maxCertificates bounds certificates that are trusted, in bytes, as the schema bounds those that stand in a document: the authorities
-// that all browsers trust have about as much.
+// maxCertificates limits the size of trusted certificates in bytes. It matches the schema's limit for inline certificates
+// and is about the size of a browser's CA bundle.
 const maxCertificates = 256 << 10
 
-// checkValue checks that a value is text of a sensible size.
+// checkValue verifies that a value is text within the size limit.
 func checkValue(name, key, value string, most int) error {
 	if err := machineconfigv1alpha1.CheckValue(value, most); err != nil {
 		return fmt.Errorf("secret %q: the key %q %w", name, key, err)
@@ -28,8 +28,8 @@ func checkValue(name, key, value string, most int) error {
 	return nil
 }
 
-// secretValues returns the values of the keys, which must exist, must not be empty, and must be text of at most so many bytes. One
-// newline at the end is what an editor or `echo` left there, and no registry means it.
+// secretValues returns the values of the keys. Each must exist and be non-empty text within the size limit. Trailing
+// newlines, typically left by an editor or `echo`, are trimmed.
 func secretValues(secrets map[string]Object, name string, most int, keys ...string) (map[string]string, error) {
 	data, err := dataOf(secrets, name)
 	if err != nil {
@@ -59,7 +59,7 @@ func secretValues(secrets map[string]Object, name string, most int, keys ...stri
 	return values, nil
 }
 
-// dataOf is what a Secret holds.
+// dataOf returns a Secret's data, or an error if the Secret is missing or reserved.
 func dataOf(secrets map[string]Object, name string) (map[string][]byte, error) {
 	object, ok := secrets[name]
 
@@ -73,7 +73,7 @@ func dataOf(secrets map[string]Object, name string) (map[string][]byte, error) {
 	}
 }
 
-// certificatesIn are the certificates under a key. The parser's own words may quote what stands there, so they are not passed on.
+// certificatesIn parses the certificates under a key. It drops the parser's error, which may quote the value.
 func certificatesIn(values map[string]string, name, key string) ([]*x509.Certificate, error) {
 	certificates, err := cert.ParseCertsPEM([]byte(values[key]))
 	if err != nil {
@@ -83,7 +83,7 @@ func certificatesIn(values map[string]string, name, key string) ([]*x509.Certifi
 	return certificates, nil
 }
 
-// checkKeyPair checks the client certificate that a registry asks for. Talos takes anything here, and the pull then fails on the node.
+// checkKeyPair validates a registry client certificate. Talos accepts any value, and image pulls then fail on the node.
 func checkKeyPair(values map[string]string, name string) error {
 	if _, err := certificatesIn(values, name, corev1.TLSCertKey); err != nil {
 		return err

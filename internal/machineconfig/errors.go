@@ -15,7 +15,7 @@ import (
 // Reason classifies an error in the inputs of a config. It is the reason of the ConfigRendered condition.
 type Reason string
 
-// The reasons, in the order in which a render meets them.
+// The reasons, in the order in which they can occur during a render.
 const (
 	// ReasonContractUnknown means that no object specifies the machine's config contract.
 	ReasonContractUnknown Reason = bootstrapv1.TalosConfigContractUnknownReason
@@ -23,13 +23,13 @@ const (
 	// ReasonAmbiguousClusterConfig means that more than one TalosClusterConfig targets the Cluster.
 	ReasonAmbiguousClusterConfig Reason = bootstrapv1.TalosConfigAmbiguousClusterConfigReason
 
-	// ReasonInvalidReference means that a Secret or patch that is referred to is missing or lacks a key.
+	// ReasonInvalidReference means that a referenced Secret, key or patch is missing.
 	ReasonInvalidReference Reason = bootstrapv1.TalosConfigReferenceInvalidReason
 
 	// ReasonRenderFailed means that a layer cannot be applied.
 	ReasonRenderFailed Reason = bootstrapv1.TalosConfigRenderFailedReason
 
-	// ReasonValidationFailed means that the merged config is not one that Talos can run.
+	// ReasonValidationFailed means that Talos cannot run the merged config.
 	ReasonValidationFailed Reason = bootstrapv1.TalosConfigValidationFailedReason
 )
 
@@ -39,20 +39,21 @@ type Error struct {
 	// Reason classifies the error.
 	Reason Reason
 
-	// Source is the object that is at fault, and its layer. Its zero value means that no single object is.
+	// Source is the object that caused the error, and its layer. It is zero if no single object is responsible.
 	Source Source
 
-	// Document is the Talos document, for example "UserVolumeConfig/longhorn". Empty when none is meant.
+	// Document is the Talos document, if any, for example "UserVolumeConfig/longhorn".
 	Document string
 
-	// Field is a JSON Pointer within the document; without a document it is a field of the source. Empty when none is meant.
+	// Field is a JSON Pointer within Document, or a field of Source if Document is empty. It is optional.
 	Field string
 
 	// Err describes the problem and the remedy.
 	Err error
 }
 
-// Error is "Pool layer: TalosConfigPatch gpu spec.documents[0]: UserVolumeConfig/longhorn: /provisioning: min size or max size is required".
+// Error returns a message such as "Pool layer: TalosConfigPatch gpu spec.documents[0]: UserVolumeConfig/longhorn:
+// /provisioning: min size or max size is required".
 func (e *Error) Error() string {
 	var parts []string
 
@@ -71,7 +72,7 @@ func (e *Error) Error() string {
 	return strings.Join(append(parts, prose.Printable(e.Err.Error())), ": ")
 }
 
-// Unwrap returns the error below.
+// Unwrap returns the underlying error.
 func (e *Error) Unwrap() error { return e.Err }
 
 // Errors returns the Errors in err, which may be joined or wrapped, in order.

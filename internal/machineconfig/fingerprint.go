@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// fingerprintForm is what the fingerprint's key is derived for. Fingerprints are kept on objects, and another form makes every one of them
-// differ: what is added to an input must leave the encoding of those that do not have it as it is.
+// fingerprintForm is the HKDF info string for the fingerprint key. Fingerprints are stored on objects, and changing the
+// format invalidates all of them. A new input field must not change the encoding of inputs that leave it unset.
 const fingerprintForm = "ichor: inputs of a machine config, form 1"
 
 // Fingerprint returns a hex digest of the content that the config is rendered from. It is stable across builds, restarts and management
@@ -54,7 +54,7 @@ func Fingerprint(in Input) (string, error) {
 	return hex.EncodeToString(sum.Sum(nil)), nil
 }
 
-// inputFacts are what goes into the fingerprint. The names are those of its form, and independent of the types' own.
+// inputFacts is the fingerprinted data. Its JSON names are part of the format and independent of the source types.
 type inputFacts struct {
 	Contract       string                              `json:"contract"`
 	ClusterName    string                              `json:"clusterName"`
@@ -86,7 +86,7 @@ type patchFacts struct {
 	Spec bootstrapv1.TalosConfigPatchSpec `json:"spec"`
 }
 
-// keyFacts is the value of one key of a Secret or ConfigMap; other keys do not count.
+// keyFacts is the value of one referenced Secret or ConfigMap key. Other keys do not affect the fingerprint.
 type keyFacts struct {
 	Kind    string `json:"kind"`
 	Name    string `json:"name"`
@@ -95,7 +95,7 @@ type keyFacts struct {
 	Missing bool   `json:"missing,omitempty"`
 }
 
-// bundleFacts are the values of the bundle, apart from its encoding, to which a newer machinery may add.
+// bundleFacts holds the bundle's values independently of machinery's encoding, which may gain fields.
 type bundleFacts struct {
 	ID, Secret, BootstrapToken, TrustdToken string
 	AESCBC, Secretbox                       string `json:",omitempty"`
@@ -142,7 +142,7 @@ func inputFactsOf(in *Input) (inputFacts, error) {
 	return facts, nil
 }
 
-// factsOf are the values that a patch refers to, in the order of its documents.
+// factsOf returns the values that a patch references, in document order.
 func (r References) factsOf(patch *Patch) []keyFacts {
 	var facts []keyFacts
 

@@ -49,7 +49,7 @@ func (r *render) settleHostname(merged *merge.Config) error {
 	return err
 }
 
-// maxHostLabel is how long what is before the first dot of a hostname may be.
+// maxHostLabel is the maximum length of a hostname's first label.
 const maxHostLabel = 63
 
 // checkHostname rejects a generated hostname that would give the Node a different name than the machine. Talos treats everything after

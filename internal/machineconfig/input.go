@@ -15,7 +15,7 @@ type Input struct {
 	// Cluster that the machine belongs to. Its control-plane endpoint must be set.
 	Cluster *clusterv1.Cluster
 
-	// Machine is what is known of the Machine or MachinePool.
+	// Machine describes the Machine or MachinePool.
 	Machine Machine
 
 	// Bundle is the cluster's secrets. It is never printed.
@@ -53,7 +53,7 @@ type Input struct {
 	Strict bool
 }
 
-// Machine is what a render needs to know of a CAPI Machine or MachinePool.
+// Machine holds the render inputs from a Cluster API Machine or MachinePool.
 type Machine struct {
 	// Name of the Machine or MachinePool.
 	Name string
@@ -70,7 +70,7 @@ type Machine struct {
 	// InfrastructureName is the name of the infrastructure machine object.
 	InfrastructureName string
 
-	// Taints are spec.taints: those for the initialization of a worker's Node are registered with it.
+	// Taints is spec.taints. A worker registers its Node with the OnInitialization taints.
 	Taints []clusterv1.MachineTaint
 
 	// ControlPlane reports whether the machine carries the control-plane label.
@@ -106,7 +106,7 @@ func NewMachinePool(pool *clusterv1.MachinePool) Machine {
 	}
 }
 
-// Role of the machine in its cluster.
+// Role returns the machine's role in its cluster.
 func (m Machine) Role() bootstrapv1.MachineRole {
 	if m.ControlPlane {
 		return bootstrapv1.MachineRoleControlPlane

@@ -8,7 +8,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// Layer is a place in the order in which a machine config is built.
+// Layer is a precedence level of a machine config.
 type Layer string
 
 // The layers, lowest first. A later layer wins.
@@ -37,7 +37,7 @@ const (
 	KindTalosStorage       = "TalosStorage"
 )
 
-// Source is what set a value: an object, in a layer.
+// Source identifies the object and layer that set a value.
 type Source struct {
 	// Layer that the object contributes to.
 	Layer Layer `json:"layer"`
@@ -48,11 +48,12 @@ type Source struct {
 	// Name of the object, in the namespace of the machine.
 	Name string `json:"name"`
 
-	// Path is where in the object: "spec.documents[2]", "spec.registries[docker.io]". Empty when the whole object is meant.
+	// Path is the location in the object, such as "spec.documents[2]" or "spec.registries[docker.io]". It is empty for the
+	// whole object.
 	Path string `json:"path,omitempty"`
 }
 
-// String is "Pool layer: TalosConfigPatch gpu spec.documents[0]".
+// String formats the source, for example "Pool layer: TalosConfigPatch gpu spec.documents[0]".
 func (s Source) String() string {
 	text := fmt.Sprintf("%s layer: %s %s", s.Layer, s.Kind, s.Name)
 	if s.Path != "" {
@@ -62,7 +63,7 @@ func (s Source) String() string {
 	return text
 }
 
-// Object is the source without the path in it.
+// Object returns the source without its Path.
 func (s Source) Object() Source {
 	s.Path = ""
 

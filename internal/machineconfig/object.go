@@ -12,16 +12,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// Object is what a Secret or ConfigMap holds that users refer to. Its text form shows nothing of it.
+// Object holds the data of a referenced Secret or ConfigMap. The data is hidden when formatted.
 type Object struct {
 	data map[string][]byte
 
-	// refused says that it is a cluster's own Secret. Who may write a patch, and nothing else, must not learn what is in it.
+	// refused marks a Secret reserved for a cluster. Permission to write patches must not grant access to its data.
 	refused bool
 }
 
-// SecretObject takes what a Secret holds. Of a cluster's own Secrets, and of machines' bootstrap data, nothing is taken: what refers to
-// them is rejected.
+// SecretObject wraps a Secret's data. It omits the data of reserved cluster Secrets and bootstrap data Secrets, and
+// references to them are rejected.
 func SecretObject(secret *corev1.Secret) Object {
 	if secrets.IsOwn(secret) {
 		return Object{refused: true}
@@ -30,7 +30,7 @@ func SecretObject(secret *corev1.Secret) Object {
 	return Object{data: secret.Data}
 }
 
-// ConfigMapObject takes what a ConfigMap holds, text or not.
+// ConfigMapObject wraps a ConfigMap's text and binary data.
 func ConfigMapObject(configMap *corev1.ConfigMap) Object {
 	data := make(map[string][]byte, len(configMap.Data)+len(configMap.BinaryData))
 	maps.Copy(data, configMap.BinaryData)
@@ -48,7 +48,7 @@ func (Object) String() string { return "object(hidden)" }
 // GoString hides the values from %#v.
 func (Object) GoString() string { return "object(hidden)" }
 
-// reservedNames are the names of Secrets that nobody refers to for a cluster: its own, and the one that its bundle is taken from.
+// reservedNames returns the Secrets that must not be referenced: the cluster's own and the source of its secrets bundle.
 func reservedNames(cluster string, config *bootstrapv1.TalosClusterConfig) []string {
 	var names []string
 

@@ -10,12 +10,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// KindTalos is the source of what comes from no object: what Talos' generator writes for a config contract.
+// KindTalos is the source kind of the defaults that Talos generates for a config contract.
 const KindTalos = "Talos"
 
-// origin says which object a value of the base comes from.
+// origin maps a value in the base config to its source object.
 type origin struct {
-	kind, pointer string // of the document, and of the field or one above it; an empty kind is any
+	kind, pointer string // the document kind, and the field or one of its ancestors
 	source        func(*Input) Source
 }
 
@@ -35,7 +35,7 @@ func fromBundle(in *Input) Source {
 	return Source{Layer: LayerBase, Kind: KindSecret, Name: secrets.BundleName(in.Cluster.Name)}
 }
 
-// origins are looked through in order; the first that fits counts.
+// origins is searched in order, and the first match wins.
 var origins = []origin{
 	{merge.LegacyKind, "/machine/type", fromMachine("metadata.labels")},
 	{merge.LegacyKind, "/machine/kubelet/image", fromMachine("spec.version")},

@@ -21,9 +21,9 @@ import (
 type Patch struct {
 	object    *bootstrapv1.TalosConfigPatch
 	layer     Layer
-	documents []*merge.Patch // nil for one that waits for the values of its references, or is left out
+	documents []*merge.Patch // nil for a document that is unresolved or omitted
 	waiting   []int          // the documents with references
-	objects   []ObjectKey    // what they refer to
+	objects   []ObjectKey    // the objects that they reference
 	secrets   []machineconfigv1alpha1.Source
 	policy    rules.Policy
 	variables bool             // whether any document contains "${"
@@ -152,11 +152,11 @@ func (p *Patch) read(i int, references References) []error {
 	return p.record(source, rules.CheckContent(p.documents[i], secrets, p.object.Spec.Role))
 }
 
-// documentStart recognizes the YAML parser that the opening brace of a JSON text does not start a key. Without it, parsing takes quadratic
-// time.
+// documentStart signals to the YAML parser that the opening brace of a JSON document does not start a key. Without it,
+// parsing takes quadratic time.
 const documentStart = "--- "
 
-// Objects are the Secrets and ConfigMaps that the patch refers to, sorted by kind and name.
+// Objects returns the Secrets and ConfigMaps that the patch references, sorted by kind and name.
 func (p *Patch) Objects() []ObjectKey { return p.objects }
 
 // Without returns a copy that omits the documents referencing any of the objects, and the paths of those documents. Use it only for
@@ -185,7 +185,7 @@ func (p *Patch) Without(objects ...ObjectKey) (*Patch, []string) {
 // Err returns an Error for each problem that prevents merging the patch, or nil.
 func (p *Patch) Err() error { return p.err }
 
-// Object is the TalosConfigPatch. It must not be changed.
+// Object returns the TalosConfigPatch. Callers must not modify it.
 func (p *Patch) Object() *bootstrapv1.TalosConfigPatch { return p.object }
 
 func (p *Patch) priority() int32 {

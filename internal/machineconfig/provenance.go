@@ -30,16 +30,16 @@ type Leaf struct {
 	// Path is the value's JSON Pointer within the document.
 	Path string `json:"path"`
 
-	// Value in text form; a secret one shows as a mask in every format.
+	// Value is the printable value. Secrets are masked in every format.
 	Value merge.Value `json:"value"`
 
 	// Secret marks a value that is masked.
 	Secret bool `json:"secret,omitempty"`
 
-	// SetBy is what set the value last.
+	// SetBy is the source that last set the value.
 	SetBy Source `json:"setBy"`
 
-	// Covered are the earlier settings of the value, the latest first.
+	// Covered lists the overridden settings, most recent first.
 	Covered []Setting `json:"covered,omitempty"`
 }
 
@@ -86,7 +86,7 @@ func (p *Provenance) observer(source Source) merge.Observer {
 				p.effective[source] = true
 			}
 
-			// What the base set is recorded by no step, so it is taken from the first change that covers it.
+			// No step records base values, so take them from the first change that overrides them.
 			if len(p.history[at]) == 0 && change.Old != nil {
 				p.history[at] = append(p.history[at], Setting{originOf(p.in, change.ID, change.Pointer), *change.Old})
 			}
@@ -119,6 +119,6 @@ func (p *Provenance) finish(merged *merge.Config) {
 		}
 	}
 
-	// What follows from it is told; it would show secrets to a format verb, which calls no method of what is not exported.
+	// Drop the history, which could leak secrets: fmt does not call the formatting methods of unexported fields.
 	p.history, p.effective = nil, nil
 }

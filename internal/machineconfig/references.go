@@ -15,21 +15,21 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// ObjectKey names a Secret or ConfigMap that documents of patches refer to, in the namespace of the patches.
+// ObjectKey identifies a Secret or ConfigMap that a patch references, in the patch's namespace.
 type ObjectKey struct{ Kind, Name string }
 
-// References are the values of the Secrets and ConfigMaps that the patches of a machine refer to. They exist in memory only, and their
-// text form shows none of them.
+// References holds the values of the Secrets and ConfigMaps that a machine's patches reference. The values are kept in
+// memory only and are hidden when formatted.
 type References struct {
 	objects  map[ObjectKey]Object
 	resolved bool
 
-	// reserved are the names of Secrets that are not for patches, whatever is in them.
+	// reserved lists the Secrets that patches must not reference, regardless of content.
 	reserved []string
 }
 
-// NewReferences takes the objects that ReferencedObjects names. One that does not exist is left out of the map: the patches
-// that refer to it cannot be used.
+// NewReferences wraps the objects listed by ReferencedObjects. Omit missing objects from the map; patches that reference
+// them then fail to render.
 func NewReferences(objects map[ObjectKey]Object) References {
 	return References{objects: objects, resolved: true}
 }
@@ -40,8 +40,8 @@ func (References) String() string { return "references(hidden)" }
 // GoString hides the values from %#v.
 func (References) GoString() string { return "references(hidden)" }
 
-// ReferencedObjects are the Secrets and ConfigMaps that the patches of a machine refer to, sorted by kind and name. Input needs no
-// References for it. A selection that fails is Render's to report.
+// ReferencedObjects returns the Secrets and ConfigMaps that a machine's patches reference, sorted by kind and name. It does
+// not need Input.References. If patch selection fails, it returns nil and Render reports the error.
 func ReferencedObjects(in Input) []ObjectKey {
 	if !slices.ContainsFunc(in.Patches, func(patch *Patch) bool { return len(patch.objects) > 0 }) {
 		return nil
@@ -66,7 +66,7 @@ func sortedObjects(objects []ObjectKey) []ObjectKey {
 	return slices.Compact(objects)
 }
 
-// objectsOf are the objects that a document refers to.
+// objectsOf returns the objects that a document references.
 func objectsOf(document *machineconfigv1alpha1.Document) []ObjectKey {
 	var objects []ObjectKey
 	for _, reference := range document.References() {
@@ -76,7 +76,7 @@ func objectsOf(document *machineconfigv1alpha1.Document) []ObjectKey {
 	return sortedObjects(objects)
 }
 
-// secretsOf are the keys of Secrets that a document refers to.
+// secretsOf returns the Secret keys that a document references.
 func secretsOf(document *machineconfigv1alpha1.Document) []machineconfigv1alpha1.Source {
 	var secrets []machineconfigv1alpha1.Source
 
@@ -89,7 +89,6 @@ func secretsOf(document *machineconfigv1alpha1.Document) []machineconfigv1alpha1
 	return secrets
 }
 
-// value looks a source up.
 func (r References) value(source machineconfigv1alpha1.Source) (string, bool) {
 	object := r.objects[ObjectKey{source.Kind, source.Name}]
 	if object.refused || r.isReserved(source) {
@@ -105,7 +104,7 @@ func (r References) isReserved(source machineconfigv1alpha1.Source) bool {
 	return source.Kind == machineconfigv1alpha1.SourceSecret && slices.Contains(r.reserved, source.Name)
 }
 
-// missing says what does not exist, or may not be referred to.
+// missing returns the error for a reference to a reserved Secret, a missing object or a missing key.
 func (r References) missing(source machineconfigv1alpha1.Source) error {
 	object, ok := r.objects[ObjectKey{source.Kind, source.Name}]
 	if object.refused || r.isReserved(source) {
@@ -119,18 +118,18 @@ func (r References) missing(source machineconfigv1alpha1.Source) error {
 	return fmt.Errorf("%s %q has no key %q: add it", kindWord(source.Kind), source.Name, source.Key)
 }
 
-// AbsentError says that a Secret or ConfigMap that is referred to does not exist.
+// AbsentError reports that a referenced Secret or ConfigMap does not exist.
 type AbsentError struct {
-	// Kind and Name of the object, in the namespace of what refers to it.
+	// Kind and Name identify the object in the referrer's namespace.
 	Kind, Name string
 }
 
-// Error says what to do.
+// Error implements error.
 func (e *AbsentError) Error() string {
 	return fmt.Sprintf("%s %q does not exist in the namespace: create it", kindWord(e.Kind), e.Name)
 }
 
-// kindWord is a kind at the beginning of an error: what looks like a word is in lower case there.
+// kindWord formats a kind for the start of an error message, where ordinary words are lowercase.
 func kindWord(kind string) string {
 	if kind == KindSecret {
 		return "secret"
@@ -139,7 +138,7 @@ func kindWord(kind string) string {
 	return kind
 }
 
-// referenceErrors makes an Error of each reference of a document that cannot be used.
+// referenceErrors returns an Error for each invalid reference in a document.
 func referenceErrors(source Source, refused *machineconfigv1alpha1.ReferenceError, references References) []error {
 	errs := make([]error, 0, len(refused.Faults))
 
@@ -160,8 +159,8 @@ func referenceErrors(source Source, refused *machineconfigv1alpha1.ReferenceErro
 }
 
 const (
-	// shortestHidden is the length from which on a value, and shortestLine that from which on one line of it, is taken out of texts. What
-	// is shorter is no secret, and in any text by chance.
+	// Minimum lengths for masking a whole value and a single line of one. Shorter strings would match unrelated text by
+	// chance.
 	shortestHidden = 4
 	shortestLine   = 12
 )
@@ -175,7 +174,7 @@ func (r References) hide(err error, patches []*Patch) error {
 	return masked(err, r.replacer(patches))
 }
 
-// masked is the error with its texts masked, and with the Errors that are in it.
+// masked masks the messages in err and preserves the Errors that it wraps.
 func masked(err error, hidden *strings.Replacer) error {
 	text := err.Error()
 	if hidden.Replace(text) == text {
@@ -206,7 +205,7 @@ func masked(err error, hidden *strings.Replacer) error {
 	return errors.New(hidden.Replace(text))
 }
 
-// replacer masks the values of Secrets that patches refer to in each form in which a text may have them.
+// replacer masks referenced Secret values in their raw, quoted and base64 forms.
 func (r References) replacer(patches []*Patch) *strings.Replacer {
 	var texts []string
 
@@ -231,7 +230,7 @@ func (r References) replacer(patches []*Patch) *strings.Replacer {
 		}
 	}
 
-	// The longest first: of two values that begin at the same place, the first of the list is taken.
+	// Sort longest first, because a Replacer uses the first match at each position.
 	slices.SortFunc(texts, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
 
 	pairs := make([]string, 0, 2*len(texts))

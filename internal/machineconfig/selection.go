@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// SelectClusterConfig returns the one TalosClusterConfig that targets the Cluster, nil when none does, and an Error that
-// names all of them when several do: then nothing is rendered until one is left.
+// SelectClusterConfig returns the TalosClusterConfig that targets the Cluster, or nil if none does. If several do, it
+// returns an Error that names them all, which blocks rendering.
 func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.TalosClusterConfig) (*bootstrapv1.TalosClusterConfig, error) {
 	var (
 		selected []*bootstrapv1.TalosClusterConfig
@@ -72,12 +72,13 @@ func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.Talos
 	}
 }
 
-// Pins are the config contracts that were decided earlier. They survive a move of the objects as annotations.
+// Pins holds previously selected config contracts. They are stored in annotations so that they survive a move.
 type Pins struct {
-	// Machine is the contract of the machine's first render: annotation of its data Secret, and status of its TalosConfig.
+	// Machine is the contract of the machine's first render, recorded on its bootstrap data Secret and in its TalosConfig
+	// status.
 	Machine string
 
-	// Cluster is the contract of the cluster's first render: annotation of the bundle Secret.
+	// Cluster is the contract of the cluster's first render, recorded on the bundle Secret.
 	Cluster string
 }
 
@@ -197,8 +198,8 @@ func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[strin
 	return settings, nil
 }
 
-// SelectPatches returns the patches of a machine in the order in which they apply: those that select it, and those that its TalosConfig
-// refers to. Input needs no References for it. An error is one that Render reports too; the patches that could be selected come with it.
+// SelectPatches returns the patches that select a machine or that its TalosConfig references, in application order. It does
+// not need Input.References. On error, which Render also reports, it still returns the patches that it could select.
 func SelectPatches(in Input) ([]*Patch, error) { return selectPatches(&in) }
 
 // selectPatches returns the patches of a machine in the order in which they apply.

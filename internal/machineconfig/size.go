@@ -15,14 +15,13 @@ import (
 )
 
 const (
-	// maxNamedInputs is how many of the inputs of a config that is too large are named: the few that matter.
+	// maxNamedInputs limits how many inputs the error for an oversized config lists.
 	maxNamedInputs = 3
 
-	// small is how many times smaller than the largest an input is that does not matter.
+	// small is the size ratio to the largest input beyond which an input is not listed.
 	small = 20
 )
 
-// sizedInput is something that a config was made of.
 type sizedInput struct {
 	what  string
 	bytes int
@@ -56,12 +55,12 @@ func (r *render) checkSize(encoded []byte) error {
 	}
 }
 
-// sizesOfPatches are the patches without the values of their references, and these, once for each use.
+// sizesOfPatches returns the size of each unresolved patch and of each referenced value, counted once per use.
 func sizesOfPatches(patches []*Patch, references References) []sizedInput {
 	var inputs []sizedInput
 
 	for _, patch := range patches {
-		// What cannot be encoded was rejected before.
+		// Documents that cannot be encoded were rejected earlier.
 		documents, _ := json.Marshal(patch.object.Spec.Documents)
 		inputs = append(inputs, sizedInput{fmt.Sprintf("%s %s", KindTalosConfigPatch, patch.object.Name), len(documents)})
 
@@ -88,7 +87,7 @@ func sizesOfPatches(patches []*Patch, references References) []sizedInput {
 	return inputs
 }
 
-// sizesOfCredentials are what the Secrets hold that the TalosClusterConfig refers to.
+// sizesOfCredentials returns the sizes of the Secret values that the TalosClusterConfig references.
 func sizesOfCredentials(in *Input) []sizedInput {
 	var inputs []sizedInput
 

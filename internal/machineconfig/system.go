@@ -18,11 +18,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// nodeLabelPrefix marks the labels of a Machine that belong on its Node. Others stay off: Cluster API changes its own
-// labels at will, and each change would be a drift of the config.
+// nodeLabelPrefix selects the Machine labels that are copied to the Node. Others are excluded because Cluster API may change
+// them at any time, which would cause config drift.
 const nodeLabelPrefix = "node.cluster.x-k8s.io/"
 
-// contribution is one document that an object of the system layer merges into the config, or one thing it removes.
+// contribution is one merge or deletion in the system layer.
 type contribution struct {
 	source   Source
 	document config.Document
@@ -35,7 +35,7 @@ type target struct {
 	pointer string
 }
 
-// system collects the contributions of the system layer, and what is worth a warning.
+// system collects the contributions and warnings of the system layer.
 type system struct {
 	in            *Input
 	contributions []contribution
@@ -56,12 +56,12 @@ func (s *system) warn(source Source, format string, args ...any) {
 	s.warnings = append(s.warnings, source.String()+": "+fmt.Sprintf(format, args...))
 }
 
-// modernKubernetes reports whether the contract has its Kubernetes settings in documents of their own.
+// modernKubernetes reports whether the contract uses separate documents for Kubernetes settings.
 func (s *system) modernKubernetes() bool {
 	return s.in.Contract.Machinery().MultidocKubernetesConfigSupported()
 }
 
-// legacy makes the legacy document; change sets fields in it.
+// legacy returns a legacy document populated by change.
 func legacy(change func(machine *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig)) config.Document {
 	document := &v1alpha1.Config{MachineConfig: &v1alpha1.MachineConfig{}, ClusterConfig: &v1alpha1.ClusterConfig{}}
 	change(document.MachineConfig, document.ClusterConfig)
@@ -149,7 +149,7 @@ func (s *system) hostname() error {
 	return nil
 }
 
-// nodeLabels are the Machine's labels that belong on the Node.
+// nodeLabels copies the Machine labels with nodeLabelPrefix to the Node.
 func (s *system) nodeLabels() {
 	labels := map[string]string{}
 
@@ -164,7 +164,7 @@ func (s *system) nodeLabels() {
 	}
 }
 
-// nodeDocument carries labels and annotations of the Node, where the contract has them.
+// nodeDocument returns a document that sets Node labels and annotations in the contract's format.
 func (s *system) nodeDocument(labels, annotations map[string]string) config.Document {
 	if s.modernKubernetes() {
 		document := k8s.NewKubeNodeConfigV1Alpha1()
@@ -178,7 +178,7 @@ func (s *system) nodeDocument(labels, annotations map[string]string) config.Docu
 	})
 }
 
-// storage is what the governing TalosStorage prepares on the node.
+// storage applies the node preparation of the machine's TalosStorage.
 func (s *system) storage() error {
 	governing, err := storage.Select(s.in.Cluster, s.in.Storages, s.in.Machine.Labels)
 	if err != nil {

@@ -45,8 +45,8 @@ func (s *system) install(settings talosSettings) error {
 	return s.legacyInstall(source, install, image)
 }
 
-// installerImage is the image that Talos is installed from: the machine's own, or the Image Factory's for its version,
-// schematic and platform. The platform is never guessed: a metal installer on a virtual machine of vSphere breaks it.
+// installerImage returns the explicit installer image, or the Image Factory image for the version, schematic and platform.
+// The platform has no default, because a metal installer breaks a vSphere VM, for example.
 func installerImage(install bootstrapv1.InstallSpec, settings talosSettings) (string, error) {
 	if install.Image != "" {
 		return install.Image, nil

@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// Documents of the 1.14 format that settings of a cluster change or remove.
+// Documents of contract 1.14 that cluster settings modify or remove.
 var (
 	kubeFlannelCNIConfig = merge.ID{Kind: k8s.KubeFlannelCNIConfig}
 	kubePrismConfig      = merge.ID{Kind: k8s.KubePrismConfig}
@@ -65,7 +65,7 @@ func (s *system) cni(config *bootstrapv1.TalosClusterConfig) error {
 	for i, each := range cni.URLs {
 		parsed, err := url.Parse(each)
 		if err != nil || parsed.Host == "" || parsed.User != nil || merge.HasCredentialQuery(each) {
-			// The parser's own words quote the URL, which may carry a password.
+			// Drop the parser's error: it quotes the URL, which may contain a password.
 			errs = append(errs, &Error{
 				Reason: ReasonRenderFailed, Source: source, Field: fmt.Sprintf("urls[%d]", i),
 				Err: errors.New("not a URL of the form https://host/path without credentials"),
@@ -97,7 +97,7 @@ func (s *system) cni(config *bootstrapv1.TalosClusterConfig) error {
 	return nil
 }
 
-// modernCNI takes Flannel out of control planes, which alone deploy manifests, and puts the manifests in.
+// modernCNI replaces Flannel with the given manifests. Only control-plane nodes deploy manifests.
 func (s *system) modernCNI(source Source, urls []*url.URL) {
 	if !s.in.Machine.ControlPlane {
 		return
@@ -147,7 +147,7 @@ func (s *system) kubePrism(source Source, port int) {
 	}
 }
 
-// certSANs go into the Talos API's certificate on every machine, and into the Kubernetes API's on control planes.
+// certSANs adds names to the Talos API certificate and, on control-plane nodes, to the API server certificate.
 func (s *system) certSANs(source Source, names []string) {
 	s.put(source, legacy(func(machine *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) {
 		machine.MachineCertSANs = names

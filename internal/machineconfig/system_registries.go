@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	// anyRegistry is the entry for every host without one of its own.
+	// anyRegistry matches every host that has no entry of its own.
 	anyRegistry = "*"
 
-	// dockerHub is the host in the names of Docker Hub's images, and dockerHubEndpoint the one that is contacted for them.
+	// Images named after dockerHub are pulled from dockerHubEndpoint.
 	dockerHub         = "docker.io"
 	dockerHubEndpoint = "registry-1.docker.io"
 )
 
-// registries makes the documents of TalosClusterConfig.spec.registries. The kinds are known to every supported Talos, so the
-// contract does not matter. Record 0027.
+// registries generates the documents for TalosClusterConfig.spec.registries. Every supported Talos version accepts these
+// kinds, regardless of the contract.
 func (s *system) registries(config *bootstrapv1.TalosClusterConfig) error {
 	var errs []error
 
@@ -92,7 +92,7 @@ func (s *system) mirror(source Source, registry *bootstrapv1.Registry, hosts map
 	return errors.Join(errs...)
 }
 
-// mirrorURL never has the URL in an error, which may carry a password, as the parser's own words do.
+// mirrorURL parses a mirror URL. Unlike url.Parse, it omits the URL from errors, because it may contain a password.
 func mirrorURL(text string) (*url.URL, error) {
 	parsed, err := url.Parse(text)
 
@@ -123,7 +123,7 @@ func (s *system) registryTLS(source Source, registry *bootstrapv1.Registry, cred
 	s.put(source, document)
 }
 
-// warnOfContactedHost tells of credentials for a name that no node ever contacts.
+// warnOfContactedHost warns about credentials for a host that nodes never contact.
 func (s *system) warnOfContactedHost(source Source, registry *bootstrapv1.Registry) {
 	if registry.AuthSecretRef == nil {
 		return

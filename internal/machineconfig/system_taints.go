@@ -12,12 +12,12 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// taints has a worker's kubelet register the Node with the Machine's taints for its initialization, so that no pod comes in before
-// Cluster API has seen the Node.
+// taints configures a worker's kubelet to register with the Machine's OnInitialization taints, so that no pod is scheduled
+// before Cluster API observes the Node.
 //
-// Taints that Cluster API always keeps are its controller's alone, and so are a control plane's, where Talos' own taint holds pods off.
-// The taints are the kubelet's and not those of Talos' node settings: Talos would put them back forever, which these taints are not
-// meant to be, and a worker may not even do that. The API server rejects the whole update then, labels and annotations with it.
+// Permanent taints are left to Cluster API, as are those of control-plane nodes, where Talos' own taint keeps pods off.
+// Talos' node taint settings are unsuitable because Talos would keep reapplying them. A worker lacks permission for that, so
+// the API server would reject the whole Node update, including labels and annotations.
 func (s *system) taints() {
 	if s.in.Machine.ControlPlane {
 		return

@@ -9,9 +9,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
-// Build makes a patch of documents built in Go. Such a document says what is
-// not zero in it, so that an explicit zero needs a pointer field or Load. The
-// documents are copied.
+// Build creates a patch from copies of Go documents. Only non-zero fields count as set, so an explicit zero requires a
+// pointer field or Load.
 func Build(docs ...config.Document) (*Patch, error) {
 	patch := &Patch{}
 
@@ -44,7 +43,7 @@ func Build(docs ...config.Document) (*Patch, error) {
 	return patch, nil
 }
 
-// saidBy records what a value built in Go says: what is not zero.
+// saidBy records the non-zero parts of a Go value as explicitly set.
 func saidBy(v reflect.Value, p *plan) *said {
 	switch p.shape {
 	case shapePointer:
@@ -67,7 +66,7 @@ func saidBy(v reflect.Value, p *plan) *said {
 	return everything
 }
 
-// saidByPointer says a pointer that is set, whatever it points to.
+// saidByPointer treats any non-nil pointer as explicitly set.
 func saidByPointer(v reflect.Value, p *plan) *said {
 	if v.IsNil() {
 		return nil

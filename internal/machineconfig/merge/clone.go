@@ -2,7 +2,7 @@
 
 package merge
 
-// Clone copies the config. The copy shares nothing that can change.
+// Clone returns a copy that shares no mutable state.
 func (c *Config) Clone() (*Config, error) {
 	clone := &Config{err: c.err, docs: make([]*document, len(c.docs), cap(c.docs))}
 

@@ -15,12 +15,11 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
 )
 
-// Config is a machine config under construction: an ordered list of documents,
-// the legacy one first. It is for one goroutine at a time. After an error of
-// Apply or Delete it is half changed and must be dropped.
+// Config is a machine config under construction: an ordered list of documents, the legacy one first. It is not safe for
+// concurrent use. If Apply or Delete fails, the Config may be partially modified and must be discarded.
 type Config struct {
 	docs []*document
-	// err is why the base could not be taken over; every later step returns it.
+	// err is the error from copying the base. Every later step returns it.
 	err error
 }
 
@@ -30,20 +29,19 @@ type document struct {
 	doc  config.Document
 	root reflect.Value // the struct that doc points to
 	plan *plan
-	// base is the document as New found it, nil for one that was added.
+	// base is the original document passed to New, or nil if the document was added later.
 	base config.Document
-	// reached says that something tried to change it.
+	// reached is set once a patch or deletion touches the document.
 	reached bool
-	// leaves is what it holds now, and encoded how that is written, nil when that is not known.
+	// leaves and encoded cache the current content. They are nil until computed.
 	leaves  []Leaf
 	encoded []byte
-	// marks are the values that are secret because of where they came from.
+	// marks records the values that came from Secrets.
 	marks marks
 }
 
-// New starts from a config. It copies every document, and so neither changes
-// nor shares anything with base, which may be cached and used by others. A base
-// that cannot be copied makes every later step fail.
+// New returns a Config with a deep copy of base, so base may be cached and shared. If copying fails, every later step
+// returns the error.
 func New(base coreconfig.Provider) *Config {
 	docs := base.Documents()
 	c := &Config{docs: make([]*document, 0, len(docs)+8)}
@@ -64,7 +62,7 @@ func New(base coreconfig.Provider) *Config {
 	return c
 }
 
-// prepare works out the document's plan, which only those need that change.
+// prepare computes the document's plan lazily, because only modified documents need one.
 func (d *document) prepare() error {
 	if d.plan != nil {
 		return nil
@@ -89,8 +87,8 @@ func (c *Config) find(id ID) *document {
 	return nil
 }
 
-// Apply merges a patch, document by document, and tells observe what each leaf
-// went through. Errors are of type *Error and name document and field.
+// Apply merges a patch, document by document, and reports each leaf change to observe. Errors are of type *Error and name
+// the document and field.
 func (c *Config) Apply(p *Patch, observe Observer) error {
 	if c.err != nil {
 		return c.err
@@ -193,15 +191,13 @@ func (c *Config) add(pd *patchDocument, observe Observer) error {
 	return nil
 }
 
-// Delete removes what a JSON pointer leads to, or the whole document when the
-// pointer is "". It tells whether there was something to remove; a target that
-// does not exist is none, and no error. A path that the kind cannot have is an
-// error, and so is the deletion of what identifies the document.
+// Delete removes the value at a JSON Pointer, or the whole document if the pointer is "", and reports whether it existed. A
+// missing target is not an error. A path that is invalid for the kind, or that refers to a field identifying the document,
+// is an error.
 //
-// An element of a list is named by its index or by its key: Talos' merge key
-// where the list has one ("/machine/network/interfaces/eth0"), else the
-// element's own text, else its first plain field. Where both could be meant,
-// Talos' key wins over the index.
+// A list element is addressed by index or key. The key is Talos' merge key if the list has one
+// ("/machine/network/interfaces/eth0"), otherwise the element's value or its first scalar field. Talos' merge key takes
+// precedence over an index.
 func (c *Config) Delete(id ID, pointer string, observe Observer) (bool, error) {
 	if c.err != nil {
 		return false, c.err
@@ -267,8 +263,7 @@ func (c *Config) delete(id ID, del deletion, observe Observer) (bool, error) {
 	return true, nil
 }
 
-// Documents gives the documents in their order. They belong to the Config and
-// must not be changed.
+// Documents returns the documents in order. Callers must not modify them.
 func (c *Config) Documents() []config.Document {
 	docs := make([]config.Document, len(c.docs))
 	for i, d := range c.docs {
@@ -278,8 +273,7 @@ func (c *Config) Documents() []config.Document {
 	return docs
 }
 
-// Provider gives the config in machinery's form. It fails on documents that
-// Talos does not allow together. It shares the documents with the Config.
+// Provider returns a machinery Provider that shares the Config's documents. It fails if Talos does not allow them together.
 func (c *Config) Provider() (coreconfig.Provider, error) {
 	if c.err != nil {
 		return nil, c.err
@@ -288,8 +282,7 @@ func (c *Config) Provider() (coreconfig.Provider, error) {
 	return container.New(c.Documents()...)
 }
 
-// Encode writes the config as YAML without comments. The bytes are those that
-// machinery's container writes, and the same every time.
+// Encode returns the config as YAML without comments. The output is deterministic and matches that of machinery's container.
 func (c *Config) Encode() ([]byte, error) {
 	if c.err != nil {
 		return nil, c.err

@@ -13,9 +13,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// deletion is one thing to remove from a document: what the tokens lead to, the
-// whole document without tokens; with a key, the element of the list at tokens
-// whose field key has the value.
+// deletion removes the value at tokens, or the whole document if tokens is empty. If key is set, tokens refers to a list,
+// and the element whose key field equals value is removed.
 type deletion struct {
 	tokens     []string
 	key, value string
@@ -35,11 +34,9 @@ func (d deletion) String() string {
 	return b.String()
 }
 
-// CheckDeletion refuses a deletion that can never find something: of a kind that
-// Talos does not have, of a document without the name that its kind has or with
-// one that it has not, by a path that the kind cannot have, and of what
-// identifies a document. [Config.Delete] finds some of it only in a config that
-// has the document. Errors are of type *Error.
+// CheckDeletion rejects a deletion that can never apply: an unknown kind, a missing or unexpected name, an invalid path, or
+// a field that identifies the document. [Config.Delete] detects some of these only if the document exists. Errors are of
+// type *Error.
 func CheckDeletion(id ID, pointer string) error {
 	tokens, err := splitPointer(pointer)
 	if err != nil {
@@ -70,8 +67,7 @@ func CheckDeletion(id ID, pointer string) error {
 	return inDocument(-1, id, d.checkDeletion(deletion{tokens: tokens}, empty))
 }
 
-// takeDeletions moves every `$patch: delete` of a document out of it. Maps and
-// lists that have nothing left go too.
+// takeDeletions extracts every `$patch: delete` from a document and drops the maps and lists that become empty.
 func takeDeletions(root *yaml.Node) ([]deletion, error) {
 	if isDelete(root) {
 		return []deletion{{}}, nil
@@ -85,7 +81,7 @@ func takeDeletions(root *yaml.Node) ([]deletion, error) {
 
 type deletionTaker struct{ out []deletion }
 
-// isDelete tells whether a mapping has `$patch: delete`.
+// isDelete reports whether a mapping contains `$patch: delete`.
 func isDelete(node *yaml.Node) bool {
 	if node.Kind != yaml.MappingNode {
 		return false
@@ -100,7 +96,7 @@ func isDelete(node *yaml.Node) bool {
 	return false
 }
 
-// walk reports whether the node has nothing left and is to be dropped.
+// walk extracts deletions and reports whether the node became empty and should be dropped.
 func (t *deletionTaker) walk(node *yaml.Node, path []string, inList bool, depth int) (bool, error) {
 	if depth > maxDepth {
 		return false, at(node, errors.New("the document is nested too deeply"))
@@ -190,8 +186,8 @@ func (t *deletionTaker) walkList(node *yaml.Node, path []string, inList bool, de
 	return before > 0 && len(node.Content) == 0, nil
 }
 
-// selectorOf gives the field by which a list element to delete is found: as in
-// Talos, the first one beside $patch.
+// selectorOf returns the field that selects a list element for deletion. As in Talos, it is the first field other than
+// $patch.
 func selectorOf(node *yaml.Node) (key, value string, err error) {
 	for i := 0; i+1 < len(node.Content); i += 2 {
 		k, v := node.Content[i], node.Content[i+1]
@@ -213,7 +209,7 @@ func selectorOf(node *yaml.Node) (key, value string, err error) {
 	return "", "", at(node, errors.New("specify the element to delete: add a field that identifies it, such as its name"))
 }
 
-// isBare tells whether a document has only what identifies it.
+// isBare reports whether a document has nothing to merge besides its identifying fields.
 func isBare(node *yaml.Node) bool {
 	for i := 0; i+1 < len(node.Content); i += 2 {
 		switch node.Content[i].Value {

@@ -12,13 +12,10 @@
 // their own in Talos (legacy interfaces and vlans, admission plugins, extension
 // config files, image verification rules) merge by Talos' key.
 //
-// Presence in the patch decides, not whether a Go value is non-zero: a field
-// that the patch does not mention is kept, a field that it mentions is set,
-// its zero value included ("accept", "none", 0, ""). Values that are one thing
-// to a reader (a URL, a size, a CEL expression) are replaced as a whole.
-// Machinery decides by Go values, and so erases disk selectors and sizes,
-// ignores explicit zeros, and mixes the parts of two URLs; docs/upstream.md
-// has the details.
+// Merging depends on a field's presence in the patch. An absent field is kept, and a present field is set, even to its zero
+// value ("accept", "none", 0, ""). Atomic values (a URL, a size, a CEL expression) are replaced as a whole. Machinery tests
+// for non-zero Go values instead, so it erases disk selectors and sizes, ignores explicit zeros, and mixes the parts of two
+// URLs. See docs/upstream.md.
 //
 // Where Talos' rule would lead to a config that Talos rejects, there are
 // three deviations:

@@ -10,10 +10,8 @@ import (
 	"strings"
 )
 
-// ElementPointer gives the JSON pointer by which [Config.Delete] finds the
-// element of a list that `$patch: delete` selects by the value of one of its
-// fields; list is the pointer of the list. In a list that Talos merges by that
-// field it ends in the value, else in "field=value".
+// ElementPointer converts a `$patch: delete` selector on the list at the given pointer to a JSON Pointer for
+// [Config.Delete]. The last token is the value if key is the list's Talos merge key, and "key=value" otherwise.
 func ElementPointer(id ID, list, key, value string) (string, error) {
 	tokens, err := splitPointer(list)
 	if err != nil {
@@ -51,7 +49,7 @@ func ElementPointer(id ID, list, key, value string) (string, error) {
 	return list + "/" + escapeToken(key+"="+value), nil
 }
 
-// target is what a pointer points to.
+// target dereferences pointer plans.
 func (p *plan) target() *plan {
 	for p.shape == shapePointer {
 		p = p.elem
@@ -60,7 +58,7 @@ func (p *plan) target() *plan {
 	return p
 }
 
-// below is the plan of what a token leads to, or nil. Free-form values are free-form below too.
+// below returns the plan of the child at token, or nil. Children of free-form values are free-form.
 func (p *plan) below(token string) *plan {
 	switch p = p.target(); p.shape {
 	case shapeStruct:
@@ -77,8 +75,7 @@ func (p *plan) below(token string) *plan {
 	return nil
 }
 
-// byField takes a token apart that names an element of a list by one of its
-// fields: "path=/etc/hosts". The key of any other token is empty.
+// byField splits a list element selector such as "path=/etc/hosts". It returns an empty key for any other token.
 func byField(token string) (key, value string) {
 	key, value, ok := strings.Cut(token, "=")
 	if !ok {
@@ -88,7 +85,7 @@ func byField(token string) (key, value string) {
 	return key, value
 }
 
-// numbered says that the elements have a number for their key.
+// numbered reports whether the list has a numeric merge key.
 func (r *listRule) numbered(element *plan) bool {
 	return r != nil && slices.ContainsFunc(r.keys, func(key string) bool {
 		f := element.field(key)

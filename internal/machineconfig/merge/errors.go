@@ -10,18 +10,18 @@ import (
 	"strings"
 )
 
-// Error is what is wrong with one place of a patch. Its text names the
-// document, its index and the field, and never a value of a secret field.
+// Error describes a problem at one location in a patch. Its message names the document, index and field, and never contains
+// a secret value.
 type Error struct {
 	// Index is the position of the document in its patch, from 0; -1 outside a patch.
 	Index int
-	// ID is the document, as far as it is known.
+	// ID identifies the document, if known.
 	ID ID
 	// Pointer is a JSON pointer within the document, "" for the document.
 	Pointer string
 	// Line is the line in the source, 0 when unknown.
 	Line int
-	// Err says what is wrong and what to do.
+	// Err describes the problem and the remedy.
 	Err error
 }
 
@@ -62,11 +62,10 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the underlying error.
 func (e *Error) Unwrap() error { return e.Err }
 
-// fieldError carries the path of a fault up the recursion; the tokens are
-// innermost first.
+// fieldError accumulates an error's path as the recursion unwinds. Tokens are innermost first.
 type fieldError struct {
 	tokens []string
 	line   int
@@ -87,7 +86,7 @@ func (e *fieldError) pointer() string {
 	return b.String()
 }
 
-// under adds one token of the path on the way up.
+// under adds a parent token to the error's path.
 func under(token string, err error) error {
 	if err == nil {
 		return nil
@@ -103,7 +102,7 @@ func under(token string, err error) error {
 	return fe
 }
 
-// inDocument turns a fault found inside a document into an Error.
+// inDocument converts an error within a document to an *Error.
 func inDocument(index int, id ID, err error) error {
 	if err == nil {
 		return nil
@@ -133,7 +132,7 @@ func escapeToken(token string) string {
 	return pointerEscaper.Replace(token)
 }
 
-// splitPointer gives the tokens of a JSON pointer (RFC 6901), none for "".
+// splitPointer returns the tokens of a JSON Pointer (RFC 6901), or nil for "".
 func splitPointer(pointer string) ([]string, error) {
 	if pointer == "" {
 		return nil, nil

@@ -29,8 +29,8 @@ const (
 	formPrefix      = "an address with a prefix length, such as 10.0.0.0/24 or 2001:db8::/64"
 )
 
-// forms say in words what types that read their own text take, each with an example. Types of a few words alone are not here: their
-// words are told.
+// forms describes the expected format of types with custom unmarshalers. Enums are omitted, because errors list their
+// values.
 var forms = map[reflect.Type]string{
 	reflect.TypeFor[netip.Addr]():                      formAddress,
 	reflect.TypeFor[meta.Addr]():                       formAddress,
@@ -48,12 +48,12 @@ var forms = map[reflect.Type]string{
 	reflect.TypeFor[meta.ArgValue]():                   "a string or a list of strings",
 }
 
-// wrongValue says what a type takes instead of the text of a node.
+// wrongValue returns an error that describes the values a type accepts.
 func wrongValue(t reflect.Type, text string, err error) error {
 	words := wordsOf(t)
 
 	switch {
-	case len(words) > 0 && strings.HasSuffix(text, "(0)"): // a number without a word, as the encoder writes what is not set
+	case len(words) > 0 && strings.HasSuffix(text, "(0)"): // the encoder's output for an unset enum
 		return fmt.Errorf("missing value: want %s", choice(words))
 	case len(words) > 0:
 		return fmt.Errorf("invalid value %q: want %s%s", text, choice(words), meant(words, text))
@@ -82,14 +82,14 @@ func isAddress(text string) bool {
 	return err == nil
 }
 
-// maxWords is above what any enumeration has: a type with more words is none.
+// maxWords is the number of values above which a type is not treated as an enum.
 const maxWords = 32
 
-// enumerations keeps the words of each type that was asked for.
+// enumerations caches wordsOf by type.
 var enumerations sync.Map
 
-// wordsOf gives the words that an enumeration takes, and nothing for another type. Machinery has a list for each of its enumerations
-// and no way to get it from the type, so the type is asked which numbers it can read back from their words.
+// wordsOf returns the names of an enum's values, or nil for other types. Machinery's value lists are not reachable by
+// reflection, so it probes which numbers round-trip through their names.
 func wordsOf(t reflect.Type) []string {
 	if known, ok := enumerations.Load(t); ok {
 		return known.([]string) //nolint:forcetypeassert // only words are stored
@@ -106,7 +106,7 @@ func wordsOf(t reflect.Type) []string {
 	return words
 }
 
-// largest is the largest number of an enumeration: VLAN protocols are numbers of Ethernet.
+// largest bounds the enum values to probe. VLAN protocols are 16-bit EtherTypes.
 const largest = 1 << 16
 
 func askWords(t reflect.Type) []string {
@@ -130,7 +130,7 @@ func askWords(t reflect.Type) []string {
 			return nil
 		}
 
-		// Numbers without a word are shown as "Type(7)".
+		// Unnamed values print as "Type(7)".
 		word := named.String()
 		if strings.ContainsRune(word, '(') {
 			continue
@@ -148,7 +148,7 @@ func askWords(t reflect.Type) []string {
 	return words
 }
 
-// choice lists words. Those that YAML takes for true or false are in quotes, as they have to be written.
+// choice formats a list of allowed values, quoting those that YAML would parse as booleans.
 func choice(words []string) string {
 	shown := make([]string, len(words))
 	for i, word := range words {
@@ -164,12 +164,12 @@ func choice(words []string) string {
 	return "one of " + strings.Join(shown, ", ")
 }
 
-// isBoolean says whether YAML as Kubernetes reads it takes a word without quotes for true or false.
+// isBoolean reports whether Kubernetes' YAML parser reads the unquoted word as a boolean.
 func isBoolean(word string) bool {
 	return slices.Contains([]string{"on", "off", "yes", "no", "y", "n", "true", "false"}, strings.ToLower(word))
 }
 
-// meant adds which of the words may have been meant.
+// meant returns a message suffix that suggests the intended value, or "".
 func meant(words []string, text string) string {
 	switch near := suggest.Nearest(text, words); {
 	case slices.ContainsFunc(words, isBoolean) && (text == "true" || text == "false"):

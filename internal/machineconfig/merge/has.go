@@ -8,7 +8,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
-// HasField says whether documents of the kind have the field at a JSON pointer, set or not. Below free-form values all is had.
+// HasField reports whether the document's kind defines the field at a JSON Pointer, set or not. Any path below a free-form
+// value is valid.
 func HasField(document config.Document, pointer string) bool {
 	tokens, err := splitPointer(pointer)
 	if err != nil {

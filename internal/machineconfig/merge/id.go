@@ -15,7 +15,7 @@ const LegacyKind = "Config"
 // LegacyKind. Name is empty for a kind of which a config has at most one.
 type ID struct{ Kind, Name string }
 
-// String gives "Kind/name", or "Kind" without a name.
+// String returns "Kind/name", or "Kind" for an unnamed document.
 func (id ID) String() string {
 	if id.Name == "" {
 		return id.Kind
@@ -24,7 +24,7 @@ func (id ID) String() string {
 	return id.Kind + "/" + id.Name
 }
 
-// IDOf gives the identity of a document.
+// IDOf returns a document's ID.
 func IDOf(doc config.Document) ID {
 	if _, legacy := doc.(*v1alpha1.Config); legacy {
 		return ID{Kind: LegacyKind}

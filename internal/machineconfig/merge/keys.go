@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// CheckKeys refuses a node in which a key stands twice. The YAML library compares each key with every other one, and takes minutes for a
-// map with as many keys as an object may have; so it is told not to, where this was asked before.
+// CheckKeys rejects duplicate mapping keys. It replaces the YAML library's quadratic check, which takes minutes on the
+// largest maps that an object can hold.
 func CheckKeys(node *yaml.Node) error {
 	if key := DoubledKey(node); key != nil {
 		return at(key, fmt.Errorf("the key %q appears twice; remove one", key.Value))
@@ -18,7 +18,7 @@ func CheckKeys(node *yaml.Node) error {
 	return nil
 }
 
-// DoubledKey is the first key of a node that stands in its map for the second time, nil when there is none.
+// DoubledKey returns the first duplicate mapping key under node, or nil.
 func DoubledKey(node *yaml.Node) *yaml.Node {
 	if node.Kind == yaml.MappingNode {
 		seen := make(map[string]struct{}, len(node.Content)/2)
@@ -37,7 +37,7 @@ func DoubledKey(node *yaml.Node) *yaml.Node {
 		}
 	}
 
-	// What an alias stands for is looked at where it is written.
+	// Aliased content is checked at its anchor.
 	for _, child := range node.Content {
 		if key := DoubledKey(child); key != nil {
 			return key

@@ -13,26 +13,24 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 )
 
-// Mask is what stands for a secret value wherever one would be printed.
+// Mask replaces secret values in output.
 const Mask = "********"
 
-// Value is the printable value of a leaf, as the encoded config shows it ("{}"
-// and "[]" for what is empty, "null" for a field that Talos writes without a
-// value). A secret one prints as Mask in every format, JSON included; only
-// Reveal gives it away. Values can be compared with ==.
+// Value is a leaf's value as it appears in the encoded config: "{}" or "[]" for an empty collection, and "null" for a field
+// that Talos writes without a value. A secret prints as Mask in every format, including JSON; only Reveal exposes it. Values
+// are comparable with ==.
 type Value struct {
 	text   string
 	secret bool
 }
 
-// Secret tells whether the value must not be shown.
+// Secret reports whether the value must be masked.
 func (v Value) Secret() bool { return v.secret }
 
-// Reveal gives the value itself, a secret too. It is for output that the user
-// asked to have secrets in, and for comparisons.
+// Reveal returns the unmasked value. Use it only for comparisons and for output in which the user requested secrets.
 func (v Value) Reveal() string { return v.text }
 
-// String gives the value, or Mask for a secret one.
+// String returns the value, or Mask for a secret.
 func (v Value) String() string {
 	if v.secret {
 		return Mask
@@ -78,8 +76,7 @@ func (c *Config) Leaves() []Leaf {
 // LeavesOf lists every leaf of one document as it is encoded.
 func LeavesOf(doc config.Document) []Leaf { return flatten(IDOf(doc), doc, nil) }
 
-// flat gives the document's leaves, worked out again only after a change. The
-// result is shared and is not changed.
+// flat returns the document's leaves, cached until the next change. Callers must not modify the result.
 func (d *document) flat() []Leaf {
 	if d.leaves == nil {
 		d.leaves = flatten(d.id, d.doc, d.marks)
@@ -107,12 +104,12 @@ type flattener struct {
 	path   []byte
 	leaves []Leaf
 	marks  marks
-	// items says to list an argument with several values by its items.
+	// items expands a multi-valued argument into one leaf per item.
 	items bool
 }
 
 func (f *flattener) leaf(text string, secrets *secretNode) {
-	// An empty secret is none, and to mask it would tell that it is set.
+	// Do not mask an empty secret, because that would suggest it is set.
 	secret := text != "" && (secrets.isSecret() && !secrets.tells(text) || HasUserInfo(text) || HasCredentialQuery(text))
 	pointer := string(f.path)
 

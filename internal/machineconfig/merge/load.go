@@ -19,11 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// Load parses a patch: one or more Talos documents in YAML or JSON, the modern
-// kinds and the legacy document. It is strict: unknown kinds and fields, wrong
-// types and doubled keys are errors of type *Error, which name the document and
-// the field. `$patch: delete` is taken in all of Talos' forms. An empty patch
-// (no document at all) is an error.
+// Load parses a patch of one or more modern or legacy Talos documents in YAML or JSON. Unknown kinds and fields, wrong types
+// and duplicate keys are errors of type *Error, which name the document and field. All of Talos' `$patch: delete` forms are
+// accepted. A patch without documents is an error.
 func Load(data []byte) (_ *Patch, err error) {
 	// Talos guards its own loader in the same way: the parser has panicked on
 	// malformed input before, and a panic here would stop a controller.
@@ -66,7 +64,6 @@ func Load(data []byte) (_ *Patch, err error) {
 	return patch, nil
 }
 
-// readDocument reads one document of a patch.
 func readDocument(node *yaml.Node, index int) (*patchDocument, error) {
 	if node.Kind == yaml.AliasNode {
 		node = node.Alias
@@ -144,7 +141,7 @@ func (d *patchDocument) read(node *yaml.Node, empty config.Document) error {
 	return nil
 }
 
-// head is what tells a document's type.
+// head holds the fields that determine a document's type.
 type head struct {
 	id         ID
 	apiVersion string
@@ -172,7 +169,7 @@ func readHead(node *yaml.Node) head {
 		}
 	}
 
-	// A document of deletions alone may have nothing left that tells legacy.
+	// The legacy document has no kind or apiVersion. Detect it here, because extracting deletions may leave it empty.
 	if h.id.Kind == "" && h.apiVersion == "" && h.legacy {
 		h.id = ID{Kind: LegacyKind}
 	} else {
@@ -184,12 +181,11 @@ func readHead(node *yaml.Node) head {
 
 var kindName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9]{0,62}$`)
 
-// prototypes holds an empty document per kind that was asked for; only kinds
-// that exist get in.
+// prototypes caches an empty document per valid kind.
 var prototypes sync.Map
 
-// prototype gives an empty document of the kind. Machinery's registry of kinds
-// is internal, so it is asked through its loader, once per kind.
+// prototype returns an empty document of the kind. Machinery's kind registry is internal, so this calls its loader once per
+// kind.
 func (h head) prototype() (config.Document, error) {
 	switch {
 	case h.legacy:

@@ -11,7 +11,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 )
 
-// Find finds the document of a type.
+// Find returns the first document of type T.
 func Find[T config.Document](documents []config.Document) (T, bool) {
 	for _, document := range documents {
 		if typed, ok := document.(T); ok {
@@ -51,7 +51,7 @@ func Within(pointer, ancestor string) bool {
 	return pointer == ancestor || strings.HasPrefix(pointer, ancestor+"/")
 }
 
-// FieldPointer makes a JSON Pointer of the path of a field: "jwt[0].issuer.url". What stands in brackets may have dots in it.
+// FieldPointer converts a field path such as "jwt[0].issuer.url" to a JSON Pointer. Bracketed keys may contain dots.
 func FieldPointer(path string) string {
 	if path == "" || path == "<nil>" {
 		return ""

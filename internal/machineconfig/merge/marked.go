@@ -8,15 +8,15 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
-// mark is a value that is secret because of where it came from, in a field that is none by itself. The place is the field's, without the
-// position in lists: a merge moves elements about.
+// mark identifies a value that came from a Secret, in a field that is not otherwise secret. The place omits list indexes,
+// because merging moves elements.
 type mark struct{ place, text string }
 
-// marks are the secret values of a document. Its nil value has none.
+// marks is the set of a document's marked values. It may be nil.
 type marks map[mark]struct{}
 
-// LoadSecret is Load for a patch of one document, of which some values are secret: those at or below the JSON Pointers. They are masked
-// wherever the config shows them.
+// LoadSecret is like Load for a single document, but marks the values at or below the JSON Pointers as secret. They are
+// masked wherever the config is displayed.
 func LoadSecret(data []byte, pointers []string) (*Patch, error) {
 	patch, err := Load(data)
 	if err != nil || len(pointers) == 0 {
@@ -54,7 +54,7 @@ func within(pointer string, ancestors []string) bool {
 	return false
 }
 
-// placeOf is a pointer with every position in a list taken out.
+// placeOf replaces every list index in a pointer with "*".
 func placeOf(pointer string) string {
 	tokens := strings.Split(pointer, "/")
 
@@ -67,7 +67,7 @@ func placeOf(pointer string) string {
 	return strings.Join(tokens, "/")
 }
 
-// has says whether the value at the pointer is marked.
+// has reports whether the value at the pointer is marked.
 func (m marks) has(pointer, text string) bool {
 	if len(m) == 0 {
 		return false
@@ -78,7 +78,7 @@ func (m marks) has(pointer, text string) bool {
 	return ok
 }
 
-// with adds marks. A set that a patch has is not changed: it may be used by many at once.
+// with returns the union of both sets. It modifies neither, because patches are shared between goroutines.
 func (m marks) with(more marks) marks {
 	if len(more) == 0 {
 		return m

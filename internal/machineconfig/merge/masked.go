@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// EncodeMasked is Encode with Mask in place of every secret, for showing.
+// EncodeMasked is like Encode but replaces every secret with Mask, for display.
 func (c *Config) EncodeMasked() ([]byte, error) {
 	secrets := map[ID]map[string]bool{}
 

@@ -8,9 +8,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
 )
 
-// normalise settles, after a merge, fields of which Talos allows one only. The
-// generated config has `auto: stable`, so that a patch that just says
-// `hostname: w1` would otherwise give a config that Talos refuses.
+// normalise resolves mutually exclusive fields after a merge. The generated config has `auto: stable`, so a patch that sets
+// only `hostname: w1` would otherwise produce a config that Talos rejects.
 func normalise(doc config.Document, pd *patchDocument) {
 	merged, ok := doc.(*network.HostnameConfigV1Alpha1)
 	if !ok {

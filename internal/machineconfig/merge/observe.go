@@ -4,20 +4,19 @@ package merge
 
 import "strings"
 
-// Op says what happened to a leaf.
+// Op is the type of change to a leaf.
 type Op uint8
 
 const (
-	// OpSet: the leaf was added (Old is nil), changed, or set to the value that it had.
+	// OpSet means that the leaf was added (Old is nil), changed, or set to its existing value.
 	OpSet Op = iota + 1
-	// OpDelete: the leaf is gone (New is nil).
+	// OpDelete means that the leaf was removed (New is nil).
 	OpDelete
-	// OpMove: the leaf is what it was, at another pointer, because an element
-	// before it was removed from its list.
+	// OpMove means that the leaf's pointer changed because an earlier list element was removed.
 	OpMove
 )
 
-// String gives "set", "delete" or "move".
+// String returns "set", "delete" or "move".
 func (o Op) String() string {
 	switch o {
 	case OpSet:
@@ -31,41 +30,37 @@ func (o Op) String() string {
 	}
 }
 
-// Change is what a patch or a deletion did to one leaf. Changes are in the
-// order in which they hold: one who carries them out on the leaves from before
-// has the leaves from after.
+// Change describes the effect of a patch or deletion on one leaf. Replaying the changes in order on the old leaves yields
+// the new leaves.
 type Change struct {
 	Op Op
 	ID ID
-	// Pointer is where the leaf is (for OpDelete: was).
+	// Pointer is the leaf's location, or its former location for OpDelete.
 	Pointer string
-	// From is where a moved leaf was.
+	// From is the previous location for OpMove.
 	From string
-	// Old and New are nil where the leaf was not, or is no longer, there.
+	// Old is nil for an added leaf, and New is nil for a deleted one.
 	Old, New *Value
 }
 
-// Same tells a set that changes nothing.
+// Same reports whether the change sets a leaf to its existing value.
 func (c Change) Same() bool {
 	return c.Op == OpSet && c.Old != nil && c.New != nil && *c.Old == *c.New
 }
 
-// Observer is told every leaf that an Apply or Delete sets, removes or moves. A
-// value that is set again to what it was is reported too, since the source has
-// set it last then. What identifies a modern document (apiVersion, kind, name)
-// is reported only when the document is added or deleted. A nil Observer costs
-// nothing.
+// Observer is called for every leaf that Apply or Delete sets, removes or moves. This includes a leaf set to its existing
+// value, because its source changes. The apiVersion, kind and name of a modern document are reported only when the document
+// is added or deleted. A nil Observer has no overhead.
 type Observer func(Change)
 
-// recorder keeps the path during a merge, and what the merge set. All methods
-// do nothing on nil.
+// recorder tracks the current path and the values set during a merge. A nil recorder records nothing.
 type recorder struct {
 	path   []byte
 	ends   []int
 	marks  map[string]struct{}
 	list   string // a list that lost an element
-	gone   int    // which one
-	length int    // how many it had
+	gone   int    // the index of that element
+	length int    // the length before the removal
 }
 
 func newRecorder(observe Observer) *recorder {
@@ -94,14 +89,14 @@ func (r *recorder) pop() {
 	r.ends = r.ends[:len(r.ends)-1]
 }
 
-// mark notes that the value at the path was set, as a whole.
+// mark records that the whole value at the current path was set.
 func (r *recorder) mark() {
 	if r != nil {
 		r.marks[string(r.path)] = struct{}{}
 	}
 }
 
-// removed notes that the list at the path lost an element.
+// removed records the removal of an element from the list at the current path.
 func (r *recorder) removed(index, length int) {
 	if r != nil {
 		r.list, r.gone, r.length = string(r.path), index, length
@@ -127,7 +122,7 @@ func (r *recorder) marked(pointer string) bool {
 	}
 }
 
-// report compares the leaves from before and after and tells the difference.
+// report passes the differences between before and after to observe.
 func (r *recorder) report(id ID, before, after []Leaf, observe Observer) {
 	old := make(map[string]Value, len(before))
 	order := make([]string, 0, len(before))
@@ -176,8 +171,7 @@ func (r *recorder) report(id ID, before, after []Leaf, observe Observer) {
 	}
 }
 
-// moved tells where a leaf is after the removal of a list element, and whether
-// it was part of that element.
+// moved returns a leaf's pointer after a list element was removed, and whether the leaf belonged to that element.
 func (r *recorder) moved(pointer string) (string, bool) {
 	if r.length == 0 {
 		return pointer, false

@@ -9,9 +9,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
-// Patch is an ordered list of documents and deletions, each with the record of
-// what its source says. It does not change after it was made, and any number of
-// goroutines may apply it at once.
+// Patch is an ordered list of documents and deletions, with a record of the explicitly set fields. It is immutable and safe
+// for concurrent use.
 type Patch struct {
 	documents []*patchDocument
 }
@@ -32,15 +31,14 @@ type PatchDocument struct {
 	// Index is its position in the source, from 0; empty YAML documents count.
 	Index int
 	ID    ID
-	// Document is what is merged, nil for a document of deletions only. It is
-	// shared and must not be changed.
+	// Document is the content to merge, or nil if there are only deletions. Callers must not modify it.
 	Document config.Document
 	// Deletions are JSON pointers, "" for the whole document; an element of a
 	// list that is selected by a key is written /path/key=value.
 	Deletions []string
 }
 
-// Documents lists what the patch consists of, in order.
+// Documents returns the patch's documents in order.
 func (p *Patch) Documents() []PatchDocument {
 	out := make([]PatchDocument, 0, len(p.documents))
 
@@ -71,7 +69,7 @@ func (d *patchDocument) checkDeletion(del deletion, empty config.Document) error
 	return nil
 }
 
-// isIdentity tells which top-level fields of a document say what it is.
+// isIdentity returns a predicate for the top-level fields that identify a document.
 func isIdentity(id ID, named bool) func(string) bool {
 	if id.Kind == LegacyKind {
 		return func(name string) bool { return name == "version" }

@@ -21,7 +21,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// shape says how values of a type merge.
+// shape determines how values of a type merge.
 type shape uint8
 
 const (
@@ -33,7 +33,7 @@ const (
 	shapeFreeForm              // meta.Unstructured
 )
 
-// plan is what there is to know of a Go type, worked out once per type.
+// plan holds the cached merge metadata of a Go type.
 type plan struct {
 	typ    reflect.Type
 	shape  shape
@@ -42,8 +42,7 @@ type plan struct {
 	byName map[string]int
 	list   *listRule
 	print  func(reflect.Value) string
-	// custom says that the type reads YAML by its own method, so that a node of
-	// any shape may be right for it.
+	// custom is set if the type has a custom unmarshaler and may therefore accept any node kind.
 	custom bool
 }
 
@@ -64,7 +63,7 @@ func (p *plan) field(name string) *field {
 	return nil
 }
 
-// at gives the field's value in a struct.
+// at returns the field's value in the struct v.
 func (f *field) at(v reflect.Value) reflect.Value {
 	if len(f.index) == 1 {
 		return v.Field(f.index[0])
@@ -90,8 +89,7 @@ var (
 	durationType        = reflect.TypeFor[time.Duration]()
 )
 
-// wholeMergers are the types that have a merge rule of their own in machinery
-// which comes down to (or, for the lossy ones, was meant to be) a replacement.
+// wholeMergers lists the types whose custom merge in machinery is a replacement, or a lossy attempt at one.
 var wholeMergers = map[reflect.Type]bool{
 	reflect.TypeFor[cel.Expression]():       true,
 	reflect.TypeFor[block.ByteSize]():       true,
@@ -101,14 +99,13 @@ var wholeMergers = map[reflect.Type]bool{
 	reflect.TypeFor[meta.AddrPort]():        true,
 }
 
-// keyMergers are maps whose rule in machinery is that of every map here: a key
-// that the patch has is replaced.
+// keyMergers lists the maps whose custom merge in machinery matches this package's default of replacing by key.
 var keyMergers = map[reflect.Type]bool{
 	reflect.TypeFor[meta.Args](): true,
 }
 
-// byteFields are the structs that write byte fields as base64 through a method,
-// without YAML tags; their fields merge one by one all the same.
+// byteFields lists untagged structs with a custom marshaler that encodes byte fields as base64. They still merge field by
+// field.
 var byteFields = map[reflect.Type][][2]string{
 	reflect.TypeFor[x509.PEMEncodedCertificate]():       {{"Crt", "crt"}},
 	reflect.TypeFor[x509.PEMEncodedCertificateAndKey](): {{"Crt", "crt"}, {"Key", "key"}},
@@ -122,7 +119,7 @@ var listRules = map[reflect.Type]*listRule{
 	reflect.TypeFor[v1alpha1.AdmissionPluginConfigList](): {keys: []string{"name"}, zeroKey: true},
 	reflect.TypeFor[extensions.ConfigFileList]():          {keys: []string{"mountPath"}, zeroKey: true},
 	reflect.TypeFor[security.ImageVerificationRules]():    {keys: []string{"image"}, zeroKey: true, replace: true},
-	// Talos appends, and then refuses the duplicate name.
+	// Talos appends and then rejects the duplicate name.
 	reflect.TypeFor[v1alpha1.ClusterInlineManifests](): {keys: []string{"name"}, replace: true},
 }
 
@@ -131,8 +128,8 @@ var (
 	plans   = map[reflect.Type]*plan{}
 )
 
-// planFor gives the plan of a type. A type with a merge rule that this package
-// does not know is an error: a newer machinery must not be merged by guess.
+// planFor returns the plan of a type. An unknown custom merge rule is an error, so that a machinery upgrade cannot silently
+// merge incorrectly.
 func planFor(t reflect.Type) (*plan, error) {
 	plansMu.RLock()
 	p := plans[t]
@@ -171,7 +168,7 @@ func buildPlan(t reflect.Type, outer []reflect.Type) (*plan, error) {
 	outer = append(outer, t)
 	p := &plan{typ: t}
 
-	// Before the questions about methods: a pointer has those of its target.
+	// Handle pointers before checking interfaces, because a pointer's method set includes that of its target.
 	if t.Kind() == reflect.Pointer {
 		p.shape = shapePointer
 
@@ -208,7 +205,7 @@ func buildPlan(t reflect.Type, outer []reflect.Type) (*plan, error) {
 	return p, p.addParts(outer)
 }
 
-// checkKnown refuses types whose merge rule in machinery is not known here.
+// checkKnown rejects types with an unknown custom merge rule.
 func (p *plan) checkKnown() error {
 	t := p.typ
 

@@ -9,15 +9,12 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// EscapePointer makes a reference token of a JSON Pointer from a key (RFC 6901).
+// EscapePointer escapes a key as a JSON Pointer reference token (RFC 6901).
 func EscapePointer(key string) string { return escapeToken(key) }
 
-// ReachedPointers lists the JSON Pointers of the leaves of a document that was
-// reached, of the legacy one only those that EncodeReached writes; none for one
-// that the config does not have. A component's argument that is written as a list, which
-// is one leaf elsewhere, is listed by its items ("/extraArgs/v/0"), and an empty
-// list by a first item that it does not have: a Talos that knows arguments as
-// text only can read neither.
+// ReachedPointers returns the JSON Pointers of the leaves that EncodeReached writes, or nil if the document does not exist.
+// A list-valued component argument, normally one leaf, is expanded into its items ("/extraArgs/v/0"). An empty list also
+// yields item 0, because Talos versions that only support string arguments cannot read it either.
 func (c *Config) ReachedPointers(id ID) []string {
 	d := c.find(id)
 	if d == nil {
@@ -42,8 +39,7 @@ func (c *Config) ReachedPointers(id ID) []string {
 	return pointers
 }
 
-// Value gives the value of one leaf. It is false for one that the config does
-// not have, or that is not set.
+// Value returns the value of one leaf, and false if the leaf is missing or null.
 func (c *Config) Value(id ID, pointer string) (Value, bool) {
 	d := c.find(id)
 	if d == nil {
@@ -59,8 +55,7 @@ func (c *Config) Value(id ID, pointer string) (Value, bool) {
 	return Value{}, false
 }
 
-// argumentItems gives the number of items of an argument that is written as a
-// list, and false for one that is written as text and for any other value.
+// argumentItems returns the length of a list-valued argument, and false for any other value.
 func argumentItems(v reflect.Value) (int, bool) {
 	argument, ok := reflect.TypeAssert[meta.ArgValue](v)
 	if !ok {

@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// printer gives the function that writes a scalar as the encoded config does.
+// printer returns a function that formats a scalar as it appears in the encoded config.
 func printer(t reflect.Type) func(reflect.Value) string {
 	switch {
 	case t == durationType:
@@ -45,8 +45,7 @@ func printer(t reflect.Type) func(reflect.Value) string {
 	}
 }
 
-// must keeps a value that cannot be written visible as such: to print is not
-// the place to fail, Encode will.
+// must returns the zero value on error. Printing never fails; Encode reports the error.
 func must[T any](value T, err error) T {
 	if err != nil {
 		var zero T
@@ -57,7 +56,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// methods gives the value in the form that has pointer methods too.
+// methods returns a pointer to v or to a copy of it, so that pointer methods are available.
 func methods(v reflect.Value) any {
 	if v.CanAddr() {
 		return v.Addr().Interface()

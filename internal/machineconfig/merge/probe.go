@@ -12,19 +12,18 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// blame finds the field that does not decode, so that the error names it. The
-// decoder's own text is kept only where it cannot show a secret.
+// blame returns an error that names the field that fails to decode. It keeps the decoder's message only if that cannot leak
+// a secret.
 func (d *patchDocument) blame(target config.Document) error {
 	if err := probe(d.said, d.plan, secretsOf(target)); err != nil {
 		return err
 	}
 
-	// No field fails by itself, so there is only the decoder's message, which may
-	// quote values.
+	// No individual field fails. Omit the decoder's message, which may quote values.
 	return errors.New("the document does not decode as its kind; check its values against the Talos reference")
 }
 
-// probe decodes each scalar by itself and tells the first that fails.
+// probe decodes each scalar separately and returns the first error.
 func probe(s *said, p *plan, secrets *secretNode) error {
 	if s == nil || s.node == nil {
 		return nil
@@ -35,7 +34,7 @@ func probe(s *said, p *plan, secrets *secretNode) error {
 		return probe(s, p.elem, secrets)
 	case shapeStruct:
 		if byteFields[p.typ] != nil {
-			break // reads its fields by its own method
+			break // has a custom unmarshaler
 		}
 
 		for _, f := range s.fields {
@@ -84,7 +83,7 @@ func probeScalar(node *yaml.Node, p *plan, secrets *secretNode) error {
 	case !p.custom || node.Kind != yaml.ScalarNode:
 		return at(node, fmt.Errorf("want %s, found %s that is invalid here", wanted(p.typ), found(node)))
 	case p.typ == urlType || p.typ == endpointType:
-		// Not quoted: a URL may hold a password.
+		// Omit the value, because a URL may contain a password.
 		return at(node, errors.New("want a URL such as https://host:port/path"))
 	case secrets.isSecret():
 		return at(node, errSecretForm)
@@ -93,7 +92,7 @@ func probeScalar(node *yaml.Node, p *plan, secrets *secretNode) error {
 	}
 }
 
-// decodesPlain says whether a text in quotes would decode without them.
+// decodesPlain reports whether a quoted string would decode without its quotes.
 func decodesPlain(node *yaml.Node, t reflect.Type) bool {
 	var plain yaml.Node
 
@@ -101,8 +100,7 @@ func decodesPlain(node *yaml.Node, t reflect.Type) bool {
 		plain.Decode(reflect.New(t).Interface()) == nil
 }
 
-// textError gives the type's own word on a text, without what the YAML decoder
-// wraps around it.
+// textError returns the type's unmarshal error without the YAML decoder's wrapping.
 func textError(t reflect.Type, text string, wrapped error) error {
 	if reads, ok := reflect.TypeAssert[encoding.TextUnmarshaler](reflect.New(t)); ok {
 		if err := reads.UnmarshalText([]byte(text)); err != nil {

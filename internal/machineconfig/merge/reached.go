@@ -10,8 +10,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 )
 
-// Reached lists, in order, the documents that were added or that something set a field of, to whatever value. The others are
-// as New found them.
+// Reached returns, in order, the documents that were added or had a field set, even to its existing value. All others are
+// unchanged from the base.
 func (c *Config) Reached() []ID {
 	var ids []ID
 
@@ -24,8 +24,8 @@ func (c *Config) Reached() []ID {
 	return ids
 }
 
-// EncodeReached writes a document that was reached, for a check of what was written into it. Of the legacy document, which is
-// large, it leaves out the fields of machine and cluster that are as New found them.
+// EncodeReached encodes a document listed by Reached, for validation. For the large legacy document, it omits the machine
+// and cluster fields that are unchanged from the base.
 func (c *Config) EncodeReached(id ID) ([]byte, error) {
 	d := c.find(id)
 	if d == nil {
@@ -42,7 +42,7 @@ func (c *Config) EncodeReached(id ID) ([]byte, error) {
 	return partial.encode()
 }
 
-// reachedPart is the document, of the legacy one a copy without what is as New found it.
+// reachedPart returns the document or, for the legacy document, a copy without the unchanged fields.
 func (d *document) reachedPart() config.Document {
 	now, legacy := d.doc.(*v1alpha1.Config)
 	before, found := d.base.(*v1alpha1.Config)
@@ -58,7 +58,7 @@ func (d *document) reachedPart() config.Document {
 	return &changed
 }
 
-// changedFields copies a struct without the fields that are what they were.
+// changedFields returns a copy of now with the unchanged fields zeroed.
 func changedFields[T any](now, before *T) *T {
 	if now == nil || before == nil {
 		return now

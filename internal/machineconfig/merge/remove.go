@@ -12,8 +12,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 )
 
-// checkPath refuses paths that the type cannot have, so that a mistyped
-// deletion is not taken for one whose target is gone already.
+// checkPath rejects paths that are invalid for the type, so that a typo is not mistaken for an already deleted target.
 func checkPath(p *plan, tokens []string, identity func(string) bool) error {
 	if len(tokens) > 0 && identity(tokens[0]) {
 		return under(tokens[0], errors.New("a field that identifies the document cannot be deleted; delete the document"))
@@ -46,14 +45,14 @@ func checkTokens(p *plan, tokens []string) error {
 	}
 }
 
-// remover takes something out of a document.
+// remover deletes a value from a document.
 type remover struct {
 	rec *recorder
-	// selector finds the element at the end of the path, when key is set.
+	// key and value, if set, select an element of the list at the end of the path.
 	key, value string
 }
 
-// remove tells whether there was something to remove.
+// remove deletes the value at tokens and reports whether it existed.
 func (r *remover) remove(v reflect.Value, p *plan, tokens []string) bool {
 	switch p.shape {
 	case shapePointer:
@@ -192,7 +191,7 @@ func selected(list reflect.Value, p *plan, key, value string) int {
 	return -1
 }
 
-// printed gives the text of a scalar that is set.
+// printed formats a scalar. It returns false for nil pointers and non-scalars.
 func printed(v reflect.Value, p *plan) (string, bool) {
 	for p.shape == shapePointer {
 		if v.IsNil() {
@@ -209,10 +208,9 @@ func printed(v reflect.Value, p *plan) (string, bool) {
 	return p.print(v), true
 }
 
-// itemAt gives the element that a path token names: by Talos' key where the
-// list has one, by index, by a field and its value ("path=/etc/hosts"), by the
-// element's own value, or by the first field of the element that is text or a
-// number. A list whose key is a number has no index: 2 is VLAN 2, there or not.
+// itemAt returns the index of the element that a path token selects. It tries Talos' merge key, the index, a field selector
+// ("path=/etc/hosts"), the element's value, and its first string or numeric field. A list with a numeric key cannot be
+// indexed: 2 means VLAN 2, even if that does not exist.
 func itemAt(list reflect.Value, p *plan, token string) int {
 	if p.list != nil {
 		for _, key := range p.list.keys {
@@ -253,7 +251,7 @@ func itemAt(list reflect.Value, p *plan, token string) int {
 	return -1
 }
 
-// removeAny gives the value without what the tokens lead to.
+// removeAny returns a free-form value with the target of tokens removed, and whether the target existed.
 func (r *remover) removeAny(value any, tokens []string) (any, bool) {
 	switch value := value.(type) {
 	case map[string]any:

@@ -7,23 +7,22 @@ import (
 	"reflect"
 )
 
-// listRule is how a list of objects merges by key.
+// listRule defines how a list of objects merges by key.
 type listRule struct {
-	// keys are the fields that identify an element; the first one that the
-	// patch's element sets decides.
+	// keys are the fields that identify an element. The first one set in the patch's element is used.
 	keys []string
-	// zeroKey says that an element without a key is one with the zero key.
+	// zeroKey treats an unset key as a valid zero key.
 	zeroKey bool
-	// replace says that an element with a known key replaces the old one.
+	// replace makes a matching element replace the old one instead of merging into it.
 	replace bool
 }
 
-// merging lays one document over another. Without a recorder it keeps no paths.
+// merging merges one document into another. It tracks paths only if rec is set.
 type merging struct {
 	rec *recorder
 }
 
-// merge lays what s says of src over dst, which can be set.
+// merge merges the parts of src recorded in s into dst, which must be settable.
 func (m *merging) merge(dst, src reflect.Value, p *plan, s *said, replace bool) error {
 	switch p.shape {
 	case shapePointer:
@@ -31,8 +30,7 @@ func (m *merging) merge(dst, src reflect.Value, p *plan, s *said, replace bool) 
 			return nil
 		}
 
-		// A pointer to a scalar is replaced, not written through, so that one
-		// that a copy shares with its original is harmless.
+		// Replace a scalar pointer instead of writing through it, because a copy may share it with the original.
 		if dst.IsNil() || p.elem.shape == shapeScalar {
 			m.set(dst, src, p)
 
@@ -194,7 +192,7 @@ func (s *said) item(i int) *said {
 	return everything
 }
 
-// find gives the index of the element of list that has item's key, or -1.
+// find returns the index of the element with the same key as item, or -1.
 func (r *listRule) find(list, item reflect.Value, p *plan) int {
 	sp := p
 	if p.shape == shapePointer {

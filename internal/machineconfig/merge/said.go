@@ -9,14 +9,12 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// said records what a source says at one place. Next to the decoded value it
-// tells an explicit zero from a field that is not mentioned.
+// said records which parts of a value the source explicitly set. It distinguishes an explicit zero from an omitted field.
 type said struct {
 	fields []saidField // of a struct, in the order of the source
 	keys   []saidKey   // of a map
 	items  []*said     // of a list
-	// node is kept for scalars and free-form values, to find out which one does
-	// not decode.
+	// node is kept for scalars and free-form values to locate decoding errors.
 	node *yaml.Node
 }
 
@@ -30,7 +28,7 @@ type saidKey struct {
 	said *said
 }
 
-// everything stands for a value that is said as a whole.
+// everything marks a value that is set as a whole.
 var everything = &said{}
 
 func (s *said) fieldSaid(p *plan, name string) bool {
@@ -53,7 +51,7 @@ const (
 	maxDepth = 128
 )
 
-// reader turns YAML nodes into records of what is said.
+// reader records the explicitly set fields of YAML nodes.
 type reader struct {
 	nodes int
 	depth int
@@ -80,7 +78,7 @@ func isNull(node *yaml.Node) bool {
 	return node.Kind == yaml.ScalarNode && node.ShortTag() == "!!null"
 }
 
-// read gives nil for a null, which says nothing.
+// read returns nil for a null, which sets nothing.
 func (r *reader) read(node *yaml.Node, p *plan) (*said, error) {
 	node, err := r.enter(node)
 	if err != nil {
@@ -114,8 +112,8 @@ func (r *reader) read(node *yaml.Node, p *plan) (*said, error) {
 	return &said{node: node}, nil
 }
 
-// pairs calls visit for each key of a mapping; keys are plain strings, and
-// each there once. YAML's merge key (<<) is spelled out, explicit keys first.
+// pairs calls visit for each entry of a mapping. Keys must be unique scalars. YAML merge keys (<<) are expanded after the
+// explicit keys.
 func (r *reader) pairs(node *yaml.Node, visit func(key, value *yaml.Node) error) error {
 	seen := make(map[string]struct{}, len(node.Content)/2)
 
@@ -273,8 +271,8 @@ func (r *reader) readList(node *yaml.Node, p *plan) (*said, error) {
 	return s, nil
 }
 
-// readFreeForm checks what machinery cannot copy: keys that are not strings,
-// and timestamps, which are read as the text that the user wrote.
+// readFreeForm handles values that machinery cannot copy. It checks for non-string keys and reads timestamps as literal
+// strings.
 func (r *reader) readFreeForm(node *yaml.Node) (*said, error) {
 	if node.Kind != yaml.MappingNode {
 		return nil, at(node, fmt.Errorf("want a map, found %s", found(node)))

@@ -13,8 +13,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 )
 
-// secretNode is a place in a document type; what is below a secret place is
-// secret. All methods work on nil, which is a place without secrets.
+// secretNode is a node in the tree of a document type's secret fields. Descendants of a secret node are secret. A nil node
+// is valid and has no secrets.
 type secretNode struct {
 	secret bool
 	names  map[string]*secretNode
@@ -23,17 +23,17 @@ type secretNode struct {
 
 var secretLeaf = &secretNode{secret: true}
 
-// namedLeaf is a place of which only the name tells that it is secret.
+// namedLeaf marks a field that is considered secret only because of its name.
 var namedLeaf = &secretNode{secret: true}
 
-// tells says whether a text at the place is shown all the same: a switch whose name sounds secret has nothing to hide.
+// tells reports whether a value is exempt from masking: a boolean is not secret, whatever its name suggests.
 func (n *secretNode) tells(text string) bool {
 	return n == namedLeaf && (text == "true" || text == "false")
 }
 
 func (n *secretNode) isSecret() bool { return n != nil && n.secret }
 
-// child gives the place of a field.
+// child returns the node of a struct field.
 func (n *secretNode) child(name string) *secretNode {
 	switch {
 	case n == nil:
@@ -45,8 +45,8 @@ func (n *secretNode) child(name string) *secretNode {
 	return n.names[name]
 }
 
-// element gives the place of a map entry, or with "" of a list element. Entries
-// whose key sounds like a credential are secret in every map.
+// element returns the node of a map entry, or of a list element if key is "". Entries with credential-like keys are secret
+// in every map.
 func (n *secretNode) element(key string) *secretNode {
 	if n != nil {
 		if n == namedLeaf && (key == "kind" || key == "apiVersion") {
@@ -73,7 +73,7 @@ func (n *secretNode) element(key string) *secretNode {
 	return nil
 }
 
-// soundsSecret is Talos' own list of names for its audit of redaction.
+// soundsSecret reports whether the key contains a keyword from Talos' redaction audit.
 func soundsSecret(key string) bool {
 	if key == "" {
 		return false
@@ -140,7 +140,7 @@ var contentSecrets = map[string][]string{
 	"KubeAPIServerConfig":          {"/env/*"},
 	"KubeControllerManagerConfig":  {"/env/*"},
 	"KubeCredentialProviderConfig": {"/configuration/providers/*/env/*/value"},
-	// Redact looks into this free-form value, where the filled document has nothing for it.
+	// Redact covers this free-form value, but addRedacted cannot detect that, because fill does not populate this path.
 	"KubeEtcdEncryptionConfig":   {"/config/resources/*/providers/*/*/keys/*/secret"},
 	"KubeExternalManifestConfig": {"/headers/*"},
 	"KubeInlineManifestConfig":   {"/manifest"},
@@ -153,9 +153,8 @@ var contentSecrets = map[string][]string{
 
 var secretPlaces sync.Map // of reflect.Type to *secretNode
 
-// secretsOf gives the secret places of a document's type: those that Talos' own
-// Redact replaces, found out by running it on a document with every field
-// filled, and those of contentSecrets.
+// secretsOf returns the secret fields of a document's type: those in contentSecrets, and those that Talos' Redact changes in
+// a fully populated document.
 func secretsOf(doc config.Document) *secretNode {
 	t := reflect.TypeOf(doc)
 	if known, ok := secretPlaces.Load(t); ok {
@@ -169,7 +168,7 @@ func secretsOf(doc config.Document) *secretNode {
 	}
 
 	if !n.addRedacted(t) {
-		// What cannot be found out is treated as secret as a whole.
+		// If detection fails, treat the whole document as secret.
 		n = secretLeaf
 	}
 
@@ -178,7 +177,7 @@ func secretsOf(doc config.Document) *secretNode {
 	return n
 }
 
-// addRedacted tells whether the places could be found out.
+// addRedacted adds the fields that Redact changes and reports whether detection succeeded.
 func (n *secretNode) addRedacted(t reflect.Type) (ok bool) {
 	defer func() {
 		if recover() != nil {
@@ -209,7 +208,7 @@ func (n *secretNode) addRedacted(t reflect.Type) (ok bool) {
 
 const filling = "x"
 
-// fill puts something into every field of a document.
+// fill populates every field of a document with a placeholder.
 func fill(v reflect.Value, p *plan) {
 	switch p.shape {
 	case shapePointer:
@@ -249,7 +248,7 @@ func fillScalar(v reflect.Value, p *plan) {
 	}
 }
 
-// differ visits the places at which two filled documents differ.
+// differ visits the paths at which two populated documents differ.
 func differ(a, b reflect.Value, p *plan, path []string, visit func([]string)) {
 	switch p.shape {
 	case shapePointer:

@@ -13,9 +13,8 @@ var (
 	digest   = regexp.MustCompile(`@[A-Za-z0-9+._-]+:[0-9a-fA-F]{32,}$`)
 )
 
-// HasUserInfo tells a text that has the user or password of a URL in it: in any
-// URL within the text, or in one without a scheme ("user:password@host") that is
-// the whole text. "user@host" without a scheme is an address, not a credential.
+// HasUserInfo reports whether text contains a URL with a username or password, or consists of one without a scheme
+// ("user:password@host"). "user@host" without a scheme is not a credential.
 func HasUserInfo(text string) bool {
 	if !strings.Contains(text, "@") {
 		return false
@@ -34,7 +33,7 @@ func HasUserInfo(text string) bool {
 	return false
 }
 
-// firstWord gives a URL without the text that follows it.
+// firstWord strips the text that follows a URL.
 func firstWord(text string) string {
 	if end := strings.IndexAny(text, " \t\r\n\"'<>`"); end >= 0 {
 		return text[:end]
@@ -43,14 +42,14 @@ func firstWord(text string) string {
 	return text
 }
 
-// hasUser looks at what follows a scheme.
+// hasUser reports whether the part of a URL after the scheme has user info.
 func hasUser(rest string) bool {
 	authority := authorityOf(rest)
 
 	return strings.Contains(authority, "@") || slashInPassword(authority, rest)
 }
 
-// hasPassword looks at a URL without a scheme.
+// hasPassword reports whether a URL without a scheme has a password.
 func hasPassword(text string) bool {
 	authority := authorityOf(text)
 
@@ -70,8 +69,7 @@ func authorityOf(text string) string {
 	return text
 }
 
-// slashInPassword tells a password in which the authority seems to end, since it
-// has a character that should be escaped: what comes before it is then no port.
+// slashInPassword detects a password with an unescaped character that ends the URL authority early, leaving an invalid port.
 func slashInPassword(authority, rest string) bool {
 	name, port, ok := strings.Cut(authority, ":")
 	if !ok || strings.HasPrefix(name, "[") {

@@ -15,10 +15,9 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// cloneDocument copies a document deeply. The legacy document is copied field by
-// field, because its own copy shares annotations, the endpoint's URL and more
-// with the original. Machinery's copy panics on free-form values that it does
-// not know, such as a YAML timestamp; that is an error here.
+// cloneDocument deep-copies a document. The legacy document is copied field by field, because its Clone shares annotations,
+// the endpoint URL and other values with the original. Machinery panics on unsupported free-form values, such as YAML
+// timestamps; that panic is returned as an error.
 func cloneDocument(doc config.Document) (clone config.Document, err error) {
 	defer func() {
 		if recover() != nil {
@@ -118,7 +117,7 @@ func cloneValue(v reflect.Value, p *plan) reflect.Value {
 	return cloneScalar(v, p)
 }
 
-// holdsReference tells the scalars of which a plain copy would be an alias.
+// holdsReference reports whether a shallow copy of the scalar would alias the original.
 func (p *plan) holdsReference() bool {
 	return p.typ.Kind() == reflect.Slice || p.typ == urlType || p.typ == endpointType
 }
@@ -167,7 +166,7 @@ func sortedKeys(v reflect.Value) []reflect.Value {
 	return keys
 }
 
-// isZero tells what YAML's omitempty leaves out.
+// isZero reports whether YAML's omitempty would omit the value.
 func isZero(v reflect.Value) bool {
 	if z, ok := reflect.TypeAssert[yaml.IsZeroer](v); ok {
 		if v.Kind() == reflect.Pointer && v.IsNil() {

@@ -18,7 +18,7 @@ import (
 
 func itoa(i int) string { return strconv.Itoa(i) }
 
-// wanted names what a plain type takes.
+// wanted describes the values that a primitive type accepts.
 func wanted(t reflect.Type) string {
 	if t == durationType {
 		return `a duration such as "1m30s"`
@@ -38,7 +38,7 @@ func wanted(t reflect.Type) string {
 	}
 }
 
-// found names the shape of a node, never its value, which may be a secret.
+// found describes a node's type. It never includes the value, which may be secret.
 func found(node *yaml.Node) string {
 	switch node.Kind { //nolint:exhaustive // the rest is the default
 	case yaml.MappingNode:
@@ -61,7 +61,7 @@ func found(node *yaml.Node) string {
 	}
 }
 
-// unknownField names the field that may have been meant.
+// unknownField returns an error that suggests a similar field, if any.
 func unknownField(p *plan, name string) error {
 	names := make([]string, 0, len(p.fields))
 	for i := range p.fields {
@@ -86,7 +86,7 @@ func unknownField(p *plan, name string) error {
 	return &UnknownFieldError{Valid: names}
 }
 
-// unknownKind names the kind that may have been meant.
+// unknownKind returns an error that suggests a similar kind, if any.
 func unknownKind(kind string) error {
 	const message = "unknown kind: this version of Ichor does not support this Talos document"
 

@@ -18,41 +18,42 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// component is a program that Talos runs, with the flags of it that are not for users. Machinery lets a config set them; Talos then
-// rejects to start the program, or the flags put other certificates, keys and data in the place of the cluster's own, or they go
-// around a field that Talos rejects in the program's configuration file.
+// component describes a component that Talos runs and its reserved flags. Machinery accepts these flags, but they stop Talos
+// from starting the component, replace the cluster's certificates, keys or data, or bypass a field that Talos rejects in the
+// component's config file.
 type component struct {
 	flags []string
 
-	// usual are the values that Talos sets some of them to: written out, they change nothing.
+	// usual holds the values that Talos sets for some reserved flags. Repeating them is harmless.
 	usual map[string]string
 
-	// legacyFlags are more of them, which machinery itself rejects in a document of their own.
+	// legacyFlags are additional reserved flags in the legacy document. Machinery already rejects them in modern documents.
 	legacyFlags []string
 
-	// cluster are the flags whose values come from the Cluster, with the field there.
+	// cluster maps flags to the Cluster fields that determine their values.
 	cluster map[string]string
 
-	// known are all flags of a program of Kubernetes.
+	// known lists all flags of a Kubernetes component.
 	known string
 
-	// open says what is wrong with the values of a legacy flag that may be set, but not so that it lets everybody in, or endangers data.
+	// open rejects values of an allowed legacy flag that bypass access control or endanger data.
 	open func(flag string, values []string) error
 
-	// legacy and modern give the extra arguments, from the legacy document and from one of their own.
+	// legacy and modern return the extra arguments from the respective document format.
 	legacy        func(*v1alpha1.MachineConfig, *v1alpha1.ClusterConfig) meta.Args
 	legacyPointer string
 	modern        func(config.Document) (meta.Args, bool)
 }
 
-// Where the Cluster says what the flags of several programs must agree on.
+// Cluster fields that the flags of several components must match.
 const (
 	podNetworks     = "spec.clusterNetwork.pods"
 	serviceNetworks = "spec.clusterNetwork.services"
 	serviceDomain   = "spec.clusterNetwork.serviceDomain"
 )
 
-// kernelDefaultsFlag is what Talos sets but in a container, where it cannot set the kernel's parameters that the kubelet then asks for.
+// kernelDefaultsFlag is set by Talos except in a container, where it cannot set the kernel parameters that the flag
+// requires.
 const kernelDefaultsFlag = "protect-kernel-defaults"
 
 var errOwnFlag = errors.New("is managed by Talos, and changing it can disconnect or expose the machine: remove it")
@@ -89,7 +90,7 @@ func canonicalFlag(flag string) string {
 	return strings.ReplaceAll(strings.ToLower(strings.TrimLeft(name, "-")), "_", "-")
 }
 
-// arguments are the extra arguments of one component in one document, with the flags that are not for users there.
+// arguments holds one component's extra arguments in one document, and the flags that are reserved there.
 type arguments struct {
 	document merge.ID
 	pointer  string
@@ -105,14 +106,14 @@ func (a arguments) finding(flag string, err error) Finding {
 	return Finding{Document: a.document, Field: a.pointer + merge.EscapePointer(flag), Err: err}
 }
 
-// isUsual recognizes a flag of Talos' own with the value that Talos gives it.
+// isUsual reports whether a reserved flag has the value that Talos sets.
 func (a arguments) isUsual(flag string) bool {
 	usual, ok := a.usual[flag]
 
 	return ok && slices.Equal(a.args.ToMap()[flag], []string{usual})
 }
 
-// argumentsOf are the extra arguments in both layouts.
+// argumentsOf returns the extra arguments from legacy and modern documents.
 func argumentsOf(documents []config.Document) []arguments {
 	var all []arguments
 
@@ -137,7 +138,7 @@ func argumentsOf(documents []config.Document) []arguments {
 	return all
 }
 
-// ownArgs finds flags that Talos sets itself, and flags that no check would find since they are spelt in another way.
+// ownArgs finds flags that Talos manages, and non-canonical spellings that would evade the other checks.
 func ownArgs(merged *merge.Config, inContainer bool) []Finding {
 	var findings []Finding
 
@@ -172,7 +173,7 @@ func isLoopback(text string) bool {
 	return err == nil && address.IsLoopback()
 }
 
-// openServer rejects what lets everybody who has logged in, or everybody at all, do anything with the cluster, or nobody in.
+// openServer rejects flags that bypass authorization or make the API server inaccessible.
 func openServer(flag string, values []string) error {
 	if flag == "bind-address" && slices.ContainsFunc(values, isLoopback) {
 		return errors.New("binds the API server to loopback, where kubelets, other machines and load balancers cannot reach it: remove it")
@@ -193,11 +194,11 @@ func openServer(flag string, values []string) error {
 	return nil
 }
 
-// tlsOfServer is the oldest TLS that the API server speaks. From 1.14 on Talos sets it itself, to 1.3, and makes no API server with it in the config, be
-// it to the same value; one that runs stays as it is.
+// tlsOfServer is the API server's minimum TLS version flag. Talos 1.14 and later set it to TLS 1.3. If the config also sets
+// it, even to the same value, Talos neither creates nor updates the API server.
 const tlsOfServer = "tls-min-version"
 
-// serverArgs finds flags of the API server that only some releases of Talos set.
+// serverArgs finds API server flags that only some Talos releases manage.
 func (m *Machine) serverArgs(documents []config.Document) []Finding {
 	if !m.Talos.Contract().AtLeast(14) {
 		return nil
@@ -214,8 +215,8 @@ func (m *Machine) serverArgs(documents []config.Document) []Finding {
 	return findings
 }
 
-// anonymousRequests finds an API server of the legacy document that takes requests without a login. Up to config contract v1.13 a health
-// check from outside has no other way; who they are may do what RBAC says. Machinery rejects the flag in a document of its own.
+// anonymousRequests finds anonymous authentication enabled in the legacy document. Up to config contract v1.13, external
+// health checks have no alternative, and RBAC still applies. Machinery rejects the flag in the modern document.
 func anonymousRequests(patch *merge.Patch) []Finding {
 	const flag = "anonymous-auth"
 
@@ -238,11 +239,11 @@ func anonymousRequests(patch *merge.Patch) []Finding {
 	return findings
 }
 
-// flagName is how Talos, and the checks here, know a flag. Kubernetes' programs read client_ca_file as client-ca-file, and the name and
-// the first value of a flag may stand in one word: with either, a flag would pass that is not for users.
+// flagName matches the canonical spelling that Talos and these rules compare against. Kubernetes components also accept
+// client_ca_file for client-ca-file, and a value embedded in the name. Either would let a reserved flag through.
 var flagName = regexp.MustCompile(`^[a-z0-9]+([.-][a-z0-9]+)*$`)
 
-// misspelledFlag says how a flag must be spelt.
+// misspelledFlag rejects a non-canonical flag name and suggests the correct spelling.
 func misspelledFlag(flag string) error {
 	if flagName.MatchString(flag) {
 		return nil
@@ -260,10 +261,11 @@ func misspelledFlag(flag string) error {
 	return fmt.Errorf("is misspelled: write %s, in lowercase, with dashes between words and no leading dashes", right)
 }
 
-// labelFlag is the kubelet's flag for labels of its own Node.
+// labelFlag is the kubelet flag that labels its Node.
 const labelFlag = "node-labels"
 
-// labelFlags finds labels that the kubelet rejects to start with. Labels that are written as such are rejected to a worker alone.
+// labelFlags finds labels in labelFlag that stop the kubelet from starting. In the node label settings, the same labels are
+// rejected only on workers.
 func labelFlags(documents []config.Document) []Finding {
 	var findings []Finding
 

@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// fromCluster finds networks and versions that patches set in another way than the Cluster and the Machine say. Cluster API and its users go
-// by what the objects say: a kubelet of another version would be upgraded by nobody, and a machine with other networks reaches no pod.
+// fromCluster finds patched networks and versions that differ from the Cluster and Machine. Cluster API relies on those
+// objects: a kubelet with another version would never be upgraded, and a machine with other networks cannot reach pods.
 func (m *Machine) fromCluster(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -49,7 +49,7 @@ func fromClusterError(field string) error {
 	return as(ClusterNetwork, fmt.Errorf("comes from %s of the Cluster: set it there and remove it here", field))
 }
 
-// networkSetting is what the Cluster says of its networks, as a document has it.
+// networkSetting is a config value that derives from the Cluster's network settings.
 type networkSetting struct {
 	address
 	value any
@@ -80,7 +80,7 @@ func networksIn(documents []config.Document) []networkSetting {
 	return all
 }
 
-// programImage is the image of a program. That of one of Kubernetes has the machine's version.
+// programImage is a component's image. Kubernetes images must match the Machine's version.
 type programImage struct {
 	address
 	image      string
@@ -162,7 +162,8 @@ func legacyImages(documents []config.Document) []programImage {
 
 var errImage = errors.New("is not a valid image reference, so the component would not start: write it as registry.example.com/folder/name:tag")
 
-// otherVersion recognizes an image that is none, or of another Kubernetes than the Machine's. A tag that is no version is its owner's business.
+// otherVersion rejects an invalid image reference or a Kubernetes version other than the Machine's. Tags that are not
+// versions are allowed.
 func (m *Machine) otherVersion(each programImage) error {
 	if each.image == "" {
 		return nil
@@ -181,7 +182,7 @@ func (m *Machine) otherVersion(each programImage) error {
 		pinned, m.KubernetesVersion))
 }
 
-// pinned is the Kubernetes version in the tag of an image.
+// pinned returns the Kubernetes version in the image tag.
 func (i programImage) pinned() (version.Kubernetes, bool) {
 	reference, err := name.ParseReference(i.image)
 	tag, tagged := reference.(name.Tag)

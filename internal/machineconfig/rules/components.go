@@ -9,7 +9,6 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 )
 
-// kubeletProgram is the kubelet.
 var kubeletProgram = component{
 	flags: []string{
 		"anonymous-auth", "authentication-token-webhook", "authorization-mode", "bootstrap-kubeconfig", "cert-dir", "cgroup-root", "client-ca-file",
@@ -40,7 +39,6 @@ var kubeletProgram = component{
 	},
 }
 
-// etcdProgram is etcd.
 var etcdProgram = component{
 	flags: []string{
 		"auto-tls", "cert-file", "client-cert-auth", "client-cert-file", "client-key-file", "config-file", "data-dir",

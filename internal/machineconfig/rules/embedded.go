@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// embedded is the config of another program inside the machine's: a value that machinery does not look into. Talos accepts it whatever
-// it says. Then the program does not start, or it does without what it does not know, and nothing on the Machine tells why.
+// embedded is a component's config inside the machine config. Talos accepts it without validation. If it is invalid, the
+// component fails to start or ignores settings, and the Machine shows no reason.
 type embedded struct {
 	document merge.ID
 	pointer  string
@@ -28,17 +28,17 @@ type embedded struct {
 	check    func(map[string]any) []mistake
 }
 
-// mistake is what is wrong with an embedded config.
+// mistake is an error in an embedded config.
 type mistake struct {
-	// field is a JSON Pointer within the config, "" when it is not known exactly.
+	// field is a JSON Pointer within the config, or "" if unknown.
 	field string
 	err   error
 }
 
-// podSecurity is the name of the one admission plugin whose config is checked: the only one that Talos configures itself.
+// podSecurity is the only admission plugin that Talos configures, and the only one that is validated here.
 const podSecurity = "PodSecurity"
 
-// wrongEmbedded finds embedded configs that the programs they are for reject. What the base has is left alone: it is Talos' own.
+// wrongEmbedded finds embedded configs that their components would reject. It skips those that are unchanged from the base.
 func (m *Machine) wrongEmbedded(documents []config.Document) []Finding {
 	present := embeddedIn(documents)
 	if len(present) == 0 {
@@ -136,7 +136,7 @@ func addLegacy(document *v1alpha1.Config, kubelet func(map[string]any) []mistake
 	}
 }
 
-// decodeEmbedded reads an embedded config as its program does: no unknown field, no value of another type. No mistake has a value.
+// decodeEmbedded decodes strictly, rejecting unknown fields and wrong types. Errors omit the values.
 func decodeEmbedded[T any](object map[string]any) (*T, []mistake) {
 	data, err := json.Marshal(object)
 	if err != nil {
@@ -165,7 +165,7 @@ func decodeEmbedded[T any](object map[string]any) (*T, []mistake) {
 	return into, mistakes
 }
 
-// wrongType says which value is of another type than its field. The strict decoder's own error does not tell it apart.
+// wrongType identifies the field with a type mismatch, which the strict decoder's error does not expose.
 func wrongType(data []byte, into any, err error) mistake {
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](json.Unmarshal(data, into)); ok {
 		kind, _, _ := strings.Cut(mismatch.Value, " ")
@@ -193,14 +193,14 @@ func typeWords(t reflect.Type) string {
 	}
 }
 
-// mistakesOf takes over what a validation of Kubernetes says, without the values: they may be long, or a credential.
+// mistakesOf converts Kubernetes validation errors. It omits the values, which may be long or secret.
 func mistakesOf(errs field.ErrorList) []mistake {
 	mistakes := make([]mistake, 0, len(errs))
 
 	for _, each := range errs {
 		words, detail := each.Type.String(), each.Detail
 
-		// The parser of URLs quotes what it cannot read.
+		// URL parse errors quote their input.
 		if value, ok := each.BadValue.(string); ok && merge.HasUserInfo(value) {
 			detail = "must be a URL without a user"
 		}

@@ -30,13 +30,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// The compilers take long to make, and most configs have no expression.
+// The compilers are created lazily, because they are expensive and most configs have no expressions.
 var (
 	claimCompiler = sync.OnceValue(authenticationcel.NewDefaultCompiler)
 	matchCompiler = sync.OnceValue(authorizationcel.NewDefaultCompiler)
 )
 
-// serverConfigs fills in the API server's defaults and converts to its own types.
+// serverConfigs applies the API server's defaults and converts to its internal types.
 var serverConfigs = sync.OnceValue(func() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 	install.Install(scheme)
@@ -44,7 +44,7 @@ var serverConfigs = sync.OnceValue(func() *runtime.Scheme {
 	return scheme
 })
 
-// checkKind checks the head of an embedded config that Talos hands on as it is.
+// checkKind validates the apiVersion and kind of an embedded config that Talos passes on unchanged.
 func checkKind(object map[string]any, kind string, apiVersions ...string) []mistake {
 	var mistakes []mistake
 
@@ -59,7 +59,7 @@ func checkKind(object map[string]any, kind string, apiVersions ...string) []mist
 	return mistakes
 }
 
-// checkAuditPolicy checks what Talos, which rejects unknown fields, and the API server check at their start.
+// checkAuditPolicy runs the API server's startup validation and, like Talos, rejects unknown fields.
 func checkAuditPolicy(object map[string]any) []mistake {
 	mistakes := checkKind(object, "Policy", auditv1.SchemeGroupVersion.String())
 
@@ -80,7 +80,7 @@ func checkAuditPolicy(object map[string]any) []mistake {
 	return append(mistakes, mistakesOf(auditvalidation.ValidatePolicy(internal))...)
 }
 
-// checkPodSecurity checks what the admission plugin checks at the start of the API server.
+// checkPodSecurity runs the admission plugin's startup validation.
 func checkPodSecurity(object map[string]any) []mistake {
 	const group = "pod-security.admission.config.k8s.io/"
 
@@ -101,8 +101,8 @@ func checkPodSecurity(object map[string]any) []mistake {
 	return append(mistakes, mistakesOf(podsecurityvalidation.ValidatePodSecurityConfiguration(internal))...)
 }
 
-// authenticationCheck checks what the API server checks at its start. Talos sets apiVersion and kind, whatever stands there. Tokens of
-// the cluster's own service accounts are not for an authenticator of JWTs to accept.
+// authenticationCheck returns the API server's startup validation. It ignores apiVersion and kind, which Talos overwrites. A
+// JWT authenticator must not accept the cluster's service account tokens.
 func authenticationCheck(documents []config.Document) func(map[string]any) []mistake {
 	return func(object map[string]any) []mistake {
 		configuration, mistakes := decodeEmbedded[apiserverv1beta1.AuthenticationConfiguration](object)
@@ -148,7 +148,8 @@ func ownIssuers(documents []config.Document) []string {
 	return issuers
 }
 
-// checkAuthorizerWebhook checks what the API server checks at its start, but for the file with the connection, which is on the machine.
+// checkAuthorizerWebhook runs the API server's startup validation, except on the kubeconfig file, which exists only on the
+// node.
 func checkAuthorizerWebhook(object map[string]any) []mistake {
 	webhook, mistakes := decodeEmbedded[apiserverv1.WebhookConfiguration](object)
 	if webhook == nil {
@@ -168,7 +169,7 @@ func checkAuthorizerWebhook(object map[string]any) []mistake {
 		webhook.ConnectionInfo = apiserverv1.WebhookConnectionInfo{Type: apiserver.AuthorizationWebhookConnectionInfoTypeInCluster}
 	}
 
-	// The defaults belong to the whole configuration.
+	// Defaulting is only defined for the whole configuration.
 	whole := &apiserverv1.AuthorizationConfiguration{Authorizers: []apiserverv1.AuthorizerConfiguration{{Type: string(apiserver.TypeWebhook), Webhook: webhook}}}
 	serverConfigs().Default(whole)
 
@@ -185,8 +186,8 @@ func checkAuthorizerWebhook(object map[string]any) []mistake {
 	return append(mistakes, mistakesOf(apiservervalidation.ValidateWebhookConfiguration(compiler, nil, internal.Authorizers[0].Webhook))...)
 }
 
-// doubleAuthorizers finds authorizers that the API server takes once, and names that it does not take. Talos adds Node and RBAC only where
-// they are missing.
+// doubleAuthorizers finds invalid authorizer names and duplicates of types that the API server allows only once. Talos adds
+// Node and RBAC only if they are missing.
 func doubleAuthorizers(documents []config.Document) []Finding {
 	var findings []Finding
 

@@ -22,14 +22,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// kubeletRules are what the kubelet checks at its start, of what can be known without the machine. No library of Kubernetes has them.
-// The fields that Talos sets itself are machinery's to reject.
+// kubeletRules reimplements the kubelet's machine-independent startup checks, which no Kubernetes library exports. Machinery
+// rejects the fields that Talos manages.
 var kubeletRules = []func(*kubeletv1beta1.KubeletConfiguration) []mistake{
 	kubeletPolicies, kubeletRanges, kubeletImages, kubeletEviction, kubeletReservations, kubeletDurations, kubeletNames, kubeletTaints,
 }
 
-// kubeletFlagRules are those about several fields, with the flags of the kubelet that go before one of these fields. Where there is such a
-// flag, the config alone does not say whether the kubelet starts.
+// kubeletFlagRules lists cross-field rules with the kubelet flags that override their fields. A rule is skipped if one of
+// its flags is set, because the config alone is then inconclusive.
 var kubeletFlagRules = []struct {
 	rule  func(*kubeletv1beta1.KubeletConfiguration) []mistake
 	flags []string
@@ -41,7 +41,7 @@ var kubeletFlagRules = []struct {
 	{kubeletCgroups, []string{"cgroups-per-qos", "enforce-node-allocatable"}},
 }
 
-// kubeletCheck checks the config of the kubelet beside its flags.
+// kubeletCheck returns a validator for the kubelet config that takes the kubelet's flags into account.
 func kubeletCheck(documents []config.Document) func(map[string]any) []mistake {
 	return func(object map[string]any) []mistake {
 		configuration, mistakes := decodeEmbedded[kubeletv1beta1.KubeletConfiguration](object)
@@ -65,7 +65,7 @@ func kubeletCheck(documents []config.Document) func(map[string]any) []mistake {
 	}
 }
 
-// kubeletFlags recognizes the flags that the config gives to the kubelet, in either layout.
+// kubeletFlags returns a predicate for the kubelet flags that are set in either layout.
 func kubeletFlags(documents []config.Document) func(string) bool {
 	set := map[string]bool{}
 
@@ -83,7 +83,7 @@ func kubeletFlags(documents []config.Document) func(string) bool {
 	return func(flag string) bool { return set[flag] }
 }
 
-// oneOf is a mistake when a value that is set is not one of those that are allowed.
+// oneOf rejects a non-empty value that is not in allowed.
 func oneOf(field, value string, allowed ...string) []mistake {
 	if value == "" || slices.Contains(allowed, value) {
 		return nil
@@ -117,7 +117,7 @@ func kubeletPolicies(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return mistakes
 }
 
-// inRange is a mistake when a number that is set is outside its range.
+// inRange rejects a non-nil value outside the inclusive range.
 func inRange[N int32 | int64](field string, value *N, least, most N) []mistake {
 	if value == nil || *value >= least && *value <= most {
 		return nil
@@ -126,7 +126,7 @@ func inRange[N int32 | int64](field string, value *N, least, most N) []mistake {
 	return []mistake{{field, fmt.Errorf("is %d: set a number from %d to %d", *value, least, most)}}
 }
 
-// atLeast is a mistake when a number that is set is too small.
+// atLeast rejects a non-nil value below the minimum.
 func atLeast[N int32 | int64](field string, value *N, least N) []mistake {
 	if value == nil || *value >= least {
 		return nil
@@ -160,7 +160,7 @@ func kubeletRanges(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	)
 }
 
-// Defaults of the kubelet, as far as a rule needs them.
+// Kubelet defaults that the rules depend on.
 const (
 	imageGCHighThreshold = 85
 	imageGCLowThreshold  = 80
@@ -195,7 +195,6 @@ func kubeletImages(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return mistakes
 }
 
-// evictionSignals are what the kubelet can watch.
 var evictionSignals = []string{
 	"allocatableMemory.available", "containerfs.available", "containerfs.inodesFree", "imagefs.available", "imagefs.inodesFree",
 	"memory.available", "nodefs.available", "nodefs.inodesFree", "pid.available",
@@ -255,7 +254,7 @@ func thresholdFault(value string) error {
 	return nil
 }
 
-// reclaimFault checks how much is to be reclaimed at least, which may be nothing.
+// reclaimFault validates a minimum reclaim amount, which may be zero.
 func reclaimFault(value string) error {
 	if quantity, err := resource.ParseQuantity(value); err == nil && quantity.IsZero() {
 		return nil
@@ -276,7 +275,7 @@ func quantityMistake(field, value string) []mistake {
 	return nil
 }
 
-// reservable are the resources that the kubelet can keep from pods.
+// reservable lists the resources that the kubelet can reserve.
 var reservable = []string{"cpu", "memory", "ephemeral-storage", "pid"}
 
 func kubeletReservations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
@@ -311,7 +310,7 @@ func kubeletReservations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return append(mistakes, enforcement(c)...)
 }
 
-// enforcement checks which limits of the cgroups the kubelet is to keep.
+// enforcement validates enforceNodeAllocatable and the cgroups that it requires.
 func enforcement(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 

@@ -19,8 +19,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// kubeletShutdown checks how pods end when the machine stops. Talos sets both periods where the config does not, so that one alone may not
-// go with Talos' other.
+// kubeletShutdown validates the graceful shutdown periods. Talos defaults both, so setting only one can conflict with the
+// other's default.
 func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) bool) []mistake {
 	const wholeField, criticalField = "shutdownGracePeriod", "shutdownGracePeriodCriticalPods"
 
@@ -68,7 +68,7 @@ func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) 
 	return mistakes
 }
 
-// kubeletDurations checks times and shares that the kubelet bounds.
+// kubeletDurations checks durations and ratios against the kubelet's limits.
 func kubeletDurations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 
@@ -106,7 +106,7 @@ func kubeletDurations(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return mistakes
 }
 
-// kubeletNames checks addresses, paths and names that the kubelet reads at its start.
+// kubeletNames validates the addresses, paths and names that the kubelet parses at startup.
 func kubeletNames(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 
@@ -145,11 +145,11 @@ func kubeletNames(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return mistakes
 }
 
-// isNamespaced recognizes a parameter of the kernel, or a pattern of such, that each pod has for itself.
+// isNamespaced reports whether a sysctl name or pattern is namespaced per pod.
 func isNamespaced(name string) bool {
 	prefix, rest, pattern := strings.Cut(strings.ReplaceAll(name, "/", "."), "*")
 
-	// A star stands at the end alone.
+	// A wildcard is only valid at the end.
 	if rest != "" {
 		return false
 	}
@@ -167,7 +167,7 @@ func isNamespaced(name string) bool {
 	}, prefix)
 }
 
-// oldCiphers are names that crypto/tls has given up, and that the kubelet and etcd still take.
+// oldCiphers are legacy names that crypto/tls no longer lists but the kubelet and etcd still accept.
 var oldCiphers = []string{"TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305"}
 
 func isCipher(name string) bool {
@@ -176,7 +176,7 @@ func isCipher(name string) bool {
 	return slices.Contains(oldCiphers, name) || slices.ContainsFunc(tls.CipherSuites(), is) || slices.ContainsFunc(tls.InsecureCipherSuites(), is)
 }
 
-// kubeletManagers checks what the managers of CPUs and memory ask for before they start.
+// kubeletManagers checks the startup requirements of the CPU and memory managers.
 func kubeletManagers(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 
@@ -191,7 +191,7 @@ func kubeletManagers(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return append(mistakes, reservedMemory(c)...)
 }
 
-// kubeletCgroups checks which cgroups the kubelet makes, and which limits of them it keeps.
+// kubeletCgroups finds conflicts in cgroupsPerQOS and enforceNodeAllocatable.
 func kubeletCgroups(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	var mistakes []mistake
 
@@ -208,7 +208,7 @@ func kubeletCgroups(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return mistakes
 }
 
-// reservesCPU reports whether any CPU is kept from pods. Talos keeps some in systemReserved unless the config sets anything there.
+// reservesCPU reports whether any CPU is reserved. Talos reserves some by default if systemReserved is empty.
 func reservesCPU(c *kubeletv1beta1.KubeletConfiguration) bool {
 	if c.ReservedSystemCPUs != "" || len(c.SystemReserved) == 0 {
 		return true
@@ -217,12 +217,12 @@ func reservesCPU(c *kubeletv1beta1.KubeletConfiguration) bool {
 	return slices.ContainsFunc([]string{c.SystemReserved["cpu"], c.KubeReserved["cpu"]}, func(value string) bool {
 		quantity, err := resource.ParseQuantity(value)
 
-		// What is no quantity is told of elsewhere.
+		// Another rule reports invalid quantities.
 		return value != "" && (err != nil || quantity.Sign() > 0)
 	})
 }
 
-// reservedMemory checks the memory that is reserved on NUMA nodes, which must be as much as is reserved in all.
+// reservedMemory validates the NUMA node reservations, which must add up to the total reserved memory.
 func reservedMemory(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	const field = "/reservedMemory"
 
@@ -268,7 +268,8 @@ func reservedMemory(c *kubeletv1beta1.KubeletConfiguration) []mistake {
 	return []mistake{{field, fmt.Errorf("has %s of memory, and must have %s: as much as kubeReserved, systemReserved and evictionHard together", sum.String(), want.String())}}
 }
 
-// memoryToReserve is what is kept from pods. It is not known where Talos' own value, which depends on the machine's role, or a share counts.
+// memoryToReserve returns the total reserved memory. It returns false if the total depends on a percentage or on Talos'
+// role-specific default.
 func memoryToReserve(c *kubeletv1beta1.KubeletConfiguration) (resource.Quantity, bool) {
 	const usualEviction = "100Mi"
 

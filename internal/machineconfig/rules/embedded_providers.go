@@ -11,7 +11,7 @@ import (
 	kubeletv1 "k8s.io/kubelet/config/v1"
 )
 
-// checkCredentialProviders checks what the kubelet checks at its start.
+// checkCredentialProviders mirrors the kubelet's startup validation.
 func checkCredentialProviders(object map[string]any) []mistake {
 	const group = "kubelet.config.k8s.io/"
 

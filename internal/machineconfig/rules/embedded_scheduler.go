@@ -16,7 +16,7 @@ import (
 	schedulerv1 "k8s.io/kube-scheduler/config/v1"
 )
 
-// checkScheduler checks what the scheduler checks at its start, of what can be known without it. No library of Kubernetes has it.
+// checkScheduler reimplements the scheduler's static startup checks, which no Kubernetes library exports.
 func checkScheduler(object map[string]any) []mistake {
 	configuration, mistakes := decodeEmbedded[schedulerv1.KubeSchedulerConfiguration](object)
 	if configuration == nil {
@@ -79,7 +79,8 @@ func schedulerProfiles(profiles []schedulerv1.KubeSchedulerProfile) []mistake {
 	return mistakes
 }
 
-// leaderElection needs its times in order. What is not set has a default that goes with the defaults of the others.
+// leaderElection requires retryPeriod < renewDeadline < leaseDuration. It skips unset values, whose defaults are mutually
+// consistent.
 func leaderElection(election componentbasev1alpha1.LeaderElectionConfiguration) []mistake {
 	lease, renew, retry := election.LeaseDuration.Duration, election.RenewDeadline.Duration, election.RetryPeriod.Duration
 
@@ -95,7 +96,7 @@ func leaderElection(election componentbasev1alpha1.LeaderElectionConfiguration) 
 	}
 }
 
-// checkProxy checks what kube-proxy checks at its start, of what can be known without it. No library of Kubernetes has it.
+// checkProxy reimplements kube-proxy's static startup checks, which no Kubernetes library exports.
 func checkProxy(object map[string]any) []mistake {
 	configuration, mistakes := decodeEmbedded[kubeproxyv1alpha1.KubeProxyConfiguration](object)
 	if configuration == nil {

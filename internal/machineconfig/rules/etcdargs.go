@@ -16,8 +16,8 @@ import (
 var errAdvertised = errors.New("would make every etcd member with this patch advertise the same address, so they could not reach each other: " +
 	"choose among each machine's own addresses with cluster.etcd.advertisedSubnets")
 
-// endangersEtcd rejects what loses data that etcd has confirmed, lets a change of its members break quorum, or keeps etcd from starting on
-// every Talos.
+// endangersEtcd rejects flags that can lose committed data, let a membership change break quorum, or stop etcd from starting
+// on every Talos version.
 func endangersEtcd(flag string, values []string) error {
 	is := func(value string) bool { return slices.Contains(values, value) }
 
@@ -45,7 +45,7 @@ func endangersEtcd(flag string, values []string) error {
 	return nil
 }
 
-// The defaults of etcd, in milliseconds, and how much longer an election must be at least.
+// etcd's timing defaults and limit in milliseconds, and the minimum ratio of election timeout to heartbeat interval.
 const (
 	etcdHeartbeat   = 100
 	etcdElection    = 1000
@@ -53,7 +53,7 @@ const (
 	etcdElectionMin = 5
 )
 
-// etcdTimes finds times with which etcd does not start: both flags together decide.
+// etcdTimes finds combinations of heartbeat interval and election timeout that stop etcd from starting.
 func etcdTimes(documents []config.Document) []Finding {
 	_, cluster := merge.Legacy(documents)
 	if cluster.EtcdConfig == nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
-// etcdValue says what a flag of etcd takes, and whether a value is of that sort.
+// etcdValue describes and validates the values of an etcd flag.
 type etcdValue struct {
 	words string
 	fits  func(string) bool
@@ -30,7 +30,7 @@ var (
 	etcdBoolean  = etcdValue{"true or false", func(value string) bool { _, err := strconv.ParseBool(value); return err == nil }}
 	etcdDuration = etcdValue{"a duration such as 10s or 1h30m", func(value string) bool { _, err := time.ParseDuration(value); return err == nil }}
 
-	// Less than nothing turns the quota off. No other flag is known to mean anything by it.
+	// A negative value disables the quota. No other flag is known to support one.
 	etcdSigned    = etcdValue{wholeWithoutUnit, func(value string) bool { _, err := strconv.ParseInt(value, 0, 64); return err == nil }}
 	etcdNumber    = etcdValue{wholeWithoutUnit, func(value string) bool { _, err := strconv.ParseUint(value, 0, 63); return err == nil }}
 	etcdListen    = etcdValue{"URLs with an IP address and a port, such as http://0.0.0.0:2381", listensOn}
@@ -44,12 +44,13 @@ var (
 
 const wholeWithoutUnit = "a whole number without unit"
 
-// etcdOneOf is for flags that take one of a few words.
+// etcdOneOf describes a flag with a fixed set of values.
 func etcdOneOf(words ...string) etcdValue {
 	return etcdValue{"one of " + strings.Join(words, ", "), func(value string) bool { return slices.Contains(words, value) }}
 }
 
-// areOrigins recognizes a list of origins of requests, or the star that stands for all. etcd reads them as it reads addresses, port and all.
+// areOrigins reports whether value is "*" or a list of CORS origins. etcd parses origins like addresses, so each needs a
+// port.
 func areOrigins(value string) bool {
 	return value == "*" || !slices.ContainsFunc(strings.Split(value, ","), isNoOrigin)
 }
@@ -76,7 +77,7 @@ var etcdLogLevels = []string{"debug", "info", "warn", "error", "panic", "fatal"}
 
 func isLevel(value string) bool { return slices.Contains(etcdLogLevels, strings.ToLower(value)) }
 
-// listensOn recognizes a list of URLs that etcd can listen on: it takes no names.
+// listensOn reports whether value is a list of valid listen URLs. etcd accepts no hostname other than localhost.
 func listensOn(value string) bool {
 	for each := range strings.SplitSeq(value, ",") {
 		parsed, err := url.Parse(strings.TrimSpace(each))
@@ -106,7 +107,7 @@ func isCiphers(value string) bool {
 	return true
 }
 
-// etcdGates are the feature gates of etcd 3.6. Those of etcd 3.7 are for Talos alone to set.
+// etcdGates lists the feature gates of etcd 3.6. With etcd 3.7, Talos manages the gates.
 var etcdGates = []string{
 	"CompactHashCheck", "InitialCorruptCheck", "LeaseCheckpoint", "LeaseCheckpointPersist", "SetMemberLocalAddr", "StopGRPCServiceOnDefrag",
 	"TxnModeWriteWithSharedBuffer",
@@ -125,8 +126,8 @@ func isGates(value string) bool {
 	return true
 }
 
-// etcdFlags are the flags of etcd that a user may set, with what each takes. With another flag, or another value, etcd does not start: on one
-// member after the other. Those that every Talos sets are elsewhere, and so are those that nobody must set. etcd 3.6 and 3.7 have all of them.
+// etcdFlags lists the user-settable flags common to etcd 3.6 and 3.7, excluding Talos-managed and forbidden ones. An unknown
+// flag or invalid value would stop etcd from starting on each member in turn.
 var etcdFlags = map[string]etcdValue{
 	"auth-token": etcdText, "auth-token-ttl": etcdNumber,
 	"auto-compaction-mode": etcdOneOf("periodic", "revision"), "auto-compaction-retention": etcdRetention,
@@ -160,10 +161,10 @@ var etcdFlags = map[string]etcdValue{
 	"warning-apply-duration": etcdDuration, "warning-unary-request-duration": etcdDuration, "watch-progress-notify-interval": etcdDuration,
 }
 
-// experimental begins the names of flags that etcd 3.6 still has, and etcd 3.7 no longer.
+// experimental is the prefix of the etcd 3.6 flags that etcd 3.7 removed.
 const experimental = "experimental-"
 
-// etcdGateOf are the flags of etcd 3.6 in whose place there is a feature gate. The others lost the word before their names.
+// etcdGateOf maps experimental etcd 3.6 flags to the feature gates that replace them.
 var etcdGateOf = map[string]string{
 	"experimental-compact-hash-check-enabled":        "CompactHashCheck",
 	"experimental-enable-lease-checkpoint":           "LeaseCheckpoint",
@@ -173,7 +174,7 @@ var etcdGateOf = map[string]string{
 	"experimental-txn-mode-write-with-shared-buffer": "TxnModeWriteWithSharedBuffer",
 }
 
-// etcdExperimental are the others.
+// etcdExperimental lists the experimental flags that were renamed by dropping the prefix.
 var etcdExperimental = []string{
 	"bootstrap-defrag-threshold-megabytes", "compact-hash-check-time", "compaction-batch-limit", "compaction-sleep-interval", "corrupt-check-time",
 	"distributed-tracing-address", "distributed-tracing-instance-id", "distributed-tracing-sampling-rate", "distributed-tracing-service-name",
@@ -181,7 +182,7 @@ var etcdExperimental = []string{
 	"warning-apply-duration", "warning-unary-request-duration",
 }
 
-// laterEtcdFlag says what to do about an experimental flag of etcd 3.6, which etcd 3.7 has no longer, and what it takes.
+// laterEtcdFlag returns migration advice and the value type for an experimental flag that etcd 3.7 removed.
 func laterEtcdFlag(flag string) (advice string, takes etcdValue, known bool) {
 	if _, gate := etcdGateOf[flag]; gate {
 		return "remove it, because Talos manages etcd's feature gates since 1.14", etcdBoolean, true
@@ -194,7 +195,7 @@ func laterEtcdFlag(flag string) (advice string, takes etcdValue, known bool) {
 	return "", etcdValue{}, false
 }
 
-// etcdArgs finds flags that etcd does not have, and values that it does not take.
+// etcdArgs finds unknown etcd flags and invalid values.
 func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 	_, cluster := merge.Legacy(documents)
 	if cluster.EtcdConfig == nil {
@@ -212,7 +213,7 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 	var findings []Finding
 
 	for _, flag := range slices.Sorted(maps.Keys(args)) {
-		// Those are told of already.
+		// Other rules report these flags.
 		if !flagName.MatchString(flag) || slices.Contains(etcdProgram.flags, flag) || rejectedEtcdFlag(flag, args[flag]) {
 			continue
 		}
@@ -224,7 +225,7 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 			err = errOwnEtcdFlag
 		case flag == "feature-gates" && err == nil:
 			err = gateTwice(args)
-		// The mode says how the other flag is read.
+		// The compaction mode determines how the retention is parsed.
 		case flag == "auto-compaction-retention" && slices.Contains(args["auto-compaction-mode"], "revision") && slices.ContainsFunc(args[flag], isNoNumber):
 			err = errors.New("must be a number of revisions in revision mode, or etcd would not start")
 		}
@@ -237,7 +238,8 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 	return findings
 }
 
-// etcdFault says why etcd does not start with the flag. Of an etcd that is not known, only the values of flags that are known are.
+// etcdFault returns an error if etcd would not start with the flag. For an unknown etcd version, it checks only the values
+// of known flags.
 func etcdFault(flag string, values []string, running string) error {
 	takes, known := etcdFlags[flag]
 
@@ -275,7 +277,7 @@ func unknownEtcdFlag(flag, running string) error {
 	return fmt.Errorf("etcd %s has no such flag, and would not start: remove it", running)
 }
 
-// EtcdFlags are all flags of etcd 3.6 that are known: those that users may set, and those that they must not.
+// EtcdFlags returns all known etcd 3.6 flags, both allowed and reserved.
 func EtcdFlags() []string {
 	names := slices.Concat(slices.Collect(maps.Keys(etcdFlags)), etcdProgram.flags, slices.Collect(maps.Keys(etcdGateOf)), ownOfOldTalos)
 
@@ -292,7 +294,7 @@ func EtcdFlags() []string {
 	return names
 }
 
-// EtcdRefuses tells for each flag that users may set whether a value of it is rejected.
+// EtcdRefuses reports, for each user-settable flag, whether the value is rejected.
 func EtcdRefuses(value string) map[string]bool {
 	refuses := map[string]bool{}
 	for flag, takes := range etcdFlags {

@@ -22,21 +22,23 @@ const (
 	etcd37 = "3.7"
 )
 
-// Flags that only some releases of Talos give to etcd. Where Talos sets one, it starts no etcd when the config sets it too, be it to the same
-// value.
+// etcd flags that only some Talos releases manage. Talos does not start etcd if the config sets a managed flag, even to the
+// same value.
 var (
-	// ownOfOldTalos are those of Talos 1.12 and 1.13. Talos 1.14 sets what took their place, and its etcd has them no longer.
+	// ownOfOldTalos are managed by Talos 1.12 and 1.13. Talos 1.14 sets their replacements, and its etcd no longer supports
+	// them.
 	ownOfOldTalos = []string{
 		"experimental-compact-hash-check-enabled", "experimental-initial-corrupt-check", "experimental-watch-progress-notify-interval",
 	}
 
-	// ownOfNewTalos are those of Talos from 1.14 on.
+	// ownOfNewTalos are managed by Talos 1.14 and later.
 	ownOfNewTalos = []string{"feature-gates", "listen-client-http-urls", "watch-progress-notify-interval"}
 )
 
 var errOwnEtcdFlag = errors.New("is managed by Talos, and etcd would not start with it in the config: remove it")
 
-// ownEtcdFlags are the flags that the machine's Talos sets, of those that not every Talos does. The old ones are rejected to all.
+// ownEtcdFlags returns the version-specific flags that the machine's Talos manages. It omits ownOfOldTalos, which are always
+// rejected.
 func (m *Machine) ownEtcdFlags() []string {
 	if version.EtcdOf(m.Talos) != etcd37 {
 		return nil
@@ -45,8 +47,8 @@ func (m *Machine) ownEtcdFlags() []string {
 	return ownOfNewTalos
 }
 
-// gateTwice finds a feature gate that a flag of etcd 3.6 sets as well: etcd then does not start. It looks for the name of the gate anywhere
-// in the value. Talos before 1.14 sets two gates with such flags.
+// gateTwice rejects a feature gate that an etcd 3.6 flag also sets, which stops etcd from starting. The gate name matches
+// anywhere in the value. Talos before 1.14 sets two gates through such flags.
 func gateTwice(args map[string][]string) error {
 	gates := strings.Join(args["feature-gates"], ",")
 
@@ -70,7 +72,7 @@ func gateTwice(args map[string][]string) error {
 
 var etcdTag = regexp.MustCompile(`^v?3\.([0-9]{1,3})\.`)
 
-// etcdMinor is the minor version that the tag of an image of etcd says it has.
+// etcdMinor returns the minor version in an etcd image tag.
 func etcdMinor(image string) (minor int, ok bool) {
 	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
 
@@ -84,7 +86,8 @@ func etcdMinor(image string) (minor int, ok bool) {
 	return minor, err == nil
 }
 
-// etcdVersion is the minor version of etcd that the machine runs, "" when it cannot be told: Talos' own, or that of an image of the user's.
+// etcdVersion returns the etcd minor version of the custom image or, without one, of the Talos release. It returns "" if
+// unknown.
 func (m *Machine) etcdVersion(image string) string {
 	if image == "" {
 		return version.EtcdOf(m.Talos)
@@ -100,7 +103,7 @@ func (m *Machine) etcdVersion(image string) string {
 	}
 }
 
-// strangeEtcd recognizes an image with an etcd that does not start with the flags that the machine's Talos gives it.
+// strangeEtcd rejects an etcd image that would not start with the flags that the machine's Talos sets.
 func (m *Machine) strangeEtcd(image string) error {
 	minor, known := etcdMinor(image)
 
@@ -111,7 +114,7 @@ func (m *Machine) strangeEtcd(image string) error {
 	return version.CheckEtcd(m.Talos, minor)
 }
 
-// etcdNotices finds flags that the machine's etcd has, and with which there is none after an upgrade of Talos.
+// etcdNotices finds flags that work now but would stop etcd from starting after a Talos upgrade.
 func (m *Machine) etcdNotices(documents []config.Document) []Finding {
 	_, cluster := merge.Legacy(documents)
 	if cluster.EtcdConfig == nil || m.etcdVersion(cluster.EtcdConfig.ContainerImage) != etcd36 {
@@ -121,7 +124,7 @@ func (m *Machine) etcdNotices(documents []config.Document) []Finding {
 	return goneFlags(documents)
 }
 
-// goneFlags finds flags of etcd 3.6 with which the etcd of Talos 1.14 does not start.
+// goneFlags finds etcd 3.6 flags that stop etcd from starting on Talos 1.14.
 func goneFlags(documents []config.Document) []Finding {
 	_, cluster := merge.Legacy(documents)
 	if cluster.EtcdConfig == nil {

@@ -21,29 +21,28 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// ExpressionBudget is how many letters the expressions of a patch may have together, so that the time for many of them is bounded too.
+// ExpressionBudget is the maximum total length of a patch's expressions in characters. It bounds validation time.
 const ExpressionBudget = 16 * expression.MaxLength
 
 var errManyExpressions = fmt.Errorf("the expressions of the patch have more than %d characters in total: split the patch", ExpressionBudget)
 
-// expressionField is a field that holds a CEL expression, with what Talos checks it by.
+// expressionField is a field that holds a CEL expression, with the parser and environment that validate it.
 type expressionField struct {
 	pointer string
 	parse   func(string, *cel.Env) (talos.Expression, error)
 	env     func() *cel.Env
 }
 
-// sound are expressions in which nothing was found: a patch's are the same for all its machines, and are parsed once for many of them. What
-// is kept depends on the text and on what it is over alone.
+// sound caches valid expressions, so that a patch's expressions are not parsed again for each machine. Validity depends only
+// on the text and the environment.
 var sound = lru.New(256)
 
-// soundExpression is an expression by the fields that it is over: an environment is made once.
+// soundExpression is the cache key. Environments are singletons, so they compare by pointer.
 type soundExpression struct {
 	env  *cel.Env
 	text string
 }
 
-// check says what is wrong with an expression.
 func (f expressionField) check(text string) error {
 	key := soundExpression{f.env(), text}
 	if _, ok := sound.Get(key); ok {
@@ -59,7 +58,7 @@ func (f expressionField) check(text string) error {
 	return nil
 }
 
-// expressionFields are those of each kind.
+// expressionFields is keyed by document kind.
 var expressionFields = map[string][]expressionField{
 	block.ExistingVolumeConfigKind:      {{"/discovery/volumeSelector/match", expression.ParseSelector, celenv.VolumeLocator}},
 	block.RawVolumeConfigKind:           {{"/provisioning/diskSelector/match", expression.ParseSelector, celenv.DiskLocator}},
@@ -76,8 +75,8 @@ var expressionFields = map[string][]expressionField{
 	storage.RAIDArrayConfigKind:      {{"/provisioning/volumeSelector/match", expression.ParseSelector, celenv.MemberVolumeLocator}},
 }
 
-// badExpressions finds expressions that Talos cannot read, that are over fields that it does not have, or that select nothing. A merge replaces an expression
-// as a whole, so no other patch makes it right. budget is how many the patch may still have.
+// badExpressions finds expressions that do not parse, use unknown fields or can never match. Merging replaces an expression
+// as a whole, so no other patch can complete it. budget is the patch's remaining character count.
 func badExpressions(document config.Document, budget *int) []Finding {
 	fields := expressionFields[document.Kind()]
 	if len(fields) == 0 {
@@ -112,7 +111,7 @@ func badExpressions(document config.Document, budget *int) []Finding {
 	return findings
 }
 
-// deadSelectors finds expressions of a merged config that select nothing. The rest Talos says itself.
+// deadSelectors finds selectors in a merged config that can never match. Talos reports other expression errors.
 func deadSelectors(documents []config.Document) []Finding {
 	var dead []Finding
 

@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// closedPorts finds a firewall that lets nobody in to what a cluster cannot do without. Who may come in is not looked at: that depends on the
-// network.
+// closedPorts finds required ports that the ingress firewall blocks entirely. It does not check source subnets, which depend
+// on the network.
 func (m *Machine) closedPorts(documents []config.Document) []Finding {
 	firewall, ok := merge.Find[*network.DefaultActionConfigV1Alpha1](documents)
 	if !ok || firewall.Ingress != nethelpers.DefaultActionBlock {

@@ -12,10 +12,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// hardwareAddressLength is that of Ethernet, which is what the links are that Talos makes.
+// hardwareAddressLength is the length of an Ethernet address. The links that Talos creates are Ethernet links.
 const hardwareAddressLength = 6
 
-// badHardwareAddresses finds addresses for links that Talos makes which the kernel does not take: Talos takes any number of bytes.
+// badHardwareAddresses finds virtual link addresses that the kernel rejects. Talos accepts any length.
 func badHardwareAddresses(documents []config.Document) []Finding {
 	var findings []Finding
 

@@ -25,13 +25,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// hostName is what a resolver can be asked for. Underscores are in use, whatever the standard says.
+// hostName matches DNS names. It allows underscores, which are non-standard but common.
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?)*\.?$`)
 
-// IsHost tells what a patch takes for a host, also with a wildcard for its first label: one rule for all objects.
+// IsHost reports whether text is a hostname or IP address, optionally with a leading wildcard label. Patches and other
+// objects share this rule.
 func IsHost(text string) bool { return isSAN(text) }
 
-// isHost recognizes a host name or an IP address.
+// isHost reports whether host is a hostname or an IP address.
 func isHost(host string) bool {
 	_, err := netip.ParseAddr(host)
 
@@ -48,7 +49,7 @@ var (
 	errHostKey = as(IneffectiveValue, errors.New("is not a registry host: write it as it appears in image references, such as docker.io or registry.example.com:5000, without scheme and path"))
 )
 
-// hostValues finds hosts, addresses and ports that are none. Machinery has most of them as plain text.
+// hostValues finds invalid hosts, addresses and ports. Machinery treats most of them as plain strings.
 func (s *valueChecker) hostValues(document config.Document) {
 	switch typed := document.(type) {
 	case *v1alpha1.Config:
@@ -143,7 +144,7 @@ func (s *valueChecker) legacyHosts(document *v1alpha1.Config) {
 	}
 }
 
-// each finds the entries of a list that are not what they should be.
+// each records an error for every invalid list entry.
 func (s *valueChecker) each(pointer string, entries []string, right func(string) bool, wrong error) {
 	for i, entry := range entries {
 		if !right(entry) {
@@ -158,10 +159,10 @@ func isIP(text string) bool {
 	return err == nil
 }
 
-// isDomain recognizes a domain; the root itself turns a search off.
+// isDomain reports whether text is a search domain. "." disables searching.
 func isDomain(text string) bool { return text == "." || hostName.MatchString(text) }
 
-// isTimeSource recognizes a server, or a clock of the machine, which the legacy document has in the same list.
+// isTimeSource accepts a time server or a clock device, which share one list in the legacy document.
 func isTimeSource(text string) bool { return strings.HasPrefix(text, "/dev/") || isHost(text) }
 
 func isSAN(text string) bool { return isHost(strings.TrimPrefix(text, "*.")) }
@@ -191,21 +192,22 @@ func (s *valueChecker) port(pointer string, port int) {
 	}
 }
 
-// registry checks the host that images of a registry begin with. A star stands for all others.
+// registry validates a registry host.
 func (s *valueChecker) registry(name string) {
 	if name != "" && !isRegistry(name) {
 		s.add("/name", errHostKey)
 	}
 }
 
-// isRegistry recognizes the host of a registry, with a port if it has one, or the star that stands for all.
+// isRegistry reports whether name is a registry host with an optional port, or the wildcard "*".
 func isRegistry(name string) bool {
 	host, _, _ := strings.Cut(name, ":")
 
 	return name == "*" || !strings.ContainsAny(name, "/@ ") && (isHost(strings.Trim(host, "[]")) || strings.HasPrefix(name, "["))
 }
 
-// legacyServices checks the registries and at where logs go: a mirror that is no URL is never asked, and a log without a port never sent.
+// legacyServices validates registries and log destinations. A mirror with an invalid URL is never used, and a destination
+// without a port receives no logs.
 func (s *valueChecker) legacyServices(machine *v1alpha1.MachineConfig) {
 	hosts := func(pointer string, names []string) {
 		for _, name := range names {

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
-// flagTypos finds flags of Kubernetes' programs that are probably misspelled: not known, and hardly different from one that is. The programs do
-// not start with a flag that they do not have. Each release of Kubernetes has others, so that what is not known is not rejected.
+// flagTypos finds unknown Kubernetes flags that closely resemble known ones. An unknown flag stops a component from
+// starting, but flags vary by release, so they are not rejected.
 func flagTypos(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -40,7 +40,7 @@ func flagTypos(documents []config.Document) []Finding {
 	return findings
 }
 
-// The flags of the programs in Kubernetes 1.36. Those of the API server and of the controller manager are compared with the programs in a test.
+// Component flags in Kubernetes 1.36. A test compares the API server and controller manager lists with the binaries.
 const (
 	kubeletKnown = "address allowed-unsafe-sysctls anonymous-auth authentication-token-webhook authentication-token-webhook-cache-ttl " +
 		"authorization-mode authorization-webhook-cache-authorized-ttl authorization-webhook-cache-unauthorized-ttl bootstrap-kubeconfig " +
@@ -162,7 +162,7 @@ const (
 		"show-hidden-metrics-for-version v version vmodule write-config-to"
 )
 
-// KubernetesFlags are the flags that are known of the API server and of the controller manager.
+// KubernetesFlags returns the known flags of the API server and controller manager.
 func KubernetesFlags() (apiServer, controllerManager []string) {
 	return strings.Fields(apiServerKnown), strings.Fields(controllerManagerKnown)
 }

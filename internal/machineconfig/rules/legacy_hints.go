@@ -24,25 +24,24 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// moved is a setting that the legacy document had and that a newer config format has in a document of its own. Talos rejects
-// both in one config, in words that do not say where the setting goes.
+// moved is a legacy setting that a newer contract has in a dedicated document. Talos rejects a config with both forms, but
+// its error does not explain where the setting belongs.
 type moved struct {
 	// pointer of the setting in the legacy document.
 	pointer string
 
-	// kind of the document that Talos does not want beside it, with its name where only that one is rejected.
+	// kind is the conflicting document's kind, with a name if only that document conflicts.
 	kind string
 
-	// since is the minor of the first contract with the setting in the document.
+	// since is the minor version of the first contract that uses the document.
 	since int
 
-	// write is where it goes there: kind and field, or what to do instead.
+	// write names the replacement kind and field, or an alternative.
 	write string
 }
 
-// movedSettings are the settings that Talos rejects in two places at once, from the rules of machinery's V1Alpha1ConflictValidate. A
-// row whose pointer is above that of another row speaks only when no deeper one does. The kinds that no patch may touch
-// are left out: they are rejected before.
+// movedSettings lists the conflicts that machinery's V1Alpha1ConflictValidate rejects. A row applies only if no row with a
+// deeper pointer does. Protected kinds are omitted, because they are rejected earlier.
 var movedSettings = []moved{
 	{"/machine/install", runtime.UnattendedInstallConfigKind, 14, "spec.install of the TalosConfig, or UnattendedInstallConfig (installer, provisioning)"},
 
@@ -136,8 +135,8 @@ var movedSettings = []moved{
 	{"/machine/features/imageCache", cri.ImageCacheConfig, 14, "ImageCacheConfig"},
 }
 
-// misplaced finds settings that stand both in the legacy document and in one of their own, and says which of the two the contract has
-// and where the other's content goes. Documents are those of a whole config.
+// misplaced finds settings present in both the legacy and a dedicated document of a complete config. Each finding names the
+// form that the contract uses.
 func misplaced(contract version.Contract, documents []config.Document) []Finding {
 	legacyDocument, ok := merge.Find[*v1alpha1.Config](documents)
 	if !ok {
@@ -188,7 +187,7 @@ func misplaced(contract version.Contract, documents []config.Document) []Finding
 	return findings
 }
 
-// finding says what to do: the contract has the setting in one of the two places, and there it belongs.
+// finding directs the user to the form that the contract uses.
 func (m moved) finding(contract version.Contract, modern merge.ID) Finding {
 	if contract.AtLeast(m.since) {
 		return Finding{
@@ -203,8 +202,8 @@ func (m moved) finding(contract version.Contract, modern merge.ID) Finding {
 	}
 }
 
-// MovedField says where a setting is written that the legacy document had under the last of the tokens, and a modern document of the
-// kind does not have under that name. It is empty when nothing is known.
+// MovedField returns the new location of a legacy field that was written under its old name in a modern document of the
+// kind. It returns "" if none is known.
 func MovedField(kind string, tokens []string) string {
 	if len(tokens) != 1 {
 		return ""
@@ -219,8 +218,8 @@ func MovedField(kind string, tokens []string) string {
 	return ""
 }
 
-// legacyPlaces are the pointers in the legacy document of what a modern document of the kind sets, for machines whose Talos does not
-// know the kind. Fields are those at the top of the document. Where none of them is known the legacy part as a whole is named.
+// legacyPlaces returns the legacy pointers for the top-level fields of a modern document, for Talos versions that lack the
+// kind. If no field has a known equivalent, it returns the whole legacy section.
 func legacyPlaces(kind string, fields []string) []string {
 	var places, whole []string
 
@@ -247,7 +246,7 @@ func legacyPlaces(kind string, fields []string) []string {
 	return whole
 }
 
-// tree is a document as maps and lists, with what is set in it.
+// tree converts a document to generic maps and lists.
 func tree(document config.Document) (map[string]any, error) {
 	data, err := encoder.NewEncoder(document, encoder.WithComments(encoder.CommentsDisabled)).Encode()
 	if err != nil {
@@ -262,8 +261,8 @@ func tree(document config.Document) (map[string]any, error) {
 	return settings, nil
 }
 
-// isSet reports whether there is anything at the pointer. The encoder writes some empty texts and lists that nobody set; an empty map
-// was set by somebody.
+// isSet reports whether the pointer has a value. Empty strings and lists count as unset, because the encoder emits some by
+// default. An empty map counts as set.
 func isSet(settings map[string]any, pointer string) bool {
 	var value any = settings
 

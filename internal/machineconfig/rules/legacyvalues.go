@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// legacyLinks checks the interfaces of the legacy document as at the documents that came after it.
+// legacyLinks applies the link document checks to legacy interfaces.
 func (s *valueChecker) legacyLinks(document *v1alpha1.Config) {
 	machine, _ := merge.Legacy([]config.Document{document})
 	if machine.MachineNetwork == nil {
@@ -56,7 +56,7 @@ func (s *valueChecker) legacyMTU(pointer string, mtu int) {
 	s.mtu(pointer, uint32(mtu)) //nolint:gosec // bounded above
 }
 
-// legacyRoutes checks what can be read. Talos rejects the rest.
+// legacyRoutes checks the values that parse. Talos rejects the rest.
 func (s *valueChecker) legacyRoutes(at string, routes []*v1alpha1.Route) {
 	for i, route := range routes {
 		destination, _ := netip.ParsePrefix(route.RouteNetwork)
@@ -67,14 +67,14 @@ func (s *valueChecker) legacyRoutes(at string, routes []*v1alpha1.Route) {
 	}
 }
 
-// bindOptions are those that a mount of a directory takes.
+// bindOptions lists the valid bind mount options.
 var bindOptions = []string{
 	"bind", "rbind", "ro", "rw", "rro", "private", "rprivate", "shared", "rshared", "slave", "rslave", "unbindable", "runbindable", "suid", "nosuid",
 	"dev", "nodev", "exec", "noexec", "atime", "noatime", "diratime", "nodiratime", "relatime", "norelatime", "strictatime", "nostrictatime",
 	"sync", "async", "dirsync", "idmap", "ridmap", "nosymfollow", "symfollow", "defaults",
 }
 
-// legacyValues checks what only the legacy document has.
+// legacyValues checks the settings that exist only in the legacy document.
 func (s *valueChecker) legacyValues(machine *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) {
 	if machine.MachineKubelet != nil {
 		for i, mount := range machine.MachineKubelet.KubeletExtraMounts {
@@ -151,7 +151,7 @@ func (s *valueChecker) disk(at string, disk *v1alpha1.MachineDisk) {
 	}
 }
 
-// variables finds names that no environment variable can have.
+// variables finds invalid environment variable names.
 func (s *valueChecker) variables(document config.Document) {
 	look := func(pointer string, env map[string]string, right func(string) bool) {
 		for _, name := range slices.Sorted(maps.Keys(env)) {
@@ -188,10 +188,10 @@ func (s *valueChecker) variables(document config.Document) {
 	}
 }
 
-// talosRoot are the directories at the root of Talos' file system that have something in them, or can be written to.
+// talosRoot lists the top-level Talos directories that are populated or writable.
 var talosRoot = []string{"bin", "boot", "dev", "etc", "lib", "lib64", "opt", "proc", "root", "run", "sbin", "sys", "system", "tmp", "usr", "var"}
 
-// isReadOnly recognizes a path at which there is nothing, and at which nothing can be made.
+// isReadOnly reports whether a path neither exists nor can be created on Talos.
 func isReadOnly(name string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(name, "/"), "/")
 
@@ -204,7 +204,7 @@ func (s *valueChecker) wholePath(pointer, name string) {
 	}
 }
 
-// programVolumes checks what is mounted into the programs of the control plane.
+// programVolumes validates the extra volumes of control-plane components.
 func (s *valueChecker) programVolumes(cluster *v1alpha1.ClusterConfig) {
 	for _, program := range podVolumes(cluster) {
 		for i, volume := range program.volumes {

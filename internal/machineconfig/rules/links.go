@@ -15,14 +15,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// linkPlan is what the documents of a config make of links together. Machinery looks at one document at a time, and only within the legacy
-// one at two links. On the node the kernel rejects what does not go together, Talos tries again forever, and the machine may be left
-// without a network.
+// linkPlan models the links across all documents. Machinery validates documents separately and compares links only within
+// the legacy one. If links conflict, the kernel rejects them, Talos retries forever, and the node may have no network.
 type linkPlan struct {
-	// masters are the links that another one was put into, by its name.
+	// masters maps a member link to the field that assigns it to a master.
 	masters map[string]address
 
-	// needs are the links that a link is made of.
+	// needs maps a link to its dependencies.
 	needs map[string][]need
 
 	// tags are the VLANs, by parent and tag.
@@ -31,13 +30,13 @@ type linkPlan struct {
 	findings []Finding
 }
 
-// need is a link that another one is made of, and where that is said.
+// need is a dependency on a link, and the field that declares it.
 type need struct {
 	name string
 	at   address
 }
 
-// badLinks finds links that cannot be made: one within two others, a tag twice on a link, and links that are made of each other.
+// badLinks finds links with two masters, duplicate VLAN tags on a link, and dependency cycles.
 func badLinks(documents []config.Document) []Finding {
 	plan := &linkPlan{masters: map[string]address{}, needs: map[string][]need{}, tags: map[string]merge.ID{}}
 
@@ -63,7 +62,7 @@ func (p *linkPlan) add(id merge.ID, document config.Document) {
 	}
 }
 
-// legacy takes in the bonds and bridges of the legacy document. Machinery compares them with each other.
+// legacy records the legacy bonds and bridges. Machinery already checks them against each other.
 func (p *linkPlan) legacy(documents []config.Document) {
 	machine, _ := merge.Legacy(documents)
 	if machine.MachineNetwork == nil {
@@ -95,7 +94,7 @@ func (p *linkPlan) fault(id merge.ID, pointer string, err error) {
 	p.findings = append(p.findings, Finding{Document: id, Field: pointer, Err: err})
 }
 
-// within puts links into another one. The kernel puts a link into one at a time.
+// within assigns members to a master link. The kernel allows one master per link.
 func (p *linkPlan) within(link string, id merge.ID, pointer string, members []string) {
 	for i, member := range members {
 		at := address{id, fmt.Sprintf("%s/%d", pointer, i)}
@@ -125,7 +124,7 @@ func (p *linkPlan) tag(id merge.ID, vlan *network.VLANConfigV1Alpha1) {
 	p.tags[key] = id
 }
 
-// circles finds links that are made of themselves, each circle once.
+// circles reports each dependency cycle once.
 func (p *linkPlan) circles() []Finding {
 	var findings []Finding
 
@@ -161,7 +160,7 @@ func (p *linkPlan) circles() []Finding {
 	return findings
 }
 
-// claims are the names that documents of several kinds take from one another.
+// claims tracks names that must be unique across document kinds.
 type claims struct {
 	taken    map[string]merge.ID
 	findings []Finding
@@ -182,8 +181,8 @@ func (c *claims) claim(id merge.ID, pointer, sort, name string) {
 	c.taken[key] = id
 }
 
-// doubleNames finds documents of different kinds that are of one thing. Machinery rejects two links without saying which field is at fault,
-// and takes two volumes, which would be mounted over each other.
+// doubleNames finds documents of different kinds that define the same resource. Machinery rejects duplicate links without
+// naming the field, and accepts duplicate volumes, which would be mounted over each other.
 func doubleNames(documents []config.Document) []Finding {
 	c := &claims{taken: map[string]merge.ID{}}
 

@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// The kernel's bounds of what links can have.
+// Kernel limits for links.
 const (
 	longestLinkName = 15
 	smallestMTU     = 68
@@ -26,7 +26,7 @@ const (
 	bondTargets     = 16
 )
 
-// linkValues finds values of one document about a link that the kernel does not take. Talos takes them all, and tries forever.
+// linkValues finds link settings that the kernel rejects. Talos accepts them and retries forever.
 func (s *valueChecker) linkValues(document config.Document) {
 	switch typed := document.(type) {
 	case *network.BondConfigV1Alpha1:
@@ -64,7 +64,7 @@ func (s *valueChecker) linkValues(document config.Document) {
 	}
 }
 
-// onLinks checks documents that are about links and make none.
+// onLinks checks network documents that do not create links.
 func (s *valueChecker) onLinks(document config.Document) {
 	switch typed := document.(type) {
 	case *network.RoutingRuleConfigV1Alpha1:
@@ -94,12 +94,12 @@ func (s *valueChecker) onLinks(document config.Document) {
 	}
 }
 
-// shortestHold is BGP's own bound (RFC 4271).
+// shortestHold is the minimum BGP hold time (RFC 4271).
 const shortestHold = 3 * time.Second
 
 func strangeInLink(r rune) bool { return r == '/' || unicode.IsSpace(r) || !unicode.IsPrint(r) }
 
-// reference is for the name or alias of a link that is there, or that another document makes.
+// reference validates the name or alias of a link that exists or that another document creates.
 func (s *valueChecker) reference(pointer, link string) {
 	if strings.ContainsFunc(link, strangeInLink) {
 		s.add(pointer, errors.New("is not a valid link name: use no spaces or '/', such as enp1s0"))
@@ -112,7 +112,7 @@ func (s *valueChecker) references(pointer string, links []string) {
 	}
 }
 
-// linkName is for links that Talos makes. Others may be called by an alias, which may be longer.
+// linkName validates the name of a link that Talos creates. Other links may be referenced by a longer alias.
 func (s *valueChecker) linkName(name string) {
 	if len(name) > longestLinkName || strings.Trim(name, ".") == "" && name != "" || strings.ContainsFunc(name, strangeInLink) || strings.Contains(name, ":") {
 		s.add("/name", fmt.Errorf("is not a valid link name: the kernel accepts at most %d characters, without spaces, '/' and ':', such as bond0", longestLinkName))
@@ -148,7 +148,7 @@ func (s *valueChecker) mtu(pointer string, mtu uint32) {
 	}
 }
 
-// route finds addresses of two families in one route.
+// route finds mixed address families in a route.
 func (s *valueChecker) route(pointer string, destination netip.Prefix, gateway, source netip.Addr) {
 	family := destination.Addr()
 	if !family.IsValid() {
@@ -165,7 +165,7 @@ func (s *valueChecker) route(pointer string, destination netip.Prefix, gateway, 
 	}
 }
 
-// bond finds what keeps the kernel from making the bond at all.
+// bond finds settings that stop the kernel from creating the bond.
 func (s *valueChecker) bond(bond *network.BondConfigV1Alpha1) {
 	targets := func(field string, addresses []netip.Addr, right func(netip.Addr) bool, family string) {
 		for i, target := range addresses {
@@ -189,8 +189,8 @@ func (s *valueChecker) bond(bond *network.BondConfigV1Alpha1) {
 	atMost(s, "/adUserPortKey", bond.BondADUserPortKey, 1023)
 }
 
-// bondChecks finds bonds whose links are checked in two ways, or by asking nobody, and legacy ones without links. Patches may bring each a part
-// of a bond.
+// bondChecks finds bonds with two monitoring methods or no ARP target, and legacy bonds without links. It needs the merged
+// config, because several patches may contribute to one bond.
 func bondChecks(documents []config.Document) []Finding {
 	found := &valueChecker{}
 
@@ -216,7 +216,7 @@ func bondChecks(documents []config.Document) []Finding {
 	return found.findings
 }
 
-// emptyBonds finds bonds of the legacy document without links. Machinery finds those of a document of their own.
+// emptyBonds finds legacy bonds without links. Machinery checks BondConfig documents.
 func (s *valueChecker) emptyBonds(documents []config.Document) {
 	machine, _ := merge.Legacy(documents)
 	if machine.MachineNetwork == nil {
@@ -239,7 +239,7 @@ func atMost[N uint8 | uint16 | uint32](s *valueChecker, pointer string, value *N
 	}
 }
 
-// longestKeepalive is what WireGuard has room for.
+// longestKeepalive is WireGuard's maximum keepalive interval.
 const longestKeepalive = 65535 * time.Second
 
 func (s *valueChecker) wireguard(link *network.WireguardConfigV1Alpha1) {

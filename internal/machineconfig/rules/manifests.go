@@ -39,8 +39,8 @@ func inlineManifests(patch *merge.Patch, visit func(document merge.ID, pointer, 
 	}
 }
 
-// badManifests finds inline manifests that Talos cannot apply. It then applies none of the cluster's, and tries again forever. It also
-// finds those that the merge would replace by the next of the same name. No error has anything of the content.
+// badManifests finds invalid inline manifests, which make Talos retry forever without applying any of the cluster's
+// manifests. It also finds duplicate names, where merging would keep only the last. Errors never contain manifest content.
 func badManifests(patch *merge.Patch) []Finding {
 	var findings []Finding
 
@@ -73,12 +73,12 @@ func badManifests(patch *merge.Patch) []Finding {
 	return findings
 }
 
-// doubledKeys finds inline manifests in which a key stands twice. Talos takes the last, which may not be the one that is meant.
+// doubledKeys finds duplicate keys in inline manifests. Talos uses the last value, which may be unintended.
 func doubledKeys(patch *merge.Patch) []Finding {
 	var findings []Finding
 
 	inlineManifests(patch, func(document merge.ID, pointer, content string) {
-		// What is no YAML is rejected.
+		// badManifests reports invalid YAML.
 		_ = eachManifest(content, func(manifest *yaml.Node) bool {
 			key := merge.DoubledKey(manifest)
 			if key != nil {
@@ -111,10 +111,9 @@ func manifestFault(content string) error {
 	return fault
 }
 
-// eachManifest visits the documents of a text that are not empty, until visit says to stop. An error means that the text is no YAML from
-// there on.
+// eachManifest visits the non-empty YAML documents in text until visit returns false or parsing fails.
 func eachManifest(text string, visit func(*yaml.Node) bool) (err error) {
-	// As where documents are read: the parser has panicked on malformed input before.
+	// The parser has been known to panic on malformed input.
 	defer func() {
 		if recover() != nil {
 			err = errNoYAML
@@ -141,12 +140,12 @@ func eachManifest(text string, visit func(*yaml.Node) bool) (err error) {
 	}
 }
 
-// isEmpty tells what Talos leaves out: nothing, or nothing in braces.
+// isEmpty reports whether a document is null or an empty map, which Talos skips.
 func isEmpty(document *yaml.Node) bool {
 	return document.ShortTag() == "!!null" || document.Kind == yaml.MappingNode && len(document.Content) == 0
 }
 
-// manifestField is the value of a field, nil when there is none. Of several Talos takes the last.
+// manifestField returns a field's value, or nil. As in Talos, the last duplicate wins.
 func manifestField(manifest *yaml.Node, name string) *yaml.Node {
 	fields := manifestFields(manifest, name)
 	if len(fields) == 0 {
@@ -156,7 +155,7 @@ func manifestField(manifest *yaml.Node, name string) *yaml.Node {
 	return fields[len(fields)-1]
 }
 
-// manifestFields are all the values of a field, of which there should be one.
+// manifestFields returns every value of a field, including duplicates.
 func manifestFields(manifest *yaml.Node, name string) []*yaml.Node {
 	if manifest.Kind == yaml.AliasNode {
 		manifest = manifest.Alias
@@ -184,7 +183,7 @@ func manifestFields(manifest *yaml.Node, name string) []*yaml.Node {
 	return fields
 }
 
-// doubleManifests finds inline manifests of one name in both layouts: Talos would apply one of the two.
+// doubleManifests finds inline manifests with the same name in both layouts. Talos would apply only one.
 func doubleManifests(documents []config.Document) []Finding {
 	_, cluster := merge.Legacy(documents)
 

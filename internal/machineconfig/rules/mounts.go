@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// longhornDirectory is Longhorn's default for its data, which is on the EPHEMERAL volume of a Talos machine.
+// longhornDirectory is Longhorn's default data path, which is on Talos' EPHEMERAL volume.
 const longhornDirectory = "/var/lib/longhorn"
 
 // extraMounts visits the mounts that the config adds to the kubelet. Only the legacy document has them.
@@ -30,9 +30,9 @@ func extraMounts(documents []config.Document, visit func(pointer, source, destin
 	}
 }
 
-// hiddenVolumes finds mounts of the kubelet that would lie over a volume of the same config: pods would write to another disk. Longhorn's own
-// guide binds the volume to its own path, which does no such thing, unless Longhorn's directory on EPHEMERAL is bound too: then EPHEMERAL
-// comes to lie over the volume on the whole machine.
+// hiddenVolumes finds kubelet mounts that would shadow a volume, so that pods write to the wrong disk. Binding a volume to
+// its own path, as Longhorn's guide does, is safe unless longhornDirectory is also bound. EPHEMERAL then shadows the volume
+// for the whole node.
 func hiddenVolumes(documents []config.Document) []Finding {
 	volumes := map[string]string{}
 

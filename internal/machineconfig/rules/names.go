@@ -15,7 +15,7 @@ import (
 
 var errControl = errors.New("has a control character, such as a line break: remove it")
 
-// badNames finds names and keys that machinery takes and that nothing on a node can be called.
+// badNames finds control characters in names and keys. Machinery accepts them, but they are invalid on a node.
 func badNames(patch *merge.Patch) []Finding {
 	var findings []Finding
 
@@ -40,13 +40,13 @@ func badNames(patch *merge.Patch) []Finding {
 
 var errHostname = errors.New("not a hostname: use at most 253 letters, digits, '-', '_' and '.'; Talos lowercases it to form the Node name")
 
-// nodeName is how Talos names the Node of a machine with a hostname. Talos leaves out what no name can have; here that stays, since such a
-// hostname, as with a space, is none to the machine's own programs.
+// nodeName derives the Node name from a hostname as Talos does, but keeps invalid characters such as spaces. They must fail
+// validation, because other software on the node cannot use such a hostname.
 func nodeName(hostname string) string {
 	return strings.Trim(strings.ReplaceAll(strings.ToLower(hostname), "_", "-"), "-.")
 }
 
-// badHostname finds a hostname that no Node can be named after.
+// badHostname finds a hostname that does not yield a valid Node name.
 func badHostname(merged *merge.Config) []Finding {
 	var findings []Finding
 

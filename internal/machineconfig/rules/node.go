@@ -17,13 +17,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// longhornAnnotations are the annotations that Longhorn ignores as a whole, without a word, when anything in them is wrong.
+// longhornAnnotations holds validators for annotations that Longhorn silently ignores if any part is invalid.
 var longhornAnnotations = map[string]func(string) error{
 	storage.LonghornDisksConfigAnnotation: storage.CheckDisksConfig,
 	storage.LonghornNodeTagsAnnotation:    storage.CheckNodeTags,
 }
 
-// nodeSettings are what the config says of the Node object, in whichever document.
+// nodeSettings holds the Node labels, annotations and taints from one document.
 type nodeSettings struct {
 	id                          merge.ID
 	labels, annotations, taints map[string]string
@@ -49,7 +49,7 @@ func nodeSettingsOf(merged *merge.Config) []nodeSettings {
 	return settings
 }
 
-// pointer is where the settings of one sort stand: "/machine/nodeLabels" in the legacy document, "/labels" in the modern one.
+// pointer returns the location of an entry, for example under "/machine/nodeLabels" (legacy) or "/labels" (modern).
 func (n nodeSettings) pointer(sort, key string) string {
 	if n.id.Kind == merge.LegacyKind {
 		sort = strings.ToUpper(sort[:1]) + sort[1:]
@@ -60,7 +60,8 @@ func (n nodeSettings) pointer(sort, key string) string {
 
 var errForbiddenLabel = errors.New("a worker's kubelet may not set this label, so Talos would apply no labels: put it on the Machine if Cluster API syncs it (node-role.kubernetes.io, node-restriction.kubernetes.io), or use another prefix")
 
-// forbiddenLabels finds labels that the API server's NodeRestriction plugin rejects to a worker's kubelet. Talos then applies none.
+// forbiddenLabels finds labels that the NodeRestriction admission plugin forbids a worker's kubelet to set. Talos then
+// applies no labels at all.
 func forbiddenLabels(settings nodeSettings) []Finding {
 	var findings []Finding
 
@@ -89,10 +90,10 @@ func forbiddenToKubelet(key string) bool {
 	return within("node-restriction.kubernetes.io") || (within("kubernetes.io") || within("k8s.io")) && !kubeletapis.IsKubeletLabel(key)
 }
 
-// maxEntries is how many entries at fault are found in one map. Nobody fixes more than that before trying again.
+// maxEntries limits the number of invalid entries reported per map.
 const maxEntries = 100
 
-// badEntries asks machinery about each entry by itself, so that the one at fault is known.
+// badEntries validates each entry separately to identify the invalid ones.
 func badEntries(settings nodeSettings, sort string, entries map[string]string, check func(map[string]string) error) []Finding {
 	if check(entries) == nil {
 		return nil

@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// joinedSettings are the settings that Talos takes in two forms at once and joins on the node, as movedSettings are those that it does
-// not; see twoForms. From since on, the config contract has the document.
+// joinedSettings lists the settings that, unlike movedSettings, Talos accepts in both forms and combines on the node. See
+// twoForms.
 var joinedSettings = []moved{
 	{"/machine/sysctls", runtime.SysctlConfigKind, 14, "SysctlConfig (params)"},
 	{"/machine/sysfs", runtime.SysfsConfigKind, 14, "SysfsConfig (params)"},
@@ -33,19 +33,20 @@ var joinedSettings = []moved{
 	{"/cluster/extraManifests", k8s.KubeExternalManifestConfig, 14, "a KubeExternalManifestConfig for each manifest"},
 }
 
-// OldForm is a setting of the legacy document that the config contract has in a document of its own.
+// OldForm is a legacy setting for which the config contract has a dedicated document.
 type OldForm struct {
 	// Pointer of the setting in the legacy document.
 	Pointer string
 
-	// Write is where it goes: kind and field, or what to do instead.
+	// Write names the replacement kind and field, or an alternative.
 	Write string
 
 	// Kind is the kind of the document that replaces the setting.
 	Kind string
 }
 
-// OldForms are the settings in a document of a patch that the contract has elsewhere, sorted. There are none in a modern document.
+// OldForms returns the sorted legacy settings in a document for which the contract has replacements. It returns nil for
+// modern documents.
 func OldForms(contract version.Contract, document config.Document) []OldForm {
 	if merge.IDOf(document).Kind != merge.LegacyKind {
 		return nil
@@ -70,7 +71,7 @@ func OldForms(contract version.Contract, document config.Document) []OldForm {
 		within := func(other moved) bool { return strings.HasPrefix(other.pointer, row.pointer+"/") }
 		known := func(form OldForm) bool { return form.Pointer == row.pointer }
 
-		// Of several documents that reject the same setting, the first row tells where it goes.
+		// If several rows match a setting, the first one wins.
 		if !slices.ContainsFunc(present, within) && !slices.ContainsFunc(forms, known) {
 			forms = append(forms, OldForm{row.pointer, row.write, row.kind})
 		}

@@ -15,14 +15,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// ownPaths are what Talos keeps for itself: its state, the certificates and keys of the machine and the cluster, etcd's data, and what the
-// kubelet starts with.
+// ownPaths are reserved for Talos' state, machine and cluster PKI, etcd data and kubelet credentials.
 var ownPaths = []string{
 	constants.SystemPath, constants.EtcdDataPath, constants.KubeletPKIDir, constants.DefaultCertificatesDir,
 	constants.KubeletKubeconfig, constants.KubeletBootstrapKubeconfig,
 }
 
-// ownPath finds the one of Talos' own paths that a path is, or is below.
+// ownPath returns the reserved path that equals or contains name.
 func ownPath(name string) (string, bool) {
 	for _, owned := range ownPaths {
 		if merge.Within(path.Clean("/"+name), owned) {
@@ -33,7 +32,7 @@ func ownPath(name string) (string, bool) {
 	return "", false
 }
 
-// overOwnPath finds the one that a path is, is below, or is above: a mount there shows it, or hides it.
+// overOwnPath returns a reserved path that overlaps name. A mount at name would expose or hide it.
 func overOwnPath(name string) (string, bool) {
 	if owned, ok := ownPath(name); ok {
 		return owned, true
@@ -50,7 +49,7 @@ func overOwnPath(name string) (string, bool) {
 	return "", false
 }
 
-// ownMounts finds mounts of the machine's own state and keys into programs, and over those that the programs have.
+// ownMounts finds mounts that expose reserved paths to a component or shadow them inside it.
 func ownMounts(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -97,14 +96,14 @@ func ownMounts(documents []config.Document) []Finding {
 	return findings
 }
 
-// overSystem is overOwnPath for what the pods of the control plane have of it at the same path.
+// overSystem is like overOwnPath, limited to the reserved path that control-plane pods mount at the same location.
 func overSystem(name string) (string, bool) {
 	clean := path.Clean("/" + name)
 
 	return constants.SystemPath, clean == "/" || merge.Within(clean, constants.SystemPath)
 }
 
-// programVolumes are what the legacy document mounts into a program of the control plane.
+// programVolumes holds the legacy extra volumes of a control-plane component.
 type programVolumes struct {
 	field   string
 	volumes []v1alpha1.VolumeMountConfig

@@ -30,30 +30,29 @@ var (
 		"if the field has a reference variant (contentsFrom, manifestFrom, contentFrom, envFrom, and so on)")
 )
 
-// loginURL is a URL with a password, as it may stand anywhere in a text. A user alone ("ssh://git@host") is harmless there.
+// loginURL matches a URL with a password anywhere in a string. A username alone ("ssh://git@host") does not match.
 var loginURL = regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s/?#@:"']*:[^\s/?#@"']+@`)
 
-// registryLogin is a login of a registry in containerd's own config, as it may stand in a file or a customization.
+// registryLogin matches registry credentials in a containerd config file or customization.
 var registryLogin = regexp.MustCompile(`registry\.configs\.[^\n]*\.auth\][^\[]*?\b(?:password|auth|identitytoken|identity_token)\s*=\s*["'][^"'\n]`)
 
-// privateKey is where a private key in PEM begins, of any sort. In JSON it is the same.
+// privateKey matches the PEM header of any private key, including inside JSON.
 var privateKey = regexp.MustCompile(`-----BEGIN ([A-Z0-9]+ )*PRIVATE KEY( BLOCK)?-----`)
 
-// credentialHeaders are the headers that carry a login, in lower case.
+// credentialHeaders lists the HTTP headers that carry credentials, in lowercase.
 var credentialHeaders = []string{
 	"authorization", "proxy-authorization", "cookie",
 	"private-token", "job-token", "deploy-token", "x-auth-token", "x-api-key", "x-vault-token",
 }
 
-// wholeURL is a text that is nothing but a URL.
+// wholeURL matches a string that consists of one URL.
 var wholeURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://\S*$`)
 
-// addressFields are the last words of the names of fields that take an address, with or without a scheme.
+// addressFields lists the name suffixes of fields that hold an address, with or without a scheme.
 var addressFields = []string{"url", "urls", "endpoint", "endpoints", "server", "servers"}
 
-// plainSecrets finds what is a secret in so many words, and stands in a patch in a field that is no secret for Talos: its own types
-// and redaction do not cover free text. Patches are kept in Git and read by many. No error has a value.
-// What came out of a Secret stands in none: secrets are where.
+// plainSecrets finds unambiguous credentials in free-text fields, which Talos does not redact. Patches are usually stored in
+// Git and widely readable. It skips the pointers in secrets, whose values came from Secrets. Errors never contain a value.
 func plainSecrets(patch *merge.Patch, secrets []string) []Finding {
 	var findings []Finding
 
@@ -78,7 +77,7 @@ func plainSecrets(patch *merge.Patch, secrets []string) []Finding {
 	return findings
 }
 
-// PlainSecrets finds what plainSecrets does in a single document, by JSON Pointer.
+// PlainSecrets returns an error for each plaintext credential in a document, keyed by JSON Pointer.
 func PlainSecrets(document config.Document) map[string]error {
 	found := map[string]error{}
 
@@ -97,7 +96,7 @@ func plainSecret(leaf merge.Leaf) error {
 	switch {
 	case isAuthorization(leaf.Pointer):
 		return errAuthorization
-	// Most texts have no such sign, and to look for it costs least.
+	// The cheap substring checks rule out most values.
 	case strings.Contains(text, "@") && hasLogin(leaf.Pointer, text):
 		return errUserInfo
 	case strings.Contains(text, "?") && hasCredentialQuery(leaf.Pointer, text):
@@ -113,7 +112,7 @@ func plainSecret(leaf merge.Leaf) error {
 	}
 }
 
-// filledIn is a login whose password a program fills in when it runs, or a text that explains: as placeholder is of a query.
+// filledIn matches user info whose password is a variable or a documentation placeholder.
 var filledIn = regexp.MustCompile(`(^|://)[^\s/?#@:"']*:[${<*][^\s/?#@"']*@`)
 
 func hasLogin(pointer, text string) bool {
@@ -122,10 +121,10 @@ func hasLogin(pointer, text string) bool {
 	return loginURL.MatchString(text) || (isAddress(pointer) || wholeURL.MatchString(text)) && merge.HasUserInfo(text)
 }
 
-// placeholder is a value of a query that a program fills in when it runs: of a shell, a template, or a text that explains.
+// placeholder matches a query value that is a shell variable, template expression or documentation placeholder.
 var placeholder = regexp.MustCompile(`=(?:\$|\{|<|\*)[^&\s]*`)
 
-// hasCredentialQuery recognizes a URL with a credential in its query, as it may stand anywhere in a text, or without a scheme in a field for addresses.
+// hasCredentialQuery reports whether text contains a URL with a credential in its query. Address fields may omit the scheme.
 func hasCredentialQuery(pointer, text string) bool {
 	if isAddress(pointer) && !strings.Contains(text, "://") {
 		text = "https://" + text
@@ -134,14 +133,15 @@ func hasCredentialQuery(pointer, text string) bool {
 	return merge.HasCredentialQuery(placeholder.ReplaceAllString(text, "="))
 }
 
-// isAuthorization recognizes the header of a login, in whichever map of headers. Most services have one of their own, such as X-Gitlab-Token.
+// isAuthorization reports whether the pointer is a credential in any header map, including custom headers such as
+// X-Gitlab-Token.
 func isAuthorization(pointer string) bool {
 	parent, name := lastTokens(pointer)
 
 	return strings.HasSuffix(strings.ToLower(parent), "headers") && (slices.Contains(credentialHeaders, strings.ToLower(name)) || saysSecret(name))
 }
 
-// isAddress recognizes a field that takes an address, or a list of them.
+// isAddress reports whether the field holds an address or a list of addresses.
 func isAddress(pointer string) bool {
 	parent, name := lastTokens(pointer)
 
@@ -161,13 +161,13 @@ func lastTokens(pointer string) (parent, name string) {
 	return pointer[strings.LastIndexByte(pointer[:last], '/')+1 : last], pointer[last+1:]
 }
 
-// holdsSecretManifest recognizes a text that is a stream of Kubernetes manifests, one of them a Secret with data. What is no YAML is none.
+// holdsSecretManifest reports whether text is a YAML stream that contains a Kubernetes Secret with data.
 func holdsSecretManifest(text string) (found bool) {
 	if !strings.Contains(text, "Secret") {
 		return false
 	}
 
-	// What comes after the place where it is no YAML is none.
+	// Ignore everything after a syntax error.
 	_ = eachManifest(text, func(manifest *yaml.Node) bool {
 		found = isSecretWithData(manifest, 0)
 
@@ -177,10 +177,10 @@ func holdsSecretManifest(text string) (found bool) {
 	return found
 }
 
-// maxLists is how deep lists of manifests are looked into: an alias can make a list that contains itself.
+// maxLists limits recursion into manifest lists, because an alias can make a list contain itself.
 const maxLists = 3
 
-// isSecretWithData looks into lists of manifests too, which is in so many lists.
+// isSecretWithData reports whether the manifest is, or lists, a Secret with data. lists is the current nesting depth.
 func isSecretWithData(manifest *yaml.Node, lists int) bool {
 	if lists < maxLists && slices.ContainsFunc(manifestFields(manifest, "items"), func(items *yaml.Node) bool {
 		return items.Kind == yaml.SequenceNode &&
@@ -195,20 +195,20 @@ func isSecretWithData(manifest *yaml.Node, lists int) bool {
 	}
 
 	return slices.ContainsFunc([]string{"data", "stringData"}, func(name string) bool {
-		// What Talos takes is the last, and what stands in the patch is all of them.
+		// Talos uses only the last duplicate, but the patch exposes all of them.
 		return slices.ContainsFunc(manifestFields(manifest, name), func(data *yaml.Node) bool {
 			return data.Kind == yaml.MappingNode && len(data.Content) > 0
 		})
 	})
 }
 
-// secretWords are the words by which a variable's name says that its value is a secret.
+// secretWords are words in a variable name that suggest a secret.
 var secretWords = []string{"token", "secret", "password", "key"}
 
 // environments are the names of fields that hold environment variables, as a map or as a list of NAME=value.
 var environments = []string{"env", "environment", "variables"}
 
-// namedSecrets finds environment variables whose names say that they hold a secret. It says where and which.
+// namedSecrets finds environment variables and assignments in files whose names suggest a secret.
 func namedSecrets(patch *merge.Patch, secrets []string) []Finding {
 	var findings []Finding
 
@@ -237,7 +237,7 @@ func namedSecrets(patch *merge.Patch, secrets []string) []Finding {
 	return findings
 }
 
-// NamedSecrets finds the environment variables of a document whose names say that they hold a secret, and that are not empty, by JSON Pointer.
+// NamedSecrets returns the JSON Pointers of non-empty environment variables whose names suggest a secret.
 func NamedSecrets(document config.Document) []string {
 	var found []string
 
@@ -251,7 +251,7 @@ func NamedSecrets(document config.Document) []string {
 	return found
 }
 
-// variable is the name of the environment variable that a leaf sets.
+// variable returns the name of the environment variable that a leaf sets.
 func variable(leaf merge.Leaf) (string, bool) {
 	parent, name := lastTokens(leaf.Pointer)
 	if !slices.Contains(environments, parent) {
@@ -267,18 +267,17 @@ func variable(leaf merge.Leaf) (string, bool) {
 	return name, named
 }
 
-// gluedSecretWords are what secretWords end on where there is no _ before them, as in TS_AUTHKEY and PGPASSWORD. Not every word that ends on
-// key is one.
+// gluedSecretWords match as word suffixes, as in TS_AUTHKEY and PGPASSWORD. "key" alone would match too many words.
 var gluedSecretWords = []string{"token", "secret", "password", "authkey", "apikey", "accesskey", "secretkey", "privatekey"}
 
-// lastSecretWords are what names end on whose values are secrets; within a name they are anything, as in CREDENTIALS_FILE. No secret are
-// lastHarmlessWords.
+// lastSecretWords suggest a secret only at the end of a name, so CREDENTIALS_FILE does not match. lastHarmlessWords are
+// exceptions.
 var (
 	lastSecretWords   = []string{"pass", "passwd", "credential", "credentials"}
 	lastHarmlessWords = []string{"bypass", "compass"}
 )
 
-// saysSecret looks for whole words, and for words that end on one: a KEYBOARD is no key.
+// saysSecret reports whether a name suggests a secret. It matches whole words and suffixes, so KEYBOARD does not match.
 func saysSecret(variable string) bool {
 	words := strings.FieldsFunc(strings.ToLower(variable), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9')

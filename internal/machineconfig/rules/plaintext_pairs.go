@@ -10,8 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// namedPairs finds variables in lists of name and value whose names say that they hold a secret: of credential providers and of containers.
-// Neither has a place for a reference in the list itself.
+// namedPairs finds secret-like variables in the name/value lists of credential providers and containers. Neither list
+// supports references in its entries.
 func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
 	texts := make(map[string]string, len(leaves))
 	for _, leaf := range leaves {

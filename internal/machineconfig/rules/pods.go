@@ -19,17 +19,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// podResources are what a pod that Talos makes asks for and may have.
+// podResources holds the requests and limits of a Talos-managed pod.
 type podResources struct {
 	document         merge.ID
 	pointer          string
 	requests, limits meta.Unstructured
 
-	// usual is what Talos asks for where the config does not say.
+	// usual holds Talos' default requests.
 	usual map[string]string
 }
 
-// What Talos' static pods ask for, whatever the config says of limits.
+// usual builds the default requests of a static pod, which Talos applies regardless of the configured limits.
 func usual(cpu, memory string) map[string]string {
 	return map[string]string{"cpu": cpu, "memory": memory}
 }
@@ -80,8 +80,8 @@ func resourcesIn(documents []config.Document) []podResources {
 	return all
 }
 
-// badResources finds quantities that are none, and limits below what the pod asks for: the kubelet takes no such pod, and the machine would
-// run without the program.
+// badResources finds invalid quantities and limits below requests. The kubelet rejects such a pod, so the component would
+// not run.
 func badResources(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -110,7 +110,7 @@ func badResources(documents []config.Document) []Finding {
 	return findings
 }
 
-// quantities reads what can be read, and tells what cannot.
+// quantities returns the valid quantities and calls wrong for each invalid one.
 func quantities(from meta.Unstructured, wrong func(name string, err error)) map[string]resource.Quantity {
 	read := map[string]resource.Quantity{}
 
@@ -130,7 +130,7 @@ func quantities(from meta.Unstructured, wrong func(name string, err error)) map[
 	return read
 }
 
-// portUses finds the local load balancer of the API server on a port that the machine uses otherwise: one of the two would not start.
+// portUses finds a KubePrism port that another service on the machine uses. One of the two would not start.
 func (m *Machine) portUses(documents []config.Document) []Finding {
 	used := map[int]string{constants.ApidPort: "the Talos API", constants.KubeletPort: "the kubelet"}
 
@@ -175,10 +175,10 @@ func APIServerPort(documents []config.Document) int {
 	return constants.DefaultControlPlanePort
 }
 
-// ownPods are the static pods that Talos makes itself.
+// ownPods lists the static pods that Talos manages.
 var ownPods = []string{"kube-system/kube-apiserver", "kube-system/kube-controller-manager", "kube-system/kube-scheduler"}
 
-// foreignPods finds static pods in the place of Talos' own: the kubelet runs one pod of a name.
+// foreignPods finds static pods named like one of ownPods. The kubelet runs only one pod per name.
 func foreignPods(documents []config.Document) []Finding {
 	var findings []Finding
 

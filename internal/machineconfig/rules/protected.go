@@ -22,7 +22,7 @@ var (
 	errForeignManager  = errors.New("hands the machine over to another manager: no patch may set it")
 )
 
-// ownerErrors are what patches are told that touch what has an owner.
+// ownerErrors maps each owner to the error for a patch that changes its fields.
 var ownerErrors = map[machineconfigv1alpha1.Owner]error{
 	machineconfigv1alpha1.OwnerSecretsBundle:  errClusterSecret,
 	machineconfigv1alpha1.OwnerCluster:        errClusterIdentity,
@@ -35,18 +35,18 @@ type protectedLeaf struct {
 	pointer string
 	err     error
 
-	// index leads to the field in Talos' own type.
+	// index is the field's reflection index path in Talos' type.
 	index []int
 }
 
-// protectedLeaves are the fields that the API says have an owner.
+// protectedLeaves lists the fields that the API declares as owned.
 var protectedLeaves = leavesOf(machineconfigv1alpha1.OwnedFields())
 
-// protectedKinds are documents that are as the base has them, or not there at all: those that the API says no patch may hold.
+// protectedKinds lists the kinds that the API forbids in patches. Their documents must match the base exactly.
 var protectedKinds = errorsOf(machineconfigv1alpha1.DeniedKinds())
 
-// leavesOf finds the fields in Talos' type. It panics on one that is not there: the tables were made for another machinery, and to leave
-// the field unprotected would be worse.
+// leavesOf resolves the fields in Talos' type. A missing field means that the tables do not match the machinery version, so
+// it panics rather than leave the field unprotected.
 func leavesOf(fields []machineconfigv1alpha1.OwnedField) []protectedLeaf {
 	leaves := make([]protectedLeaf, 0, len(fields))
 
@@ -76,7 +76,7 @@ func errorsOf(kinds []string) map[string]error {
 	return found
 }
 
-// indexOf is the way to a field by its names in YAML, through structs alone.
+// indexOf converts a path of YAML names to a struct field index path.
 func indexOf(t reflect.Type, names []string) ([]int, bool) {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -101,7 +101,7 @@ func indexOf(t reflect.Type, names []string) ([]int, bool) {
 	return nil, false
 }
 
-// value is the leaf's value in the legacy document, which may be nil. What stands below something that is not set is not set either.
+// value returns the leaf's value in the legacy document, which may be nil. A field with an unset parent counts as unset.
 func (l protectedLeaf) value(document *v1alpha1.Config) any {
 	v, t := reflect.ValueOf(document), reflect.TypeFor[v1alpha1.Config]()
 
@@ -126,11 +126,11 @@ func (l protectedLeaf) value(document *v1alpha1.Config) any {
 	return v.Interface()
 }
 
-// everywhere are the protected leaves that the base has with every contract. What is above them cannot be deleted on any machine; above
-// the others, a render looks at what the machine has.
+// everywhere lists the protected leaves present in every contract, whose ancestors can never be deleted. Ancestors of other
+// protected leaves are checked per machine at render time.
 var everywhere = []string{"/machine/type", "/machine/token", "/machine/ca"}
 
-// forbiddenDeletion says why no patch may delete a document, or a field of one, whatever machine the patch is for.
+// forbiddenDeletion rejects a deletion that is forbidden on every machine.
 func forbiddenDeletion(id merge.ID, pointer string) error {
 	if err := Protected(id, pointer); err != nil || id.Kind != merge.LegacyKind {
 		return err
@@ -145,7 +145,7 @@ func forbiddenDeletion(id merge.ID, pointer string) error {
 	return nil
 }
 
-// protected compares with the base what no layer above it may touch.
+// protected finds protected fields and documents that differ from the base.
 func (m *Machine) protected(merged *merge.Config) []Finding {
 	var findings []Finding
 
@@ -190,7 +190,8 @@ func protectedDocuments(documents []config.Document) map[merge.ID]config.Documen
 	return found
 }
 
-// FromBundle reports whether a value belongs to the secrets bundle: what is protected, and not identity.
+// FromBundle reports whether a value comes from the secrets bundle, meaning that it is protected and not a cluster identity
+// field.
 func FromBundle(id merge.ID, pointer string) bool {
 	if id.Kind == merge.LegacyKind {
 		for _, leaf := range protectedLeaves {

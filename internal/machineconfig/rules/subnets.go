@@ -16,10 +16,10 @@ import (
 
 var errNoAddress = errors.New("matches no address, because the ! entries exclude everything else: add a subnet in which the machines have addresses")
 
-// everything is what addresses are chosen from where a list has nothing but exceptions.
+// everything is the implicit address range of a list that has only exclusions.
 var everything = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
-// emptyChoices finds lists of networks to choose a machine's address from that leave none: etcd, and the kubelet, would wait for one forever.
+// emptyChoices finds subnet filters that match no address. etcd or the kubelet would wait for one forever.
 func emptyChoices(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -47,7 +47,7 @@ func emptyChoices(documents []config.Document) []Finding {
 	return findings
 }
 
-// leavesNothing recognizes a list whose exceptions cover all that it names. What cannot be read Talos rejects itself.
+// leavesNothing reports whether the exclusions cover every included subnet. Talos rejects malformed entries itself.
 func leavesNothing(networks []string) bool {
 	var named, exceptions []netip.Prefix
 

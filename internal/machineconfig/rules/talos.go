@@ -29,7 +29,7 @@ func (m mode) String() string        { return string(m) }
 func (m mode) RequiresInstall() bool { return m == mode(bootstrapv1.PlatformMetal) }
 func (m mode) InContainer() bool     { return m == mode(bootstrapv1.PlatformContainer) }
 
-// undecodable decodes strictly, as a node would do first, what is not machinery's own output.
+// undecodable finds added or modified documents that fail the strict decoding that a node performs.
 func undecodable(merged *merge.Config) []Finding {
 	var findings []Finding
 
@@ -45,7 +45,7 @@ func undecodable(merged *merge.Config) []Finding {
 
 		found := Finding{Document: id, Err: err}
 
-		// The merge's own loader finds the same faults and knows the field.
+		// merge.Load detects the same errors and also identifies the field.
 		_, err = merge.Load(data)
 		if detail, ok := errors.AsType[*merge.Error](err); ok {
 			found.Field, found.Err = detail.Pointer, fmt.Errorf("not set, or %w", detail.Err)
@@ -57,8 +57,8 @@ func undecodable(merged *merge.Config) []Finding {
 	return findings
 }
 
-// unknownToTalos finds documents, fields and values that the machine's Talos does not know: it would reject the whole config. Machinery
-// is newer and does not notice. What machinery generated for the contract is known to it.
+// unknownToTalos finds documents, fields and values that the machine's Talos version does not support. The node would reject
+// the whole config, but the newer machinery library accepts it. The base config needs no check.
 func (m *Machine) unknownToTalos(merged *merge.Config) []Finding {
 	talos := m.Talos
 
@@ -100,7 +100,7 @@ func (m *Machine) unknownToTalos(merged *merge.Config) []Finding {
 	return findings
 }
 
-// topFields are the fields at the top of a document in which anything is set. What the encoder writes of what nobody set is empty.
+// topFields returns a document's non-empty top-level fields. The encoder emits empty values for some unset fields.
 func topFields(merged *merge.Config, id merge.ID) []string {
 	var fields []string
 
@@ -116,7 +116,7 @@ func topFields(merged *merge.Config, id merge.ID) []string {
 	return fields
 }
 
-// nowhereToInstall finds a machine that Talos must be installed on, in a format that has the disk in the legacy document.
+// nowhereToInstall finds a missing install disk if the platform needs one and the contract sets it in the legacy document.
 func (m *Machine) nowhereToInstall(merged *merge.Config) []Finding {
 	if !mode(m.Platform).RequiresInstall() || m.Contract.Machinery().UnattendedInstallConfig() {
 		return nil
@@ -161,8 +161,8 @@ func controlPlaneOnly(controlPlane bool, merged *merge.Config) []Finding {
 	return findings
 }
 
-// rejectedByTalos runs Talos' own validation. The rules of single documents are run once more to learn which document breaks
-// them; WithLocal because machinery would otherwise check the kubelet against its own range of Kubernetes versions.
+// rejectedByTalos runs Talos' own validation, then repeats it per document to attribute the errors. WithLocal stops
+// machinery from checking the kubelet against its own range of Kubernetes versions.
 func rejectedByTalos(provider machineryconfig.Provider, mode validation.RuntimeMode) (refused []Finding, warnings []string) {
 	warnings, err := provider.ValidateAsClient(mode, validation.WithLocal())
 	if err == nil {
@@ -192,7 +192,8 @@ func rejectedByTalos(provider machineryconfig.Provider, mode validation.RuntimeM
 		}
 	}
 
-	// What is left is said of the config as a whole. A rule of a document appears here too, with the document's name before it.
+	// The remaining errors concern the whole config. Skip per-document errors, which reappear here prefixed with the
+	// document name.
 	for _, each := range flatten(err) {
 		if !known[each.Error()] && !wraps(each, known) {
 			findings = append(findings, Finding{Err: each})
@@ -202,7 +203,7 @@ func rejectedByTalos(provider machineryconfig.Provider, mode validation.RuntimeM
 	return findings, nil
 }
 
-// wraps reports whether one of the errors inside err is known already.
+// wraps reports whether err wraps a known error.
 func wraps(err error, known map[string]bool) bool {
 	for inner := errors.Unwrap(err); inner != nil; inner = errors.Unwrap(inner) {
 		if known[inner.Error()] {
@@ -213,7 +214,7 @@ func wraps(err error, known map[string]bool) bool {
 	return false
 }
 
-// flatten takes lists of errors apart, also those inside another error, whose words then stand before each.
+// flatten expands multi-errors. If one is wrapped, the wrapper's message prefixes each of its errors.
 func flatten(err error) []error {
 	if err == nil {
 		return nil

@@ -12,15 +12,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// talosHint knows words of Talos' validation, which name no field as a config has it, and do not say what to do.
+// talosHint adds a field and a remedy to a Talos validation message that lacks them.
 type talosHint struct {
-	// words of Talos, as a pattern.
+	// words matches the Talos message.
 	words *regexp.Regexp
 
-	// fields are pointers that the rule may be about, in which $1 is the first group of the pattern; the first that the kind has counts.
+	// fields are candidate pointers, with $1 for the first capture group. The first one that the kind defines is used.
 	fields []string
 
-	// advice is added to the words of Talos. Empty: they say it all.
+	// advice, if set, is appended to the message.
 	advice string
 }
 
@@ -28,11 +28,11 @@ func hint(words, advice string, fields ...string) talosHint {
 	return talosHint{regexp.MustCompile("^" + words), fields, advice}
 }
 
-// wireguardKey is what Talos' words about keys leave out.
+// wireguardKey is the advice for Talos' WireGuard key errors.
 const wireguardKey = "a key has 32 bytes, which are 44 characters of base64, as wg genkey and wg pubkey print it"
 
-// talosHints are tried in their order; the first that fits counts. Above all, rules about what is missing are here, which cannot be found
-// by taking values out. Those whose words begin with the field itself need no row but for advice.
+// talosHints is searched in order, and the first match wins. It mainly covers missing fields, which cannot be located by
+// removing values. A message that starts with its field needs a row only to add advice.
 var talosHints = []talosHint{
 	hint(`min size or max size is required`, "set /provisioning/minSize or /provisioning/maxSize, such as 10GiB", "/provisioning"),
 	hint(`min size is greater than max size`, "", "/provisioning/minSize"),
@@ -81,7 +81,7 @@ var talosHints = []talosHint{
 	hint(`unknown logging format`, "the only format is json_lines", ""),
 }
 
-// hintFor finds what is known of words of Talos' validation of a document: the field, empty when none is, and advice.
+// hintFor returns the field and advice for a Talos validation message. Either may be empty.
 func hintFor(document config.Document, words string) (field, advice string) {
 	for _, row := range talosHints {
 		match := row.words.FindStringSubmatchIndex(words)
@@ -111,7 +111,7 @@ var (
 	listIndex = regexp.MustCompile(`\[(\d+)\]`)
 )
 
-// leadingField is the pointer of the field with which words begin, as in "endpoints[0].url must be specified".
+// leadingField returns the pointer of the field that starts a message such as "endpoints[0].url must be specified".
 func leadingField(words string) string {
 	match := fieldPath.FindStringSubmatch(words)
 	if match == nil {
@@ -121,7 +121,7 @@ func leadingField(words string) string {
 	return "/" + strings.ReplaceAll(listIndex.ReplaceAllString(match[1], ".$1"), ".", "/")
 }
 
-// explained is a finding of Talos' own validation of a document, with its field and what to do where that is known.
+// explained converts a Talos validation error to a Finding, adding the field and advice if known.
 func explained(document config.Document, err error) Finding {
 	field, advice := hintFor(document, err.Error())
 	found := Finding{Document: merge.IDOf(document), Field: field, Err: plainWords(err)}
@@ -133,7 +133,7 @@ func explained(document config.Document, err error) Finding {
 	return found
 }
 
-// goWords are words of Go's parsers, which say nothing to those who write configs, and what they mean.
+// goWords maps Go parser errors to user-facing messages.
 var goWords = []struct {
 	words *regexp.Regexp
 	plain string
@@ -144,7 +144,7 @@ var goWords = []struct {
 	{regexp.MustCompile(`illegal base64 data at input byte \d+`), `is not valid base64`},
 }
 
-// plainWords says in plain words what Go's parsers say.
+// plainWords rewords Go parser errors for users.
 func plainWords(err error) error {
 	words := err.Error()
 
@@ -161,10 +161,10 @@ func plainWords(err error) error {
 	return err
 }
 
-// signedBesideUnsigned is how CEL rejects "disk.size > 100".
+// signedBesideUnsigned matches CEL's type error for "disk.size > 100".
 var signedBesideUnsigned = regexp.MustCompile(`\((u?int), (u?int)\)`)
 
-// plainError is an error in other words.
+// plainError wraps an error and replaces its message.
 type plainError struct {
 	words string
 	err   error

@@ -29,7 +29,7 @@ var (
 	errMount    = errors.New("is not an absolute path: start it with /, such as /usr/local/etc/nut/upsmon.conf")
 )
 
-// textValues finds texts in a form of their own that Talos hands on as they are.
+// textValues validates formatted strings that Talos passes on unchecked.
 func (s *valueChecker) textValues(document config.Document) {
 	switch typed := document.(type) {
 	case *security.TrustedRootsConfigV1Alpha1:
@@ -69,7 +69,7 @@ func (s *valueChecker) extension(service *extensions.ServiceConfigV1Alpha1) {
 	s.each("/environment", service.ServiceEnvironment, isAssignment, errVariable)
 }
 
-// flannelBackends are those of Flannel, the usual one first.
+// flannelBackends lists Flannel's backends, the default first.
 var flannelBackends = []string{"vxlan", "host-gw", "wireguard", "ipip", "ipsec", "udp", "alloc", "extension", "ali-vpc", "tencent-vpc"}
 
 func (s *valueChecker) flannel(backend string) {

@@ -13,15 +13,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// What the programs that make file systems and encryption need at least, in bytes: XFS has no smaller allocation group, btrfs no smaller
-// device, and the header of LUKS2 comes before either.
+// Minimum sizes in bytes of an XFS allocation group, a btrfs device, and the LUKS2 header that precedes either.
 const (
 	smallestXFS   = 16 << 20
 	smallestBtrfs = 109 << 20
 	luksHeader    = 16 << 20
 )
 
-// tinyVolumes finds volumes that may not become as large as what is made on them: the machine would try forever.
+// tinyVolumes finds volumes whose maxSize is too small for their contents. Talos would retry provisioning forever.
 func tinyVolumes(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -46,7 +45,7 @@ func tinyVolumes(documents []config.Document) []Finding {
 			least, what := smallestOf(typed.FilesystemSpec.Type())
 			look(document, typed.ProvisioningSpec.ProvisioningMaxSize, least, len(typed.EncryptionSpec.EncryptionKeys) > 0, what)
 		case *block.VolumeConfigV1Alpha1:
-			// With a size of its own it is the user's choice.
+			// An explicit minSize overrides Talos' default minimum.
 			if typed.MetaName == constants.EphemeralPartitionLabel && typed.ProvisioningSpec.ProvisioningMinSize.IsZero() {
 				look(document, typed.ProvisioningSpec.ProvisioningMaxSize, quirks.New("").PartitionSizes().EphemeralMinSize(), false, "a machine")
 			}
@@ -56,7 +55,7 @@ func tinyVolumes(documents []config.Document) []Finding {
 	return findings
 }
 
-// smallestOf is what a file system needs at least, nothing that matters for the others.
+// smallestOf returns a file system's minimum size, or 0 if that is negligible, and its display name.
 func smallestOf(filesystem fmt.Stringer) (least uint64, what string) {
 	switch name := filesystem.String(); name {
 	case "xfs":

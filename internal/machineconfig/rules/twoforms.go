@@ -19,15 +19,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// twoForms compares what the legacy document says with what documents of its own say of the same. Talos rejects some settings in two
-// forms, which movedSettings has. The others it joins on the node, and there one form wins whatever the layers are: a value of a machine
-// could lose to one of its cluster, without a word.
+// twoForms compares legacy settings with their modern equivalents. Talos rejects movedSettings in both forms and combines
+// the others on the node. There, one form wins regardless of layers, so a cluster-wide value could silently override a
+// machine's.
 type twoForms struct {
 	findings []Finding
 }
 
-// conflict is two values of one setting. Legacy and other are where they stand; wins says which of them a node takes, and write where
-// both belong.
+// conflict records different values for one setting at legacy and other. wins names the form that the node uses, and write
+// the recommended form.
 func (t *twoForms) conflict(legacy string, other address, wins, write string) {
 	place := strings.TrimSpace(other.id.String() + " " + other.pointer)
 
@@ -63,7 +63,7 @@ func (t *twoForms) entries(legacyPointer string, legacy map[string]string, id me
 
 func asIs(key string) string { return key }
 
-// inTwoForms finds settings that stand in both forms with different values.
+// inTwoForms finds settings that have different values in the legacy and modern forms.
 func inTwoForms(documents []config.Document) []Finding {
 	legacy, ok := merge.Find[*v1alpha1.Config](documents)
 	if !ok || legacy.MachineConfig == nil {
@@ -133,7 +133,7 @@ func (t *twoForms) module(machine *v1alpha1.MachineConfig, id merge.ID, module *
 	}
 }
 
-// udev compares all rules: those of the document stand in for all legacy ones.
+// udev finds legacy rules that are lost because the document replaces all of them.
 func (t *twoForms) udev(machine *v1alpha1.MachineConfig, id merge.ID, document *runtime.UdevRulesConfigV1Alpha1) {
 	if machine.MachineUdev == nil {
 		return
@@ -173,7 +173,7 @@ func sameTLS(a, b config.RegistryTLSConfig) bool {
 	return a.InsecureSkipVerify() == b.InsecureSkipVerify() && slices.Equal(a.CA(), b.CA()) && reflect.DeepEqual(a.ClientIdentity(), b.ClientIdentity())
 }
 
-// pod compares whole pods: Talos knows a static pod by its namespace and name.
+// pod compares whole pods, which Talos identifies by namespace and name.
 func (t *twoForms) pod(machine *v1alpha1.MachineConfig, id merge.ID, document *k8s.KubeStaticPodConfigV1Alpha1) {
 	for i, each := range machine.MachinePods {
 		if podName(each.Object) == podName(document.PodSpec.Object) && !reflect.DeepEqual(each.Object, document.PodSpec.Object) {
@@ -194,7 +194,7 @@ func podName(pod map[string]any) string {
 	return namespace + "/" + name
 }
 
-// link compares what only one can set. Addresses and routes of both forms add up.
+// link compares single-valued settings. Addresses and routes from both forms are combined.
 func (t *twoForms) link(machine *v1alpha1.MachineConfig, id merge.ID, document config.Document, link config.NetworkCommonLinkConfig) {
 	if machine.MachineNetwork == nil {
 		return
@@ -234,8 +234,8 @@ func (t *twoForms) twoLinks(legacy string, id merge.ID) {
 	})
 }
 
-// kernelParameter is the one way to write the name of a kernel parameter: as sysctl does, the separator that comes first in it is taken
-// for that between its parts, and the other one stands in a part.
+// kernelParameter normalizes a parameter name to slash-separated form. As in sysctl, the first "." or "/" is the separator,
+// and the other character is literal.
 func kernelParameter(name string) string {
 	if at := strings.IndexAny(name, "./"); at < 0 || name[at] == '/' {
 		return name

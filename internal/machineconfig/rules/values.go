@@ -20,10 +20,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// illFormed finds values of one document that machinery hands on as they are, and that the kernel, LUKS, udev, containerd, HTTP or a resolver
-// do not take. On the node nothing comes of them but a line in a log, or Talos tries forever; broken TOML keeps containerd, and with it
-// every pod, from starting.
-// With onTalos, the machine's files are those of a Talos that was booted, and not of a container.
+// illFormed finds values that machinery passes on unchecked and that the kernel, LUKS, udev, containerd, HTTP or DNS
+// rejects. The node only logs an error or retries forever. Invalid TOML stops containerd, and therefore every pod, from
+// starting. onTalos enables checks that assume the file system of a booted Talos node rather than a container.
 func illFormed(documents []config.Document, onTalos bool) []Finding {
 	found := &valueChecker{onTalos: onTalos}
 
@@ -61,7 +60,7 @@ func illFormed(documents []config.Document, onTalos bool) []Finding {
 	return found.findings
 }
 
-// valueChecker collects what is ill-formed in one document after the other.
+// valueChecker accumulates findings across documents.
 type valueChecker struct {
 	id       merge.ID
 	rule     ID
@@ -104,7 +103,7 @@ var (
 	errSysfs  = as(IneffectiveValue, errors.New("is not a valid sysfs name and would be skipped: write its path with dots, such as kernel.mm.ksm.run"))
 )
 
-// parameters checks the names of files below /proc/sys and /sys, and that none is named twice, in the two ways to write it.
+// parameters validates names under /proc/sys and /sys, and finds conflicting values for two spellings of one name.
 func (s *valueChecker) parameters(pointer string, parameters map[string]string, wrong error) {
 	spelt := map[string]string{}
 
@@ -122,12 +121,12 @@ func (s *valueChecker) parameters(pointer string, parameters map[string]string, 
 	}
 }
 
-// notFile tells what cannot be a part of a path.
+// notFile reports whether part is an invalid path segment.
 func notFile(part string) bool {
 	return part == "" || strings.Trim(part, ".") == "" || strings.ContainsFunc(part, func(r rune) bool { return r <= ' ' || r > '~' || r == '=' })
 }
 
-// moduleName is what modprobe takes: a name, and no file.
+// moduleName matches a kernel module name, but not a file name.
 var moduleName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]*$`)
 
 func (s *valueChecker) module(pointer, name string) {
@@ -136,7 +135,7 @@ func (s *valueChecker) module(pointer, name string) {
 	}
 }
 
-// udev finds several rules in one entry: Talos joins the lines of an entry into one rule. A rule may go on in the next line after a comma.
+// udev finds entries with several rules, which Talos would join into one. A line that ends with a comma continues the rule.
 func (s *valueChecker) udev(pointer string, rules []string) {
 	for i, rule := range rules {
 		lines := strings.Split(strings.TrimSpace(rule), "\n")
@@ -165,7 +164,8 @@ func (s *valueChecker) headers(pointer string, headers map[string]string) {
 	}
 }
 
-// toml reads what containerd is to read. The error has the place alone: the parser's words may quote a credential.
+// toml validates the syntax of a containerd config. It reports only the position, because the parser's error may quote a
+// credential.
 func (s *valueChecker) toml(pointer, content string) {
 	var into map[string]any
 

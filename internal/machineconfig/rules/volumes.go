@@ -17,14 +17,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// What LUKS2 knows.
+// Values that LUKS2 supports.
 var (
 	luksCiphers = []string{"aes-xts-plain64", "xchacha12,aes-adiantum-plain64", "xchacha20,aes-adiantum-plain64"}
 	luksSectors = []uint64{512, 1024, 2048, 4096}
 	luksOptions = []string{"same_cpu_crypt", "submit_from_crypt_cpus", "no_read_workqueue", "no_write_workqueue"}
 )
 
-// luksSlots is how many keys a LUKS2 volume has room for.
+// luksSlots is the number of key slots in a LUKS2 volume.
 const luksSlots = 32
 
 // luks is the encryption of a volume, in either layout.
@@ -42,8 +42,8 @@ type luksKey struct {
 	kms   *string
 }
 
-// volumeValues finds encryption that no volume can have, and mounts of containers that come to nothing: the machine waits for the volume for
-// ever, with its STATE in the worst case.
+// volumeValues finds invalid encryption settings and container mounts. The node would wait forever for the volume, which may
+// be STATE.
 func (s *valueChecker) volumeValues(document config.Document) {
 	switch typed := document.(type) {
 	case *block.UserVolumeConfigV1Alpha1:
@@ -101,7 +101,7 @@ func (s *valueChecker) legacyLUKS(pointer string, spec *v1alpha1.EncryptionConfi
 		volume.keys = append(volume.keys, each)
 	}
 
-	// Talos takes none for luks2.
+	// An empty provider defaults to luks2.
 	if spec.EncryptionProvider != "" && spec.EncryptionProvider != "luks2" {
 		s.add(pointer+"/provider", fmt.Errorf("is %q: use luks2, the only provider", spec.EncryptionProvider))
 	}
@@ -109,7 +109,7 @@ func (s *valueChecker) legacyLUKS(pointer string, spec *v1alpha1.EncryptionConfi
 	s.luks(pointer, volume)
 }
 
-// kindsOf names the kinds of a key that are set.
+// kindsOf returns the names of the key types that are set.
 func kindsOf(static, nodeID, kms, tpm bool) []string {
 	var kinds []string
 
@@ -161,7 +161,7 @@ func (s *valueChecker) luks(pointer string, volume luks) {
 	}
 }
 
-// isKMS recognizes the address of a key server: a URL, or a host with or without a port.
+// isKMS reports whether endpoint is a URL or a host with an optional port.
 func isKMS(endpoint string) bool {
 	if !strings.Contains(endpoint, "://") {
 		endpoint = "https://" + endpoint
@@ -172,7 +172,7 @@ func isKMS(endpoint string) bool {
 	return err == nil && isHost(server.Hostname())
 }
 
-// missingVolumes finds mounts of containers from volumes that the config does not have: the container waits for them forever.
+// missingVolumes finds container mounts of undefined volumes. The container would wait for them forever.
 func missingVolumes(documents []config.Document) []Finding {
 	volumes := map[string]bool{}
 
