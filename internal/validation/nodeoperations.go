@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	_ "time/tzdata" // names of time zones mean the same wherever this runs
+	_ "time/tzdata" // makes time zone names independent of the host
 
 	"github.com/google/cel-go/cel"
 	"github.com/robfig/cron/v3"
@@ -18,10 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/expression"
 )
 
-// gateVariable is what an expression of a gate calls the object.
+// gateVariable is the name of the object in a gate's expression.
 const gateVariable = "object"
 
-// nodeOperations looks at how nodes may be disturbed.
 func (r *Report) nodeOperations(path *field.Path, spec *controlplanev1.NodeOperationsSpec) {
 	r.windows(path.Child("windows"), spec.Windows)
 	r.skipSelectors(path.Child("drain", "skipSelectors"), spec.Drain.SkipSelectors)
@@ -59,7 +58,7 @@ func (r *Report) windows(path *field.Path, windows []controlplanev1.MaintenanceW
 }
 
 func (r *Report) window(path *field.Path, window *controlplanev1.MaintenanceWindow) {
-	// The parser takes a time zone in front of the five fields; that has a field of its own.
+	// The parser accepts a time zone prefix, but the API has a separate field for it.
 	if strings.Contains(window.Cron, "=") {
 		r.fail(path.Child("cron"), "must be five fields and no time zone: set timeZone")
 	} else if _, err := cron.ParseStandard(window.Cron); err != nil {

@@ -14,46 +14,47 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// Report is what was found.
+// Report is the result of validating an object.
 type Report struct {
-	// Faults are refused.
+	// Faults are the errors that cause the object to be rejected.
 	Faults []Fault
 
-	// Warnings are allowed and probably not meant. They carry no secret.
+	// Warnings describe settings that are allowed but probably unintended. They contain no secrets.
 	Warnings []Warning
 
-	// Rendered are warnings that each render with the object gives too.
+	// Rendered lists the warnings that rendering with the object also reports.
 	Rendered []string
 }
 
-// Warning is one thing that is allowed and probably not meant.
+// Warning describes a setting that is allowed but probably unintended.
 type Warning struct {
 	// Field of the object.
 	Field string
 
-	// Message says why, and what to do.
+	// Message describes the problem and the remedy.
 	Message string
 }
 
-// String is "spec.platform: is Cloud, ...".
+// String formats the warning as "field: message".
 func (w Warning) String() string { return w.Field + ": " + w.Message }
 
-// Fault is one thing that is wrong. It never has the value of a secret, and quotes other values only where few are allowed.
+// Fault is a validation error. It never contains a secret, and quotes a value only if the field has few valid values.
 type Fault struct {
-	// Field of the object, for example "spec.documents[0]". A part of a list with keys is named by its key: "spec.registries[ghcr.io]".
+	// Field is the path in the object, such as "spec.documents[0]". Entries of keyed lists use their key:
+	// "spec.registries[ghcr.io]".
 	Field string
 
-	// Kind of the Talos document in Field, and Pointer, the RFC 6901 pointer within it. Empty when no document is meant.
+	// Kind is the kind of the Talos document in Field, if any, and Pointer is an RFC 6901 pointer within it.
 	Kind, Pointer string
 
 	// Document is the Talos document by kind and name, for example "UserVolumeConfig/data".
 	Document string
 
-	// Message says what is wrong and what is allowed.
+	// Message describes the problem and what is allowed.
 	Message string
 }
 
-// Path is the field with that of the document: "spec.documents[0].kubeNodeConfig.labels[example.com/rack]".
+// Path joins Field and Pointer, for example "spec.documents[0].kubeNodeConfig.labels[example.com/rack]".
 func (f Fault) Path() string {
 	document := machineconfigv1alpha1.DocumentKind(f.Kind).FieldName()
 	if f.Pointer == "" || document == "" || !strings.HasPrefix(f.Field, "spec.documents[") {
@@ -76,10 +77,10 @@ func (f Fault) Path() string {
 	return path.String()
 }
 
-// unescape takes back what RFC 6901 puts in the place of two characters.
+// unescape decodes an RFC 6901 reference token.
 var unescape = strings.NewReplacer("~1", "/", "~0", "~")
 
-// isName tells what can stand after a dot: the name of a field, or a key that looks like one.
+// isName reports whether a token is an identifier that can follow a dot in a field path.
 func isName(token string) bool {
 	for i, r := range token {
 		letter := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || r == '_'
@@ -91,7 +92,7 @@ func isName(token string) bool {
 	return token != ""
 }
 
-// Error is the fault as the API server shows it. The value is left out: it may be a password in the wrong place.
+// Error converts the fault to an API field error. It omits the value, which may be a misplaced password.
 func (f Fault) Error() *field.Error {
 	detail := f.Message
 	if f.Pointer != "" && f.Path() == f.Field {
@@ -105,7 +106,7 @@ func (f Fault) Error() *field.Error {
 	return &field.Error{Type: field.ErrorTypeInvalid, Field: f.Path(), BadValue: field.OmitValueType{}, Detail: detail}
 }
 
-// Sentences are all warnings as the API server passes them on.
+// Sentences returns all warnings formatted for an admission response.
 func (r *Report) Sentences() []string {
 	sentences := make([]string, 0, len(r.Warnings)+len(r.Rendered))
 	for _, warning := range r.Warnings {
@@ -123,7 +124,7 @@ func (r *Report) warn(path *field.Path, message string) {
 	r.Warnings = append(r.Warnings, Warning{path.String(), message})
 }
 
-// addErrors takes over what Kubernetes' own validation found, without the values.
+// addErrors adds Kubernetes validation errors, omitting their values.
 func (r *Report) addErrors(errs field.ErrorList) {
 	for _, err := range errs {
 		message := err.Detail
@@ -135,7 +136,7 @@ func (r *Report) addErrors(errs field.ErrorList) {
 	}
 }
 
-// addConfigErrors takes over the faults that the renderer knows of. What is no Error of its is said of the spec.
+// addConfigErrors adds renderer errors. If err contains no machineconfig.Error, it is attributed to spec.
 func (r *Report) addConfigErrors(err error) {
 	faults := machineconfig.Errors(err)
 	if len(faults) == 0 && err != nil {
@@ -161,14 +162,14 @@ func (r *Report) addStorageErrors(err error) {
 	}
 }
 
-// done sorts what was found, and drops what was said twice.
+// done sorts and deduplicates the errors.
 func (r *Report) done() Report {
 	type placed struct {
 		path string
 		Fault
 	}
 
-	// Each path is made once, and not for each comparison.
+	// Compute each path once instead of on every comparison.
 	faults := make([]placed, len(r.Faults))
 	for i, fault := range r.Faults {
 		faults[i] = placed{fault.Path(), fault}

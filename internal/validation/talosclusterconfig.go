@@ -21,7 +21,7 @@ import (
 
 const maxPort = 65535
 
-// TalosClusterConfig looks at a TalosClusterConfig. Secrets that it refers to are not looked at.
+// TalosClusterConfig validates a TalosClusterConfig without reading the Secrets that it references.
 func TalosClusterConfig(object *bootstrapv1.TalosClusterConfig) Report {
 	report := &Report{}
 	spec := &object.Spec
@@ -49,8 +49,7 @@ func TalosClusterConfig(object *bootstrapv1.TalosClusterConfig) Report {
 	return report.done()
 }
 
-// talosSpec checks that versions are known and go together. A config in an older format can be read by a newer Talos, and not the other
-// way round.
+// talosSpec checks that the versions are supported and compatible. Talos reads older config contracts, but not newer ones.
 func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 	path := field.NewPath("spec", "talos")
 	talos := r.talos(path.Child("version"), spec.Version)
@@ -152,7 +151,7 @@ func (r *Report) talosAPI(path *field.Path, spec *bootstrapv1.TalosAPISpec) {
 	}
 }
 
-// isHostPort takes a host with or without a port; an IPv6 address stands in brackets.
+// isHostPort reports whether text is a host with an optional port. IPv6 addresses use brackets.
 func isHostPort(text string) bool {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
@@ -164,8 +163,8 @@ func isHostPort(text string) bool {
 	return err == nil && number > 0 && rules.IsHost(host)
 }
 
-// NotCreatable says what of a TalosClusterConfig that exists would be refused if it were created anew; it is empty when nothing is. Rules of its
-// schema leave alone what was there before them.
+// NotCreatable returns the reason why an existing TalosClusterConfig would be rejected if recreated, or "". Schema rules
+// exempt values that were stored before the rule was added.
 func NotCreatable(object *bootstrapv1.TalosClusterConfig) string {
 	if object.Spec.SecretsRef == nil || object.Spec.ClusterName != "" {
 		return ""

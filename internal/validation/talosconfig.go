@@ -13,11 +13,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// TalosConfig looks at a TalosConfig.
+// TalosConfig validates a TalosConfig.
 func TalosConfig(object *bootstrapv1.TalosConfig) Report {
 	report := &Report{}
 
-	// Whether the cluster exists does not matter: it may come later, and would find a machine's config in the place of its secrets.
+	// Reject the name even if the Cluster does not exist yet. It would later find bootstrap data in one of its reserved
+	// Secrets.
 	if cluster, reserved := secrets.ReservedFor(object.Name); reserved {
 		report.fail(field.NewPath("metadata", "name"), fmt.Sprintf(
 			"the bootstrap data Secret is named after the TalosConfig, and a Cluster %s reserves the Secret name %s: give it another name",
@@ -29,7 +30,7 @@ func TalosConfig(object *bootstrapv1.TalosConfig) Report {
 	return report.done()
 }
 
-// TalosConfigTemplate looks at a TalosConfigTemplate.
+// TalosConfigTemplate validates a TalosConfigTemplate.
 func TalosConfigTemplate(object *bootstrapv1.TalosConfigTemplate) Report {
 	report := &Report{}
 	template := field.NewPath("spec", "template")
@@ -57,7 +58,7 @@ func (r *Report) configSpec(path *field.Path, spec *bootstrapv1.TalosConfigSpec)
 	}
 }
 
-// contract returns the zero value when none is said, or one that is wrong.
+// contract parses a config contract. It returns the zero value if text is empty or invalid.
 func (r *Report) contract(path *field.Path, text string) version.Contract {
 	if text == "" {
 		return version.Contract{}
@@ -71,7 +72,7 @@ func (r *Report) contract(path *field.Path, text string) version.Contract {
 	return contract
 }
 
-// talos returns the zero value when none is said, or one that is wrong.
+// talos parses a Talos version. It returns the zero value if text is empty or invalid.
 func (r *Report) talos(path *field.Path, text string) version.Talos {
 	if text == "" {
 		return version.Talos{}

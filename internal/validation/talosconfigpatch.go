@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// TalosConfigPatch looks at a TalosConfigPatch: whom it targets, then document by document and deletion by deletion.
+// TalosConfigPatch validates the targeting, documents and deletions of a TalosConfigPatch.
 func TalosConfigPatch(object *bootstrapv1.TalosConfigPatch) Report {
 	report := TalosConfigPatchTargets(object)
 	warnings, err := machineconfig.ParsePatch(object).Review()
@@ -19,7 +19,7 @@ func TalosConfigPatch(object *bootstrapv1.TalosConfigPatch) Report {
 	report.addConfigErrors(err)
 	report.Rendered = warnings
 
-	// Ichor has names of its own for some kinds.
+	// Some kinds have a different name in Ichor's API than in Talos.
 	for i := range report.Faults {
 		fault := &report.Faults[i]
 		if index, ok := documentIndex(fault.Field); ok && index < len(object.Spec.Documents) {
@@ -38,7 +38,7 @@ func TalosConfigPatchForTalos(object *bootstrapv1.TalosConfigPatch, talos versio
 	return report.done().Faults
 }
 
-// TalosConfigPatchTargets looks only at whom a TalosConfigPatch targets.
+// TalosConfigPatchTargets validates only the targeting of a TalosConfigPatch.
 func TalosConfigPatchTargets(object *bootstrapv1.TalosConfigPatch) Report {
 	report := &Report{}
 	report.clusterTargets(object.Spec.ClusterTargeting)

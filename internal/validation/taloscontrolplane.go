@@ -15,10 +15,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// templateSuffix is what the kinds of templates end in. A machine has the kind of its template without it.
+// templateSuffix ends every template kind. Removing it yields the machine kind.
 const templateSuffix = "Template"
 
-// TalosControlPlane looks at a TalosControlPlane.
+// TalosControlPlane validates a TalosControlPlane.
 func TalosControlPlane(object *controlplanev1.TalosControlPlane) Report {
 	report := &Report{}
 	path := field.NewPath("spec")
@@ -38,7 +38,7 @@ func TalosControlPlane(object *controlplanev1.TalosControlPlane) Report {
 	return report.done()
 }
 
-// TalosControlPlaneTemplate looks at a TalosControlPlaneTemplate.
+// TalosControlPlaneTemplate validates a TalosControlPlaneTemplate.
 func TalosControlPlaneTemplate(object *controlplanev1.TalosControlPlaneTemplate) Report {
 	report := &Report{}
 	template := field.NewPath("spec", "template")
@@ -55,8 +55,8 @@ func TalosControlPlaneTemplate(object *controlplanev1.TalosControlPlaneTemplate)
 	return report.done()
 }
 
-// kubernetes refuses a version that no Talos runs which the machines may have. Which one they have is said elsewhere, and a format is
-// read by every newer Talos too; so only what none of those runs is certain to be wrong.
+// kubernetes rejects a version that no Talos release compatible with the contract supports. The actual Talos version is set
+// in another object and may be newer than the contract.
 func (r *Report) kubernetes(path *field.Path, text, format string) {
 	kubernetes, err := version.ParseKubernetes(text)
 	if err != nil {
@@ -65,7 +65,7 @@ func (r *Report) kubernetes(path *field.Path, text, format string) {
 		return
 	}
 
-	// What is wrong with the format is told at its own field; the zero value is older than all.
+	// An invalid contract is reported on its own field. The zero value is older than every contract.
 	contract, _ := version.ParseContract(format)
 
 	if err := version.CheckKubernetesOfAny(contract, kubernetes); err != nil {
@@ -73,7 +73,7 @@ func (r *Report) kubernetes(path *field.Path, text, format string) {
 	}
 }
 
-// infrastructureTemplate refuses a reference that can lead to no template of machines.
+// infrastructureTemplate rejects a reference that cannot be an infrastructure machine template.
 func (r *Report) infrastructureTemplate(path *field.Path, ref clusterv1.ContractVersionedObjectReference) {
 	kind := strings.TrimSuffix(ref.Kind, templateSuffix)
 	if kind == ref.Kind || kind == "" {
@@ -86,7 +86,7 @@ func (r *Report) infrastructureTemplate(path *field.Path, ref clusterv1.Contract
 	}
 }
 
-// machineNaming refuses a template by which no Machine could be named.
+// machineNaming rejects a template that cannot produce a valid Machine name.
 func (r *Report) machineNaming(path *field.Path, text string) {
 	if text == "" {
 		return
@@ -97,7 +97,7 @@ func (r *Report) machineNaming(path *field.Path, text string) {
 	}
 }
 
-// Taints that Cluster API or Kubernetes sets and removes by itself.
+// Taints that Cluster API or Kubernetes manages.
 const (
 	outOfServiceTaint   = "node.kubernetes.io/out-of-service"
 	kubernetesTaints    = "node.kubernetes.io/"
@@ -105,7 +105,7 @@ const (
 	masterTaint         = "node-role.kubernetes.io/master"
 )
 
-// taints refuses what Cluster API would refuse of every Machine that is made.
+// taints rejects taints that Cluster API would reject on every new Machine.
 func (r *Report) taints(path *field.Path, taints []clusterv1.MachineTaint) {
 	if len(taints) > 0 {
 		r.warn(path, "Machine taints require the Cluster API feature gate MachineTaintPropagation, or Machine creation fails; without the gate, "+

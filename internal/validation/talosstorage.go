@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// TalosStorage looks at a TalosStorage. What one config contract has no place for is refused only if no supported contract has: the
-// machines that it governs may have another.
+// TalosStorage validates a TalosStorage. The contract of its machines is unknown, so it reports only errors that occur with
+// every supported contract.
 func TalosStorage(object *bootstrapv1.TalosStorage) Report {
 	report := &Report{}
 	report.clusterTargets(object.Spec.ClusterTargeting)

@@ -28,7 +28,7 @@ func (r *Report) machineTargets(target bootstrapv1.MachineTargeting) {
 	r.selector(field.NewPath("spec", "machineSelector"), target.MachineSelector)
 }
 
-// What a selector may have. Each value is checked by itself, and each fault told: with thousands that would be work for nothing.
+// Selector size limits. They bound the cost of validating and reporting each value.
 const (
 	maxRequirements   = 64
 	maxSelectorValues = 256
@@ -59,7 +59,7 @@ func (r *Report) selector(path *field.Path, selector *metav1.LabelSelector) {
 	r.addErrors(metav1validation.ValidateLabelSelector(selector, metav1validation.LabelSelectorValidationOptions{}, path))
 }
 
-// objectName finds the name of an object that can never exist.
+// objectName rejects an invalid object name.
 func (r *Report) objectName(path *field.Path, kind, name string) {
 	if faults := validation.IsDNS1123Subdomain(name); len(faults) > 0 {
 		r.fail(path, fmt.Sprintf("not a valid %s name: %s", kind, strings.Join(faults, "; ")))
