@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The manager of the bootstrap provider: it makes Talos machine configs for Cluster API's Machines.
+// The bootstrap provider's manager renders Talos machine configs for Cluster API Machines.
 package main
 
 import (

@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// States of a cluster's secrets bundle that are no fault. Those that are have the fault's reason.
+// Healthy states of a secrets bundle. Error states use the FaultError's reason.
 const (
 	bundleAvailable = "Available"
 	bundleAwaited   = "Awaited"
@@ -56,7 +56,7 @@ func (i *Inventory) collectCluster(ctx context.Context, cluster client.ObjectKey
 	return nil
 }
 
-// bundle returns the state of the cluster's secrets, and until when its certificate authorities are valid.
+// bundle returns the state of the cluster's secrets and the expiry of its CAs.
 func (i *Inventory) bundle(ctx context.Context, key client.ObjectKey) (string, map[string]time.Time, error) {
 	cluster := &clusterv1.Cluster{}
 
@@ -91,7 +91,7 @@ func reasonOf(state clustersecrets.State) string {
 	}
 }
 
-// secret reads one of a cluster's own Secrets, whose values the cache has; nil means that there is none.
+// secret returns a cached cluster Secret with its values, or nil if it does not exist.
 func (i *Inventory) secret(ctx context.Context, namespace, name string) (*corev1.Secret, error) {
 	secret := &corev1.Secret{}
 
@@ -128,10 +128,10 @@ func talosconfigExpiry(secret *corev1.Secret) map[string]time.Time {
 	return map[string]time.Time{secrets.TalosconfigClient: expiry}
 }
 
-// maxExpiries bounds what is remembered: two Secrets for each cluster.
+// maxExpiries limits expiryCache, which holds two Secrets per cluster.
 const maxExpiries = 4096
 
-// expiryCache remembers what a version of a Secret says, so that certificates are not parsed at each scrape.
+// expiryCache caches expiry times by Secret version, so that certificates are not parsed on every scrape.
 type expiryCache struct {
 	mu    sync.Mutex
 	known *lru.Cache

@@ -20,11 +20,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// collectTimeout bounds a collection. It reads from the cache, which answers at once unless it has not been filled.
+// collectTimeout limits a collection, which blocks only while the cache has not synced.
 const collectTimeout = 10 * time.Second
 
-// Inventory counts what is there when the metrics are asked for. It is added to the manager, and only the leader reports,
-// so that a sum over the managers counts each object once.
+// Inventory counts objects on each scrape. It runs only on the leader, so a sum over all replicas counts each object once.
 type Inventory struct {
 	reader   client.Reader
 	secrets  secretsKeeper
@@ -33,12 +32,12 @@ type Inventory struct {
 	conditions, bundles, certificates *prometheus.Desc
 }
 
-// secretsKeeper knows how the secrets of clusters are.
+// secretsKeeper reports the state of a cluster's secrets.
 type secretsKeeper interface {
 	State(ctx context.Context, cluster *clusterv1.Cluster) (clustersecrets.State, error)
 }
 
-// NewInventory returns an inventory of what the manager's cache has, and of how the keeper finds the secrets of clusters in it.
+// NewInventory returns an Inventory that reads objects from the manager's cache and the state of secrets from keeper.
 func NewInventory(reader client.Reader, keeper secretsKeeper) *Inventory {
 	describe := func(metric Metric) *prometheus.Desc {
 		return prometheus.NewDesc(metric.Name, metric.Help, metric.labelNames(), nil)
@@ -57,7 +56,7 @@ func NewInventory(reader client.Reader, keeper secretsKeeper) *Inventory {
 // Start reports until ctx is done.
 func (i *Inventory) Start(ctx context.Context) error {
 	if err := ctrlmetrics.Registry.Register(i); err != nil {
-		// A second manager in one process has the objects of the first.
+		// A second manager in the same process would count the same objects.
 		if _, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
 			ctrl.LoggerFrom(ctx).V(4).Info("Inventory metrics are already registered in this process")
 
@@ -74,7 +73,7 @@ func (i *Inventory) Start(ctx context.Context) error {
 	return nil
 }
 
-// Describe tells which metrics Collect sends.
+// Describe implements prometheus.Collector.
 func (i *Inventory) Describe(to chan<- *prometheus.Desc) {
 	to <- i.conditions
 
@@ -83,7 +82,7 @@ func (i *Inventory) Describe(to chan<- *prometheus.Desc) {
 	to <- i.certificates
 }
 
-// Collect counts. What cannot be read is logged and left out: the other metrics are worth more than none.
+// Collect implements prometheus.Collector. It logs read errors and still sends the remaining metrics.
 func (i *Inventory) Collect(to chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), collectTimeout)
 	defer cancel()
@@ -138,14 +137,14 @@ func each[L client.ObjectList](ctx context.Context, reader client.Reader, list L
 	return nil
 }
 
-// said is what a condition says of objects of a kind.
+// said is the label set of the conditions metric.
 type said struct {
 	kind, condition string
 	status          metav1.ConditionStatus
 	reason          string
 }
 
-// tally counts objects by what a condition says.
+// tally counts objects by condition.
 type tally map[said]int
 
 func (t tally) add(kind string, reported []metav1.Condition) {
@@ -162,5 +161,5 @@ func (t tally) add(kind string, reported []metav1.Condition) {
 	}
 }
 
-// notYetReported is the reason when an object has no Ready condition: nobody has looked at it yet.
+// notYetReported is the reason for an object that has no Ready condition yet.
 const notYetReported = "NotYetReported"

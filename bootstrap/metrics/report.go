@@ -18,7 +18,7 @@ const (
 	reasonError   = "Error"
 )
 
-// Action says why a data Secret was written.
+// Action is the reason for writing a data Secret.
 type Action string
 
 // The actions.
@@ -29,7 +29,7 @@ const (
 	Claimed     Action = "Claimed"
 )
 
-// renderBuckets are in seconds. A render takes some milliseconds; one that takes a second has a patch to be looked at.
+// renderBuckets are in seconds. A render normally takes milliseconds; a second indicates a problematic patch.
 var renderBuckets = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5}
 
 var (
@@ -48,7 +48,7 @@ func counters(metric Metric) *prometheus.CounterVec {
 func init() {
 	ctrlmetrics.Registry.MustRegister(rendersCounter, renderHistogram, dataSecretsCounter, bundlesCounter)
 
-	// Known values are reported from the start, so that the first increase is seen as one.
+	// Initialize the known series, so that their first increase is visible.
 	rendersCounter.WithLabelValues(resultSuccess, bootstrapv1.TalosConfigConfigRenderedReason)
 	rendersCounter.WithLabelValues(resultFailure, reasonError)
 
@@ -62,8 +62,8 @@ func Rendered() {
 	rendersCounter.WithLabelValues(resultSuccess, bootstrapv1.TalosConfigConfigRenderedReason).Inc()
 }
 
-// RenderFailed counts a machine config that could not be rendered, or not be written. The reason is that of the condition
-// that says why; it is empty for a failure that is tried again and changes no condition.
+// RenderFailed counts a failure to render or write a machine config. reason is the condition reason, or empty for a retried
+// failure that changes no condition.
 func RenderFailed(reason string) {
 	if reason == "" {
 		reason = reasonError
@@ -72,7 +72,7 @@ func RenderFailed(reason string) {
 	rendersCounter.WithLabelValues(resultFailure, reason).Inc()
 }
 
-// RenderTook notes how long the renderer worked on one config.
+// RenderTook records the duration of one render.
 func RenderTook(duration time.Duration) { renderHistogram.Observe(duration.Seconds()) }
 
 // DataSecretWritten counts a write of a Secret with a machine config.

@@ -28,7 +28,7 @@ type Metric struct {
 // Label describes a label and what its values are.
 type Label struct{ Name, Meaning string }
 
-// The labels that say which cluster is meant.
+// Labels that identify a cluster.
 var (
 	namespaceLabel = Label{"namespace", "of the Cluster"}
 	clusterLabel   = Label{"cluster", "name of the Cluster"}

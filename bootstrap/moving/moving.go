@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package moving sees to it that `clusterctl move` takes along what users refer to by name. It is not pure; the reconcilers of kinds with
-// references import it.
+// Package moving labels referenced Secrets and ConfigMaps so that `clusterctl move` includes them.
 package moving
 
 import (
@@ -27,46 +26,46 @@ import (
 )
 
 const (
-	// maxTried bounds what is remembered of Secrets and ConfigMaps. One that is forgotten may be written once more.
+	// maxTried limits the recorded attempts. An evicted object may be patched again.
 	maxTried = 16384
 
-	// refusalPause is how long a refused write is not tried again: nothing that is watched tells when a right or a policy changes.
+	// refusalPause is the delay before retrying a rejected write. No watch reports RBAC or policy changes.
 	refusalPause = 10 * time.Minute
 )
 
-// Labeller gives Secrets and ConfigMaps the label that a move goes by. All reconcilers of a manager share one.
+// Labeller sets the clusterctl move label on Secrets and ConfigMaps. All reconcilers of a manager share one.
 //
-// Each object is written once. Somebody who takes the label away again, such as an operator that restores its own labels, is not fought
-// with; the condition tells, and the label belongs where the object comes from.
+// Each object is patched once, to avoid fighting a controller that removes the label. The condition then asks the user to
+// add it at the object's source.
 type Labeller struct {
 	writer client.Writer
 	reader *inputs.Reader
 	clock  clock.PassiveClock
 	tried  *lru.Cache
 
-	// failing knows of writes that have failed for no refusal, by object.
+	// failing tracks write errors other than rejections, by object.
 	failing *reporting.Failing
 }
 
-// NewLabeller returns a Labeller. The reader knows of every Secret and ConfigMap which labels it has.
+// NewLabeller returns a Labeller. reader provides the labels of all Secrets and ConfigMaps.
 func NewLabeller(writer client.Writer, reader *inputs.Reader, clock clock.PassiveClock) *Labeller {
 	return &Labeller{writer: writer, reader: reader, clock: clock, tried: lru.New(maxTried), failing: reporting.NewFailing(clock)}
 }
 
-// attempt is the one write of an object.
+// attempt records the patch of an object.
 type attempt struct {
-	// version is that of the object before the write. The write holds for this version only, so that every other version without the
-	// label is one from which somebody has taken it.
+	// version is the resource version that the patch was conditional on. If any other version lacks the label, it was
+	// removed.
 	version string
 
-	// refused is what the API server called its refusal, and at when; empty for a write that it took.
+	// refused is the API server's rejection reason, or empty on success. at is the time of the attempt.
 	refused string
 	at      time.Time
 }
 
-// Label labels those of the objects that exist, unless paused names Clusters that are paused: they may be on their way to another
-// management cluster. Nothing else of the objects is changed or read. It returns the Movable condition, nil when none of the objects exists. With
-// an error, after which it is to be tried again, the condition is nil, or says for how long that has gone on.
+// Label labels the existing objects among keys, unless paused names a Cluster, which may be in the middle of a move. It
+// reads and changes nothing else in them. It returns the Movable condition, or nil if none of the objects exists. On error
+// the caller must retry, and the condition is nil unless the failure is persistent.
 func (l *Labeller) Label(ctx context.Context, namespace string, paused []string, keys ...machineconfig.ObjectKey) (*metav1.Condition, error) {
 	var (
 		faults prose.Findings
@@ -111,13 +110,13 @@ func (l *Labeller) Label(ctx context.Context, namespace string, paused []string,
 	return new(reporting.Condition(bootstrapv1.MovableCondition, metav1.ConditionFalse, reason, faults.String())), err
 }
 
-// lack is why an object has no label.
+// lack explains a missing label.
 type lack struct{ reason, message string }
 
 const label = clusterctlv1.ClusterctlMoveLabel
 
-// label labels one object. That it has just been written, and the cache is behind, is no lack. A write that has failed is an error, and a lack as well
-// when that has gone on for some time.
+// label labels one object. A stale cache after the patch is not a lack. A failed patch returns an error, and also a lack
+// once the failure persists.
 func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, object *metav1.PartialObjectMetadata, paused bool) (lack, error) {
 	if _, labelled := object.Labels[label]; labelled {
 		return lack{}, nil
@@ -157,10 +156,10 @@ func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, objec
 	switch {
 	case err == nil:
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
-		// The cache is behind. What it lacks wakes whoever refers to the object.
+		// The cache is stale. The pending event requeues the referring objects.
 		return lack{}, nil
 	case secrets.IsRefusal(err):
-		// The API server's words may quote what the object holds.
+		// The API server's message may quote the object's data.
 		next.refused = secrets.AnswerOf(err)
 	default:
 		err = fmt.Errorf("%s %s: set the label %s: %w", key.Kind, key.Name, label, secrets.WithoutWords(err))

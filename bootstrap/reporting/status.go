@@ -23,12 +23,12 @@ import (
 // conflictPause is the requeue delay after a write conflict.
 const conflictPause = time.Second
 
-// Condition returns a condition for conditions.Set, which knows its generation and time.
+// Condition returns a condition for conditions.Set, which fills in generation and time.
 func Condition(conditionType string, status metav1.ConditionStatus, reason, message string) metav1.Condition {
 	return metav1.Condition{Type: conditionType, Status: status, Reason: reason, Message: message}
 }
 
-// Object is one with conditions.
+// Object is an API object with conditions.
 type Object interface {
 	client.Object
 	conditions.Setter

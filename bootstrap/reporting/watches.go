@@ -24,7 +24,7 @@ import (
 // MapFunc maps a changed object to the objects to reconcile. Results are enqueued even with an error.
 type MapFunc func(context.Context, client.Object) ([]client.ObjectKey, error)
 
-// requests are the requests for what forObject names. The periodic reconcile makes up for what an error has hidden.
+// requests converts the mapped keys to requests. The periodic resync covers those missed after an error.
 func (forObject MapFunc) requests(ctx context.Context, object client.Object) []reconcile.Request {
 	keys, err := forObject(ctx, object)
 	if err != nil {

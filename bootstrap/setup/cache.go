@@ -13,8 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// cached is what the manager's cache does with some kinds. Of Secrets it has the values only of the few that belong to a cluster as a
-// whole.
+// cached returns the per-kind cache options. Only cluster Secrets are cached with their values.
 func cached() map[client.Object]cache.ByObject {
 	slim := slimmer{launch.NewSlimmer()}
 
@@ -27,13 +26,13 @@ func cached() map[client.Object]cache.ByObject {
 	}
 }
 
-// dataSecrets are Secrets as the cache has them, most of which are machines' bootstrap data. Those of a pool are rendered from the same objects,
-// under one contract.
+// dataSecrets returns the cache options for Secrets, most of which are bootstrap data. It interns the inputs and contract
+// annotations, which are the same across a pool.
 func dataSecrets() cache.ByObject {
 	return launch.Secrets(isOfCluster, bootstrapv1.RenderedInputsAnnotation, bootstrapv1.ConfigContractAnnotation)
 }
 
-// isOfCluster says whether a Secret of the name belongs to a cluster as a whole.
+// isOfCluster reports whether name is that of a cluster's bundle or a derived Secret.
 func isOfCluster(name string) bool {
 	_, ok := secrets.ClusterOf(name)
 

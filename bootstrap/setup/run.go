@@ -31,17 +31,17 @@ import (
 // managerName is the manager's name in user agents, events and leases.
 const managerName = "ichor-bootstrap-manager"
 
-// concurrency is how many TalosConfigs are reconciled at once unless a flag says otherwise.
+// concurrency is the default number of concurrent TalosConfig reconciles.
 const concurrency = 100
 
-// Options are the manager's settings: those that every manager has and that have flags, and what tests may have otherwise.
+// Options holds the common manager flags and the settings that tests override.
 type Options struct {
 	launch.Options
 
-	// Settle is how long changes are gathered before what is reported of the objects that they concern is looked at again.
+	// Settle is how long changes are batched before the status of affected objects is reevaluated.
 	Settle time.Duration
 
-	// Bundle changes how the secrets of new clusters are made.
+	// Bundle configures the generation of secrets bundles.
 	Bundle []secrets.Option
 }
 
@@ -72,8 +72,8 @@ func Run(ctx context.Context, version string, args []string, out io.Writer) erro
 	}.Run(ctx, version, args, out)
 }
 
-// NewManager returns a manager with all webhooks and reconcilers, ready to be started. Each of change may alter what controller-runtime
-// is given.
+// NewManager returns a manager with all webhooks and reconcilers, ready to start. The change functions may modify the
+// controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
 	mgr, err := launch.Manager{Name: managerName, Scheme: NewScheme(), Kind: &bootstrapv1.TalosConfig{}, Objects: cached()}.New(ctx, restConfig, &options.Options, change...)
 	if err != nil {
@@ -149,11 +149,11 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 	return patches.SetupWithManager(ctx, mgr, controller.Options{MaxConcurrentReconciles: patchReporters})
 }
 
-// settle is that of Options in production.
+// settle is the default for Options.Settle.
 const settle = 5 * time.Second
 
-// patchReporters is small, so that renders for a report leave the processor to those that machines wait for.
+// patchReporters is small, so that status renders do not take CPU from renders that block machines.
 const patchReporters = 2
 
-// reporters is how many objects of a kind that is only reported on are looked at at once.
+// reporters is the number of concurrent TalosClusterConfig reconciles.
 const reporters = 10

@@ -14,12 +14,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
-// slimmer makes small what there is one of for each machine: see launch.Slimmer.
+// slimmer adds the bootstrap manager's cache transforms to launch.Slimmer.
 type slimmer struct{ launch.Slimmer }
 
-// machine leaves of a Machine's status whether it has joined, and of its annotations what its node runs, which is all that is asked of
-// them. A status has conditions that make up most of a Machine, and Cluster API writes it often. Nothing of a Machine is ever written, so
-// nothing is lost.
+// machine reduces a Machine's status to the node reference and control-plane addresses, and its annotations to the running
+// inputs. Conditions make up most of a Machine and change often. This is safe because the manager never writes Machines.
 func (s slimmer) machine(in any) (any, error) {
 	machine, ok := in.(*clusterv1.Machine)
 	if !ok {
@@ -30,7 +29,7 @@ func (s slimmer) machine(in any) (any, error) {
 	machine.Annotations = s.Only(machine.Annotations, bootstrapv1.RunningInputsAnnotation)
 	machine.Finalizers = nil
 
-	// Those of a MachineSet are owned by it.
+	// The Machines of a MachineSet share an owner.
 	for i := range machine.OwnerReferences {
 		owner := &machine.OwnerReferences[i]
 		owner.Name, owner.UID = s.Text(owner.Name), types.UID(s.Text(string(owner.UID)))
@@ -58,7 +57,7 @@ func (s slimmer) machine(in any) (any, error) {
 	return machine, nil
 }
 
-// talosConfig leaves everything but the bookkeeping of who has written what: a TalosConfig's status is compared with what is to be written.
+// talosConfig interns strings but keeps the whole status, which is compared before each write.
 func (s slimmer) talosConfig(in any) (any, error) {
 	config, ok := in.(*bootstrapv1.TalosConfig)
 	if !ok {

@@ -18,9 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/validation"
 )
 
-// changeOfTalosConfig allows what can take effect on a machine that runs, as Cluster API's contract for in-place updates wants, and refuses
-// what its config could only say and never bring about. Before a machine's config is rendered, everything may be changed; so may the
-// config of a MachinePool, which gets new machines.
+// changeOfTalosConfig allows changes that can take effect on a running machine, as Cluster API's in-place update contract
+// requires, and rejects the rest. Any change is allowed before the first render, and for a MachinePool, which gets new
+// instances.
 func changeOfTalosConfig(_ admission.Request, before, after *bootstrapv1.TalosConfig) (field.ErrorList, []string) {
 	if !isRendered(before) || isOfPool(after) {
 		return nil, nil
@@ -46,7 +46,7 @@ func changeOfTalosConfig(_ admission.Request, before, after *bootstrapv1.TalosCo
 	refuse(path.Child("hostname", "source"), hostnameSource(was) == hostnameSource(is),
 		"the machine's Node cannot be renamed: replace the machine")
 
-	// Nothing is pinned where Ichor found bootstrap data that it had not made.
+	// Adopted bootstrap data has no pinned contract.
 	if pinned := before.Status.ConfigContract; pinned != "" {
 		contract := is.ConfigContract
 		refuse(path.Child("configContract"), contract == was.ConfigContract || contract == pinned || contract == "", fmt.Sprintf(
@@ -68,7 +68,7 @@ func hostnameSource(spec bootstrapv1.TalosConfigSpec) bootstrapv1.HostnameSource
 	return cmp.Or(spec.Hostname.Source, bootstrapv1.HostnameSourceAutomatic)
 }
 
-// changeOfStorage allows every change, and says what it does not do.
+// changeOfStorage allows every change, but warns that existing disk layouts stay unchanged.
 func changeOfStorage(_ admission.Request, before, after *bootstrapv1.TalosStorage) (field.ErrorList, []string) {
 	if before.Spec.Preset == after.Spec.Preset && equality.Semantic.DeepEqual(before.Spec.Volume, after.Spec.Volume) {
 		return nil, nil
@@ -77,7 +77,7 @@ func changeOfStorage(_ admission.Request, before, after *bootstrapv1.TalosStorag
 	return nil, []string{"spec.volume: the change only affects new machines, because Talos does not change an existing disk layout"}
 }
 
-// changeOfClusterConfig allows every change, and says what a move would fail at.
+// changeOfClusterConfig allows every change, but warns if a move could not recreate the object.
 func changeOfClusterConfig(_ admission.Request, _, after *bootstrapv1.TalosClusterConfig) (field.ErrorList, []string) {
 	if fault := validation.NotCreatable(after); fault != "" {
 		return nil, []string{fault}

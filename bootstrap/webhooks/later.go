@@ -14,10 +14,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// around looks at what there is beside an object. Its reader is the manager's cache.
+// around implements the checks that read other objects from the manager's cache.
 type around struct{ reader client.Reader }
 
-// clusterConfig warns of patches that go no further when the Talos of their clusters is to be one with etcd 3.7.
+// clusterConfig warns about patches that break when their clusters move to a Talos version with etcd 3.7.
 func (a around) clusterConfig(ctx context.Context, before, after *bootstrapv1.TalosClusterConfig) []string {
 	field := laterEtcdIn(after)
 	if field == "" || before != nil && laterEtcdIn(before) == field {
@@ -42,7 +42,7 @@ func targets(target bootstrapv1.ClusterTargeting, cluster *clusterv1.Cluster) bo
 	return ok && err == nil
 }
 
-// laterEtcdIn is the field that says that machines of the clusters run a Talos with etcd 3.7, or boot it; empty when none does.
+// laterEtcdIn returns the field that selects a Talos version or contract with etcd 3.7, or "" if none does.
 func laterEtcdIn(config *bootstrapv1.TalosClusterConfig) string {
 	talos := &config.Spec.Talos
 

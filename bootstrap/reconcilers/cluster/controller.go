@@ -46,7 +46,7 @@ type Reconciler struct {
 	// Secrets keeps the secrets of clusters.
 	Secrets *clustersecrets.Keeper
 
-	// Clock says how long it is until a certificate is renewed.
+	// Clock is used to schedule certificate renewal.
 	Clock clock.PassiveClock
 
 	// WatchFilter is the value of the watch-filter label on the TalosConfigs of the Clusters to reconcile. Empty: all.

@@ -39,10 +39,10 @@ const carrierSettle = time.Second
 //
 //	Cluster                            itself, when it is unpaused, moved or initialized
 //	TalosConfig                        the Cluster of a new one
-//	Secret with cluster-name label     the Cluster whose bundle, authority or talosconfig it would be by its name
-//	any Secret, metadata only          the same, for those that lack the label; and the Cluster that is to have a copy of it
+//	Secret with cluster-name label     the Cluster that reserves its name for a bundle, CA or talosconfig
+//	any Secret, metadata only          the same, for those that lack the label; and the Cluster that copies its bundle from it
 //	TalosClusterConfig                 the Clusters that it targets
-//	Machine, MachinePool, TalosConfig  the Cluster, when one begins or ends to carry its secrets
+//	Machine, MachinePool, TalosConfig  the Cluster, when one starts or stops using its secrets
 //	control-plane Machine              the Cluster, when its addresses change
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
 	if r.Client == nil || r.Metadata == nil || r.Secrets == nil || r.Clock == nil {
@@ -87,7 +87,7 @@ func forSecret(_ context.Context, object client.Object) []reconcile.Request {
 	return requestFor(object.GetNamespace(), cluster)
 }
 
-// forUnlabelled leaves those with the label to the manager's cache, whose own watch comes when that cache has seen the change.
+// forUnlabelled skips labeled Secrets. The manager's cache reports those once it has the change.
 func forUnlabelled(ctx context.Context, object client.Object) []reconcile.Request {
 	if object.GetLabels()[clusterv1.ClusterNameLabel] != "" {
 		return nil
@@ -96,7 +96,7 @@ func forUnlabelled(ctx context.Context, object client.Object) []reconcile.Reques
 	return forSecret(ctx, object)
 }
 
-// forClusterConfig handles what says which bundle a cluster is to have.
+// forClusterConfig maps a TalosClusterConfig to the Clusters that it targets.
 func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	config, ok := object.(*bootstrapv1.TalosClusterConfig)
 	if !ok {
@@ -120,7 +120,7 @@ func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object)
 	return keys, nil
 }
 
-// forUserBundle handles a Secret that may hold the bundle that a cluster is to have a copy of.
+// forUserBundle maps a Secret to the Clusters whose TalosClusterConfig names it in spec.secretsRef.
 func (r *Reconciler) forUserBundle(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := r.Client.List(ctx, configs, client.InNamespace(object.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
@@ -170,7 +170,7 @@ func clusterNamed() predicate.Predicate {
 	}
 }
 
-// clusterChanged lets an update of a Cluster through when it is the periodic one, or something changed that its secrets depend on.
+// clusterChanged accepts resyncs and Cluster updates that affect its secrets.
 func clusterChanged() predicate.Predicate {
 	return predicate.Funcs{
 		UpdateFunc: func(e event.UpdateEvent) bool {

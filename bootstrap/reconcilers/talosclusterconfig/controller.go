@@ -36,7 +36,7 @@ type Reconciler struct {
 	// Client reads from the cache, and writes.
 	Client client.Client
 
-	// APIReader reads Secrets that the cache does not have, or has in another version than Metadata, live.
+	// APIReader reads Secrets that are uncached, or whose cached version differs from that in Metadata.
 	APIReader client.Reader
 
 	// Inputs reads what a TalosClusterConfig refers to.
@@ -63,7 +63,7 @@ type Reconciler struct {
 }
 
 const (
-	// maxObjects bounds what is remembered of TalosClusterConfigs, and maxClusters of clusters under one.
+	// maxObjects limits the cached results for TalosClusterConfigs, and maxClusters those for their clusters.
 	maxObjects  = 4096
 	maxClusters = 16384
 )

@@ -23,19 +23,19 @@ import (
 type judgement struct {
 	objectJudgement
 
-	// bundles has what was found for each cluster whose secrets cannot be used, or are not there yet.
+	// bundles lists the clusters whose secrets are unusable or not created yet.
 	bundles []bundleFinding
 
-	// notices are of bundles that can be used.
+	// notices are warnings about usable bundles.
 	notices prose.Findings
 }
 
-// objectJudgement is what was found in the object and the Secrets of its registries.
+// objectJudgement is the result of validating the object and its registry Secrets.
 type objectJudgement struct {
-	// warnings and registries are of spec.registries.
+	// warnings and registries are the warnings and errors in spec.registries.
 	warnings, registries []string
 
-	// other faults are of the rest of the object.
+	// other holds the errors in all other fields.
 	other []string
 }
 
@@ -119,7 +119,7 @@ func (r *Reconciler) judgeObject(ctx context.Context, seen observation) (objectJ
 	return found, nil
 }
 
-// judgeCluster looks at the secrets of one cluster.
+// judgeCluster validates the secrets of one cluster.
 func (r *Reconciler) judgeCluster(ctx context.Context, config *bootstrapv1.TalosClusterConfig, cluster *clusterv1.Cluster, state clusterState,
 	read secretReader,
 ) ([]bundleFinding, error) {
@@ -161,10 +161,10 @@ func (r *Reconciler) judgeCluster(ctx context.Context, config *bootstrapv1.Talos
 	return found, nil
 }
 
-// secretReader reads a Secret in a version, or a newer one; nil for the version of one that does not exist.
+// secretReader reads a Secret at the given version or newer. It returns nil for the zero version.
 type secretReader func(ctx context.Context, name string, version inputs.Version) (*corev1.Secret, error)
 
-// reader reads each Secret at most once. What the cache has in this version is not read live.
+// reader reads each Secret at most once, from the cache if that has the requested version.
 func (r *Reconciler) reader(seen observation) secretReader {
 	known := map[string]*corev1.Secret{}
 

@@ -26,7 +26,7 @@ import (
 type observation struct {
 	config *bootstrapv1.TalosClusterConfig
 
-	// clusters are those that are targeted, by name, and others how many of the namespace are not.
+	// clusters are the targeted Clusters, sorted by name, and others are the rest of the namespace.
 	clusters []clusterv1.Cluster
 	others   []clusterv1.Cluster
 
@@ -58,7 +58,7 @@ type clusterState struct {
 	cluster     types.UID
 	initialized bool
 
-	// contract and version are what the config says of the contract that a bundle is copied for.
+	// contract and version are the spec fields that select the contract for a copied bundle.
 	contract, version string
 
 	// ref is the Secret to copy the bundle from.
@@ -118,7 +118,7 @@ func (r *Reconciler) observe(ctx context.Context, config *bootstrapv1.TalosClust
 	return seen, r.observeSecrets(ctx, &seen)
 }
 
-// observeSecrets notes the versions of all Secrets that are looked into.
+// observeSecrets records the versions of all Secrets to validate.
 func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) error {
 	config := seen.config
 	seen.object.config = inputs.Version{UID: config.UID, Generation: config.Generation}
@@ -173,7 +173,7 @@ func (r *Reconciler) versions(ctx context.Context, namespace string, names []str
 	return states, nil
 }
 
-// versionOf is that of one of the cluster's Secrets or of the one that it is copied from; the zero value is that of one that does not exist.
+// versionOf returns the version of a cluster Secret or of the bundle's source, or zero if it does not exist.
 func (s clusterState) versionOf(name string) inputs.Version {
 	for _, secret := range append([]secretState{s.ref}, s.secrets...) {
 		if secret.name == name {

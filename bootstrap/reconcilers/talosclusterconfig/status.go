@@ -83,7 +83,7 @@ func orNotCreatable(config *bootstrapv1.TalosClusterConfig, movable *metav1.Cond
 	return new(reporting.Condition(bootstrapv1.MovableCondition, metav1.ConditionFalse, bootstrapv1.MoveNotCreatableReason, prose.InOrder(messages)))
 }
 
-// readyCondition is false for what keeps machines from being rendered.
+// readyCondition is false if anything blocks rendering.
 func readyCondition(seen observation, found judgement, bundleFault string) metav1.Condition {
 	reason := bootstrapv1.TalosClusterConfigNotReadyReason
 

@@ -38,7 +38,7 @@ import (
 //	Cluster                     those that target it, before the change or after, or target none
 //	any Secret, metadata only   those that refer to it; for one of a cluster's own, those that target the Cluster
 //	Machine, MachinePool, TalosConfig, data Secret
-//	                            those that target its Cluster, when it begins or ends to carry the cluster's secrets
+//	                            those that target its Cluster, when it starts or stops using the cluster's secrets
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
 	if r.Client == nil || r.APIReader == nil || r.Inputs == nil || r.Metadata == nil || r.Secrets == nil || r.Labels == nil {
 		return errors.New("talosclusterconfig: Client, APIReader, Inputs, Metadata, Secrets and Labels must be set")
@@ -84,7 +84,7 @@ func clusterChanged() predicate.Predicate {
 	}}
 }
 
-// forConfig wakes all of the namespace.
+// forConfig returns all TalosClusterConfigs in the namespace.
 func (r *Reconciler) forConfig(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	return r.matching(ctx, object.GetNamespace(), func(*bootstrapv1.TalosClusterConfig) bool { return true })
 }
@@ -124,7 +124,7 @@ func beganToSayNoCluster() predicate.Predicate {
 	}}
 }
 
-// forSecret handles Secrets that are referred to, and a cluster's own.
+// forSecret handles referenced Secrets and cluster Secrets.
 func (r *Reconciler) forSecret(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	var (
 		name       = object.GetName()

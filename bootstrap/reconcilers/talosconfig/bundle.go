@@ -45,7 +45,7 @@ func (r *Reconciler) clusterSecrets(ctx context.Context, seen observation, confi
 	return contract, bundle, found, err
 }
 
-// selectContract selects the contract with what the machine and the cluster are pinned to. The bundle's Secret may be nil.
+// selectContract selects the contract, respecting the machine's and the cluster's pins. bundle may be nil.
 func selectContract(seen observation, config *bootstrapv1.TalosClusterConfig, bundle *corev1.Secret) (version.Contract, error) {
 	pins := machineconfig.Pins{Machine: machineconfig.MachinePin(seen.config, seen.owner.machine)}
 	if bundle != nil {

@@ -36,7 +36,7 @@ import (
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
 
-// Reconciler makes the bootstrap data of Machines and MachinePools from TalosConfigs.
+// Reconciler renders the bootstrap data of Machines and MachinePools from TalosConfigs.
 type Reconciler struct {
 	// Client is the cached client. It only sees Secrets with the cluster-name label.
 	Client client.Client

@@ -21,23 +21,22 @@ import (
 type step interface{ isStep() }
 
 type (
-	// wait does nothing until something that is watched happens.
+	// wait does nothing until the next watch event.
 	wait struct{ reason, message string }
 
-	// render makes the config and writes the Secret. again means that the Secret existed before.
+	// render renders the config and creates the Secret. again means that the Secret existed before.
 	render struct{ again bool }
 
-	// keep leaves the Secret, which is the TalosConfig's own, as it is.
+	// keep leaves the TalosConfig's own Secret unchanged.
 	keep struct{ secret *corev1.Secret }
 
-	// refresh renders a MachinePool's config again if anything that goes into it has changed, and then changes the Secret in place:
-	// the pool's next instance boots of it.
+	// refresh updates a MachinePool's Secret in place if its inputs changed. New instances boot from it.
 	refresh struct{ secret *corev1.Secret }
 
-	// claim makes the TalosConfig the owner of its Secret once more, or gives the Secret its label back.
+	// claim restores the Secret's owner reference or label.
 	claim struct{ secret *corev1.Secret }
 
-	// adopt takes over bootstrap data that the Machine already has, and Ichor has not written: it is never written over.
+	// adopt accepts existing bootstrap data that Ichor did not write. It is never overwritten.
 	adopt struct{ name string }
 
 	// refuse reports that the Secret name is taken or reserved.
@@ -136,7 +135,7 @@ func unready(seen observation) wait {
 // joinedMessage explains why a lost Secret is harmless.
 const joinedMessage = "the machine has joined and does not read it again"
 
-// decideSecret says what to do about a Secret with the TalosConfig's name.
+// decideSecret picks the step for an existing Secret with the TalosConfig's name.
 func decideSecret(seen observation) step {
 	holder := holderOf(seen.secret, seen.config, seen.owner)
 
@@ -156,7 +155,7 @@ func decideSecret(seen observation) step {
 			return claim{seen.secret}
 		}
 
-		// A machine boots once, or has booted, and keeps what it was given. A pool may get a new instance at any time.
+		// A Machine keeps its original bootstrap data. A pool may get a new instance at any time.
 		if seen.owner.machine.Kind == machineconfig.KindMachinePool && unready(seen) == (wait{}) {
 			return refresh{seen.secret}
 		}

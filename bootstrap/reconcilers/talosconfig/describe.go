@@ -90,7 +90,7 @@ func descriptionOf(secret *corev1.Secret) description {
 	return d
 }
 
-// The limits of the status, as the CRD has them.
+// Status field limits from the CRD.
 const (
 	maxContract = 6
 	maxInputs   = 512

@@ -26,7 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// dataKey is the key of the machine config in the data Secret, as Cluster API's bootstrap contract has it.
+// dataKey is the data Secret key required by Cluster API's bootstrap contract.
 const dataKey = "value"
 
 // execute runs the step and returns its outcome. Input errors are terminal, because a watch reports the fix.
@@ -90,8 +90,8 @@ func kept(secret *corev1.Secret) outcome {
 	return available(secret)
 }
 
-// claim makes the TalosConfig the controlling owner, in place of its former self, and labels the Secret, so that the cache
-// has it. Only metadata is patched: values are not in the cache.
+// claim makes the TalosConfig the controlling owner, replacing a reference with an old UID, and sets the label that the
+// cache selects by. It patches only metadata, because values are not cached.
 func (r *Reconciler) claim(ctx context.Context, seen observation, secret *corev1.Secret) (outcome, error) {
 	claimed := secret.DeepCopy()
 	claimed.OwnerReferences = append(slices.DeleteFunc(claimed.OwnerReferences, func(ref metav1.OwnerReference) bool {
@@ -99,7 +99,7 @@ func (r *Reconciler) claim(ctx context.Context, seen observation, secret *corev1
 	}), controllerReference(seen.config))
 	metav1.SetMetaDataLabel(&claimed.ObjectMeta, clusterv1.ClusterNameLabel, seen.owner.clusterName)
 
-	// The lock keeps an owner that somebody else has set in the meantime.
+	// The optimistic lock preserves an owner that was set concurrently.
 	patch := client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{})
 	if err := r.Client.Patch(ctx, claimed, patch); err != nil {
 		return r.notClaimed(ctx, seen, secret, secrets.WithoutWords(err))
@@ -135,7 +135,7 @@ func (e *staleCacheError) Error() string {
 	return e.object + ": the controller's cache is stale; the config will be rendered once it catches up"
 }
 
-// render makes the config and the Secret.
+// render renders the config and creates the data Secret.
 func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (outcome, error) {
 	// The machine boots from this render, so it must include every input created before it.
 	behind, err := r.Inputs.Behind(ctx, seen.config.Namespace)
@@ -212,7 +212,7 @@ func (r *Reconciler) renderConfig(ctx context.Context, in renderInputs) (machine
 func (r *Reconciler) handleExistingSecret(ctx context.Context, seen observation) (outcome, error) {
 	secret := &corev1.Secret{}
 	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.config), secret); err != nil {
-		// Deleted again: the next try creates it.
+		// If it was deleted again, the retry creates it.
 		return outcome{}, &secrets.ReadError{Object: "Secret " + seen.config.Name, Err: err}
 	}
 
@@ -227,8 +227,8 @@ var (
 	configKind = capicontroller.StructuredObject(bootstrapv1.GroupVersion, machineconfig.KindTalosConfig)
 )
 
-// dataSecret is the Secret that Cluster API hands to the infrastructure provider. Its annotations are what the status
-// says of the config, since a move drops the status.
+// dataSecret builds the Secret that Cluster API passes to the infrastructure provider. Its annotations duplicate the status,
+// which a move drops.
 func dataSecret(seen observation, config machineconfig.Config, in renderInputs) (*corev1.Secret, error) {
 	annotations, err := describe(seen.config.Name, config, in)
 	if err != nil {

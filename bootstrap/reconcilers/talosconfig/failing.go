@@ -39,7 +39,7 @@ func (r *Reconciler) explain(seen observation, next step, done outcome, fault er
 		return behind(follows.secret, said)
 	}
 
-	// A machine that has its Secret waits for nothing.
+	// The failure does not block a machine that already has its Secret.
 	if !conditions.IsTrue(seen.config, bootstrapv1.TalosConfigDataSecretAvailableCondition) {
 		done.dataSecret = bad(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
 			"Failed to check bootstrap data Secret %s: %s; retrying", seen.config.Name, said))
@@ -71,7 +71,7 @@ func notYet(config *bootstrapv1.TalosConfig, done outcome, fault error, said str
 	return done
 }
 
-// behind reports that the Secret of a MachinePool may not follow its inputs, beside a Secret that can be used.
+// behind reports that a MachinePool's Secret is usable but may be out of date.
 func behind(secret *corev1.Secret, said string) outcome {
 	done := kept(secret)
 	done.bundle = verdict{}

@@ -15,7 +15,7 @@ import (
 type renderInputs struct {
 	render machineconfig.Input
 
-	// generations of the objects that may have gone in. Secrets have none.
+	// generations holds the generation of each potential input, except Secrets.
 	generations map[machineconfig.ObjectKey]int64
 
 	// fingerprint digests the inputs of a MachinePool. It is empty if they are invalid.

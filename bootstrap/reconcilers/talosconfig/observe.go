@@ -22,7 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// observation is what is known before anything is decided. All of it comes from the cache, but for a Secret that the cache does not select.
+// observation is the input to decide. It comes from the cache, except for an unlabeled Secret.
 type observation struct {
 	config *bootstrapv1.TalosConfig
 
@@ -32,11 +32,11 @@ type observation struct {
 	// cluster is nil while the Cluster does not exist.
 	cluster *clusterv1.Cluster
 
-	// secret is the Secret with the TalosConfig's name, nil when there is none. It is looked for last: see act.
+	// secret is the Secret with the TalosConfig's name, or nil. It is read last, in act.
 	secret *corev1.Secret
 }
 
-// logValues name what belongs to the TalosConfig, as Cluster API's logs do.
+// logValues returns the owner and Cluster as log keys, following Cluster API's convention.
 func (o observation) logValues() []any {
 	if o.owner == nil {
 		return nil
@@ -54,18 +54,18 @@ type owner struct {
 	machine     machineconfig.Machine
 	clusterName string
 
-	// dataSecretName is what Cluster API has taken over from the TalosConfig's status.
+	// dataSecretName is the name that Cluster API copied from the TalosConfig's status.
 	dataSecretName string
 
-	// joined means that the machine is a node, so that it never reads its bootstrap data again. A MachinePool may get a
-	// new instance at any time.
+	// joined means that the machine has a Node and never rereads its bootstrap data. It is always false for a MachinePool,
+	// which may get new instances.
 	joined bool
 
-	// provisioned means that the machine exists, so that it may have joined even if nobody says so yet.
+	// provisioned means that the machine exists and may have joined, even if its status does not show that.
 	provisioned bool
 }
 
-// String names it, as "Machine w-1".
+// String returns the kind and name, such as "Machine w-1".
 func (o *owner) String() string { return o.machine.Kind + " " + o.machine.Name }
 
 func (r *Reconciler) observe(ctx context.Context, config *bootstrapv1.TalosConfig) (observation, error) {
@@ -91,7 +91,8 @@ func (r *Reconciler) observe(ctx context.Context, config *bootstrapv1.TalosConfi
 	return seen, nil
 }
 
-// secret returns the Secret with the TalosConfig's name, or nil. One without the label is in no cache but that of metadata, and is read live.
+// secret returns the Secret with the TalosConfig's name, or nil. An unlabeled Secret is only in the metadata cache and is
+// read live.
 func (r *Reconciler) secret(ctx context.Context, config *bootstrapv1.TalosConfig) (*corev1.Secret, error) {
 	secret, key := &corev1.Secret{}, client.ObjectKeyFromObject(config)
 
@@ -121,8 +122,8 @@ func (r *Reconciler) secret(ctx context.Context, config *bootstrapv1.TalosConfig
 	return secret, nil
 }
 
-// owner returns the Machine or MachinePool that owns the TalosConfig, or nil. An owner reference to an object that the
-// cache does not have yet counts as none: its arrival wakes the TalosConfig.
+// owner returns the owning Machine or MachinePool, or nil. An owner that is not cached yet counts as none; its create event
+// triggers a reconcile.
 func (r *Reconciler) owner(ctx context.Context, config *bootstrapv1.TalosConfig) (*owner, error) {
 	machine, err := util.GetOwnerMachine(ctx, r.Client, config.ObjectMeta)
 	if client.IgnoreNotFound(err) != nil {
@@ -165,18 +166,18 @@ func poolOwner(pool *clusterv1.MachinePool) *owner {
 	}
 }
 
-// holder says whom a Secret with the TalosConfig's name belongs to.
+// holder identifies the owner of a Secret with the TalosConfig's name.
 type holder int
 
 const (
 	// holderConfig means this TalosConfig.
 	holderConfig holder = iota
 
-	// holderLost means this TalosConfig before its reference got lost: Cluster API boots the machine from the Secret, but
-	// a restored backup or a move gave the TalosConfig another UID.
+	// holderLost means that the machine boots from the Secret, but a restore or move broke its owner reference to this
+	// TalosConfig.
 	holderLost
 
-	// holderUser means that Cluster API boots the machine from the Secret, which belongs to nobody and was not rendered here.
+	// holderUser means that the machine boots from an ownerless Secret that Ichor did not render.
 	holderUser
 
 	// holderOther means something else: another object, a user, or an earlier TalosConfig of the same name.

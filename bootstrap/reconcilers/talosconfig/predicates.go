@@ -16,13 +16,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 )
 
-// contentChanged lets an update through when the user has changed the object: its spec, or the labels that it may be
-// selected by. Our own status writes do not come back as work.
+// contentChanged accepts spec and label changes, and ignores status updates.
 func contentChanged() predicate.Predicate {
 	return predicate.Or(predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{})
 }
 
-// clusterChanged lets an update of a Cluster through when something changed that a TalosConfig waits for or is rendered from.
+// clusterChanged accepts Cluster updates that affect a render or its preconditions.
 func clusterChanged() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, isCluster := e.ObjectOld.(*clusterv1.Cluster)
@@ -41,8 +40,7 @@ func provisioned(cluster *clusterv1.Cluster) bool {
 	return ptr.Deref(cluster.Status.Initialization.InfrastructureProvisioned, false)
 }
 
-// machineChanged lets an update of a Machine or MachinePool through unless only its status changed; of that, only whether
-// the machine has joined counts.
+// machineChanged ignores status updates of Machines and MachinePools, except for whether a Machine has joined.
 func machineChanged() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		if e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() ||
@@ -59,8 +57,7 @@ func machineChanged() predicate.Predicate {
 	}}
 }
 
-// isUnavailable reports whether the last reconcile found no data Secret where there should be one: it was deleted, and
-// could not be made again.
+// isUnavailable reports whether the last reconcile found the data Secret missing and could not recreate it.
 func isUnavailable(config *bootstrapv1.TalosConfig) bool {
 	return conditions.IsFalse(config, bootstrapv1.TalosConfigDataSecretAvailableCondition)
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// maxRefreshed bounds what is remembered of MachinePools.
+// maxRefreshed limits the number of cached MachinePool results.
 const maxRefreshed = 4096
 
 // refreshed is a MachinePool's last render result, valid until its inputs or Secret change.
@@ -46,7 +46,7 @@ func (c *refreshCache) get(config types.UID, current inputs.Fingerprint, secret 
 	return last.outcome, ok && last.inputs == current && last.secret == secret
 }
 
-// has reports whether the same inputs have been looked at before, with the Secret as it was then.
+// has reports whether these inputs were already handled, for any version of the Secret.
 func (c *refreshCache) has(config types.UID, current inputs.Fingerprint) bool {
 	cached, _ := c.results.Get(config)
 	last, ok := cached.(refreshed)
@@ -61,7 +61,7 @@ func (c *refreshCache) set(config types.UID, current inputs.Fingerprint, secret 
 // refresh updates a MachinePool's Secret, but only when an input changed: a newer Ichor may render different bytes, and
 // some providers then replace every instance. A failed render leaves the Secret unchanged.
 func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *corev1.Secret) (outcome, error) {
-	// A move has dropped the status; the format that the pool is pinned to is on the Secret.
+	// A move drops the status, so restore the pinned contract from the Secret.
 	if seen.config.Status.ConfigContract == "" {
 		seen.config.Status.ConfigContract = descriptionOf(secret).contract
 	}
@@ -119,8 +119,8 @@ func isRenderedFrom(secret *corev1.Secret, fingerprint string) bool {
 	return isRendered(secret) && fingerprint != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] == fingerprint
 }
 
-// isRendered reports whether the Secret has a config and says what that was rendered from. One without a value or a hash
-// was damaged.
+// isRendered reports whether the Secret has a config, a hash and an input fingerprint. A missing config or hash means that
+// it was damaged.
 func isRendered(secret *corev1.Secret) bool {
 	return !isEmpty(secret) && descriptionOf(secret).hash != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] != ""
 }
@@ -156,7 +156,7 @@ func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev
 		return nil, outcome{}, err
 	}
 
-	// The lock keeps a newer config that another manager has written in the meantime.
+	// The optimistic lock preserves a newer config written by another manager.
 	patch := client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{})
 	if err = r.Client.Patch(ctx, updated, patch); err != nil {
 		done, err := notUpdated(secret, err)
@@ -174,7 +174,7 @@ func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev
 	return updated, outcome{}, nil
 }
 
-// fingerprint is that of the inputs with the cluster's bundle, as the cache has it.
+// fingerprint hashes the cached inputs, including the cluster's bundle.
 func (r *Reconciler) fingerprint(ctx context.Context, seen observation, observed inputs.Observed) (inputs.Fingerprint, error) {
 	bundle := &corev1.Secret{}
 
@@ -190,7 +190,7 @@ func (r *Reconciler) fingerprint(ctx context.Context, seen observation, observed
 	return r.Inputs.Fingerprint(ctx, observed, inputs.ContentVersion(bundle), seen.config.Status.ConfigContract)
 }
 
-// keepOld reports a config that cannot be rendered, beside a Secret that can be used.
+// keepOld reports a render failure while the existing Secret stays usable.
 func (r *Reconciler) keepOld(seen observation, secret *corev1.Secret, current inputs.Fingerprint, in renderInputs, err error) (outcome, error) {
 	fault, err := failed(in, err)
 	if fault == (outcome{}) {

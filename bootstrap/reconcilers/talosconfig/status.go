@@ -25,7 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// summarized are the conditions that make up Ready. The bundle's is left out until the bundle has been looked at.
+// summarized are the conditions that make up Ready. The bundle condition is ignored until it is set.
 var summarized = []string{
 	bootstrapv1.TalosConfigDataSecretAvailableCondition,
 	bootstrapv1.SecretsBundleAvailableCondition,
@@ -70,7 +70,7 @@ type outcome struct {
 	described *description
 }
 
-// fault is the reason of the condition that says why there is no config; empty when none does.
+// fault returns the condition reason for a failed render, or "" if there is none.
 func (o outcome) fault() string {
 	for _, v := range []verdict{o.bundle, o.rendered, o.dataSecret} {
 		if v.status == metav1.ConditionFalse && v.reason != bootstrapv1.TalosConfigWaitingForInputsReason {
@@ -201,8 +201,8 @@ func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.Tal
 	return r.patchStatus(ctx, before, config)
 }
 
-// patchStatus sends conditions and fields at once. Cluster API's patch helper would send them in two requests, to merge
-// conditions of several writers; a TalosConfig's status has this one, and the lock notices any other.
+// patchStatus writes conditions and fields in one request. Cluster API's patch helper uses two, to merge conditions from
+// several writers. This status has one writer, and the optimistic lock detects any other.
 func (r *Reconciler) patchStatus(ctx context.Context, before, config *bootstrapv1.TalosConfig) error {
 	err := r.Client.Status().Patch(ctx, config, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 
@@ -272,10 +272,10 @@ func rootCauses(config *bootstrapv1.TalosConfig) []string {
 	return counting
 }
 
-// maxFaults is how many faults a message names.
+// maxFaults limits the errors listed in a message.
 const maxFaults = 5
 
-// faultMessage is the faults, sorted and capped: the same faults give the same message.
+// faultMessage joins the errors into a deterministic message of limited length.
 func faultMessage(faults []*machineconfig.Error) string {
 	messages := make([]string, len(faults))
 	for i, fault := range faults {

@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// forClusterConfig handles a TalosClusterConfig. It also wakes clusters that it targets besides another one.
+// forClusterConfig handles a TalosClusterConfig, including for clusters that another one also targets.
 func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	config, ok := object.(*bootstrapv1.TalosClusterConfig)
 	if !ok {
@@ -73,7 +73,7 @@ func (r *Reconciler) referring(ctx context.Context, patch *bootstrapv1.TalosConf
 	return keys, err
 }
 
-// targeted returns the waiting TalosConfigs of the targeted clusters whose machine is concerned; nil means every machine.
+// targeted returns the waiting TalosConfigs of the targeted clusters, filtered by concerns unless it is nil.
 func (r *Reconciler) targeted(ctx context.Context, namespace string, target bootstrapv1.ClusterTargeting,
 	concerns func(*bootstrapv1.TalosConfig, machineconfig.Machine) bool,
 ) ([]client.ObjectKey, error) {
@@ -85,7 +85,7 @@ func (r *Reconciler) targeted(ctx context.Context, namespace string, target boot
 	targeted := sets.New[string]()
 
 	for i := range clusters.Items {
-		// A selector that is invalid fails the render of every machine of the namespace, so it concerns them all.
+		// An invalid selector fails every render in the namespace.
 		if ok, err := targeting.Cluster(target, namespace, &clusters.Items[i]); err != nil || ok {
 			targeted.Insert(clusters.Items[i].Name)
 		}
@@ -122,8 +122,7 @@ func (r *Reconciler) targeted(ctx context.Context, namespace string, target boot
 	return keys, errors.Join(faults...)
 }
 
-// selects reports whether the selector selects the machine. One that is invalid concerns every machine, since it fails
-// them.
+// selects reports whether the selector matches the machine. An invalid selector matches all, because it fails their renders.
 func selects(target bootstrapv1.MachineTargeting, machine machineconfig.Machine) bool {
 	ok, err := targeting.Machine(target, machine.Labels)
 

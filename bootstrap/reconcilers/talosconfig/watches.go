@@ -45,9 +45,9 @@ import (
 //	TalosClusterConfig                 the waiting TalosConfigs of the clusters that it targets
 //	TalosConfigPatch, TalosStorage     the waiting TalosConfigs of the machines that it targets or that refer to it
 //	Machine, MachinePool, TalosConfig, data Secret
-//	                                   the waiting ones of a cluster without a bundle, when one no longer carries its lost secrets
+//	                                   the waiting ones of a cluster without a bundle, when one stops using its lost secrets
 //
-// Waiting are those without a data Secret, and those of MachinePools: for all others an input changes nothing any more.
+// A TalosConfig is waiting if it has no data Secret or belongs to a MachinePool. Input changes affect no others.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
 	if r.Client == nil || r.APIReader == nil || r.Metadata == nil || r.Inputs == nil || r.Recorder == nil || r.Secrets == nil || r.Clock == nil {
 		return errors.New("talosconfig: Client, APIReader, Metadata, Inputs, Recorder, Secrets and Clock must be set")
@@ -93,11 +93,10 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// mapFunc names the TalosConfigs that an object concerns.
+// mapFunc maps an object to the TalosConfigs that it affects.
 type mapFunc func(context.Context, client.Object) ([]client.ObjectKey, error)
 
-// enqueue makes a handler of a mapFunc. An error comes from the cache alone; it is logged, and the periodic reconcile
-// makes up for what was missed.
+// enqueue turns a mapFunc into a handler. Cache errors are logged, and the periodic resync covers missed events.
 func (r *Reconciler) enqueue(forObject mapFunc) handler.EventHandler {
 	return handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, object client.Object) []reconcile.Request {
 		keys, err := forObject(ctx, object)
@@ -114,8 +113,8 @@ func (r *Reconciler) enqueue(forObject mapFunc) handler.EventHandler {
 	})
 }
 
-// configs returns the TalosConfigs of a namespace that this manager reconciles; of one cluster, when it is named. They are the cache's own, and
-// must not be changed: to copy those of a large namespace for each event would cost more than the event.
+// configs returns this manager's TalosConfigs in a namespace, optionally for one cluster. They are not deep-copied, which
+// would be too expensive per event, and must not be modified.
 func (r *Reconciler) configs(ctx context.Context, namespace, cluster string) ([]bootstrapv1.TalosConfig, error) {
 	labels := client.MatchingLabels{}
 	if cluster != "" {
@@ -194,7 +193,7 @@ func referredConfig(namespace string, bootstrap clusterv1.Bootstrap) []client.Ob
 	return []client.ObjectKey{{Namespace: namespace, Name: ref.Name}}
 }
 
-// forCluster wakes all TalosConfigs of the cluster: pausing it concerns those with a Secret, too.
+// forCluster returns all TalosConfigs of the cluster, because a pause also affects those with a Secret.
 func (r *Reconciler) forCluster(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	configs, err := r.configs(ctx, object.GetNamespace(), object.GetName())
 
@@ -256,7 +255,7 @@ func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object
 		faults          []error
 	)
 
-	// With the label, the manager's cache has it, and its own watch comes when that cache has seen the change.
+	// The manager's cache reports labeled Secrets once it has the change.
 	if object.GetLabels()[clusterv1.ClusterNameLabel] == "" {
 		concerned, err := r.forSecretName(ctx, client.ObjectKeyFromObject(object))
 		keys, faults = concerned, append(faults, err)

@@ -46,7 +46,7 @@ type Reconciler struct {
 	// Labels adds the move label to referenced objects.
 	Labels *moving.Labeller
 
-	// Clock gives the time for surveys, and for the certificates of the bundles that stand in for the clusters' own.
+	// Clock dates surveys and the certificates of placeholder bundles.
 	Clock clock.PassiveClock
 
 	// Settle is how long to batch changes before reevaluating a namespace's patches.
@@ -69,7 +69,7 @@ var judged = []string{
 	bootstrapv1.TalosConfigPatchValidCondition, bootstrapv1.TalosConfigPatchEffectiveCondition, bootstrapv1.TalosConfigPatchReadyCondition,
 }
 
-// maxJudged bounds what is remembered of groups of machines.
+// maxJudged limits the cached results for machine groups.
 const maxJudged = 4096
 
 // Reconcile brings the status of one TalosConfigPatch up to date.

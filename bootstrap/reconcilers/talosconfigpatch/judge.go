@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// verdict is what a render of a group of machines has found. It holds no value of the config.
+// verdict is the result of rendering a machine group. It holds no config values.
 type verdict struct {
 	faults []fault
 
@@ -25,10 +25,10 @@ type verdict struct {
 	ineffective sets.Set[string]
 }
 
-// fault is why the machines do not render. Patch is empty when it is not a TalosConfigPatch's.
+// fault is a render error. patch is empty unless a TalosConfigPatch caused it.
 type fault struct{ patch, message string }
 
-// judge renders the group, unless nothing that goes in has changed since the last time.
+// judge renders the group, or returns the cached result if its inputs are unchanged.
 func (p *pass) judge(ctx context.Context, group inputs.Group) (verdict, error) {
 	pin, err := p.pin(ctx, group.Cluster)
 	if err != nil {

@@ -66,7 +66,7 @@ func validCondition(found *findings, unread string) metav1.Condition {
 	return of(metav1.ConditionTrue, bootstrapv1.TalosConfigPatchValidReason)
 }
 
-// unrendered says how many machines were too many to be rendered; it is empty when none was.
+// unrendered returns a message about machines skipped because of maxRendered, or "" if there are none.
 func (f *findings) unrendered() string {
 	if f.skipped == 0 {
 		return ""
@@ -102,7 +102,7 @@ func effectiveCondition(patch *bootstrapv1.TalosConfigPatch, found *findings, un
 	return of(metav1.ConditionTrue, bootstrapv1.TalosConfigPatchEffectiveReason, "")
 }
 
-// unselected says why the patch applies to no machine.
+// unselected explains why the patch applies to no machine.
 func unselected(patch *bootstrapv1.TalosConfigPatch, clusters []clusterv1.Cluster) (reason, message string) {
 	spec := &patch.Spec
 	if spec.ClusterName == "" && spec.ClusterSelector == nil {

@@ -50,7 +50,7 @@ func (s *survey) has(patch *bootstrapv1.TalosConfigPatch) bool {
 	return ok && inputs.PatchVersion(found.parsed.Object()) == inputs.PatchVersion(patch)
 }
 
-// findings is what is known of a patch on all machines that it applies to.
+// findings holds a patch's results across all machines that it applies to.
 type findings struct {
 	parsed *machineconfig.Patch
 
@@ -61,7 +61,7 @@ type findings struct {
 	// were evaluated, and that failed to render.
 	selected, applied, rendered, failed int32
 
-	// own faults are those of the patch on a machine, foreign ones those of other objects.
+	// own holds the errors caused by this patch, and foreign those caused by other objects.
 	own, foreign prose.Findings
 
 	// unread is the first read error that prevented evaluating a machine.
@@ -70,7 +70,7 @@ type findings struct {
 	// ineffective are machines on which the patch changes nothing.
 	ineffective []string
 
-	// groups and skipped count groups of machines that were rendered, and those that were too many.
+	// groups counts the rendered machine groups, and skipped those beyond maxRendered.
 	groups, skipped int
 }
 
@@ -106,13 +106,13 @@ type pass struct {
 	// pins are the config contracts of Clusters, by name.
 	pins map[string]string
 
-	// running are the patches that nodes run, with their generations, by the text of the annotation, which many machines share.
+	// running caches patch generations by running-inputs annotation value, which many machines share.
 	running map[string]map[string]int64
 }
 
-// look adds what is found for a group of machines to all patches that apply to it.
+// look evaluates a machine group and adds the result to each patch that applies to it.
 func (p *pass) look(ctx context.Context, made *survey, group inputs.Group) error {
-	selected, _ := group.Applied() // A fault of the selection is the render's to report.
+	selected, _ := group.Applied() // The render reports selection errors.
 
 	var (
 		applied []*findings
@@ -175,7 +175,7 @@ func (s *survey) lacks(applied []*findings, why error) {
 	}
 }
 
-// count counts the group's machines for the patches, and returns how many they are.
+// count adds the group's machines to each patch's counts and returns their number.
 func (p *pass) count(ctx context.Context, applied []*findings, group inputs.Group) (machines int32, err error) {
 	for _, owner := range group.Owners {
 		if pool, ok := owner.(*clusterv1.MachinePool); ok {
@@ -214,7 +214,7 @@ func (p *pass) runs(ctx context.Context, owner metav1.Object) (map[string]int64,
 	if text, noted := owner.GetAnnotations()[bootstrapv1.RunningInputsAnnotation]; noted {
 		found := p.noted(text)
 
-		// As on a data Secret, an input may be noted without its name, which is that of the machine's TalosConfig then.
+		// As on a data Secret, an omitted input name means the name of the machine's TalosConfig.
 		if own, unnamed := found[""]; unnamed && ok {
 			found = maps.Clone(found)
 			found[machine.Spec.Bootstrap.ConfigRef.Name] = own
@@ -229,7 +229,7 @@ func (p *pass) runs(ctx context.Context, owner metav1.Object) (map[string]int64,
 
 	config := &bootstrapv1.TalosConfig{}
 
-	// It is only read.
+	// Read-only, so skip the deep copy.
 	err := p.Client.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: machine.Spec.Bootstrap.ConfigRef.Name}, config, client.UnsafeDisableDeepCopy)
 	if err != nil {
 		return nil, client.IgnoreNotFound(err)
@@ -254,7 +254,7 @@ func (p *pass) noted(text string) map[string]int64 {
 	return p.running[text]
 }
 
-// generations are those of the patches among the inputs.
+// generations returns the generation of each patch among the inputs.
 func generations(all []bootstrapv1.RenderedInput) map[string]int64 {
 	found := map[string]int64{}
 

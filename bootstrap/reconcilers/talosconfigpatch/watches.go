@@ -92,7 +92,7 @@ func joined(object client.Object) bool {
 	return ok && machine.Status.NodeRef.IsDefined()
 }
 
-// configChanged lets through a TalosConfig's spec, and of its status the contract that its machine is pinned to.
+// configChanged accepts changes to a TalosConfig's spec or pinned contract.
 func configChanged() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, isConfig := e.ObjectOld.(*bootstrapv1.TalosConfig)
@@ -102,7 +102,7 @@ func configChanged() predicate.Predicate {
 	}}
 }
 
-// pinChanged lets through the bundle Secrets of clusters when the contract that they pin may be another.
+// pinChanged accepts bundle Secret events that may change the pinned contract.
 func pinChanged() predicate.Predicate {
 	return predicate.And(
 		predicate.NewPredicateFuncs(func(object client.Object) bool {
@@ -116,7 +116,7 @@ func pinChanged() predicate.Predicate {
 	)
 }
 
-// all names the patches of the object's namespace, and notes that something there has changed.
+// all records a change in the object's namespace and returns all patches in it.
 func (r *Reconciler) all(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	r.windows.of(object.GetNamespace()).changes.Add(1)
 

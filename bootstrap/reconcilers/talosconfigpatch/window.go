@@ -17,7 +17,7 @@ const (
 	// maxWindows bounds the namespaces whose last survey is kept.
 	maxWindows = 256
 
-	// maxAge is how long a survey is good when nothing that is watched has changed. The periodic reconcile finds out what was missed.
+	// maxAge is a survey's lifetime without watch events. The periodic resync then covers missed changes.
 	maxAge = time.Minute
 
 	// ownShare is the fraction of Settle after which an edited patch may trigger a survey.
@@ -32,10 +32,10 @@ type windows struct {
 
 // window is the last survey of a namespace.
 type window struct {
-	// changes counts what was seen to change in the namespace.
+	// changes counts the watch events in the namespace.
 	changes atomic.Uint64
 
-	// making is held while a survey is made, so that others wait for it instead of making one, too.
+	// making serializes surveys, so that concurrent reconciles share one.
 	making sync.Mutex
 	last   *survey
 }
@@ -93,7 +93,7 @@ func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigP
 	window.last = made
 
 	if !made.has(patch) {
-		// The cache has a newer one by now, which wakes its own reconcile.
+		// The cache has a newer version of the patch, which triggers its own reconcile.
 		return nil, r.Settle / ownShare, nil
 	}
 
