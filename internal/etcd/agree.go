@@ -13,16 +13,16 @@ import (
 // claim is a member list and the machines whose nodes report it.
 type claim struct {
 	members []Member
-	hosts   []*Host // those that are voters of it, by their own word
-	others  int     // those that are not
+	hosts   []*Host // reporters whose own member is a voter in the list
+	others  int     // number of other reporters
 }
 
-// same is true for lists, each in order, that have the same members and the same voters.
+// same reports whether two sorted lists have the same members and voters.
 func same(a, b []Member) bool {
 	return slices.EqualFunc(a, b, func(a, b Member) bool { return a.ID == b.ID && a.Learner == b.Learner })
 }
 
-// ordered is a list in order. The list itself stays as it is.
+// ordered returns the members sorted by ID, without modifying the input.
 func ordered(members []Member) []Member {
 	if slices.IsSortedFunc(members, byID) {
 		return members
@@ -31,7 +31,7 @@ func ordered(members []Member) []Member {
 	return slices.SortedFunc(slices.Values(members), byID)
 }
 
-// agree finds the list that counts.
+// agree selects the authoritative member list and sets the Agreement.
 func (c *Cluster) agree(hosts []Host) []Member {
 	claims := claimsOf(hosts)
 	if len(claims) == 0 {
@@ -100,7 +100,7 @@ func claimsOf(hosts []Host) []*claim {
 		}
 	}
 
-	// The last comparison has no meaning but that the order of hosts makes no difference.
+	// The last comparison only makes the result independent of host order.
 	slices.SortFunc(found, func(a, b *claim) int {
 		return cmp.Or(len(b.hosts)-len(a.hosts), b.others-a.others, slices.CompareFunc(a.members, b.members, byIDAndVote))
 	})
@@ -171,7 +171,7 @@ func (l *claim) voters() int {
 	return n
 }
 
-// shortfall says why a list has no quorum.
+// shortfall explains why a list has no quorum.
 func (l *claim) shortfall() string {
 	voters := l.voters()
 	_, followers := l.followed()
@@ -188,7 +188,7 @@ func (l *claim) reporters() string {
 	return "one on " + prose.Names(out)
 }
 
-// dissenters are the machines whose nodes report another list than this one, and have a vote by either.
+// dissenters returns the machines that report a different list and are voters in either list.
 func dissenters(list *claim, hosts []Host) []string {
 	var out []string
 

@@ -8,78 +8,78 @@ import (
 	"slices"
 )
 
-// Agreement says how far the nodes agree on the members.
+// Agreement describes how far the nodes agree on membership.
 type Agreement int
 
 const (
-	// NoMembers is when no node has a member list: etcd was never bootstrapped, or nobody answers.
+	// NoMembers means that no node reports a member list: etcd was never bootstrapped, or all nodes are unreachable.
 	NoMembers Agreement = iota
 
-	// NoQuorum is when no member list is reported by a quorum of its own voters that follow one leader.
+	// NoQuorum means that no member list is reported by a quorum of its own voters that follow one leader.
 	NoQuorum
 
-	// Divided is when two different clusters each have a quorum. Only people can mend that.
+	// Divided means that two separate clusters each have a quorum. It requires manual repair.
 	Divided
 
-	// Unsettled is when there is a quorum for one list, and a node that has a vote by it, or by its own, has another one still, or already.
+	// Unsettled means that one list has a quorum, but a node reports an older or newer list and is a voter in either.
 	Unsettled
 
-	// Agreed is when a quorum of a list's own voters reports it, and no node that has a vote disagrees.
+	// Agreed means that a quorum of a list's own voters reports it, and no node that has a vote disagrees.
 	Agreed
 )
 
-// Evidence says how a member was found to be a machine's.
+// Evidence describes how a member was matched to a machine.
 type Evidence int
 
 const (
-	// NoEvidence is a member that no machine is known to have.
+	// NoEvidence means that the member matches no machine.
 	NoEvidence Evidence = iota
 
-	// ByNameOrAddress is a member whose name or whose address is a machine's that does not deny it. It keeps the member from being an orphan.
+	// ByNameOrAddress means that the name or address matches a machine whose node does not contradict it. Such a member is
+	// not an orphan.
 	ByNameOrAddress
 
-	// ByNameAndAddress is a member whose address is one machine's alone, and whose name too, unless it has not started.
+	// ByNameAndAddress means that both match exactly one machine. For an unstarted member, the address suffices.
 	ByNameAndAddress
 
-	// ByRecord is a member that the machine's node has said it was, earlier.
+	// ByRecord means that the machine's node reported this member ID earlier.
 	ByRecord
 
-	// BySelf is a member that the machine's node says it is.
+	// BySelf means that the machine's node reports this member ID now.
 	BySelf
 )
 
-// maxLag is how many raft entries a voter may be behind the farthest and still count as healthy. Nodes are asked one after the other,
-// so a busy cluster that is well shows some; a member that has to catch up from a snapshot (etcd takes one every 10,000 entries) shows
+// maxLag is how many raft entries a healthy voter may trail the most advanced member. Nodes respond at different times, so a
+// busy cluster always shows some lag. A member catching up from a snapshot, which etcd takes every 10,000 entries, shows
 // more.
 const maxLag = 10_000
 
-// MemberState is a member and what is known of it.
+// MemberState is a member with its machine and health.
 type MemberState struct {
 	Member
 
-	// Host is the name of the machine that the member is on, by Evidence; empty without any.
+	// Host names the matched machine. It is empty for NoEvidence.
 	Host     string
 	Evidence Evidence
 
 	// Candidates are all machines that the member may be on when its Evidence is ByNameOrAddress.
 	Candidates []string
 
-	// Left is true for a member by record whose machine's node says that it runs another, or has no etcd data: it lost its data, and the
-	// member with it.
+	// Left is set for a recorded member whose data is lost: its node now reports a different member or no etcd data.
 	Left bool
 
-	// Pending is true for a member that has not started, at whose address a node says that it has no etcd data: it is about to start there, or
-	// the address was another machine's and it never will.
+	// Pending is set for an unstarted member whose address matches a node without etcd data. Either it is about to start, or
+	// the address was reused and it never will.
 	Pending bool
 
-	// Problem says why the member does not count as healthy; empty when it does.
+	// Problem explains why the member does not count as healthy; empty when it does.
 	Problem string
 }
 
-// Healthy is true for a member whose own node says that it is well. Learners can be healthy and have no vote.
+// Healthy reports whether the member's own node shows it as healthy. A learner can be healthy.
 func (m MemberState) Healthy() bool { return m.Problem == "" }
 
-// String names a member for people.
+// String identifies the member in messages.
 func (m MemberState) String() string {
 	switch {
 	case m.Host != "" && m.Evidence >= ByNameAndAddress:
@@ -95,7 +95,7 @@ func (m MemberState) String() string {
 type Cluster struct {
 	Agreement Agreement
 
-	// Problem says why the Agreement is not Agreed, in words for people.
+	// Problem explains why Agreement is not Agreed.
 	Problem string
 
 	// Members of the list that has a quorum, by ID. Without a quorum, those of the list that most voters report.
@@ -108,14 +108,14 @@ type Cluster struct {
 	Alarms []Alarm
 
 	hosts  []Host
-	byName map[string]*Host // only of many
+	byName map[string]*Host // nil for small clusters; see many
 }
 
-// many is from how many on things are looked up in a map.
+// many is the number of hosts from which lookups use a map.
 const many = 16
 
-// Assess judges what the nodes say. Hosts are all control-plane machines of the cluster, whoever owns them, deleted ones included as
-// long as they exist.
+// Assess evaluates the nodes' reports. hosts must include every control-plane machine of the cluster, regardless of owner,
+// including those being deleted.
 func Assess(hosts []Host) Cluster {
 	c := Cluster{hosts: hosts}
 
@@ -169,7 +169,7 @@ func (c Cluster) Voters() int {
 // Healthy is how many voters are healthy.
 func (c Cluster) Healthy() int { return c.healthyBeside(0) }
 
-// healthyBeside is how many voters beside one are healthy.
+// healthyBeside counts the healthy voters other than id.
 func (c Cluster) healthyBeside(id MemberID) int {
 	return count(c.Members, func(m MemberState) bool { return !m.Learner && m.ID != id && m.Healthy() })
 }
@@ -185,8 +185,8 @@ func (c Cluster) Member(id MemberID) (MemberState, bool) {
 	return MemberState{}, false
 }
 
-// MembersOf are the members that are certainly a machine's: by its node's word, now or earlier, or by name and address both. There is
-// more than one when a node has lost its data and joined again.
+// MembersOf returns the members that certainly belong to a machine, with evidence of at least ByNameAndAddress. There are
+// several if its node lost its data and rejoined.
 func (c Cluster) MembersOf(host string) []MemberState {
 	var out []MemberState
 
@@ -199,7 +199,8 @@ func (c Cluster) MembersOf(host string) []MemberState {
 	return out
 }
 
-// Unowned are the members that no machine certainly has, or has lost. Those whose Evidence is ByNameOrAddress may be a machine's.
+// Unowned returns the members that have no certain machine or have lost their data. Those matched ByNameOrAddress may still
+// belong to a machine.
 func (c Cluster) Unowned() []MemberState {
 	var out []MemberState
 
@@ -212,12 +213,12 @@ func (c Cluster) Unowned() []MemberState {
 	return out
 }
 
-// Orphan is true for a member that no machine has.
+// Orphan reports whether the member matches no machine or has lost its data.
 func (m MemberState) Orphan() bool { return m.Evidence == NoEvidence || m.Left }
 
-// Accounted says whether a machine's part in etcd is known: it has a member for certain, or none in the list may be its own and its node says that
-// it has no etcd data, or the member that it had is there no longer. A node that has joined since it last told, for the first time or after it was
-// reset, has one.
+// Accounted reports whether a machine's etcd membership is known. Either it certainly has a member, or it reports no etcd
+// data or its recorded member was removed. In the latter cases it must not be a candidate for any member, because it may
+// have joined or rejoined since its last report.
 func (c Cluster) Accounted(host string) bool {
 	h := c.host(host)
 

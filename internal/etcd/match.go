@@ -23,7 +23,7 @@ func (c *Cluster) match(hosts []Host) {
 	}
 }
 
-// claimants are the machines that something speaks for. Mostly there is one.
+// claimants lists the machines that match a member, usually one.
 type claimants struct {
 	first  string
 	others []string
@@ -41,7 +41,7 @@ func (c *claimants) none() bool { return c.first == "" }
 
 func (c *claimants) one() bool { return c.first != "" && len(c.others) == 0 }
 
-// evidence is what speaks for machines to have a member.
+// evidence holds a member's matching machines for each kind of evidence.
 type evidence struct{ self, record, address, name claimants }
 
 func gather(m Member, hosts []Host) evidence {
@@ -69,7 +69,7 @@ func gather(m Member, hosts []Host) evidence {
 		}
 
 		if denies {
-			continue // its own word is stronger than a name, or an address that it may have from a machine of before
+			continue // the node's report outranks a name or a possibly reused address
 		}
 
 		if h.at(addresses) {
@@ -88,7 +88,7 @@ func gather(m Member, hosts []Host) evidence {
 	return e
 }
 
-// at is true for a machine with one of some addresses.
+// at reports whether the machine has any of the addresses.
 func (h *Host) at(addresses []netip.Addr) bool {
 	for _, text := range h.Addresses {
 		if address, err := netip.ParseAddr(text); err == nil && slices.Contains(addresses, address.Unmap()) {
@@ -99,16 +99,16 @@ func (h *Host) at(addresses []netip.Addr) bool {
 	return false
 }
 
-// empty is the node's own word that it has no etcd data.
+// empty reports whether the node confirmed that it has no etcd data.
 func (h *Host) empty() bool { return h.View.Answered && h.View.Self == 0 && h.View.Data == DataAbsent }
 
 func (h *Host) named(m Member) bool {
 	return m.Name != "" && (strings.EqualFold(h.Name, m.Name) || strings.EqualFold(h.NodeName, m.Name))
 }
 
-// denies is a node's own word that a member is not its own, whatever name and address say: it runs another one, or it has no data of one that
-// has started. One that has not may be about to, since etcd adds a member before it has data; and one of the node's name that only learns may
-// have started since the node was asked.
+// denies reports whether the node's own report rules out the member, regardless of name and address: it runs a different
+// member, or has no data although the member has started. An unstarted member is not ruled out, because etcd adds a member
+// before it has data. Neither is a learner with the node's name, which may have started after the query.
 func (h *Host) denies(m Member) bool {
 	switch {
 	case !h.View.Answered:
@@ -120,7 +120,7 @@ func (h *Host) denies(m Member) bool {
 	}
 }
 
-// strongest chooses among what speaks for machines. Ambiguous strong evidence counts as weak: it protects and decides nothing.
+// strongest picks the best match. Ambiguous strong evidence counts as weak: it can block a removal but not justify one.
 func (e *evidence) strongest(unstarted bool) (string, Evidence, []string) {
 	switch {
 	case e.self.one():
@@ -157,7 +157,7 @@ func weak(all ...claimants) (string, Evidence, []string) {
 	return first, ByNameOrAddress, slices.Compact(candidates)
 }
 
-// PeerAddresses are the IP addresses of peer URLs, in one form each; what is no IP address is left out.
+// PeerAddresses returns the canonical IP addresses of peer URLs, skipping host names.
 func PeerAddresses(peerURLs []string) []string {
 	var out []string
 	for _, address := range appendPeers(nil, peerURLs) {
@@ -178,7 +178,7 @@ func appendPeers(to []netip.Addr, peerURLs []string) []netip.Addr {
 }
 
 func peerAddress(peer string) (netip.Addr, bool) {
-	// Nearly all are just that, and need no URL parsed.
+	// Fast path for scheme://ip:port.
 	if _, rest, ok := strings.Cut(peer, "://"); ok {
 		if address, err := netip.ParseAddrPort(rest); err == nil {
 			return address.Addr(), true
@@ -195,7 +195,7 @@ func peerAddress(peer string) (netip.Addr, bool) {
 	return address, err == nil
 }
 
-// collectAlarms takes together what members of the list report, each alarm once.
+// collectAlarms merges and deduplicates the alarms that listed members report.
 func (c *Cluster) collectAlarms(hosts []Host) {
 	for i := range hosts {
 		view := &hosts[i].View
@@ -217,7 +217,7 @@ func (c *Cluster) collectAlarms(hosts []Host) {
 	slices.SortFunc(c.Alarms, func(a, b Alarm) int { return cmp.Or(cmp.Compare(a.Member, b.Member), strings.Compare(a.Type, b.Type)) })
 }
 
-// judge says of each member whether it is healthy.
+// judge evaluates each member's health.
 func (c *Cluster) judge() {
 	var farthest uint64
 
@@ -232,7 +232,7 @@ func (c *Cluster) judge() {
 	}
 }
 
-// own is what a member's own node says now.
+// own returns the current view of the member's own node.
 func (c *Cluster) own(m MemberState) (*View, bool) {
 	if m.Evidence != BySelf {
 		return nil, false
@@ -241,7 +241,7 @@ func (c *Cluster) own(m MemberState) (*View, bool) {
 	return &c.host(m.Host).View, true
 }
 
-// problem says what is wrong with a member. It is the same as long as that is: no number in it changes by itself.
+// problem explains why a member is unhealthy. The message is stable while the cause persists.
 func (c *Cluster) problem(m MemberState, farthest uint64) string {
 	var alarms []string
 
@@ -275,7 +275,7 @@ func (c *Cluster) problem(m MemberState, farthest uint64) string {
 	}
 }
 
-// unstarted says why a member has not started, as far as its node does.
+// unstarted describes an unstarted member, with its node's reason if known.
 func (c *Cluster) unstarted(m MemberState) string {
 	if h := c.host(m.Host); m.Evidence >= ByNameAndAddress && h != nil && h.View.Problem != "" {
 		return "has not started: " + h.View.Problem
@@ -284,7 +284,7 @@ func (c *Cluster) unstarted(m MemberState) string {
 	return "has not started"
 }
 
-// silence says why a member's own node tells nothing of it.
+// silence explains why the member's own node does not report it.
 func (c *Cluster) silence(m MemberState) string {
 	h := c.host(m.Host)
 

@@ -37,12 +37,12 @@ type Member struct {
 	Learner bool
 }
 
-// Alarm is something that etcd says about a member until it is disarmed, also when the member has been removed since.
+// Alarm is an etcd alarm. It persists until disarmed, even after its member is removed.
 type Alarm struct {
-	// Member is whose alarm it is. Zero is none: etcd has found that its members' data differ, and cannot tell whose is wrong.
+	// Member is the affected member. It is zero if etcd detected inconsistent data but cannot identify the corrupt member.
 	Member MemberID
 
-	// Type is etcd's word: NOSPACE or CORRUPT.
+	// Type is NOSPACE or CORRUPT.
 	Type string
 }
 
@@ -51,17 +51,17 @@ const (
 	corrupt = "CORRUPT"
 )
 
-// remedies say what an alarm means, and what ends it. Etcd itself ends none. Source: etcd, maintenance guide.
+// remedies explains each alarm and how to clear it, which etcd never does itself. Source: etcd, maintenance guide.
 var remedies = map[string]string{
 	noSpace: "its database has reached its quota and rejects writes: free space with talosctl etcd defrag, then run talosctl etcd alarm disarm",
 	corrupt: "its data differs from the other members': delete its Machine; when its member has left, run talosctl etcd alarm disarm",
 }
 
-// nobodys is the remedy for an alarm CORRUPT that is no member's.
+// nobodys is the remedy for a CORRUPT alarm without a member.
 const nobodys = "its members' data differ, and etcd cannot tell whose is wrong: compare a snapshot of each member (talosctl etcd snapshot) and delete the Machine of the one " +
 	"that is wrong; when its member has left, run talosctl etcd alarm disarm"
 
-// Of says in words whose alarm it is.
+// Of names the alarm's subject for messages.
 func (a Alarm) Of() string {
 	if a.Member == 0 {
 		return "etcd"
@@ -70,7 +70,7 @@ func (a Alarm) Of() string {
 	return "etcd member " + a.Member.String()
 }
 
-// String is the alarm with what to do about it.
+// String returns the alarm type and its remedy.
 func (a Alarm) String() string {
 	remedy := remedies[a.Type]
 	if a.Type == corrupt && a.Member == 0 {
@@ -84,35 +84,35 @@ func (a Alarm) String() string {
 	return a.Type
 }
 
-// DataState says whether a node has etcd data on its disk.
+// DataState reports whether a node has etcd data on its disk.
 type DataState int
 
 const (
-	// DataUnknown is every doubt: the node does not answer, or cannot tell.
+	// DataUnknown means that the node is unreachable or its response is inconclusive.
 	DataUnknown DataState = iota
 
-	// DataAbsent is the node's own definite word that there is none.
+	// DataAbsent means that the node confirmed it has no data.
 	DataAbsent
 
-	// DataPresent is the node's own definite word that there is some.
+	// DataPresent means that the node confirmed it has data.
 	DataPresent
 )
 
-// View is what one node says about etcd. The zero value is a node that was not asked.
+// View is one node's report on etcd. The zero value means that the node was not queried.
 type View struct {
-	// Answered is true when the node's Talos API answered. What follows but for Problem has a meaning only then.
+	// Answered is set if the node's Talos API responded. Otherwise only Problem is valid.
 	Answered bool
 
-	// Problem says why there is no answer, or that etcd does not run, in words for people and without secrets.
+	// Problem explains why the node did not respond or etcd is not running. It contains no secrets.
 	Problem string
 
-	// Data says whether there is etcd data on the node.
+	// Data reports whether there is etcd data on the node.
 	Data DataState
 
-	// Self is the ID of the node's own member; zero when etcd does not run there or has not said.
+	// Self is the node's own member ID, or zero if etcd is not running or did not respond.
 	Self MemberID
 
-	// Members is the member list as this node has it; empty when etcd does not run there, or its member is a learner, which does not say.
+	// Members is the node's local member list. It is empty if etcd is not running or the member is a learner.
 	Members []Member
 
 	// Leader is the leader that the node follows, or zero.
@@ -121,8 +121,8 @@ type View struct {
 	// Applied is the raft index up to which the node has applied the log.
 	Applied uint64
 
-	// Errors are those of etcd's Status. It repeats there every alarm of every member, and that there is no leader: they count only while
-	// nobody reports an alarm.
+	// Errors comes from etcd's Status call. It repeats all members' alarms and a missing leader, so it counts only while no
+	// alarm is reported.
 	Errors []string
 
 	// Alarms of the whole cluster, as the node has them.
@@ -140,7 +140,7 @@ type Host struct {
 	// NodeName is its hostname or the name of its Kubernetes Node. Weak evidence.
 	NodeName string
 
-	// Recorded are the members that the node has said it was, earlier.
+	// Recorded lists the member IDs that the node reported earlier.
 	Recorded []MemberID
 
 	View View

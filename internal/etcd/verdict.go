@@ -10,34 +10,34 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// Reason is why a Verdict is as it is.
+// Reason is the machine-readable cause of a Verdict.
 type Reason string
 
 // Reasons of verdicts.
 const (
-	// OK is the reason of a yes.
+	// OK is the reason of a positive verdict.
 	OK Reason = "OK"
 
-	// NotMember is when the member is not, or no longer, in the list.
+	// NotMember means that the member is not, or no longer, in the list.
 	NotMember Reason = "NotMember"
 
-	// LastMember is when it is the only voter: without it there is no etcd.
+	// LastMember means that it is the only voter: without it there is no etcd.
 	LastMember Reason = "LastMember"
 
-	// MembersUnknown is when no member list can be trusted: no quorum, no list at all, or two clusters.
+	// MembersUnknown means that no member list can be trusted: no quorum, no list at all, or two clusters.
 	MembersUnknown Reason = "MembersUnknown"
 
-	// MembersChanging is when a change has not reached all voters yet, or a new member is still joining.
+	// MembersChanging means that a change has not reached all voters yet, or a new member is still joining.
 	MembersChanging Reason = "MembersChanging"
 
-	// QuorumAtRisk is when too few healthy voters would be left.
+	// QuorumAtRisk means that too few healthy voters would be left.
 	QuorumAtRisk Reason = "QuorumAtRisk"
 
-	// AlarmRaised is when etcd has an alarm, with which a new member helps nobody.
+	// AlarmRaised means that etcd has an alarm, which adding a member would not fix.
 	AlarmRaised Reason = "AlarmRaised"
 )
 
-// Verdict is a yes or a no, with a reason for programs and a sentence for people.
+// Verdict is the result of a safety check.
 type Verdict struct {
 	OK      bool
 	Reason  Reason
@@ -48,7 +48,7 @@ func no(reason Reason, format string, args ...any) Verdict {
 	return Verdict{Reason: reason, Message: fmt.Sprintf(format, args...)}
 }
 
-// MayRemove says whether a member may be removed now. Yes means that afterwards a quorum of the voters that are left is healthy.
+// MayRemove reports whether a member may be removed now. A quorum of the remaining voters must be healthy.
 func (c Cluster) MayRemove(id MemberID) Verdict {
 	if verdict := c.trusted(); !verdict.OK {
 		return verdict
@@ -81,8 +81,8 @@ func (c Cluster) MayRemove(id MemberID) Verdict {
 		m, c.healthyBeside(id), left, Quorum(left))}
 }
 
-// MaySpare says whether a member may be removed whose machine nobody knows. It is stricter than MayRemove: even if the member is well,
-// the others must be a quorum of all members of now.
+// MaySpare reports whether a member without a known machine may be removed. It is stricter than MayRemove: even if the
+// member is healthy, the other healthy voters must form a quorum of the current membership.
 func (c Cluster) MaySpare(id MemberID) Verdict {
 	verdict := c.MayRemove(id)
 	if !verdict.OK {
@@ -97,9 +97,9 @@ func (c Cluster) MaySpare(id MemberID) Verdict {
 	return verdict
 }
 
-// MayAdd says whether a member may be added now. Yes means that every voter is healthy: then the quorum is healthy even if the new member
-// never starts, but for the second member of all, for which there is no such thing. A quorum of the later members would be enough for etcd of
-// now; that of Talos 1.12 and 1.13 (3.6.7, 3.6.9) takes no member in while it is not connected to every voter, and whoever asks waits in vain.
+// MayAdd reports whether a member may be added now. All voters must be healthy, so that quorum survives a new member that
+// never starts; no such guarantee exists for the second member. Newer etcd needs only a quorum of the resulting membership,
+// but 3.6.7 and 3.6.9 (Talos 1.12 and 1.13) reject additions unless connected to every voter.
 func (c Cluster) MayAdd() Verdict {
 	if verdict := c.trusted(); !verdict.OK {
 		return verdict
@@ -120,7 +120,7 @@ func (c Cluster) MayAdd() Verdict {
 	return Verdict{OK: true, Reason: OK, Message: fmt.Sprintf("%d of %d voting etcd members are healthy", c.Healthy(), c.Voters())}
 }
 
-// HasQuorum says whether a quorum of the members is healthy now.
+// HasQuorum reports whether a quorum of the members is healthy now.
 func (c Cluster) HasQuorum() Verdict {
 	if verdict := c.trusted(); !verdict.OK {
 		return verdict
@@ -133,8 +133,8 @@ func (c Cluster) HasQuorum() Verdict {
 	return Verdict{OK: true, Reason: OK, Message: fmt.Sprintf("%d of %d voting etcd members are healthy", c.Healthy(), c.Voters())}
 }
 
-// Heirs are the members that may take over leadership from one, the best first: healthy voters, those of the preferred machines in
-// their order before the others, then the one that has applied most.
+// Heirs returns the healthy voters that can take over leadership from a member. Those on preferred machines come first, in
+// that order, then the rest by highest applied index.
 func (c Cluster) Heirs(of MemberID, preferred []string) []MemberState {
 	rank := func(m MemberState) int {
 		if at := slices.Index(preferred, m.Host); at >= 0 {
@@ -161,7 +161,7 @@ func (c Cluster) Heirs(of MemberID, preferred []string) []MemberState {
 	return out
 }
 
-// trusted says whether the member list can be built upon.
+// trusted reports whether the member list is reliable.
 func (c Cluster) trusted() Verdict {
 	switch c.Agreement {
 	case Agreed:
@@ -174,7 +174,7 @@ func (c Cluster) trusted() Verdict {
 	return no(MembersUnknown, "%s", c.Problem)
 }
 
-// joining is a member beside one that has not become a voter, or has not started.
+// joining names a learner or unstarted member other than beside, or returns "".
 func (c Cluster) joining(beside MemberID) string {
 	for _, m := range c.Members {
 		if m.ID != beside && (m.Learner || m.Name == "") {
@@ -185,7 +185,7 @@ func (c Cluster) joining(beside MemberID) string {
 	return ""
 }
 
-// alarms are all alarms in words, bounded, in the order of the members.
+// alarms describes the alarms in member order, with limited length.
 func (c Cluster) alarms() string {
 	out := make([]string, 0, len(c.Alarms))
 	for _, alarm := range c.Alarms {
@@ -195,7 +195,7 @@ func (c Cluster) alarms() string {
 	return prose.InOrder(out)
 }
 
-// complaints say what is wrong with the members beside one.
+// complaints describes the unhealthy members other than beside.
 func (c Cluster) complaints(beside MemberID) string {
 	var out []string
 

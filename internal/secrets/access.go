@@ -9,9 +9,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// ReadError is a read of something that the API server has not answered with it. What it names was asked for, and is not from the answer.
+// ReadError is a failed API server read. Object comes from the request, never from the response.
 type ReadError struct {
-	// Object is what was to be read, as "Secret registry" or "Secrets".
+	// Object describes the target, such as "Secret registry" or "Secrets".
 	Object string
 
 	Err error
@@ -21,8 +21,8 @@ func (e *ReadError) Error() string { return e.Object + ": read: " + e.Err.Error(
 
 func (e *ReadError) Unwrap() error { return e.Err }
 
-// Denied says what the manager lacks a right for, and what mends that; it is empty for every error that is none of that. It has no word of the
-// API server's, and is the same for as long as the same is denied.
+// Denied describes a missing RBAC permission and its fix, or returns "" for other errors. The message is stable and does not
+// quote the API server.
 func Denied(err error) string {
 	if !apierrors.IsForbidden(err) {
 		return ""

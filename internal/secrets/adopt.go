@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/secret"
 )
 
-// MismatchError says that a Secret does not agree with the cluster's bundle. It tells no content of either.
+// MismatchError reports a Secret that conflicts with the cluster's bundle. It contains no secret values.
 type MismatchError struct {
 	// Secret is the name of the Secret.
 	Secret string
@@ -31,12 +31,10 @@ func (e *MismatchError) Error() string {
 		e.Secret, e.Key, e.What)
 }
 
-// Adopt returns the bundle of a cluster that does not exist yet with the authorities and the service account key that a user supplies in
-// Secrets of Cluster API's names (AuthorityNames). The given bundle is not changed. It is for a bundle that has not been created: an
-// existing one is never changed, and CheckSupplied compares it instead.
+// Adopt returns a copy of bundle with the CAs and service account key from user-supplied Secrets (see AuthorityNames). Use
+// it only before the bundle is stored. A stored bundle never changes; compare it with CheckSupplied.
 //
-// The error names Secret and key: a certificate without its key, a key of another certificate, a certificate that is none of an authority
-// or has expired.
+// Errors name the Secret and key. Adopt rejects missing or mismatched keys, and expired or non-CA certificates.
 func Adopt(bundle *Bundle, cluster string, supplied ...*corev1.Secret) (*Bundle, error) {
 	if bundle.Certs == nil {
 		return nil, errors.New("secrets bundle: certs is missing")
@@ -71,9 +69,9 @@ func Adopt(bundle *Bundle, cluster string, supplied ...*corev1.Secret) (*Bundle,
 	return &adopted, nil
 }
 
-// CheckSupplied compares Secrets of Cluster API's names with the cluster's bundle. A difference is a *MismatchError: kubeconfigs would be
-// signed by an authority that the cluster does not trust. Differences of form, such as a final newline, are none. Secrets of other names
-// are overlooked.
+// CheckSupplied compares the Secrets in AuthorityNames with the bundle and ignores all others. A difference is a
+// *MismatchError, because kubeconfigs would be signed by an untrusted CA. Formatting differences, such as a final newline,
+// are ignored.
 func CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) error {
 	if bundle.Certs == nil {
 		return errors.New("secrets bundle: certs is missing")
@@ -92,8 +90,8 @@ func CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) e
 	return errors.Join(errs...)
 }
 
-// CheckTalosAuthority compares the Talos certificate authority of a talosconfig with the bundle's. A difference is a *MismatchError. One that cannot be
-// read, which may be anything, is none.
+// CheckTalosAuthority returns a *MismatchError if the talosconfig's CA differs from the bundle's. It ignores an unreadable
+// talosconfig.
 func CheckTalosAuthority(bundle *Bundle, cluster string, talosconfig *corev1.Secret) error {
 	ours, err := talosCertificate(bundle)
 	if err != nil {
@@ -102,12 +100,12 @@ func CheckTalosAuthority(bundle *Bundle, cluster string, talosconfig *corev1.Sec
 
 	parsed, name, err := readTalosconfig(talosconfig.Data[TalosconfigKey], cluster)
 	if err != nil {
-		return nil //nolint:nilerr // it says nothing of the cluster
+		return nil //nolint:nilerr // an unreadable talosconfig proves no mismatch
 	}
 
 	authority, _, err := clientOf(parsed.Contexts[name])
 	if err != nil {
-		return nil //nolint:nilerr // it says nothing of the cluster
+		return nil //nolint:nilerr // an unreadable talosconfig proves no mismatch
 	}
 
 	if theirs, err := parseCertificate(authority); err == nil && !ours.Equal(theirs) {
@@ -137,7 +135,7 @@ func CheckSameBundle(bundle *Bundle, secretName string, supplied *Bundle) error 
 	return nil
 }
 
-// pairOf is the place in the bundle of an authority's Secret, or nil if it is none.
+// pairOf returns the bundle field for a CA Secret's name, or nil for other names.
 func pairOf(bundle *Bundle, cluster, name string) **x509.PEMEncodedCertificateAndKey {
 	for _, authority := range authorities {
 		if name == secret.Name(cluster, authority.purpose) {
@@ -161,7 +159,7 @@ func suppliedAuthority(object *corev1.Secret, clock Clock) (*x509.PEMEncodedCert
 		return nil, fmt.Errorf("secret %s: tls%w", object.Name, err)
 	}
 
-	// Nodes would refuse every certificate that it signs, from the first boot on.
+	// Nodes would reject every certificate that an expired CA signs.
 	if certificate, err := parseCertificate(pair.Crt); err == nil && clock != nil && clock.Now().After(certificate.NotAfter) {
 		return nil, fmt.Errorf("secret %s: key %q: the certificate has expired (%s): replace it, or delete the Secret to generate one",
 			object.Name, secret.TLSCrtDataName, certificate.NotAfter.UTC().Format(time.DateOnly))
@@ -183,7 +181,7 @@ func suppliedKey(object *corev1.Secret) ([]byte, error) {
 	return data, nil
 }
 
-// compareAuthority compares certificates. A Secret without the key agrees if the certificate does: the key then is not the user's to give.
+// compareAuthority compares the certificates, and the keys if the Secret has one.
 func compareAuthority(object *corev1.Secret, own *x509.PEMEncodedCertificateAndKey) error {
 	mismatch := &MismatchError{Secret: object.Name, Key: secret.TLSCrtDataName, What: "the certificate authority"}
 

@@ -15,19 +15,20 @@ import (
 // Bundle is a cluster's secrets in machinery's form.
 type Bundle = machinerysecrets.Bundle
 
-// Clock tells the time that certificates are made at.
+// Clock provides the issue time of certificates.
 type Clock = machinerysecrets.Clock
 
-// Option changes how a bundle is made.
+// Option configures bundle generation.
 type Option = machinerysecrets.Option
 
-// WithECDSAServiceAccountKey makes a key for service accounts in a millisecond instead of about a second. Talos and Kubernetes work with
-// both; some systems outside, such as IAM roles of AWS, take RSA only, so it is meant for clusters that live briefly, such as tests'.
+// WithECDSAServiceAccountKey generates the service account key in a millisecond, instead of about a second for RSA. Talos
+// and Kubernetes accept both, but some external systems, such as AWS IAM roles, require RSA. Use it for short-lived
+// clusters, such as in tests.
 func WithECDSAServiceAccountKey() Option {
 	return machinerysecrets.WithECDSAServiceAccountKey()
 }
 
-// New makes the secrets of a new cluster, for configs of the given contract.
+// New generates a secrets bundle for the given config contract.
 func New(clock Clock, contract version.Contract, options ...Option) (*Bundle, error) {
 	if contract.IsZero() {
 		return nil, errors.New("secrets bundle: the config contract must be known")
@@ -41,7 +42,7 @@ func New(clock Clock, contract version.Contract, options ...Option) (*Bundle, er
 	return bundle, nil
 }
 
-// Empty is a bundle without any secret, for Adopt to tell whether it can take what users supply into one.
+// Empty returns a bundle without secrets, for validating user-supplied Secrets with Adopt.
 func Empty(clock Clock) *Bundle {
 	return &Bundle{Clock: clock, Certs: &machinerysecrets.Certs{}}
 }

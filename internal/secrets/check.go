@@ -15,11 +15,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// tokenPattern is the form of kubeadm's bootstrap tokens, which Kubernetes holds them to.
+// tokenPattern is the bootstrap token format that Kubernetes requires.
 var tokenPattern = regexp.MustCompile(`^[a-z0-9]{6}\.[a-z0-9]{16}$`)
 
-// Check checks that the bundle has everything that the config of a control-plane machine of the given contract is made from, that each
-// certificate is one of an authority, and that keys belong to their certificates. The error names every field that is missing or wrong.
+// Check verifies that the bundle is complete for a control-plane config of the given contract, that each certificate is a
+// CA, and that keys match their certificates. The error names every missing or invalid field.
 func Check(bundle *Bundle, contract version.Contract) error {
 	if bundle == nil {
 		return errors.New("secrets bundle: is missing")
@@ -51,7 +51,7 @@ func missing(bundle *Bundle) []error {
 	require("trustdinfo.token", bundle.TrustdInfo != nil && bundle.TrustdInfo.Token != "")
 	require("secrets.bootstraptoken", bundle.Secrets != nil && bundle.Secrets.BootstrapToken != "")
 
-	// A cluster may have both: one that went over to secretbox still reads what was written before.
+	// A cluster that migrated to secretbox may have both, to read older data.
 	require("secrets.secretboxencryptionsecret (or secrets.aescbcencryptionsecret, in clusters older than Talos 1.3)",
 		bundle.Secrets != nil && (bundle.Secrets.SecretboxEncryptionSecret != "" || bundle.Secrets.AESCBCEncryptionSecret != ""))
 
@@ -90,7 +90,7 @@ func certificates(bundle *Bundle) []error {
 	return errs
 }
 
-// checkAuthority checks one certificate authority. Its errors begin with what follows the name of the pair.
+// checkAuthority validates one CA. The caller prefixes errors with the pair's name.
 func checkAuthority(pair *x509.PEMEncodedCertificateAndKey) error {
 	switch {
 	case pair == nil:
@@ -119,7 +119,7 @@ func checkAuthority(pair *x509.PEMEncodedCertificateAndKey) error {
 		return errors.New(".crt is not a CA certificate")
 	}
 
-	// What it signs nobody believes, so that a kubeconfig by it would be taken for stale and made anew for ever.
+	// Certificates from such a CA never verify, so the kubeconfig would be regenerated forever.
 	if usage := certificate.KeyUsage; usage != 0 && usage&stdx509.KeyUsageCertSign == 0 {
 		return errors.New(".crt lacks the key usage for signing certificates")
 	}
@@ -142,7 +142,7 @@ func parseCertificate(data []byte) (*stdx509.Certificate, error) {
 	return certificate, nil
 }
 
-// parseKey reads a private key in a form that Talos reads. The parser's own message is not passed on: it may tell of the content.
+// parseKey parses a private key in a format that Talos accepts. It drops the parser's error, which may reveal the content.
 func parseKey(data []byte) (crypto.Signer, error) {
 	encoded := x509.PEMEncodedCertificateAndKey{Key: data}
 

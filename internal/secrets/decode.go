@@ -12,14 +12,14 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// field is a node of the bundle's form: its fields, or a leaf.
+// field is a node in the bundle's schema: a mapping or a leaf.
 type field struct {
 	fields map[string]field
 
 	// base64 is set for leaves that hold PEM data in base64.
 	base64 bool
 
-	// dropped is set for what old bundles have and nothing reads any more.
+	// dropped marks an obsolete field of old bundles.
 	dropped bool
 }
 
@@ -41,9 +41,9 @@ var (
 	}}
 )
 
-// Decode reads a bundle from its YAML form: that of `talosctl gen secrets` and of the existing providers. The clock is for the
-// certificates that are later made with it. It is strict: a field that it does not know is refused rather than lost. The error names the
-// field and the line, and never what stands there. Whether the bundle is complete is Check's question.
+// Decode parses a bundle in the YAML format of `talosctl gen secrets` and the existing providers. clock dates certificates
+// issued from it. Unknown fields are rejected, so that none is lost. Errors name the field and line, never the value. Use
+// Check to verify completeness.
 func Decode(data []byte, clock Clock) (bundle *Bundle, err error) {
 	// The parser has panicked on malformed input before, and its message may quote the input.
 	defer func() {
@@ -98,8 +98,8 @@ func onlyDocument(data []byte) (*yaml.Node, error) {
 	return root, nil
 }
 
-// checkForm checks that a mapping has no fields but those of the form, each once, and takes out what nothing reads. Names of unknown
-// fields are not told: in a mangled bundle they may be secrets.
+// checkForm rejects unknown and duplicate fields and removes obsolete ones. It does not name unknown fields, which may be
+// secrets in a mangled bundle.
 func checkForm(node *yaml.Node, form field, at string) error {
 	kept := []*yaml.Node{}
 	seen := map[string]bool{}
@@ -136,7 +136,7 @@ func checkForm(node *yaml.Node, form field, at string) error {
 }
 
 func checkValue(value *yaml.Node, form field, path string) error {
-	// Sections and pairs that are not there are null in machinery's own output.
+	// Machinery encodes absent sections and pairs as null.
 	if value.Kind == yaml.ScalarNode && value.Tag == "!!null" {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/siderolabs/crypto/x509"
 )
 
-// Names of the certificates of a cluster, for people and metrics.
+// Certificate names used in messages and metrics.
 const (
 	TalosAuthority      = "talos-ca"
 	KubernetesAuthority = "kubernetes-ca"
@@ -19,8 +19,7 @@ const (
 	TalosconfigClient   = "talosconfig"
 )
 
-// AuthorityExpiries returns until when the certificate authorities of a bundle are valid, by name. One that is missing or
-// cannot be read is left out: Check says what is wrong with it.
+// AuthorityExpiries returns the expiry of each CA by name. It omits missing and unreadable CAs, which Check reports.
 func AuthorityExpiries(bundle *Bundle) map[string]time.Time {
 	expiries := map[string]time.Time{}
 	for name, certificate := range authorityCertificates(bundle) {
@@ -30,8 +29,8 @@ func AuthorityExpiries(bundle *Bundle) map[string]time.Time {
 	return expiries
 }
 
-// Pending returns the authorities of a bundle that are not valid yet at a time, sorted, and from when all of them are. Nobody whose clock is right
-// takes what they sign until then. There are none in a bundle whose maker's clock was not ahead.
+// Pending returns the sorted names of the CAs that are not valid yet, and the time from which all are. Until then, peers
+// with correct clocks reject their certificates. This happens if the bundle was generated with a clock that was ahead.
 func Pending(bundle *Bundle, now time.Time) (names []string, valid time.Time) {
 	for name, certificate := range authorityCertificates(bundle) {
 		if begin := certificate.NotBefore; now.Before(begin) {
@@ -53,7 +52,7 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// authorityCertificates are those of the authorities of a bundle that can be read.
+// authorityCertificates returns the bundle's readable CA certificates by name.
 func authorityCertificates(bundle *Bundle) map[string]*stdx509.Certificate {
 	found := map[string]*stdx509.Certificate{}
 	if bundle.Certs == nil {
@@ -78,7 +77,7 @@ func authorityCertificates(bundle *Bundle) map[string]*stdx509.Certificate {
 	return found
 }
 
-// TalosconfigExpiry returns until when the client certificate of a cluster's talosconfig is valid. The error names no content.
+// TalosconfigExpiry returns the expiry of a talosconfig's client certificate. Errors never quote the talosconfig.
 func TalosconfigExpiry(talosconfig []byte, cluster string) (time.Time, error) {
 	parsed, name, err := readTalosconfig(talosconfig, cluster)
 	if err != nil {

@@ -27,8 +27,8 @@ const (
 	// TalosconfigKey is the key of the client configuration in its Secret.
 	TalosconfigKey = "talosconfig"
 
-	// ConfigContractAnnotation is the config contract of the cluster, on the bundle Secret, and of a machine, on its data Secret. It is
-	// there and not only in status because a move of the objects drops status.
+	// ConfigContractAnnotation holds the cluster's contract on the bundle Secret, and a machine's on its data Secret. Unlike
+	// status, it survives a move.
 	ConfigContractAnnotation = bootstrapv1.ConfigContractAnnotation
 
 	// BootstrapCalledAnnotation names, on the bundle Secret, the Machine on which etcd's bootstrap was called. It is written before the
@@ -38,13 +38,13 @@ const (
 	// RotateAnnotation on the talosconfig Secret asks for a new client certificate.
 	RotateAnnotation = bootstrapv1.RotateAnnotation
 
-	// RotatedAnnotation is the request that was answered last.
+	// RotatedAnnotation holds the last fulfilled rotation request.
 	RotatedAnnotation = bootstrapv1.RotatedAnnotation
 
 	// IssuedCertificateAnnotation is the client certificate that was issued last.
 	IssuedCertificateAnnotation = bootstrapv1.IssuedCertificateAnnotation
 
-	// GivenEndpointsAnnotation is the endpoints that the talosconfig was given last.
+	// GivenEndpointsAnnotation holds the endpoints that Ichor last wrote to the talosconfig.
 	GivenEndpointsAnnotation = bootstrapv1.GivenEndpointsAnnotation
 
 	bundleSuffix      = secret.Purpose("talos")
@@ -54,7 +54,7 @@ const (
 	publicKeyType = "PUBLIC KEY"
 )
 
-// authorities are the Secrets that Cluster API names, with what of the bundle they hold.
+// authorities maps Cluster API's CA Secrets to bundle fields.
 var authorities = []struct {
 	purpose secret.Purpose
 	pair    func(*Bundle) **x509.PEMEncodedCertificateAndKey
@@ -70,8 +70,8 @@ func BundleName(cluster string) string { return secret.Name(cluster, bundleSuffi
 // TalosconfigName is the name of the Secret with a cluster's client configuration for the Talos API.
 func TalosconfigName(cluster string) string { return secret.Name(cluster, talosconfigSuffix) }
 
-// AuthorityNames are the names of the Secrets that AuthoritySecrets makes, in its order: <cluster>-ca, -etcd, -proxy, -sa. A user may
-// have made any of them beforehand; Adopt takes those in.
+// AuthorityNames returns <cluster>-ca, -etcd, -proxy and -sa, in the order of AuthoritySecrets. Users may create any of them
+// in advance; see Adopt.
 func AuthorityNames(cluster string) []string {
 	names := make([]string, 0, len(authorities)+1)
 	for _, authority := range authorities {
@@ -87,11 +87,10 @@ func OwnNames(cluster string) []string {
 	return append(AuthorityNames(cluster), BundleName(cluster), TalosconfigName(cluster), secret.Name(cluster, secret.Kubeconfig))
 }
 
-// ownSuffixes are what the names of the Secrets that are made of a bundle, and of the bundle's, end in.
+// ownSuffixes are the name suffixes of the bundle and derived Secrets.
 var ownSuffixes = append(AuthorityNames(""), BundleName(""), TalosconfigName(""))
 
-// ClusterOf returns the cluster whose bundle, certificate authority, key or talosconfig a Secret of the name would be, and whether it would
-// be one at all.
+// ClusterOf reports whether name has the form of a bundle, CA, key or talosconfig Secret, and for which cluster.
 func ClusterOf(name string) (string, bool) {
 	for _, suffix := range ownSuffixes {
 		if cluster, found := strings.CutSuffix(name, suffix); found && cluster != "" {
@@ -102,11 +101,11 @@ func ClusterOf(name string) (string, bool) {
 	return "", false
 }
 
-// reservedSuffixes are what the names of all Secrets end in that Cluster API and its providers look for by a cluster's name.
+// reservedSuffixes are the suffixes of all Secrets that Cluster API and its providers look up by cluster name.
 var reservedSuffixes = append(OwnNames(""), secret.Name("", secret.APIServerEtcdClient))
 
-// ReservedFor returns the cluster that would take a Secret of the name for its own, whether it exists or not: for its bundle, an authority, a
-// key, a kubeconfig or a talosconfig. The bootstrap data of a machine must not have such a name.
+// ReservedFor returns the cluster, existing or not, that would use name for its bundle, a CA, a key, a kubeconfig or a
+// talosconfig. Bootstrap data Secrets must not use such a name.
 func ReservedFor(name string) (cluster string, reserved bool) {
 	for _, suffix := range reservedSuffixes {
 		if cluster, found := strings.CutSuffix(name, suffix); found && cluster != "" {
@@ -117,8 +116,8 @@ func ReservedFor(name string) (cluster string, reserved bool) {
 	return "", false
 }
 
-// MachineOf returns the bootstrap config whose machine's data the Secret holds, as "TalosConfig w-1"; it is empty when it holds none. The
-// data of other bootstrap providers counts, too.
+// MachineOf names the bootstrap config of any provider whose data the Secret holds, such as "TalosConfig w-1", or returns
+// "".
 func MachineOf(object *corev1.Secret) string {
 	controller := metav1.GetControllerOf(object)
 	if controller == nil || controller.Name != object.Name || !strings.HasPrefix(controller.APIVersion, "bootstrap.") {
@@ -128,8 +127,8 @@ func MachineOf(object *corev1.Secret) string {
 	return controller.Kind + " " + controller.Name
 }
 
-// IsOwn tells a Secret of any cluster, or the bootstrap data of a machine, from what users keep in Secrets: by its type, which Cluster API
-// gives to all of these, by what it belongs to, or by its name and the cluster's label, as Secrets from elsewhere have them.
+// IsOwn reports whether a Secret holds any cluster's secrets or bootstrap data, as opposed to user data. It checks the
+// Cluster API Secret type, the owners and, for imported Secrets, the name and cluster label.
 func IsOwn(object *corev1.Secret) bool {
 	if object.Type == clusterv1.ClusterSecretType {
 		return true
@@ -147,8 +146,8 @@ func IsOwn(object *corev1.Secret) bool {
 	})
 }
 
-// BundleSecret is the Secret <cluster>-talos with the bundle, and with the cluster's config contract pinned on it unless the contract is
-// unset. Create it, and on a conflict read the one that is there: whoever comes first decides for all.
+// BundleSecret builds the <cluster>-talos Secret and pins the contract unless it is zero. Create it, and use the existing
+// Secret on a conflict: the first write wins.
 func BundleSecret(cluster *clusterv1.Cluster, bundle *Bundle, pinned version.Contract) (*corev1.Secret, error) {
 	data, err := Encode(bundle)
 	if err != nil {
@@ -189,9 +188,8 @@ func FromSecret(object *corev1.Secret, clock Clock) (*Bundle, version.Contract, 
 	return bundle, pinned, nil
 }
 
-// AuthoritySecrets are the Secrets <cluster>-ca, -etcd, -proxy and -sa, in that order, as Cluster API wants them: a certificate and its
-// key, and for -sa the public and the private key of service accounts. Cluster API makes kubeconfigs from -ca. The bundle must have
-// passed Check.
+// AuthoritySecrets builds <cluster>-ca, -etcd, -proxy and -sa, in that order and in Cluster API's format: a certificate and
+// key, or for -sa a key pair. Cluster API signs kubeconfigs with -ca. The bundle must have passed Check.
 func AuthoritySecrets(cluster *clusterv1.Cluster, bundle *Bundle) ([]*corev1.Secret, error) {
 	objects := make([]*corev1.Secret, 0, len(authorities)+1)
 
@@ -214,15 +212,15 @@ func AuthoritySecrets(cluster *clusterv1.Cluster, bundle *Bundle) ([]*corev1.Sec
 	})), nil
 }
 
-// TalosconfigSecret is the Secret <cluster>-talosconfig with a client configuration that Talosconfig made.
+// TalosconfigSecret builds the <cluster>-talosconfig Secret from the output of Talosconfig.
 func TalosconfigSecret(cluster *clusterv1.Cluster, talosconfig []byte) (*corev1.Secret, error) {
 	object := clusterSecret(cluster, TalosconfigName(cluster.Name), map[string][]byte{})
 
 	return object, SetTalosconfig(object, cluster.Name, talosconfig)
 }
 
-// clusterSecret belongs to the Cluster: it is deleted with it, and clusterctl move takes it along. The label is what Cluster API's caches
-// select Secrets by.
+// clusterSecret builds a Secret that the Cluster owns, so that it is moved and deleted with it. Cluster API's caches select
+// by the label.
 func clusterSecret(cluster *clusterv1.Cluster, name string, data map[string][]byte) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{

@@ -10,10 +10,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// IsRefusal says whether the API server has refused a write for good, by a quota, an admission policy, a webhook or a rule: the same again is
-// refused again until somebody changes something. A webhook that denies something need not say why in any word of Kubernetes: without one its
-// denial has code 400 and no reason, and it may choose any other. So whatever is said to be the asker's fault is a refusal, but for what ends
-// by itself or with another version of the object.
+// IsRefusal reports whether a write was rejected permanently, by a quota, admission policy, webhook or validation rule. A
+// webhook denial defaults to code 400 without a reason but may use any code, so every 4xx status counts except the transient
+// ones in passing.
 func IsRefusal(err error) bool {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
@@ -32,8 +31,7 @@ func IsRefusal(err error) bool {
 	return apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsRequestEntityTooLargeError(err)
 }
 
-// passing are the codes of the asker's faults that are none of the object: the token is renewed, what is missing or in the way is looked at
-// again, and there is less to do a moment later.
+// passing lists the 4xx codes that a token refresh, a reread or a later retry can resolve.
 var passing = map[int32]bool{
 	401: true, // Unauthorized
 	404: true, // Not Found
@@ -43,8 +41,8 @@ var passing = map[int32]bool{
 	429: true, // Too Many Requests
 }
 
-// AnswerOf names the kind of answer that an error is: a word of Kubernetes' or a code. It has nothing of a Secret, and stays the same for as
-// long as the answers do, so that a condition may hold it.
+// AnswerOf returns an error's Kubernetes status reason or code. The result is stable and free of Secret data, so it can be
+// used in a condition.
 func AnswerOf(err error) string {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
@@ -58,12 +56,12 @@ func AnswerOf(err error) string {
 	return fmt.Sprintf("code %d", status.Status().Code)
 }
 
-// withheld stands for what must not be handed on.
+// withheld replaces a redacted message.
 const withheld = "the response text is omitted because it may quote the Secret"
 
-// WithoutWords is the error of a request with a Secret in it without anything that the other side may have taken from the Secret. Admission
-// policies and webhooks answer with texts of their own, which may have any part of it in any form, so that no search for values would do.
-// What an answer means is kept, for Kubernetes' functions to tell; so are errors of the connection, which is never told a Secret.
+// WithoutWords redacts the error of a request that contained a Secret. Admission policies and webhooks may quote any part of
+// it in any encoding, so the whole message is dropped. The reason and code are kept for the apierrors helpers. Connection
+// errors contain no Secret data and are returned unchanged.
 func WithoutWords(err error) error {
 	if err == nil {
 		return nil
@@ -74,7 +72,7 @@ func WithoutWords(err error) error {
 		return &apierrors.StatusError{ErrStatus: withoutWords(status.Status())}
 	}
 
-	// Those of a connection that fails or is too slow can tell whether it was that.
+	// Connection errors implement Timeout.
 	var connection interface{ Timeout() bool }
 	if errors.As(err, &connection) {
 		return err
@@ -90,7 +88,7 @@ func withoutWords(status metav1.Status) metav1.Status {
 		said.Details = &metav1.StatusDetails{RetryAfterSeconds: details.RetryAfterSeconds}
 	}
 
-	// A reason is a word of a fixed list, unless a webhook makes one up.
+	// A webhook can put arbitrary content in the reason.
 	if !knownReasons[said.Reason] {
 		said.Reason = metav1.StatusReasonUnknown
 	}

@@ -15,32 +15,32 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Review is what is to be done about a talosconfig Secret.
+// Review is the result of checking a talosconfig Secret.
 type Review struct {
-	// Renew says that it must be made anew.
+	// Renew means that the talosconfig must be reissued.
 	Renew bool
 
-	// Reason says why it must be, or why it cannot be used although it is not ours to replace. It names no content.
+	// Reason explains Renew or Foreign without quoting the talosconfig.
 	Reason string
 
-	// Foreign says that the talosconfig cannot be used, and that it is somebody else's: it is not written over unless the rotate
-	// annotation asks for it.
+	// Foreign means that the talosconfig is unusable but user-managed. It is overwritten only if the rotate annotation
+	// requests that.
 	Foreign bool
 
-	// Next is when half of the certificate's life is over. It is zero when nothing is to be done at any time: a new certificate would
-	// end with the authority as this one does.
+	// Next is the midpoint of the certificate's lifetime. It is zero if renewal would not help, because the certificate
+	// already expires with the CA.
 	Next time.Time
 }
 
-// ReviewTalosconfig says whether the talosconfig of a cluster must be made anew: it is empty, the rotate annotation asks for it, the Talos
-// certificate authority is another than the bundle's, its client certificate is not valid yet, or half of that one's life is over.
+// ReviewTalosconfig reports whether a talosconfig must be reissued: it is empty, rotation is requested, its CA differs from
+// the bundle's, or its client certificate is not valid yet or past half its lifetime.
 //
-// A talosconfig that is not the one that was issued last is somebody's own. It is renewed as ours is while it is an administrator's of the
-// bundle's authority, as those of other Talos providers and of talosctl are; otherwise it is Foreign.
+// A talosconfig other than the last issued one is user-managed. It is still renewed if it has an admin certificate from the
+// bundle's CA, like those from other Talos providers and talosctl. Otherwise it is Foreign.
 func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, now time.Time) Review {
 	ours, err := talosCertificate(bundle)
 	if err != nil {
-		// There is nothing to renew it with; what is wrong with the bundle is told where it is checked.
+		// Renewal needs a valid CA. Check reports the bundle error.
 		return Review{}
 	}
 
@@ -58,12 +58,12 @@ func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, no
 		return Review{Renew: issued, Foreign: !issued, Reason: reason}
 	}
 
-	// It was made when the clock was ahead, and nobody takes it until then. What is made before the authority is valid begins with that.
+	// The certificate was issued by a clock that was ahead. A new one could start no earlier than the CA.
 	if certificate.NotBefore.After(later(now, ours.NotBefore)) {
 		return Review{Renew: true, Reason: "its client certificate is not valid yet"}
 	}
 
-	// What is made now would end with the authority, too.
+	// A new certificate would also expire with the CA.
 	if !certificate.NotAfter.Before(ours.NotAfter) {
 		return Review{}
 	}
@@ -105,8 +105,8 @@ func clientCertificate(object *corev1.Secret, cluster string, ours *stdx509.Cert
 // talosconfigRotation is how a user asks for a new talosconfig.
 var talosconfigRotation = Rotation{Ask: RotateAnnotation, Answered: RotatedAnnotation}
 
-// SetTalosconfig puts a talosconfig that has just been issued into its Secret, and the annotations that tell of it: which certificate it
-// was, and which request for a rotation it answers.
+// SetTalosconfig stores a newly issued talosconfig in its Secret and records the certificate and the fulfilled rotation
+// request in annotations.
 func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) error {
 	parsed, name, err := readTalosconfig(talosconfig, cluster)
 	if err != nil {
@@ -134,12 +134,12 @@ func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) e
 	return nil
 }
 
-// GiveEndpoints puts the endpoints into a talosconfig that was issued here, in place of those that it was given before, and reports whether something
-// changed. Endpoints that a user has written into it stay, and its key does.
+// GiveEndpoints updates the endpoints of an Ichor-issued talosconfig and reports whether anything changed. It preserves the
+// key and user-edited endpoints.
 func GiveEndpoints(object *corev1.Secret, cluster string, endpoints []string) (bool, error) {
 	parsed, name, err := readTalosconfig(object.Data[TalosconfigKey], cluster)
 	if err != nil {
-		return false, nil //nolint:nilerr // it is somebody's own, and ReviewTalosconfig tells of it
+		return false, nil //nolint:nilerr // user-managed; ReviewTalosconfig reports it
 	}
 
 	own := parsed.Contexts[name]
@@ -183,7 +183,7 @@ func talosCertificate(bundle *Bundle) (*stdx509.Certificate, error) {
 	return parseCertificate(authority.Crt)
 }
 
-// fingerprint is public: it tells of a certificate, which is public, and nothing of its key.
+// fingerprint hashes the public certificate, so the result is not secret.
 func fingerprint(certificate *stdx509.Certificate) string {
 	sum := sha256.Sum256(certificate.Raw)
 

@@ -4,11 +4,11 @@ package secrets
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// Rotation is the annotations of a Secret by which a user asks for what is in it to be made anew: the one that asks, with any value, and the
-// one that notes which value was answered last. Each other value asks once.
+// Rotation names the annotations for regenerating a Secret. The user sets Ask to any value, and Answered records the last
+// fulfilled value. Each new value triggers one rotation.
 type Rotation struct{ Ask, Answered string }
 
-// Asked says whether there is a request that has not been answered.
+// Asked reports whether a request is pending.
 func (r Rotation) Asked(object metav1.Object) bool {
 	asked, found := object.GetAnnotations()[r.Ask]
 	answered, done := object.GetAnnotations()[r.Answered]
@@ -16,11 +16,11 @@ func (r Rotation) Asked(object metav1.Object) bool {
 	return found && (!done || asked != answered)
 }
 
-// Reason says that it was asked for.
+// Reason returns the message for a requested rotation.
 func (r Rotation) Reason() string { return "the annotation " + r.Ask + " requests a rotation" }
 
-// Settle notes a request as answered, and forgets one that was taken back, so that it may be asked again with the same value. It reports
-// whether something changed.
+// Settle marks a request as fulfilled, or clears the record of a removed request so that its value can be reused. It reports
+// whether anything changed.
 func (r Rotation) Settle(object metav1.Object) bool {
 	annotations := object.GetAnnotations()
 	asked, found := annotations[r.Ask]

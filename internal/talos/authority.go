@@ -18,23 +18,23 @@ import (
 )
 
 const (
-	// readerLife is how long a certificate lives that can change nothing. Connections are kept for half of it.
+	// readerLife is the lifetime of a read-only certificate. Connections are reused for half of it.
 	readerLife = time.Hour
 
-	// adminLife is how long a certificate lives that can do everything. It is made for one operation.
+	// adminLife is the lifetime of a privileged certificate, which is issued for one operation.
 	adminLife = 10 * time.Minute
 )
 
-// Credentials are what makes a client of a cluster's nodes.
+// Credentials holds what is needed to connect to a cluster's nodes.
 type Credentials struct {
-	// Bundle is the cluster's. Its Talos authority signs our certificates and is trusted.
+	// Bundle is the cluster's secrets bundle. Its Talos CA signs client certificates and verifies nodes.
 	Bundle *secrets.Bundle
 
-	// AcceptedCAs are more authorities to trust, as PEM, while the cluster goes over from one to another.
+	// AcceptedCAs are additional PEM-encoded CAs to trust during a CA rotation.
 	AcceptedCAs []byte
 }
 
-// fingerprint tells credentials apart without keeping their secrets.
+// fingerprint identifies the credentials without retaining their secrets.
 func (c Credentials) fingerprint() ([sha256.Size]byte, error) {
 	if c.Bundle == nil || c.Bundle.Certs == nil || c.Bundle.Certs.OS == nil {
 		return [sha256.Size]byte{}, errors.New("secrets bundle: certs.os is missing")
@@ -50,7 +50,7 @@ func (c Credentials) fingerprint() ([sha256.Size]byte, error) {
 	return [sha256.Size]byte(hash.Sum(nil)), nil
 }
 
-// authority makes the client certificates of a cluster.
+// authority issues a cluster's client certificates.
 type authority struct {
 	cluster string
 	bundle  *secrets.Bundle
@@ -61,7 +61,7 @@ type authority struct {
 	reader issued
 }
 
-// issued is a certificate, and until when it is to be used.
+// issued is a certificate and the time to stop using it.
 type issued struct {
 	certificate *tls.Certificate
 	until       time.Time
@@ -79,13 +79,13 @@ func newAuthority(cluster string, credentials Credentials, clock clock.PassiveCl
 
 	a := &authority{cluster: cluster, bundle: credentials.Bundle, roots: roots, clock: clock}
 
-	// A bundle that cannot sign is told at once, and not by each node.
+	// Fail once here, instead of for each node, if the bundle cannot sign.
 	_, err := a.certificate(role.Reader)
 
 	return a, err
 }
 
-// certificate is one for a role. That of a reader is made anew at half of its life.
+// certificate returns a certificate for a role. The reader certificate is reused for half its lifetime.
 func (a *authority) certificate(of role.Role) (issued, error) {
 	if of != role.Reader {
 		return a.issue(of, adminLife)
@@ -116,14 +116,14 @@ func (a *authority) issue(of role.Role, life time.Duration) (issued, error) {
 
 	certificate, err := tls.X509KeyPair(pair.Crt, pair.Key)
 	if err != nil {
-		// The cause may quote what it could not read.
+		// The underlying error may quote the key pair.
 		return issued{}, fmt.Errorf("client certificate for cluster %s: cannot be read back", a.cluster)
 	}
 
 	return issued{certificate: &certificate, until: now.Add(life / 2)}, nil
 }
 
-// config is for connections with a certificate. The node must show one of the cluster's authority for the address that is dialled.
+// config returns a mutual TLS config. The node's certificate must come from a trusted CA and cover the dialed address.
 func (a *authority) config(own issued) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, RootCAs: a.roots, Certificates: []tls.Certificate{*own.certificate}, Time: a.clock.Now,

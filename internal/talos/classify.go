@@ -15,8 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// classify says what an error of a call is. Where is the address that was dialled, proxied whether a load balancer or another node passes
-// the call on.
+// classify assigns a class to a call error, using the connection trace and the route taken.
 func classify(ctx context.Context, err error, seen failure, where candidate) *nodeError {
 	if known, ok := errors.AsType[*nodeError](err); ok {
 		return known
@@ -43,7 +42,7 @@ func codeOf(err error) codes.Code {
 	return status.Code(err)
 }
 
-// answer is an error that the node itself gives.
+// answer classifies an error returned by the node itself.
 func answer(code codes.Code, said string, where candidate) *nodeError {
 	switch code {
 	case codes.PermissionDenied, codes.Unauthenticated:
@@ -61,10 +60,10 @@ func answer(code codes.Code, said string, where candidate) *nodeError {
 	}
 }
 
-// reachable is what to look at when there is no connection.
+// reachable is the advice appended to connection errors.
 const reachable = "check that the machine is powered on and its Talos API can be reached from the management cluster"
 
-// classify says why there was no answer.
+// classify explains a call that got no response.
 func (f failure) classify(code codes.Code, where candidate) *nodeError {
 	switch {
 	case f.alert != 0:
@@ -84,7 +83,7 @@ func (f failure) classify(code codes.Code, where candidate) *nodeError {
 	}
 }
 
-// refusal is an alert that the node sent.
+// refusal classifies a TLS alert from the node.
 func (f failure) refusal(where candidate) *nodeError {
 	switch f.alert {
 	case alertCertificateExpired:
@@ -98,7 +97,7 @@ func (f failure) refusal(where candidate) *nodeError {
 	}
 }
 
-// untrusted is a handshake that failed.
+// untrusted classifies a failed TLS handshake.
 func (f failure) untrusted(where candidate) *nodeError {
 	if invalid, ok := errors.AsType[stdx509.CertificateInvalidError](f.handshake); ok && invalid.Reason == stdx509.Expired {
 		return &nodeError{ErrClock, fmt.Sprintf(
@@ -119,7 +118,7 @@ func (f failure) untrusted(where candidate) *nodeError {
 	return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: TLS handshake failed: %s", where, spoken(f.handshake))}
 }
 
-// foreign is true when the certificate is of an authority that nobody here knows. A node without a configuration has one, too.
+// foreign reports whether the server's certificate is not from a trusted CA, as is also the case in maintenance mode.
 func (f failure) foreign() bool {
 	_, unknown := errors.AsType[stdx509.UnknownAuthorityError](f.handshake)
 	_, invalid := errors.AsType[stdx509.CertificateInvalidError](f.handshake)
@@ -127,7 +126,7 @@ func (f failure) foreign() bool {
 	return unknown || invalid
 }
 
-// spoken says in words what is wrong with a connection, without ports of our own or times.
+// spoken returns a stable description of a connection error, without local ports or times.
 func spoken(err error) string {
 	if name, ok := errors.AsType[*net.DNSError](err); ok {
 		return fmt.Sprintf("the name %q cannot be resolved", name.Name)
@@ -149,7 +148,7 @@ func spoken(err error) string {
 	return "connection closed"
 }
 
-// messageOf is what a node says, as one line of bounded length.
+// messageOf returns the gRPC status message as one line of limited length.
 func messageOf(err error) string {
 	const most = 256
 

@@ -23,7 +23,7 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// connection is one to an address, with a certificate of one role.
+// connection is a reference-counted gRPC connection for one address and role.
 type connection struct {
 	grpc  *grpc.ClientConn
 	trace *trace
@@ -31,7 +31,7 @@ type connection struct {
 	machine machineapi.MachineServiceClient
 	state   state.State
 
-	// until is when it is to be replaced, so that no connection outlives its certificate.
+	// until is when to replace the connection, so that it does not outlive its certificate.
 	until time.Time
 
 	mu      sync.Mutex
@@ -39,26 +39,26 @@ type connection struct {
 	dropped bool
 }
 
-// dial makes a connection to a node that has a time to answer. A third of it is for connecting, the TLS handshake included. Nothing is sent
-// before the first call.
+// dial creates a connection that is established on the first call. Connecting, including the TLS handshake, may take a third
+// of timeout.
 func dial(address string, config *tls.Config, until time.Time, timeout time.Duration) (*connection, error) {
 	seen := &trace{}
 
 	conn, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(&tracedCredentials{TransportCredentials: credentials.NewTLS(config), trace: seen}),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
-			// It minds the environment's proxy, as the rest of the manager does.
+			// Respect the proxy environment variables, like the rest of the manager.
 			conn, err := dialer.DynamicProxyDialer(ctx, address)
 			seen.dialled(err)
 
 			return conn, err
 		}),
 		grpc.WithConnectParams(grpc.ConnectParams{
-			// One attempt: a connection that fails is thrown away, and the next look makes another.
+			// Try only once: a failed connection is discarded, and the next probe redials.
 			Backoff: backoff.Config{BaseDelay: time.Minute, Multiplier: 1, MaxDelay: time.Minute}, MinConnectTimeout: timeout / 3,
 		}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(constants.GRPCMaxMessageSize)),
-		// Names come from users: no service configuration is looked up by them.
+		// Host names come from users, so do not look up service configs for them.
 		grpc.WithDisableServiceConfig(),
 	)
 	if err != nil {
@@ -72,7 +72,7 @@ func dial(address string, config *tls.Config, until time.Time, timeout time.Dura
 	}, nil
 }
 
-// acquire counts one more user; false when the connection has been dropped.
+// acquire takes a reference. It returns false if the connection was dropped.
 func (c *connection) acquire() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,7 +86,7 @@ func (c *connection) acquire() bool {
 	return true
 }
 
-// release counts one user less. The last one of a dropped connection closes it.
+// release returns a reference, and closes a dropped connection if it was the last.
 func (c *connection) release() {
 	c.mu.Lock()
 	c.uses--
@@ -94,11 +94,11 @@ func (c *connection) release() {
 	c.mu.Unlock()
 
 	if last {
-		_ = c.grpc.Close() // it is closed or was: there is nothing else to say
+		_ = c.grpc.Close() // fails only if already closed
 	}
 }
 
-// drop lets nobody use the connection any more, and closes it when nobody does.
+// drop prevents new uses and closes the connection once it is idle.
 func (c *connection) drop() {
 	c.mu.Lock()
 	last := !c.dropped && c.uses == 0
@@ -110,10 +110,10 @@ func (c *connection) drop() {
 	}
 }
 
-// fresh tells whether the connection may be used for another look.
+// fresh reports whether the connection may be reused.
 func (c *connection) fresh(clock clock.PassiveClock) bool { return clock.Now().Before(c.until) }
 
-// trace is what is known of why a connection failed: gRPC itself tells it in prose alone.
+// trace records why a connection failed, which gRPC reports only as a string.
 type trace struct {
 	mu        sync.Mutex
 	dial      error
@@ -154,7 +154,7 @@ func (t *trace) shook(err error) {
 	}
 }
 
-// tracedCredentials are credentials that remember what went wrong.
+// tracedCredentials records handshake errors in a trace.
 type tracedCredentials struct {
 	credentials.TransportCredentials
 
@@ -173,7 +173,7 @@ func (c *tracedCredentials) ClientHandshake(ctx context.Context, authority strin
 	c.trace.shook(err)
 
 	if err != nil {
-		_ = conn.Close() // the error of before is the one that counts
+		_ = conn.Close() // return the handshake error instead
 
 		return nil, nil, err
 	}
@@ -181,8 +181,8 @@ func (c *tracedCredentials) ClientHandshake(ctx context.Context, authority strin
 	return checked, info, nil
 }
 
-// verdict waits for the first byte of a node, which speaks first. In TLS 1.3 it refuses a client's certificate when the client has taken the
-// handshake for done: who sends something then may have the connection reset, and never read why.
+// verdict waits for the node's first byte; the server sends first. In TLS 1.3, a client certificate is rejected only after
+// the client has completed its handshake. Writing at that point could reset the connection and lose the alert.
 func verdict(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	if err := conn.SetReadDeadline(deadline); err != nil {
@@ -201,7 +201,7 @@ func (c *tracedCredentials) Clone() credentials.TransportCredentials {
 	return &tracedCredentials{TransportCredentials: c.TransportCredentials.Clone(), trace: c.trace}
 }
 
-// spokenConn gives what was read of it before.
+// spokenConn replays the byte that verdict consumed.
 type spokenConn struct {
 	net.Conn
 
@@ -219,7 +219,7 @@ func (c *spokenConn) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// Alerts by which a peer refuses a certificate. Source: RFC 8446, section 6.
+// TLS alerts that reject a certificate. Source: RFC 8446, section 6.
 const (
 	alertBadCertificate      uint8 = 42
 	alertCertificateExpired  uint8 = 45
@@ -227,8 +227,8 @@ const (
 	alertCertificateRequired uint8 = 116
 )
 
-// alertOf finds the alert that a peer sent. The standard library has a type for alerts and gives those of a connection without it: they
-// are told apart by its own table of their texts.
+// alertOf extracts the peer's TLS alert. crypto/tls does not return it as a tls.AlertError, so the error strings are
+// compared.
 func alertOf(err error) (uint8, bool) {
 	remote, ok := errors.AsType[*net.OpError](err)
 	if !ok || remote.Op != "remote error" || remote.Err == nil {

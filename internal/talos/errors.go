@@ -4,53 +4,53 @@ package talos
 
 import "errors"
 
-// The classes of errors. Each error of this package is one of them, for errors.Is.
+// Error classes. Each error from this package matches one with errors.Is.
 //
-// After ErrUnreachable and ErrSlow of an operation nobody knows whether the node has done it: look again before anything else.
+// After ErrUnreachable or ErrSlow, the outcome of an operation is unknown: observe the node again before acting.
 var (
-	// ErrNoAddress is when the machine has no address that may be dialled.
+	// ErrNoAddress means that the machine has no dialable address.
 	ErrNoAddress = errors.New("no usable address")
 
-	// ErrUnreachable is when there is no connection: refused, no route, cut, or nobody who answers.
+	// ErrUnreachable means that the connection was refused, had no route, was lost or timed out.
 	ErrUnreachable = errors.New("unreachable")
 
-	// ErrSlow is when there is a connection, and no answer within the time for it.
+	// ErrSlow means that a connected node did not respond in time.
 	ErrSlow = errors.New("timed out")
 
-	// ErrForeign is when the node has a certificate that is not of the cluster's authority, or not for the address.
+	// ErrForeign means that the node's certificate is not from the cluster's CA or does not cover the address.
 	ErrForeign = errors.New("not a node of the cluster")
 
-	// ErrAnotherNode is when the node is of the cluster and is not the machine's.
+	// ErrAnotherNode means that a different node of the cluster responded.
 	ErrAnotherNode = errors.New("another node")
 
-	// ErrMaintenance is when the node has no configuration.
+	// ErrMaintenance means that the node has no configuration.
 	ErrMaintenance = errors.New("in maintenance mode")
 
-	// ErrRefused is when the node does not accept the certificate, or the role in it.
+	// ErrRefused means that the node does not accept the certificate, or the role in it.
 	ErrRefused = errors.New("refused")
 
-	// ErrClock is when a certificate is expired or not valid yet, by the node's clock or by ours.
+	// ErrClock means that a certificate is expired or not valid yet, by the node's or the controller's clock.
 	ErrClock = errors.New("clocks differ")
 
-	// ErrNotReady is when the node cannot do it yet, or is going down.
+	// ErrNotReady means that the node cannot serve the call yet or is shutting down.
 	ErrNotReady = errors.New("not ready")
 
-	// ErrAlreadyExists is when what should be made exists.
+	// ErrAlreadyExists means that the object to create already exists.
 	ErrAlreadyExists = errors.New("already exists")
 
-	// ErrNotFound is when something does not exist.
+	// ErrNotFound means that something does not exist.
 	ErrNotFound = errors.New("not found")
 
-	// ErrPrecondition is when the state of node or cluster forbids it, or the etcd member is not the one that was meant.
+	// ErrPrecondition means that node or cluster state forbids the call, or that the etcd member is not the expected one.
 	ErrPrecondition = errors.New("precondition failed")
 
-	// ErrUnsupported is when the node's Talos has no such call.
+	// ErrUnsupported means that the node's Talos has no such call.
 	ErrUnsupported = errors.New("not supported")
 
 	// ErrFailed is everything else.
 	ErrFailed = errors.New("failed")
 
-	// ErrStopped is when the caller's context has ended.
+	// ErrStopped means that the caller's context has ended.
 	ErrStopped = errors.New("stopped")
 )
 
@@ -61,21 +61,21 @@ var reasons = map[error]string{
 	ErrNotFound: "NotFound", ErrPrecondition: "Precondition", ErrUnsupported: "Unsupported", ErrFailed: "Failed", ErrStopped: "Stopped",
 }
 
-// Error is what went wrong at a machine's node. Its message has no secrets and no numbers that change: it can go into a condition.
+// Error is a failure on a machine's node. Its message is stable and free of secrets, so it can be used in a condition.
 type Error struct {
-	// Machine that was meant.
+	// Machine is the name of the target Machine.
 	Machine string
 
-	// Class is one of the Err... of this package.
+	// Class is one of this package's error classes.
 	Class error
 
-	// Message says what happened, and what helps, for people.
+	// Message describes the failure and how to fix it.
 	Message string
 }
 
 func (e *Error) Error() string { return "machine " + e.Machine + ": " + e.Message }
 
-// Unwrap gives the class.
+// Unwrap returns the class.
 func (e *Error) Unwrap() error { return e.Class }
 
 // Reason names the class of an error in one word: empty for nil, Failed for an error of another package.
@@ -91,7 +91,7 @@ func Reason(err error) string {
 	return reasons[ErrFailed]
 }
 
-// nodeError is an Error before it is known of which machine.
+// nodeError is an Error without a Machine.
 type nodeError struct {
 	class   error
 	message string
@@ -101,7 +101,7 @@ func (p *nodeError) Error() string { return p.message }
 
 func (p *nodeError) Unwrap() error { return p.class }
 
-// of makes it an error of a machine.
+// of attributes the error to a Machine.
 func (p *nodeError) of(machine string) *Error {
 	return &Error{Machine: machine, Class: p.class, Message: p.message}
 }

@@ -22,7 +22,8 @@ import (
 // etcdService is the ID of Talos' service.
 const etcdService = "etcd"
 
-// observeEtcd asks a control-plane node of etcd. While etcd does not run there, nobody asks it: Talos would try to reach it for seconds.
+// observeEtcd reads a control-plane node's etcd state. It skips the etcd calls unless the service is running, because they
+// would block for seconds.
 func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	view := etcd.View{Answered: true}
 
@@ -36,7 +37,7 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	case !service.Running():
 		view.Problem = service.Problem()
 		if view.Problem == "" {
-			view.Problem = "etcd has stopped" // it has left, and is not started before the next boot
+			view.Problem = "etcd has stopped" // after leaving, it stays stopped until the next boot
 		}
 	default:
 		s.askEtcd(ctx, node, &view)
@@ -51,7 +52,7 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	node.Etcd = view
 }
 
-// askEtcd asks the node's own member.
+// askEtcd queries the node's own member.
 func (s *session) askEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	var (
 		own             *machineapi.EtcdMemberStatus
@@ -64,7 +65,7 @@ func (s *session) askEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	reads.Go(func() error { own, said = s.etcdStatus(ctx); return nil })
 	reads.Go(func() error { members, list = s.etcdMembers(ctx, true); return nil })
 	reads.Go(func() error { alarms, bad = s.etcdAlarms(ctx); return nil })
-	_ = reads.Wait() // their errors are looked at below
+	_ = reads.Wait() // errors are checked below
 
 	if said != nil {
 		view.Problem = "etcd is not responding: " + asNodeError(said).message
@@ -76,7 +77,7 @@ func (s *session) askEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	view.Applied, view.Errors, view.Data = own.GetRaftAppliedIndex(), own.GetErrors(), etcd.DataPresent
 	node.Learner, node.EtcdStorage = own.GetIsLearner(), own.GetStorageVersion()
 
-	// A learner lists no members, and is not to be blamed for it.
+	// A learner cannot list members, which is not a failure.
 	if list != nil && !node.Learner {
 		view.Problem = "failed to list etcd members: " + asNodeError(list).message
 		node.gap("its etcd members", list)
@@ -112,7 +113,7 @@ func (s *session) etcdStatus(ctx context.Context) (*machineapi.EtcdMemberStatus,
 	return own, err
 }
 
-// etcdMembers lists the members: as the node's own member has them, or as any member does that the node can reach.
+// etcdMembers lists the members, from the node's own member if local is set, and otherwise from any that the node can reach.
 func (s *session) etcdMembers(ctx context.Context, local bool) ([]etcd.Member, error) {
 	var members []etcd.Member
 
@@ -159,9 +160,8 @@ func (s *session) etcdAlarms(ctx context.Context) ([]etcd.Alarm, error) {
 	return alarms, err
 }
 
-// etcdData says whether there is etcd data on the node's disk. That there is none is said only when the directory was seen, empty, on the
-// volume where etcd keeps its data: a directory that is not mounted yet is empty, too, and an error is no proof of anything. Talos itself
-// takes an empty directory for none: Bootstrap refuses all others.
+// etcdData reports whether the node has etcd data. DataAbsent requires a successful listing of an empty directory on a
+// mounted volume, because an unmounted directory is empty too. Talos' Bootstrap likewise accepts only an empty directory.
 func (s *session) etcdData(ctx context.Context) (etcd.DataState, error) {
 	mounted, err := s.etcdMounted(ctx)
 	if err != nil || !mounted {
@@ -184,7 +184,7 @@ func (s *session) etcdData(ctx context.Context) (etcd.DataState, error) {
 	return data, err
 }
 
-// judgeListing reads the listing of the data directory: the directory itself, and what is in it.
+// judgeListing evaluates a listing of the data directory, which includes the directory itself.
 func judgeListing(next func() (*machineapi.FileInfo, error)) (etcd.DataState, error) {
 	seen := false
 
@@ -210,7 +210,7 @@ func judgeListing(next func() (*machineapi.FileInfo, error)) (etcd.DataState, er
 	}
 }
 
-// etcdMounted tells whether the volume with etcd's data is mounted: its own, or that of everything that lasts if it is a directory there.
+// etcdMounted reports whether etcd's data volume is mounted, either as its own volume or as a directory on EPHEMERAL.
 func (s *session) etcdMounted(ctx context.Context) (bool, error) {
 	var mounted, ephemeral, directory bool
 

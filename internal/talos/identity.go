@@ -13,25 +13,27 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// proof is how sure it is that a node is a machine's. All but the strongest is enough only while nobody else has a better one.
+// proof ranks the evidence that a node belongs to a Machine. Weak evidence suffices only while no other Machine has stronger
+// evidence.
 type proof int
 
 const (
-	// byDialling is when it has a certificate of the cluster and answers where the machine is said to be. An address behind NAT gives no more.
+	// byDialling means that the node responds at the Machine's address with a cluster certificate. A NAT address proves no
+	// more.
 	byDialling proof = iota
 
-	// byAddress is when the node has one of the machine's addresses for its own.
+	// byAddress means that the node reports one of the Machine's addresses.
 	byAddress
 
-	// byUUID is when it has the system UUID of the machine's Node.
+	// byUUID means that it has the system UUID of the machine's Node.
 	byUUID
 
-	// byNodeName is when it has the name of the machine's Node.
+	// byNodeName means that it has the name of the machine's Node.
 	byNodeName
 )
 
-// prove says that a node is the machine's, or whose it is. An address can be that of another node: a virtual one moves, and one that was set
-// free is given to the next machine. The name of the Node decides as soon as there is one.
+// prove verifies that the responding node is the Machine's. An address can lead to another node, because virtual IPs move
+// and released addresses are reused. The Node name is decisive once it is known.
 func (n *Nodes) prove(m *Machine, f facts) (proof, error) {
 	switch {
 	case f.controlPlane != m.ControlPlane:
@@ -79,7 +81,7 @@ func (n *Nodes) proveByAddress(m *Machine, f facts) (proof, error) {
 	return byDialling, nil
 }
 
-// ownerOfName is another machine that has the node by the name of its Node.
+// ownerOfName returns another Machine with the responding node's Node name, if any.
 func (n *Nodes) ownerOfName(f facts, beside string) string {
 	for name, m := range n.machines {
 		if name != beside && f.nodeName != "" && strings.EqualFold(m.NodeName, f.nodeName) {
@@ -90,7 +92,7 @@ func (n *Nodes) ownerOfName(f facts, beside string) string {
 	return ""
 }
 
-// ownerOfMember is another machine whose node has said, earlier, that it was this etcd member.
+// ownerOfMember returns another Machine for which this etcd member is recorded, if any.
 func (n *Nodes) ownerOfMember(m *Machine, member etcd.MemberID) string {
 	if member == 0 || slices.Contains(m.Recorded, member) {
 		return ""
@@ -133,7 +135,7 @@ func kindOf(controlPlane bool) string {
 	return "a worker"
 }
 
-// facts are what a node says of itself.
+// facts holds a node's self-reported identity and status.
 type facts struct {
 	version, platform, hostname, nodeName, uuid, bootID string
 

@@ -11,8 +11,8 @@ import (
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 )
 
-// inMaintenance tells whether what answers at an address is a Talos node without a configuration. It says so to anyone, with a certificate of
-// its own making; nothing is sent to it, no certificate of ours either, and nothing else that it says is believed.
+// inMaintenance reports whether the server is an unconfigured Talos node. Such a node serves any client with a self-signed
+// certificate. The check sends no credentials or data, and uses only the reported stage.
 func (c *Cluster) inMaintenance(ctx context.Context, way candidate) bool {
 	conn, err := dial(way.dial, &tls.Config{
 		MinVersion:         tls.VersionTLS13,

@@ -11,41 +11,41 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// Node is what a machine's node says, read once. What it did not say is unknown, and never taken for something.
+// Node is one observation of a Machine's node. Anything that the node did not report is unknown, never assumed.
 type Node struct {
-	// Machine that it is the node of.
+	// Machine is the Machine's name.
 	Machine string
 
-	// Err is why the node was not observed: an *Error. Nil when it answered and was proved to be the machine's. What follows has a meaning
-	// only then, but for Etcd.
+	// Err is an *Error unless the node responded and its identity was verified. If it is set, only Machine and Etcd are
+	// valid.
 	Err error
 
-	// Address at which it answered, with the port; behind a load balancer, with that.
+	// Address is the address and port that responded, including any proxying endpoint.
 	Address string
 
-	// Version of Talos, as v1.14.1.
+	// Version is the Talos version, such as v1.14.1.
 	Version string
 
-	// Hostname is its own name, NodeName that of its Kubernetes Node, SystemUUID its machine's. BootID is that of its boot; empty before Talos
-	// 1.14, which does not tell it to a reader.
+	// Hostname, NodeName, SystemUUID and BootID identify the host, Kubernetes Node, hardware and current boot. BootID is
+	// empty before Talos 1.14, where the reader role cannot get it.
 	Hostname, NodeName, SystemUUID, BootID string
 
-	// ControlPlane says whether its configuration is that of a control-plane machine.
+	// ControlPlane reports whether the node has a control-plane config.
 	ControlPlane bool
 
-	// Stage is what it is doing, in Talos' words: booting, running, upgrading, rebooting, resetting, "shutting down". Ready is true when Talos
-	// says so, and Unmet why not.
+	// Stage is the Talos machine stage, such as booting, running or upgrading. Ready is Talos' readiness, and Unmet lists
+	// what prevents it.
 	Stage string
 	Ready bool
 	Unmet []Unmet
 
-	// TimeSynced says whether it knows the time. Nil when it did not say.
+	// TimeSynced reports whether the clock is synchronized. It is nil if unknown.
 	TimeSynced *bool
 
-	// Services of Talos, by ID. Empty when it did not say.
+	// Services lists the Talos services, sorted by ID. It is empty if unknown.
 	Services []Service
 
-	// StaticPods of the control plane, by component. PodsKnown is false when it did not say.
+	// StaticPods lists a control-plane node's static pods. It is valid only if PodsKnown is set.
 	StaticPods []StaticPod
 	PodsKnown  bool
 
@@ -58,10 +58,10 @@ type Node struct {
 	// EtcdStorage is the storage version of its etcd member, or empty if etcd is not running.
 	EtcdStorage string
 
-	// Gaps are what it did not say although it answered, in words for people.
+	// Gaps describes the reads that failed although the node responded.
 	Gaps []string
 
-	// Etcd is what it says of etcd. When the node was not observed, it is that nothing was answered, and why.
+	// Etcd is the node's view of etcd. If Err is set, it holds only the problem.
 	Etcd etcd.View
 
 	proof     proof
@@ -73,28 +73,28 @@ type Unmet struct{ Name, Reason string }
 
 // Service is a service of Talos.
 type Service struct {
-	// ID as etcd, kubelet, apid.
+	// ID is the service name, such as etcd, kubelet or apid.
 	ID string
 
-	// State in Talos' words: Running, Preparing, Waiting, Finished, Failed and so on.
+	// State is the Talos service state, such as Running, Preparing or Failed.
 	State string
 
-	// Healthy is what its health check says. Nil when it has none, or has not run yet.
+	// Healthy is the health check result. It is nil if there is no check or it has not run yet.
 	Healthy *bool
 }
 
 // Running is true when the service runs, healthy or not.
 func (s Service) Running() bool { return s.State == serviceRunning }
 
-// Required is true for the services without which a node is none of Kubernetes. Others, those of extensions above all, may wait for what the
-// machine does not have, such as the device of a guest agent; Talos takes a node for ready beside them once it has booted. Source: Talos,
-// internal/app/machined/pkg/controllers/runtime, MachineStatusController; the two that run containers are not in its list, and nothing runs
-// without them.
+// Required reports whether a Kubernetes node needs the service. Others, especially extensions, may wait forever, for example
+// for a guest agent's device; Talos ignores them for readiness after boot. Source: Talos,
+// internal/app/machined/pkg/controllers/runtime, MachineStatusController. This list adds containerd and cri, which
+// everything depends on.
 func (s Service) Required() bool { return slices.Contains(requiredServices, s.ID) }
 
 var requiredServices = []string{"apid", "containerd", "cri", etcdService, "kubelet", "machined", "trustd"}
 
-// Problem says what is wrong with the service; empty when nothing is.
+// Problem describes why the service is unhealthy, or returns "".
 func (s Service) Problem() string {
 	switch {
 	case s.State != serviceRunning && s.State != serviceFinished && s.State != serviceSkipped:
@@ -115,7 +115,7 @@ const (
 
 // StaticPod is a pod that the kubelet runs from the node's own configuration.
 type StaticPod struct {
-	// Component as kube-apiserver.
+	// Component is the component name, such as kube-apiserver.
 	Component string
 
 	// Name of the pod.
@@ -124,7 +124,7 @@ type StaticPod struct {
 	// Ready is the pod's own condition.
 	Ready bool
 
-	// Problem says why it is not ready; empty when it is.
+	// Problem explains why it is not ready; empty when it is.
 	Problem string
 }
 
@@ -150,7 +150,7 @@ func (n Node) StaticPod(component string) (StaticPod, bool) {
 	return StaticPod{}, false
 }
 
-// identity tells nodes apart: two Machines at which the same comes out have one node.
+// identity returns a key that is equal for observations of the same node.
 func (n Node) identity() string {
 	if n.BootID != "" {
 		return "boot " + n.BootID
@@ -166,7 +166,7 @@ func (n Node) identity() string {
 	return fmt.Sprintf("node %s %s %s", n.SystemUUID, n.Hostname, strings.Join(addresses, ","))
 }
 
-// unobserved is a node that could not be asked.
+// unobserved returns the Node for a failed observation.
 func unobserved(machine string, err error) Node {
 	known := asNodeError(err)
 

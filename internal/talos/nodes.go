@@ -15,29 +15,29 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// Machine is what is known of a machine before its node is asked.
+// Machine holds the Cluster API state needed to reach and identify a node.
 type Machine struct {
 	// Name of the Machine. It must be unique.
 	Name string
 
-	// Addresses that it has by its status.
+	// Addresses are from the Machine's status.
 	Addresses []clusterv1.MachineAddress
 
-	// NodeName is the name of its Node, or empty as long as Cluster API has not linked one. It is what proves best that a node is the
-	// machine's: of one cluster's Nodes no two have the same name.
+	// NodeName is empty until Cluster API links a Node. It is unique within a cluster, and so the strongest evidence of
+	// identity.
 	NodeName string
 
 	// SystemUUID is that of its Node, or empty.
 	SystemUUID string
 
-	// Recorded are the etcd members that its node has said it was, earlier.
+	// Recorded lists the etcd member IDs that the node reported earlier.
 	Recorded []etcd.MemberID
 
-	// ControlPlane says whether it is one of the control plane.
+	// ControlPlane is set for control-plane Machines.
 	ControlPlane bool
 }
 
-// MachineOf is what a Machine says. Recorded is left to the caller.
+// MachineOf converts a Cluster API Machine. The caller sets Recorded.
 func MachineOf(machine *clusterv1.Machine) Machine {
 	m := Machine{
 		Name: machine.Name, Addresses: machine.Status.Addresses, NodeName: machine.Status.NodeRef.Name,
@@ -51,10 +51,10 @@ func MachineOf(machine *clusterv1.Machine) Machine {
 	return m
 }
 
-// mostAtOnce bounds how many nodes are asked at the same time. Those that do not answer cost a socket and a few goroutines each.
+// mostAtOnce limits concurrent node queries. Each unreachable node holds a socket and a few goroutines.
 const mostAtOnce = 64
 
-// Nodes are the nodes of a cluster as its Machines are now. It is made for one reconcile.
+// Nodes is a client for a cluster's current Machines, valid for one reconcile.
 type Nodes struct {
 	cluster  *Cluster
 	reach    Reach
@@ -62,8 +62,8 @@ type Nodes struct {
 	shared   map[string][]string
 }
 
-// Nodes says where the nodes of Machines are. The Machines are all of the Cluster, workers too: an address that two of them have is not
-// dialled, since nobody can tell whose it is. Connections to what is no machine's any more are closed.
+// Nodes returns a client for the given Machines and closes connections to addresses no longer in use. Pass all Machines of
+// the Cluster, including workers: an address shared by two Machines is ambiguous and must not be dialed.
 func (c *Cluster) Nodes(reach Reach, machines []Machine) *Nodes {
 	n := &Nodes{cluster: c, reach: reach, machines: make(map[string]*Machine, len(machines)), shared: sharedAddresses(machines)}
 
@@ -83,9 +83,9 @@ func (c *Cluster) Nodes(reach Reach, machines []Machine) *Nodes {
 	return n
 }
 
-// Observe asks the nodes of the named Machines, or of all of the control plane, everything that is to be known, all at the same time. It
-// never fails: what is wrong is in the Node. None of them is waited for longer than the pool's timeout, and one that was silent a short while ago not
-// for much longer than the others.
+// Observe concurrently queries the nodes of the named Machines, by default the whole control plane. Failures are reported in
+// Node.Err. It waits at most the pool's timeout, and gives up on a recently unreachable node shortly after the others
+// respond.
 func (n *Nodes) Observe(ctx context.Context, names ...string) map[string]Node {
 	if len(names) == 0 {
 		names = n.controlPlane()
@@ -112,7 +112,6 @@ func (n *Nodes) controlPlane() []string {
 	return names
 }
 
-// observe asks one node.
 func (n *Nodes) observe(ctx context.Context, name string) Node {
 	m := n.machines[name]
 	if m == nil {
@@ -128,8 +127,8 @@ func (n *Nodes) observe(ctx context.Context, name string) Node {
 	return s.observe(ctx)
 }
 
-// separate finds Machines of which one and the same node answers, as it does behind an address that moves. The node is that of the Machine
-// of which there is proof; if there is none, it is nobody's.
+// separate handles one node responding for several Machines, as behind a floating address. The Machine with the strongest
+// evidence keeps the observation; in a tie, none does.
 func (n *Nodes) separate(found map[string]Node) {
 	same := map[string][]string{}
 

@@ -17,16 +17,17 @@ import (
 )
 
 const (
-	// operationBound is how long a node may take for what it does at once.
+	// operationBound is the timeout for calls that normally return immediately.
 	operationBound = 15 * time.Second
 
-	// leaveBound is how long it may take to leave etcd. Talos tries for minutes while the cluster is not well; it is asked again instead. It
-	// leaves time in a reconcile, which has a minute, to find the node before and to prove and report what came of it after.
+	// leaveBound is the timeout for leaving etcd. Talos keeps trying for minutes on an unhealthy cluster, so the caller
+	// retries instead. It leaves enough of a one-minute reconcile to find the node first, and to verify and report the
+	// result.
 	leaveBound = 25 * time.Second
 )
 
-// Bootstrap makes the node of a machine the first member of a new etcd cluster. It is called only when the node has proved that it has no etcd
-// data: ErrAlreadyExists says that there is some, ErrNotReady that nothing is proved. Whether no other node has data is for the caller to know.
+// Bootstrap makes a node the first member of a new etcd cluster, after verifying that it has no etcd data. It returns
+// ErrAlreadyExists if there is data, and ErrNotReady if that is unknown. The caller must ensure that no other node has data.
 func (n *Nodes) Bootstrap(ctx context.Context, machine string) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if !s.facts.controlPlane {
@@ -43,7 +44,7 @@ func (n *Nodes) Bootstrap(ctx context.Context, machine string) error {
 			return err
 		})
 		if errors.Is(err, ErrPrecondition) {
-			// What Talos waits for by itself: the time, or the end of its own boot.
+			// Talos is waiting for time sync or for boot to finish.
 			return &nodeError{ErrNotReady, "etcd cannot be bootstrapped yet: " + asNodeError(err).message}
 		}
 
@@ -51,8 +52,8 @@ func (n *Nodes) Bootstrap(ctx context.Context, machine string) error {
 	})
 }
 
-// ForwardLeadership has an etcd member that leads give that up, and returns the hostname of the new leader. A member that does not lead is left
-// alone, and the name is empty. From is the member that is meant; ErrPrecondition says that the node is another one.
+// ForwardLeadership makes member from give up etcd leadership and returns the new leader's hostname. If the member is not
+// the leader, it does nothing and returns "". ErrPrecondition means that the node runs a different member.
 func (n *Nodes) ForwardLeadership(ctx context.Context, machine string, from etcd.MemberID) (leader string, err error) {
 	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		own, err := s.etcdStatus(ctx)
@@ -79,9 +80,9 @@ func (n *Nodes) ForwardLeadership(ctx context.Context, machine string, from etcd
 	return leader, err
 }
 
-// LeaveEtcd has a node's own etcd member leave the cluster, and proves that it has left. A member that is gone already is no error. Member is the
-// one that is meant; ErrPrecondition says that the node is another one, ErrNotReady that etcd does not run there, so that the member can only be
-// removed through another node.
+// LeaveEtcd makes a node's member leave etcd and verifies the result. It succeeds if the member has already left.
+// ErrPrecondition means that the node runs a different member. ErrNotReady means that etcd is not running there, so the
+// member must be removed through another node.
 func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.MemberID) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		own, err := s.etcdStatus(ctx)
@@ -116,8 +117,8 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 	})
 }
 
-// RemoveEtcdMember removes an etcd member by its ID, asked of the node of another machine, and proves that it is gone. A member that is gone
-// already is no error. ErrPrecondition says that the member is the node's own.
+// RemoveEtcdMember removes a member through another Machine's node and verifies the result. It succeeds if the member was
+// already removed. ErrPrecondition means that the member runs on that node.
 func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etcd.MemberID) error {
 	return n.operate(ctx, through, admin, func(ctx context.Context, s *session) error {
 		own, err := s.etcdStatus(ctx)
@@ -147,8 +148,8 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 	})
 }
 
-// ShutDown shuts the node of a machine down that has not joined etcd. Like Bootstrap it asks for the proof first that there is no etcd data, and fails
-// in the same way without: a member has to leave before its node goes down.
+// ShutDown shuts down a node that has not joined etcd; a member must leave first. It verifies that there is no etcd data,
+// with the same errors as Bootstrap.
 func (n *Nodes) ShutDown(ctx context.Context, machine string) error {
 	return n.operate(ctx, machine, operator, func(ctx context.Context, s *session) error {
 		if err := s.proveEmpty(ctx); err != nil {
@@ -156,7 +157,7 @@ func (n *Nodes) ShutDown(ctx context.Context, machine string) error {
 		}
 
 		return s.call(ctx, operationBound, func(ctx context.Context) error {
-			// Without Force, Talos first cordons and drains a Node, and waits for the Kubernetes that this one has not joined.
+			// Without Force, Talos would wait to cordon and drain a Node that never joined Kubernetes.
 			_, err := s.conn.machine.Shutdown(ctx, &machineapi.ShutdownRequest{Force: true})
 
 			return err
@@ -164,8 +165,8 @@ func (n *Nodes) ShutDown(ctx context.Context, machine string) error {
 	})
 }
 
-// operate finds a machine's node with a certificate of the role that it takes, and does something there. What is done goes over the very
-// connection on which the node was proved to be the machine's.
+// operate connects to a Machine's node with the given role and runs do on the same connection that verified the node's
+// identity.
 func (n *Nodes) operate(ctx context.Context, machine string, of role.Role, do func(context.Context, *session) error) error {
 	m := n.machines[machine]
 	if m == nil {
@@ -188,7 +189,7 @@ func (n *Nodes) operate(ctx context.Context, machine string, of role.Role, do fu
 	return nil
 }
 
-// proveEmpty fails unless the node says that it has no etcd data.
+// proveEmpty fails unless the node confirms that it has no etcd data.
 func (s *session) proveEmpty(ctx context.Context) error {
 	data, err := s.etcdData(ctx)
 
@@ -208,7 +209,7 @@ func (s *session) otherMember(is, meant etcd.MemberID) error {
 	return &nodeError{ErrPrecondition, fmt.Sprintf("its node is now etcd member %s, expected %s", is, meant)}
 }
 
-// gone tells whether a member is in the list no more. The error says that nobody knows.
+// gone reports whether a member is absent from the member list. An error means unknown.
 func (s *session) gone(ctx context.Context, member etcd.MemberID, local bool) (bool, error) {
 	members, err := s.etcdMembers(ctx, local)
 	if err != nil {
@@ -222,7 +223,7 @@ func (s *session) gone(ctx context.Context, member etcd.MemberID, local bool) (b
 	return !slices.ContainsFunc(members, func(m etcd.Member) bool { return m.ID == member }), nil
 }
 
-// proveGone looks whether what Talos says it has done is so. That the list cannot be read is no error: Talos has answered.
+// proveGone verifies a removal. An unreadable member list is ignored, because Talos already reported success.
 func (s *session) proveGone(ctx context.Context, member etcd.MemberID, local bool) error {
 	if gone, err := s.gone(ctx, member, local); err == nil && !gone {
 		return &nodeError{ErrFailed, fmt.Sprintf("Talos reports that etcd member %s has left, but it is still in the member list", member)}

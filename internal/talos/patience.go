@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// patience is how often a node that does not answer gets all the time that there is for one. In between it is given up soon after all others have
-// answered: during a rollout nodes are asked every few seconds, and a machine that is off must not delay each step. Given up for good would be
-// worse: one that is far away takes longer than others when it is back.
+// patience is how often an unreachable node gets the full timeout. In between, its query is canceled shortly after the
+// others respond, so that a powered-off machine does not delay every rollout step. The periodic full timeout lets a
+// high-latency node be detected when it returns.
 const patience = 30 * time.Second
 
-// silence is that a node was waited for in vain.
+// silence records a timed-out observation.
 type silence struct {
 	since time.Time
 	node  Node
 }
 
-// silent is what was known of a machine's node when it was waited for in vain, if that was so recently that nobody waits as long again.
+// silent returns the node's last observation if it timed out less than patience ago.
 func (c *Cluster) silent(machine string) (Node, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -33,7 +33,7 @@ func (c *Cluster) silent(machine string) (Node, bool) {
 	return last.node, true
 }
 
-// heard notes what came of asking a machine's node, and how long it took. Who refuses a connection at once delays nobody.
+// heard records whether an observation timed out. Fast failures cause no delay and do not count.
 func (c *Cluster) heard(machine string, node Node, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -45,8 +45,8 @@ func (c *Cluster) heard(machine string, node Node, took time.Duration) {
 	}
 }
 
-// askAll asks every machine's node at the same time. Who was silent a short while ago has until a moment after the last of the others; if there is
-// no other, there is nobody to delay.
+// askAll queries the nodes concurrently. Recently unreachable nodes are canceled shortly after the others finish, or get the
+// full timeout if there are no others.
 func (n *Nodes) askAll(ctx context.Context, names []string, ask func(context.Context, string) Node) map[string]Node {
 	var (
 		mu             sync.Mutex
@@ -76,7 +76,7 @@ func (n *Nodes) askAll(ctx context.Context, names []string, ask func(context.Con
 			begun := time.Now()
 			node := ask(bound, name)
 
-			// Whoever was given up has told nothing new, and has not been waited for.
+			// A query canceled early keeps its previous result and does not count as a timeout.
 			if node.Err != nil && bound.Err() != nil && ctx.Err() == nil {
 				node = last
 			} else {

@@ -14,20 +14,20 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// DefaultTimeout is how long one node may take to say everything that is asked of it. All are asked at the same time.
+// DefaultTimeout limits the observation of one node. Nodes are observed concurrently.
 const DefaultTimeout = 10 * time.Second
 
 // Options of a Pool. The zero value is right for a manager.
 type Options struct {
-	// Clock that certificates are made by. Unset: the real one.
+	// Clock dates and verifies certificates. It defaults to the real clock.
 	Clock clock.PassiveClock
 
 	// Timeout for one node, connecting included. Unset: DefaultTimeout.
 	Timeout time.Duration
 }
 
-// Pool keeps connections to the nodes of all clusters. Its methods may be called from several goroutines. A manager has one, and runs it,
-// so that everything is closed when the manager ends.
+// Pool holds the connections to the nodes of all clusters and is safe for concurrent use. Add it to the manager, so that
+// they are closed at shutdown.
 type Pool struct {
 	clock   clock.PassiveClock
 	timeout time.Duration
@@ -37,7 +37,7 @@ type Pool struct {
 	clusters map[types.NamespacedName]*Cluster
 }
 
-// NewPool makes a pool without connections.
+// NewPool returns an empty Pool.
 func NewPool(options Options) *Pool {
 	p := &Pool{clock: options.Clock, timeout: options.Timeout, clusters: map[types.NamespacedName]*Cluster{}}
 
@@ -52,8 +52,8 @@ func NewPool(options Options) *Pool {
 	return p
 }
 
-// Open returns the client of a cluster's nodes: the one of before as long as the credentials are the same. With others, the connections of
-// before are closed. The error says what is wrong with the credentials, and nothing of their content.
+// Open returns a cluster's client, reusing it while the credentials are unchanged and otherwise closing the old connections.
+// Errors never quote the credentials.
 func (p *Pool) Open(key types.NamespacedName, credentials Credentials) (*Cluster, error) {
 	fingerprint, err := credentials.fingerprint()
 	if err != nil {
@@ -102,7 +102,7 @@ func (p *Pool) Forget(key types.NamespacedName) {
 	}
 }
 
-// Start closes everything when ctx is done. It makes a Pool something that a manager runs.
+// Start implements manager.Runnable. It closes the Pool when ctx is done.
 func (p *Pool) Start(ctx context.Context) error {
 	<-ctx.Done()
 	p.Close()
@@ -113,7 +113,7 @@ func (p *Pool) Start(ctx context.Context) error {
 // NeedLeaderElection is false: connections are the process's own.
 func (p *Pool) NeedLeaderElection() bool { return false }
 
-// Close closes all connections. The pool can be used no more.
+// Close closes all connections. The Pool cannot be reused.
 func (p *Pool) Close() {
 	p.mu.Lock()
 	p.closed = true
@@ -136,16 +136,16 @@ type Cluster struct {
 
 	mu     sync.Mutex
 	closed bool
-	// connections are those of a reader, by the address that is dialled.
+	// connections holds the reader connections by dialed address.
 	connections map[string]*connection
-	// last is the way on which each machine was found last.
+	// last holds each Machine's last working route.
 	last map[string]candidate
-	// silences are of the machines whose nodes did not answer last.
+	// silences holds the Machines whose last observation timed out.
 	silences map[string]silence
 }
 
-// connect gives a connection with a certificate of a role. Those of readers are shared and kept; any other is made for this one use. It is to be
-// released.
+// connect returns a connection for a role, which the caller must release. Reader connections are shared; all others are
+// single-use.
 func (c *Cluster) connect(address string, of role.Role) (*connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -179,13 +179,13 @@ func (c *Cluster) connect(address string, of role.Role) (*connection, error) {
 	if of == role.Reader {
 		c.connections[address] = made
 	} else {
-		made.drop() // it closes with its release
+		made.drop() // closes on release
 	}
 
 	return made, nil
 }
 
-// discard drops a connection that failed: the next look dials anew, and does not wait for gRPC to try again.
+// discard drops a failed connection, so that the next probe redials without waiting for gRPC's backoff.
 func (c *Cluster) discard(failed *connection, address string) {
 	c.mu.Lock()
 	if c.connections[address] == failed {
@@ -196,7 +196,7 @@ func (c *Cluster) discard(failed *connection, address string) {
 	failed.drop()
 }
 
-// keep closes the connections to addresses that are no machine's any more.
+// keep drops the connections and state of all other addresses and Machines.
 func (c *Cluster) keep(addresses map[string]bool, machines map[string]*Machine) {
 	c.mu.Lock()
 

@@ -16,21 +16,22 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// Reach says how the nodes of a cluster are reached.
+// Reach configures how to reach a cluster's nodes.
 type Reach struct {
 	// API is spec.talosAPI of the TalosClusterConfig. Its zero value is right for a cluster without one.
 	API bootstrapv1.TalosAPISpec
 
-	// Endpoint is the host of the Cluster's control-plane endpoint. It is that of several machines, and never dialled.
+	// Endpoint is the host of the Cluster's control-plane endpoint. Machines share it, so it is not dialed unless
+	// API.Endpoints lists it.
 	Endpoint string
 }
 
-// candidate is a way to a node.
+// candidate is a route to a node.
 type candidate struct {
 	// dial is the address with its port.
 	dial string
 
-	// node is the address to which the one that is dialled passes calls on; empty when that is the node itself.
+	// node is the address that the dialed endpoint proxies to. It is empty for a direct connection.
 	node string
 }
 
@@ -42,15 +43,13 @@ func (c candidate) String() string {
 	return c.dial
 }
 
-// maxCandidates bounds the ways that are tried to one node.
+// maxCandidates limits the routes tried per node.
 const maxCandidates = 6
 
-// defaultAddressTypes are the addresses that are used when the user does not say which. Names are not among them: what they resolve to is
-// often that of several machines.
+// defaultAddressTypes excludes DNS names, which often resolve to a shared address.
 var defaultAddressTypes = []clusterv1.MachineAddressType{clusterv1.MachineInternalIP, clusterv1.MachineExternalIP}
 
-// candidates are the ways to a machine's node, the best first. Without any, why says what is wrong with its addresses; with more than are
-// tried, it says how many are left out.
+// candidates returns the routes to a Machine's node, best first. why explains an empty or truncated result.
 func (r Reach) candidates(m *Machine, shared map[string][]string) (ways []candidate, why string) {
 	targets, why := r.targets(m, shared)
 
@@ -60,8 +59,8 @@ func (r Reach) candidates(m *Machine, shared map[string][]string) (ways []candid
 		}
 	}
 
-	// Every address and every endpoint comes in as early as it can: one that leads nowhere must not take all the tries. When both are through at the
-	// same time, the pairs would be the same again.
+	// Interleave addresses and endpoints, so that one dead entry cannot use up all attempts. Shift when both lists wrap
+	// together, to avoid repeating pairs.
 	shift := 0
 
 	for k := range len(targets) * len(r.API.Endpoints) {
@@ -121,7 +120,7 @@ func (r Reach) targets(m *Machine, shared map[string][]string) (targets []string
 	}
 }
 
-// usable is an address in the form that is dialled, or why it is not.
+// usable returns the address in dialable form, or the reason that it is excluded.
 func (r Reach) usable(m *Machine, address clusterv1.MachineAddress, shared map[string][]string) (host, reason string) {
 	host = canonical(address.Address)
 
@@ -148,7 +147,7 @@ func (r Reach) usable(m *Machine, address clusterv1.MachineAddress, shared map[s
 	return host, ""
 }
 
-// sharedAddresses are the addresses with the machines that have them.
+// sharedAddresses maps each address to the Machines that have it.
 func sharedAddresses(machines []Machine) map[string][]string {
 	owners := map[string][]string{}
 
@@ -168,7 +167,7 @@ func sharedAddresses(machines []Machine) map[string][]string {
 	return owners
 }
 
-// canonical is one form of an address: that of an IP address, or a name in lower case.
+// canonical normalizes an IP address or host name.
 func canonical(address string) string {
 	if ip, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil {
 		return ip.Unmap().String()
@@ -181,7 +180,7 @@ func isIPType(kind clusterv1.MachineAddressType) bool {
 	return kind == clusterv1.MachineInternalIP || kind == clusterv1.MachineExternalIP
 }
 
-// inAny is true also without networks to be in.
+// inAny reports whether ip is in one of the networks. An empty list matches everything.
 func inAny(ip netip.Addr, networks []string) bool {
 	return len(networks) == 0 || slices.ContainsFunc(networks, func(text string) bool {
 		network, err := netip.ParsePrefix(text)

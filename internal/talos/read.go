@@ -28,7 +28,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// readFacts asks a node who it is and how it is, all at once.
+// readFacts reads the node's identity and status concurrently.
 func (s *session) readFacts(ctx context.Context) (facts, error) {
 	var (
 		f     facts
@@ -90,7 +90,7 @@ func (s *session) readFacts(ctx context.Context) (facts, error) {
 	return f, err
 }
 
-// read reads one resource. One that does not exist is left as it is.
+// read passes a resource to take, or does nothing if it does not exist.
 func read[T resource.Resource](ctx context.Context, s *session, wanted T, take func(T)) error {
 	return s.ask(ctx, func(ctx context.Context) error {
 		found, err := safe.StateGet[T](ctx, s.conn.state, wanted.Metadata())
@@ -108,8 +108,8 @@ func read[T resource.Resource](ctx context.Context, s *session, wanted T, take f
 	})
 }
 
-// observe asks the node everything else. What it does not say is a gap. One whose time is over before it has said all is slow: nothing follows from
-// what it was not asked any more.
+// observe reads the rest of the node's state and records failed reads as gaps. If the deadline expires, it reports the node
+// as slow and discards the partial result.
 func (s *session) observe(ctx context.Context) Node {
 	node := s.say(ctx)
 
@@ -120,7 +120,7 @@ func (s *session) observe(ctx context.Context) Node {
 	return node
 }
 
-// early is by how much a node may say that our time is over before it is: it is told how much there is, and rounds.
+// early is the margin by which a node may report an exceeded deadline too soon, because the propagated timeout is rounded.
 const early = 50 * time.Millisecond
 
 func (s *session) say(ctx context.Context) Node {
@@ -156,7 +156,7 @@ func (s *session) say(ctx context.Context) Node {
 		})
 	}
 
-	_ = reads.Wait() // their errors are gaps
+	_ = reads.Wait() // errors are recorded as gaps
 
 	node.gap("its services", services)
 	node.gap("its static pods", pods)
@@ -212,7 +212,7 @@ func serviceOf(info *machineapi.ServiceInfo) Service {
 	return s
 }
 
-// components are the static pods of Talos' own.
+// components are the static pods that Talos manages.
 var components = []string{k8s.APIServerID, k8s.ControllerManagerID, k8s.SchedulerID}
 
 func (s *session) readStaticPods(ctx context.Context) ([]StaticPod, error) {
@@ -264,7 +264,7 @@ func staticPodOf(found *k8s.StaticPodStatus) (StaticPod, error) {
 	return pod, nil
 }
 
-// podProblem says why a pod is not ready. Messages of the kubelet are left out: there are times and counts in them.
+// podProblem explains why a pod is not ready. It omits kubelet messages, which contain times and counts.
 func podProblem(said *corev1.PodStatus) string {
 	for _, container := range said.ContainerStatuses {
 		switch {
@@ -282,7 +282,7 @@ func podProblem(said *corev1.PodStatus) string {
 	return "its containers are running but not ready"
 }
 
-// asNodeError finds the class of an error of this package; another is a failure.
+// asNodeError returns the classified error in err, or classifies it as ErrFailed.
 func asNodeError(err error) *nodeError {
 	if known, ok := errors.AsType[*nodeError](err); ok {
 		return known

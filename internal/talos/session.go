@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// Roles of calls. Source of what Talos asks for: Talos, internal/app/machined/pkg/system/services/machined.go, rules.
+// Roles that Talos requires for each call. Source: Talos, internal/app/machined/pkg/system/services/machined.go, rules.
 //
 //	Version, ServiceList, List, EtcdStatus, EtcdMemberList, EtcdAlarmList, resources    os:reader
 //	Bootstrap, EtcdForfeitLeadership, EtcdLeaveCluster, EtcdRemoveMemberByID            os:admin
@@ -24,23 +24,22 @@ const (
 	admin    = role.Admin
 )
 
-// stagger is how long one way to a node is tried alone, before the next is tried beside it.
+// stagger is the delay before the next route is tried in parallel.
 const stagger = time.Second
 
-// session is a connection on which a node was proved to be a machine.
+// session is a connection to a node whose identity has been verified.
 type session struct {
 	nodes *Nodes
 	m     *Machine
 	way   candidate
 	conn  *connection
 
-	// facts are what the node says of itself.
 	facts facts
 	proof proof
 }
 
-// open finds a machine's node on one of the ways to it. Ways that do not answer are given up in favour of the others; what is told if none
-// does is the most that was learnt. Close it.
+// open returns a session on the first working route to a Machine's node, or the most informative error. The caller must
+// close the session.
 func (n *Nodes) open(ctx context.Context, m *Machine, of role.Role) (*session, error) {
 	ways, why := n.reach.candidates(m, n.shared)
 	if len(ways) == 0 {
@@ -48,7 +47,7 @@ func (n *Nodes) open(ctx context.Context, m *Machine, of role.Role) (*session, e
 	}
 
 	if last, ok := n.cluster.lastWay(m.Name); ok {
-		// Where it was found last it is most likely found again.
+		// Try the last working route first.
 		slices.SortStableFunc(ways, func(a, b candidate) int { return index(b == last) - index(a == last) })
 	}
 
@@ -62,7 +61,7 @@ func (n *Nodes) open(ctx context.Context, m *Machine, of role.Role) (*session, e
 	return s, nil
 }
 
-// leftOut adds to what came of the ways that were tried which were not. Who has found the machine's node needs no other way.
+// leftOut mentions the untried routes in err if another route could have helped.
 func leftOut(err error, why string) error {
 	fault, ok := errors.AsType[*nodeError](err)
 	if why == "" || !ok || !slices.Contains(elsewhere, fault.class) {
@@ -72,7 +71,7 @@ func leftOut(err error, why string) error {
 	return &nodeError{fault.class, fault.message + "; " + why}
 }
 
-// elsewhere are the errors after which the node may be found on another way.
+// elsewhere lists the error classes after which another route may succeed.
 var elsewhere = []error{ErrUnreachable, ErrSlow, ErrForeign, ErrAnotherNode, ErrNoAddress}
 
 func index(first bool) int {
@@ -83,13 +82,13 @@ func index(first bool) int {
 	return 0
 }
 
-// attempt is what came of one way.
+// attempt is the result of trying one route.
 type attempt struct {
 	session *session
 	err     error
 }
 
-// race tries ways one after the other, each with a head start.
+// race tries the routes with staggered starts and returns the first success.
 func (n *Nodes) race(ctx context.Context, m *Machine, ways []candidate, of role.Role) (*session, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -134,7 +133,7 @@ func (n *Nodes) race(ctx context.Context, m *Machine, ways []candidate, of role.
 	return nil, mostTelling(failures)
 }
 
-// discardOthers closes what the slower ways have found.
+// discardOthers closes the sessions of slower routes.
 func discardOthers(results <-chan attempt, pending int) {
 	for range pending {
 		if result := <-results; result.err == nil {
@@ -143,7 +142,7 @@ func discardOthers(results <-chan attempt, pending int) {
 	}
 }
 
-// telling is the order in which errors of several ways are told: what a node has said comes before silence.
+// telling ranks error classes, most informative first. A response outranks a timeout.
 var telling = []error{
 	ErrMaintenance, ErrAnotherNode, ErrClock, ErrRefused, ErrForeign, ErrNotReady, ErrFailed, ErrPrecondition, ErrUnsupported, ErrSlow, ErrUnreachable,
 }
@@ -160,7 +159,7 @@ func mostTelling(failures []error) error {
 	return slices.MinFunc(failures, func(a, b error) int { return rank(a) - rank(b) })
 }
 
-// try connects on one way and has the node say who it is.
+// try connects over one route and verifies the node's identity.
 func (n *Nodes) try(ctx context.Context, m *Machine, way candidate, of role.Role) (*session, error) {
 	conn, err := n.cluster.connect(way.dial, of)
 	if err != nil {
@@ -178,7 +177,7 @@ func (n *Nodes) try(ctx context.Context, m *Machine, way candidate, of role.Role
 	return s, nil
 }
 
-// introduce reads who the node is, and proves it.
+// introduce reads and verifies the node's identity.
 func (s *session) introduce(ctx context.Context) error {
 	var err error
 
@@ -191,7 +190,7 @@ func (s *session) introduce(ctx context.Context) error {
 	return err
 }
 
-// explain looks closer at a node that has a certificate of another authority: one in maintenance mode has, too.
+// explain checks whether a node with an untrusted certificate is in maintenance mode.
 func (n *Nodes) explain(ctx context.Context, err error, way candidate) error {
 	if errors.Is(err, ErrForeign) && way.node == "" && n.cluster.inMaintenance(ctx, way) {
 		return &nodeError{ErrMaintenance, "its node at " + way.String() + " is in maintenance mode: it has no configuration or rejected it; check its console"}
@@ -202,7 +201,7 @@ func (n *Nodes) explain(ctx context.Context, err error, way candidate) error {
 
 func (s *session) close() { s.conn.release() }
 
-// outgoing directs calls to the node when another passes them on.
+// outgoing sets the target node for proxied calls.
 func (s *session) outgoing(ctx context.Context) context.Context {
 	if s.way.node == "" {
 		return ctx
@@ -211,13 +210,13 @@ func (s *session) outgoing(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "node", s.way.node)
 }
 
-// ask makes a call that reads. It may take half of the time for the node, so that one that hangs leaves time for what is asked next.
+// ask makes a read call with half the node timeout, so that a hung call leaves time for the next.
 func (s *session) ask(ctx context.Context, call func(context.Context) error) error {
 	return s.call(ctx, s.nodes.cluster.timeout/2, call)
 }
 
-// call makes one call within a bound and classifies its error. A connection that failed is not used again; one on which the node has answered
-// did not fail, also when the answer is that this call is not allowed.
+// call makes one call with a timeout and classifies its error. It discards the connection after a transport failure, but not
+// after an error response such as PermissionDenied.
 func (s *session) call(ctx context.Context, bound time.Duration, call func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(s.outgoing(ctx), bound)
 	defer cancel()

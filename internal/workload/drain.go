@@ -94,7 +94,7 @@ func (d *Drain) Pending(ctx context.Context) (Pending, error) {
 	return Pending{Message: "waiting for volumes to detach: " + prose.Names(attached)}, nil
 }
 
-// Evict requests the eviction of the pending pods. The error names those that were refused.
+// Evict requests the eviction of the pending pods. The error names those that were rejected.
 func (d *Drain) Evict(ctx context.Context, pending Pending) error {
 	var refused []string
 
