@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The manager of the control-plane provider: it makes the control-plane Machines of clusters and operates their etcd.
+// The control-plane provider's manager creates control-plane Machines and manages their etcd membership.
 package main
 
 import (

@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// cached is what the manager's cache does with some kinds. Of Secrets it has the values of those that belong to a cluster as a whole, the
-// kubeconfig among them, by which workload clusters are reached.
+// cached returns the per-kind cache options. Only cluster-level Secrets, including the workload kubeconfig, are cached with
+// their values.
 func cached() map[client.Object]cache.ByObject {
 	definition := &metav1.PartialObjectMetadata{}
 	definition.SetGroupVersionKind(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"))
@@ -29,19 +29,19 @@ func cached() map[client.Object]cache.ByObject {
 	return map[client.Object]cache.ByObject{
 		&corev1.Secret{}:    launch.Secrets(isOfCluster),
 		&corev1.ConfigMap{}: {Label: labels.SelectorFromSet(labels.Set{disruption.Label: ""})},
-		// Definitions are in no namespace, also for a manager of one namespace.
+		// CRDs are cluster-scoped, so the namespace selector must not apply.
 		definition: {Field: fields.Everything()},
 	}
 }
 
-// isOfCluster says whether a Secret of the name belongs to a cluster as a whole.
+// isOfCluster reports whether name is that of a cluster-level Secret.
 func isOfCluster(name string) bool {
 	_, ok := secrets.ClusterOf(name)
 
 	return ok || capisecret.HasPurposeSuffix(name)
 }
 
-// workloadCache keeps of workload clusters what is asked of their Nodes, and nothing of what they run.
+// workloadCache returns the cache options for workload clusters, which trim Nodes and managed fields.
 func workloadCache() clustercache.CacheOptions {
 	return clustercache.CacheOptions{
 		DefaultTransform: cache.TransformStripManagedFields(),
@@ -64,7 +64,7 @@ func stripNode(in any) (any, error) {
 	return node, nil
 }
 
-// isOurs says whether a Cluster's control plane is a TalosControlPlane. Others are not connected to.
+// isOurs reports whether a Cluster has a TalosControlPlane. The ClusterCache connects to no others.
 func isOurs(cluster *clusterv1.Cluster) bool {
 	ref := cluster.Spec.ControlPlaneRef
 

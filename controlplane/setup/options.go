@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// concurrency is how many TalosControlPlanes are reconciled at once unless a flag says otherwise.
+	// concurrency is the default number of concurrent TalosControlPlane reconciles.
 	concurrency = 100
 
-	// leastGracePeriod is longer than a connection that is lost is held for good: it is probed every 10 s for at most 5 s, and dropped
-	// after five failures.
+	// leastGracePeriod exceeds the time needed to detect a lost connection: five failed probes, 10 seconds apart, of up to 5
+	// seconds each.
 	leastGracePeriod = 2 * time.Minute
 )
 
@@ -28,12 +28,12 @@ const (
 type Options struct {
 	launch.Options
 
-	// RemoteConditionsGracePeriod is how long a workload cluster or a node may be out of reach before what was last known of it counts
-	// as unknown.
+	// RemoteConditionsGracePeriod is how long a workload cluster or node may be unreachable before its conditions become
+	// Unknown.
 	RemoteConditionsGracePeriod time.Duration
 
-	// HealthInterval is how often nodes are looked at when all is well, and PollInterval how often while something is awaited that
-	// nothing watches.
+	// HealthInterval is the probe interval for healthy nodes. PollInterval applies while waiting for a change that no watch
+	// reports.
 	HealthInterval, PollInterval time.Duration
 
 	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
@@ -91,7 +91,7 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 		"Maximum burst of requests to each workload cluster's API server.")
 }
 
-// Validate says which settings make no sense, by the names of their flags.
+// Validate reports invalid settings by flag name.
 func (o *Options) Validate() error {
 	faults := []error{o.Options.Validate()}
 

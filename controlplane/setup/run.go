@@ -28,7 +28,7 @@ import (
 // managerName is the manager's name in user agents, events and leases.
 const managerName = "ichor-controlplane-manager"
 
-// The right to ask who reads the diagnostics endpoint, and whether they may.
+// RBAC permissions to authenticate and authorize requests to the diagnostics endpoint.
 //
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
@@ -48,8 +48,8 @@ func Run(ctx context.Context, version string, args []string, out io.Writer) erro
 	}.Run(ctx, version, args, out)
 }
 
-// NewManager returns a manager with all webhooks and reconcilers, ready to be started. Each of change may alter what controller-runtime
-// is given.
+// NewManager returns a manager with all webhooks and reconcilers, ready to start. The change functions may modify the
+// controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
 	hooks, err := extension.New()
 	if err != nil {
@@ -116,8 +116,8 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 	return reconciler.SetupWithManager(ctx, mgr, controller.Options{MaxConcurrentReconciles: options.Concurrency})
 }
 
-// NewClusterCache returns the connections to workload clusters, which live as long as the manager. Their user agent names this manager, whatever
-// its program is called.
+// NewClusterCache returns the workload cluster connections, which live as long as the manager. Their user agent names this
+// manager, regardless of the binary's name.
 func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (clustercache.ClusterCache, error) {
 	clusters, err := clustercache.SetupWithManager(ctx, mgr, clustercache.Options{
 		SecretClient:     mgr.GetClient(),

@@ -14,15 +14,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// changeOfControlPlane allows every change but one of the version that Kubernetes does not survive. All else is a matter of the rollout:
-// what a machine cannot get in place is told there.
+// changeOfControlPlane rejects only version changes that Kubernetes does not support. The rollout reports changes that
+// cannot be applied in place.
 //
-// The way back is open as long as a machine of the old minor is there: API servers of both have to understand what either stores meanwhile, and
-// an upgrade whose first machine never comes up must not have to go on. It is open, too, before any API server has answered.
+// A rollback is allowed while a machine still runs the old minor: both versions must then understand each other's stored
+// data, and an upgrade whose first machine fails must be reversible. It is also allowed before any API server has responded.
 func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.TalosControlPlane) (field.ErrorList, []string) {
 	wanted, err := version.ParseKubernetes(after.Spec.Version)
 	if err != nil || before.Spec.Version == after.Spec.Version {
-		return nil, nil // a version that is none is refused for what it is
+		return nil, nil // spec validation rejects an invalid version
 	}
 
 	oldest, newest := running(before)
@@ -46,13 +46,13 @@ func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.Tal
 	return nil, nil
 }
 
-// running are the oldest and the newest Kubernetes that machines run or are about to. Both are zero before there are machines. A move drops
-// the status, and keeps the record of the bootstrap; then the version that was wanted so far counts.
+// running returns the oldest and newest Kubernetes versions that machines run or will run, or zero values before there are
+// machines. After a move, which drops the status but keeps the bootstrap record, it falls back to spec.version.
 func running(object *controlplanev1.TalosControlPlane) (oldest, newest version.Kubernetes) {
 	for _, each := range object.Status.Versions {
 		found, err := version.ParseKubernetes(each.Version)
 		if err != nil {
-			continue // a node may report what Ichor would not have made
+			continue // a node may report a version that Ichor does not accept
 		}
 
 		if oldest.IsZero() || found.Compare(oldest) < 0 {
@@ -76,8 +76,7 @@ func running(object *controlplanev1.TalosControlPlane) (oldest, newest version.K
 	return wanted, wanted
 }
 
-// served says whether an API server of the control plane has ever answered, as far as the object tells. Whoever cannot read the record must take
-// it that one has.
+// served reports whether the object shows that an API server has ever responded. An invalid bootstrap record counts as true.
 func served(object *controlplanev1.TalosControlPlane) bool {
 	value, set := object.Annotations[controlplanev1.BootstrapAnnotation]
 	mark := rollout.ParseBootstrapMark(value, set)
@@ -85,7 +84,7 @@ func served(object *controlplanev1.TalosControlPlane) bool {
 	return mark.Record.Done || mark.Problem != "" || ptr.Deref(object.Status.Initialization.ControlPlaneInitialized, false)
 }
 
-// exists says whether there is a control plane in the world that the object stands for.
+// exists reports whether the control plane has Machines or was ever bootstrapped.
 func exists(object *controlplanev1.TalosControlPlane) bool {
 	_, bootstrapped := object.Annotations[controlplanev1.BootstrapAnnotation]
 

@@ -15,14 +15,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// The manager has no cache of patches: they are read live, when a config contract is said that brings another etcd.
+// The webhook reads patches live, and only when the config contract implies etcd 3.7.
 //
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigpatches,verbs=list
 
-// around looks at what there is beside an object.
+// around implements the checks that read other objects.
 type around struct{ cached, live client.Reader }
 
-// controlPlane warns of patches that go no further when its machines are to boot a Talos with etcd 3.7.
+// controlPlane warns about patches that break when the control plane moves to a contract with etcd 3.7.
 func (a around) controlPlane(ctx context.Context, before, after *controlplanev1.TalosControlPlane) []string {
 	now := &after.Spec.TalosConfigSpec
 	if !webhook.NeedsLaterEtcd(now.ConfigContract) {

@@ -43,7 +43,7 @@ const (
 	schedulerName = "nodeoperations-scheduler"
 	executorName  = "nodeoperations-executor"
 
-	// conflictDelay is how long to wait for the cache after another writer was first.
+	// conflictDelay gives the cache time to catch up after a write conflict.
 	conflictDelay = 100 * time.Millisecond
 
 	reconcileTimeout = 2 * time.Minute

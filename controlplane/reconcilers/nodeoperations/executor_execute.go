@@ -180,7 +180,7 @@ func (o *operation) syncManifests(ctx context.Context, live client.Client) error
 	return workload.ApplyManifests(ctx, live, objects)
 }
 
-// restore leaves to a deletion what that has taken over.
+// restore undoes the cordon and the replica eviction, except where a deletion has taken them over.
 func (o *operation) restore(ctx context.Context, live client.Client) error {
 	node := o.machine.Status.NodeRef.Name
 

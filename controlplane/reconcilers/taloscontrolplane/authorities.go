@@ -60,5 +60,5 @@ func (c *authorityCache) get(ctx context.Context, key client.ObjectKey) ([]byte,
 	return certificates, nil
 }
 
-// isOwnSecret reports whether a Secret of the name is one of the cluster's as a whole.
+// isOwnSecret reports whether name is one of the cluster-level Secrets.
 func isOwnSecret(name, cluster string) bool { return slices.Contains(secrets.OwnNames(cluster), name) }

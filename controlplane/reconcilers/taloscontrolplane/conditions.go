@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// setConditions sets the conditions of the control plane. They go by the conditions of the Machines, so that a node which
-// is unreachable for a short time changes none.
+// setConditions derives the control plane's conditions from those of its Machines, so a briefly unreachable node changes
+// none.
 func (r *Reconciler) setConditions(ctx context.Context, seen *observation, decision rollout.Decision) {
 	tcp, machines := seen.controlPlane, seen.own()
 	members := rollout.EtcdOf(seen.snapshot)
@@ -85,7 +85,7 @@ func certificatesCondition(seen *observation) metav1.Condition {
 	}
 }
 
-// ofKubeconfig are the reasons of CertificatesAvailable by which it reports on the kubeconfig, too.
+// ofKubeconfig lists the CertificatesAvailable reasons that reflect a kubeconfig check.
 var ofKubeconfig = []string{controlplanev1.KubeconfigNotAvailableReason, controlplanev1.CertificatesAvailableReason}
 
 func deletingCondition(tcp *controlplanev1.TalosControlPlane, decision rollout.Decision) metav1.Condition {
@@ -103,7 +103,7 @@ func reported(machines []*clusterv1.Machine) []*clusterv1.Machine {
 	})
 }
 
-// aggregate makes one condition of those of the Machines, as Cluster API does.
+// aggregate merges a condition across Machines, as Cluster API does.
 func aggregate(ctx context.Context, machines []*clusterv1.Machine, of string, into metav1.Condition, bad, doubtful, good string) metav1.Condition {
 	if len(machines) == 0 {
 		return yes(into.Type, controlplanev1.NoReplicasReason, "")

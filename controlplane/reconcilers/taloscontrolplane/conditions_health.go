@@ -19,12 +19,12 @@ import (
 // etcdCondition combines the member list with the Machines' conditions. A member that is unreachable past the grace period
 // is unknown rather than unhealthy, because it may still vote.
 //
-//nolint:gocyclo // One case for each thing that may be said of a member.
+//nolint:gocyclo // One case for each member state.
 func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 	condition := controlplanev1.EtcdClusterHealthyCondition
 
 	if members.Agreement != etcd.Agreed {
-		// As long as no Machine is taken for unhealthy, nodes are merely unreachable.
+		// While all Machines still count as healthy, the nodes are only briefly unreachable.
 		if before := conditions.Get(seen.controlPlane, condition); before != nil && before.Status == metav1.ConditionTrue && seen.allTrue(controlplanev1.MachineEtcdMemberHealthyCondition) {
 			return *before
 		}
@@ -50,7 +50,7 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 		case member.Learner:
 			problems = append(problems, fmt.Sprintf("member %s is a learner and cannot vote until it catches up", member))
 		case member.Healthy():
-		case seen.etcdOf(member.Host) == metav1.ConditionTrue: // out of reach, for a short time
+		case seen.etcdOf(member.Host) == metav1.ConditionTrue: // unreachable within the grace period
 		case seen.etcdOf(member.Host) == metav1.ConditionUnknown && !alarmed(members, member.ID):
 			silent = append(silent, fmt.Sprintf("member %s %s", member, member.Problem))
 		default:
@@ -82,7 +82,7 @@ func orElse(text, other string) string {
 	return text
 }
 
-// etcdOf is what the condition of a Machine says of its etcd member; empty when it has none.
+// etcdOf returns the status of a Machine's EtcdMemberHealthy condition, or "" if it has none.
 func (o *observation) etcdOf(name string) metav1.ConditionStatus {
 	m, err := o.machine(name)
 	if err != nil {
@@ -107,7 +107,7 @@ func (o *observation) allTrue(condition string) bool {
 	return len(machines) > 0 && !slices.ContainsFunc(machines, func(m *clusterv1.Machine) bool { return !conditions.IsTrue(m, condition) })
 }
 
-// componentsCondition leaves out machines that have not been provisioned: there is nothing on them yet.
+// componentsCondition ignores Machines that are not provisioned yet.
 func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 	condition := controlplanev1.ControlPlaneComponentsHealthyCondition
 
@@ -142,7 +142,7 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 
 // availableCondition is true when etcd has a quorum and a machine has a whole Kubernetes control plane.
 //
-//nolint:gocyclo // One sum for each kind of answer.
+//nolint:gocyclo // One counter for each condition status.
 func availableCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 	condition := controlplanev1.AvailableCondition
 

@@ -56,7 +56,7 @@ func rollingOutCondition(machines []*clusterv1.Machine) metav1.Condition {
 	return yes(controlplanev1.RollingOutCondition, controlplanev1.RollingOutReason, message)
 }
 
-// wanted is how many machines there should be.
+// wanted returns the desired number of Machines.
 func (o *observation) wanted() int {
 	if o.snapshot.ControlPlane.Deleting {
 		return 0

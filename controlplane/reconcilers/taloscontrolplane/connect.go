@@ -86,7 +86,7 @@ func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 
 	bundle, err := seen.plane.bundle(seen.bundle, r.Secrets.Read)
 	if err != nil {
-		return nil //nolint:nilerr // The snapshot has it already: the secrets have been looked at.
+		return nil //nolint:nilerr // observeSecrets already put this error in the snapshot.
 	}
 
 	config, err := r.clusterConfig(ctx, seen.cluster)
@@ -128,7 +128,7 @@ func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 	return nil
 }
 
-// etcdMatters is false when the whole control plane goes and nobody needs it any more.
+// etcdMatters is false once the control plane is being deleted and no workers depend on it.
 func (o *observation) etcdMatters() bool {
 	return !o.snapshot.ControlPlane.Deleting || (o.snapshot.Cluster != nil && len(o.snapshot.Workers) > 0)
 }

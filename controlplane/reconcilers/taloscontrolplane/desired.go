@@ -34,7 +34,7 @@ func labelsFor(tcp *controlplanev1.TalosControlPlane, cluster string) map[string
 
 	out[clusterv1.ClusterNameLabel] = cluster
 	out[clusterv1.MachineControlPlaneLabel] = ""
-	// It may be a hash: a name of more than 63 characters is no label.
+	// A name longer than 63 characters is hashed to fit a label value.
 	out[clusterv1.MachineControlPlaneNameLabel] = format.MustFormatValue(tcp.Name)
 
 	return out
@@ -115,7 +115,7 @@ func gatesFor(own []clusterv1.MachineReadinessGate) []clusterv1.MachineReadiness
 	return out
 }
 
-// newConfig is a machine's TalosConfig to be made. Cluster API makes the Machine its owner later, in place of the control plane.
+// newConfig builds a Machine's TalosConfig. Cluster API later makes the Machine its owner instead of the control plane.
 func newConfig(tcp *controlplanev1.TalosControlPlane, cluster, name string) *bootstrapv1.TalosConfig {
 	return &bootstrapv1.TalosConfig{
 		TypeMeta: metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: talosConfigKind},
@@ -127,7 +127,7 @@ func newConfig(tcp *controlplanev1.TalosControlPlane, cluster, name string) *boo
 	}
 }
 
-// referenceTo is a reference to the control plane as an owner that does not control.
+// referenceTo returns a non-controller owner reference to the control plane.
 func referenceTo(tcp *controlplanev1.TalosControlPlane) metav1.OwnerReference {
 	return metav1.OwnerReference{
 		APIVersion: controlplanev1.GroupVersion.String(), Kind: talosControlPlaneKind, Name: tcp.Name, UID: tcp.UID,

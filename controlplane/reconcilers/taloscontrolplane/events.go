@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// Reasons of events about a TalosControlPlane, beside those of its plan.
+// Event reasons of a TalosControlPlane, in addition to the plan reasons.
 const (
 	eventActionFailed      = "ActionFailed"
 	eventKubeconfigCreated = "KubeconfigCreated"

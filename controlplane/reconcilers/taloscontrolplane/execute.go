@@ -40,7 +40,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision ro
 	return err
 }
 
-// settleCounted settles, and counts it when that fails.
+// settleCounted calls settle and counts its failures.
 func (r *Reconciler) settleCounted(ctx context.Context, seen *observation) error {
 	err := r.settle(ctx, seen)
 	if err != nil && !apierrors.IsConflict(err) {

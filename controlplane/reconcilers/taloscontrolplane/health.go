@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// machineConditions are the conditions of Machines that are ours.
+// machineConditions are the Machine conditions that this controller owns.
 var machineConditions = []string{
 	controlplanev1.MachineUpToDateCondition,
 	controlplanev1.MachineAPIServerPodHealthyCondition,
@@ -266,7 +266,7 @@ func joined(what, why string) string {
 	return what + ": " + why
 }
 
-// sentence begins with a capital.
+// sentence capitalizes the first character.
 func sentence(text string) string {
 	if text == "" {
 		return text

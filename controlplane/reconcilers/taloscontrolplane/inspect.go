@@ -124,7 +124,8 @@ func (r *Reconciler) workloadNodes(ctx context.Context, seen *observation) rollo
 	return rollout.Nodes{Known: true, Items: nodes}
 }
 
-// probe asks, once etcd is bootstrapped, whether the Kubernetes API server answers. That it once has is in the records.
+// probe checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap record persists the
+// result.
 func (r *Reconciler) probe(ctx context.Context, seen *observation) {
 	s := &seen.snapshot
 	if s.ControlPlane.Initialized || s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set || !seen.fresh {
@@ -163,7 +164,7 @@ func (r *Reconciler) serving(ctx context.Context, seen *observation) bool {
 
 	bundle, err := seen.plane.bundle(seen.bundle, r.Secrets.Read)
 	if err != nil {
-		return false // nothing is begun with it
+		return false // an invalid bundle blocks bootstrap anyway
 	}
 
 	if err := workload.Serves(ctx, serverOf(seen.cluster), bundle.Certs.K8s.Crt); err != nil {
@@ -175,7 +176,7 @@ func (r *Reconciler) serving(ctx context.Context, seen *observation) bool {
 	return true
 }
 
-// silent is for how long a machine's node has not responded.
+// silent returns how long the node has been unreachable.
 func (v view) silent(now time.Time) time.Duration {
 	if v.node.Err == nil {
 		return 0
@@ -184,7 +185,7 @@ func (v view) silent(now time.Time) time.Duration {
 	return now.Sub(v.heard)
 }
 
-// initialized reports whether the Kubernetes API server has ever answered, by any evidence.
+// initialized reports whether any evidence shows that the Kubernetes API server has ever responded.
 func (o *observation) initialized() bool {
 	c := &o.snapshot.ControlPlane
 	if c.Initialized || c.Bootstrap.Record.Done || c.BundleBootstrap.Record.Done || ptr.Deref(o.controlPlane.Status.Initialization.ControlPlaneInitialized, false) {

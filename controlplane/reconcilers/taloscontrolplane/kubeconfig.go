@@ -34,7 +34,7 @@ var secretGVK = capicontroller.StructuredObject(corev1.SchemeGroupVersion, "Secr
 // rotation is how a user asks for a new kubeconfig.
 var rotation = secrets.Rotation{Ask: controlplanev1.RotateAnnotation, Answered: controlplanev1.RotatedAnnotation}
 
-// MetadataAnnotations are what Metadata must keep of annotations.
+// MetadataAnnotations returns the annotations that the metadata cache must keep.
 func MetadataAnnotations() []string { return []string{rotation.Ask, rotation.Answered} }
 
 // ensureKubeconfig maintains the admin kubeconfig unless it is user-managed. It is renewed at half its lifetime, when the
@@ -72,7 +72,7 @@ func (r *Reconciler) ensureKubeconfig(ctx context.Context, seen *observation) er
 // authority returns the Kubernetes CA Secret, or nil if it is not usable.
 func (r *Reconciler) authority(ctx context.Context, seen *observation) (*corev1.Secret, error) {
 	if seen.bundle == nil || seen.secretsErr != nil {
-		return nil, nil //nolint:nilerr // The condition CertificatesAvailable tells of the fault.
+		return nil, nil //nolint:nilerr // The CertificatesAvailable condition reports the error.
 	}
 
 	found := &corev1.Secret{}
@@ -82,7 +82,7 @@ func (r *Reconciler) authority(ctx context.Context, seen *observation) (*corev1.
 	switch {
 	case err == nil:
 		return found, nil
-	case apierrors.IsNotFound(err): // it is about to be made of the bundle, and its arrival is watched
+	case apierrors.IsNotFound(err): // it will be derived from the bundle, and a watch reports that
 		return nil, nil
 	default:
 		return nil, fmt.Errorf("secret %s: %w", secret.Name(seen.cluster.Name, secret.ClusterCA), err)
@@ -98,7 +98,7 @@ func (o *observation) noteUserManaged(secret metav1.Object) {
 }
 
 func (r *Reconciler) createKubeconfig(ctx context.Context, seen *observation, authority *corev1.Secret, key client.ObjectKey) error {
-	// A user's Secret without the label is in no cache but that of metadata.
+	// An unlabeled user Secret is only in the metadata cache.
 	unlabelled := &metav1.PartialObjectMetadata{}
 	unlabelled.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
 
@@ -120,7 +120,7 @@ func (r *Reconciler) createKubeconfig(ctx context.Context, seen *observation, au
 
 	if err := r.Client.Create(ctx, made); err != nil {
 		if apierrors.IsAlreadyExists(err) {
-			return nil // the cache brings it
+			return nil // the cache update triggers another reconcile
 		}
 
 		return fmt.Errorf("secret %s: create: %w", key.Name, secrets.WithoutWords(err))
@@ -136,7 +136,8 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 	wanted := existing.DeepCopy()
 	owner := *metav1.NewControllerRef(seen.controlPlane, controlplanev1.GroupVersion.WithKind(talosControlPlaneKind))
 
-	// A restored backup has the reference with another UID; Cluster API makes one itself for a cluster without a control-plane provider.
+	// A restored Secret has an old owner UID. Cluster API also creates this Secret for clusters without a control-plane
+	// provider.
 	if !util.HasExactOwnerRef(wanted.OwnerReferences, owner) {
 		if stays, err := r.stays(ctx, seen); err != nil || !stays {
 			return err
@@ -174,7 +175,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 
 	switch {
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
-		return nil // the cache brings what it is now
+		return nil // the cache update triggers another reconcile
 	case err != nil:
 		return fmt.Errorf("secret %s: renew: %w", existing.Name, secrets.WithoutWords(err))
 	}
@@ -188,7 +189,7 @@ func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, aut
 	return nil
 }
 
-// newKubeconfig makes a kubeconfig with a new client certificate.
+// newKubeconfig generates a kubeconfig with a new client certificate.
 func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret) ([]byte, error) {
 	certificate, err := certs.DecodeCertPEM(authority.Data[secret.TLSCrtDataName])
 	if err != nil || certificate == nil {
@@ -249,7 +250,7 @@ func staleUser(user *api.AuthInfo, authority *corev1.Secret, now time.Time) stri
 
 	parent, err := first(authority.Data[secret.TLSCrtDataName])
 	if err != nil {
-		return "" // that is not the kubeconfig's fault
+		return "" // renewal cannot fix an invalid CA
 	}
 
 	// Cluster API copies NotBefore from the CA, so only NotAfter reveals the certificate's age.

@@ -124,10 +124,10 @@ func answered(err error) bool {
 	return said && !apierrors.IsTimeout(err) && !apierrors.IsServerTimeout(err) && !apierrors.IsUnexpectedServerError(err)
 }
 
-// maxNames is how many names are tried. With one random part in it, hardly ever a second is needed.
+// maxNames limits the attempts to generate a free name. The random part makes collisions rare.
 const maxNames = 5
 
-// freeName makes a name that no object has: applying to one that exists would change it.
+// freeName generates an unused name, because an apply would modify an existing object.
 func (r *Reconciler) freeName(ctx context.Context, seen *observation) (string, error) {
 	for range maxNames {
 		name, err := rollout.MachineName(seen.controlPlane.Spec.MachineNaming.Template, rollout.Naming{
@@ -178,13 +178,13 @@ func (r *Reconciler) taken(ctx context.Context, seen *observation, name string) 
 	return err == nil, ctx.Err()
 }
 
-// cleanUp removes what was made before something failed. The error is the first.
+// cleanUp deletes the objects created before a failure. It returns first, joined with any cleanup errors.
 func (r *Reconciler) cleanUp(ctx context.Context, first error, objects ...client.Object) error {
 	faults := []error{first}
 
 	for _, object := range objects {
 		if object.GetUID() == "" {
-			continue // it was not made
+			continue // never created
 		}
 
 		uid := object.GetUID()
@@ -257,7 +257,7 @@ func (r *Reconciler) stays(ctx context.Context, seen *observation) (bool, error)
 	return tcp.UID == seen.controlPlane.UID && tcp.DeletionTimestamp.IsZero(), nil
 }
 
-// setHook puts our hook on a Machine, or takes it off.
+// setHook adds or removes a Machine's etcd pre-terminate hook.
 func (r *Reconciler) setHook(ctx context.Context, seen *observation, name string, on bool) error {
 	if on {
 		return r.annotateMachine(ctx, seen, name, controlplanev1.PreTerminateHookAnnotation, new(""))
@@ -293,7 +293,7 @@ func (r *Reconciler) recordMember(ctx context.Context, seen *observation, action
 	return r.changeAsSeen(ctx, seen, m, wanted)
 }
 
-// changeAsSeen changes the metadata of a Machine if nobody has written to it since it was read.
+// changeAsSeen patches a Machine's metadata with an optimistic lock.
 func (r *Reconciler) changeAsSeen(ctx context.Context, seen *observation, m *machine, wanted *clusterv1.Machine) error {
 	return r.changed(seen, m, wanted, r.Client.Patch(ctx, wanted, client.MergeFromWithOptions(m.stored, client.MergeFromWithOptimisticLock{})))
 }
@@ -321,7 +321,7 @@ func (r *Reconciler) annotateMachine(ctx context.Context, seen *observation, nam
 func (r *Reconciler) changed(seen *observation, m *machine, after *clusterv1.Machine, err error) error {
 	switch {
 	case apierrors.IsNotFound(err):
-		return nil // and so is what there was to do
+		return nil // a deleted Machine needs no change
 	case err != nil:
 		return fmt.Errorf("change Machine %s: %w", m.stored.Name, err)
 	}

@@ -25,7 +25,7 @@ type memory struct {
 
 func newMemory() *memory { return &memory{planes: map[types.NamespacedName]*plane{}} }
 
-// plane is what is remembered of one control plane. One reconcile at a time uses it.
+// plane is the in-memory state of one control plane. Only one reconcile uses it at a time.
 type plane struct {
 	uid types.UID
 
@@ -41,15 +41,14 @@ type plane struct {
 	// orphans records when each unmatched member was first seen.
 	orphans map[etcd.MemberID]time.Time
 
-	// leaveFailed are the Machines whose member was asked to leave and did not; forwards are how often one was asked to give up
-	// leadership.
+	// leaveFailed marks Machines whose member failed to leave etcd. forwards counts leadership transfer attempts.
 	leaveFailed map[types.UID]bool
 	forwards    map[types.UID]int
 
-	// bootstraps are when Machines were asked to bootstrap etcd and may have begun.
+	// bootstraps holds the time of each Machine's last Bootstrap call that may have succeeded.
 	bootstraps map[types.UID]time.Time
 
-	// shutdowns are when Machines were first asked to shut down.
+	// shutdowns holds the time of each Machine's first Shutdown call.
 	shutdowns map[types.UID]time.Time
 
 	// applied holds a digest of the last apply and its result, by Machine UID and kind, to skip no-op applies.
@@ -123,7 +122,7 @@ func forgetOthers[V any](known map[types.UID]V, there map[types.UID]bool) {
 	maps.DeleteFunc(known, func(uid types.UID, _ V) bool { return !there[uid] })
 }
 
-// remember notes what was applied to an object of a Machine, and how the object is after that.
+// remember records an apply to one of a Machine's objects and the resulting state.
 func (p *plane) remember(machine types.UID, wanted *unstructured.Unstructured, state string) {
 	if p.applied[machine] == nil {
 		p.applied[machine] = map[schema.GroupKind]string{}
@@ -164,7 +163,7 @@ func (p *plane) note(orphans []etcd.MemberID, now time.Time) {
 	p.orphans = seen
 }
 
-// forget drops what is remembered of a control plane that is gone, and its connections.
+// forget drops a deleted control plane's state and connections.
 func (r *Reconciler) forget(key types.NamespacedName) {
 	if cluster := r.memory.forget(key); cluster.Name != "" {
 		r.Talos.Forget(cluster)

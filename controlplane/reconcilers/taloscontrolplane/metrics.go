@@ -21,7 +21,7 @@ const (
 	// actionSettle is routine maintenance.
 	actionSettle = "Settle"
 
-	// actionReport is to write the conditions and the status.
+	// actionReport is writing conditions and status.
 	actionReport = "Report"
 )
 

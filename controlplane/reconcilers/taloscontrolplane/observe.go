@@ -32,21 +32,21 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// observation is what is known of a control plane before anything is decided.
+// observation is the state that one reconcile reads before planning.
 type observation struct {
 	controlPlane *controlplanev1.TalosControlPlane
 
-	// cluster is nil when it does not exist; clusterName is known all the same, if the control plane has ever belonged to it.
+	// cluster is nil if the Cluster does not exist. clusterName is still set if the control plane ever belonged to it.
 	cluster     *clusterv1.Cluster
 	clusterName string
 
-	// machines are the control-plane Machines of the cluster, whoever owns them, by name.
+	// machines are the cluster's control-plane Machines, regardless of owner, sorted by name.
 	machines []*machine
 
-	// all are the Machines of the cluster, workers too. They are the cache's own, and are not changed.
+	// all includes the workers. The items share memory with the cache and must not be modified.
 	all []clusterv1.Machine
 
-	// bundle is the Secret with the cluster's secrets bundle, nil when there is none; secretsErr what is wrong with the secrets.
+	// bundle is the secrets bundle Secret, or nil. secretsErr is any problem with the cluster's secrets.
 	bundle     *corev1.Secret
 	secretsErr *clustersecrets.FaultError
 
@@ -63,7 +63,7 @@ type observation struct {
 	// disconnected explains why nodes is nil although the secrets exist.
 	disconnected string
 
-	// fresh is true when every node was asked in this reconcile.
+	// fresh is true if all nodes were probed in this reconcile.
 	fresh bool
 
 	// invalid is the error from parsing an Ichor annotation.
@@ -72,10 +72,10 @@ type observation struct {
 	// released is true once the finalizer is removed.
 	released bool
 
-	// template is the metadata of what machines are made from, nil when that does not exist.
+	// template is the infrastructure template's metadata, or nil if it does not exist.
 	template *metav1.PartialObjectMetadata
 
-	// missing is what the control plane refers to and does not exist.
+	// missing describes a missing or unreadable infrastructure template.
 	missing string
 
 	// unread are the kinds that could not be read in this reconcile, with the reason: each is tried once.
@@ -91,9 +91,9 @@ type observation struct {
 	snapshot rollout.Snapshot
 }
 
-// machine is a control-plane Machine with what belongs to it.
+// machine is a control-plane Machine and its related objects.
 type machine struct {
-	// object has the conditions as they are now; stored is as the cache has it.
+	// object carries the updated conditions, and stored is the cached version.
 	object, stored *clusterv1.Machine
 
 	// config is nil when it does not exist, or is of another provider.
@@ -116,7 +116,7 @@ func (r *Reconciler) cluster(ctx context.Context, tcp *controlplanev1.TalosContr
 	}
 }
 
-// clusterName is the name of a control plane's Cluster, also when that is gone.
+// clusterName returns the name of the control plane's Cluster, even after its deletion.
 func clusterName(tcp *controlplanev1.TalosControlPlane, cluster *clusterv1.Cluster) string {
 	if cluster != nil {
 		return cluster.Name
@@ -132,7 +132,7 @@ func clusterName(tcp *controlplanev1.TalosControlPlane, cluster *clusterv1.Clust
 	return tcp.Labels[clusterv1.ClusterNameLabel]
 }
 
-// observe reads everything, once. An unreachable node is no error.
+// observe reads all state once. An unreachable node is not an error.
 func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (*observation, error) {
 	seen := &observation{
 		controlPlane: tcp, cluster: cluster, clusterName: clusterName(tcp, cluster),
@@ -184,7 +184,7 @@ func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) err
 
 	list := &clusterv1.MachineList{}
 
-	// Of workers only names and addresses are of interest, so they are not copied.
+	// Skip the deep copy: only the names and addresses of workers are read.
 	err := r.Client.List(ctx, list, client.InNamespace(seen.controlPlane.Namespace),
 		client.MatchingLabels{clusterv1.ClusterNameLabel: seen.clusterName}, client.UnsafeDisableDeepCopy)
 	if err != nil {
@@ -364,7 +364,7 @@ func (o *observation) controlPlaneOf() rollout.ControlPlane {
 	return out
 }
 
-// readMachines puts into the snapshot what the stored objects say of the machines.
+// readMachines adds the Machines' stored state to the snapshot.
 func (o *observation) readMachines() {
 	contract := ""
 	if o.bundle != nil {

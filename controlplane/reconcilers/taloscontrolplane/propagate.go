@@ -247,7 +247,7 @@ func stateOf(object metav1.Object, spec any) string {
 func digest(v any) string {
 	content, err := json.Marshal(v)
 	if err != nil {
-		return "" // objects of an API are JSON
+		return "" // API objects always encode as JSON
 	}
 
 	sum := sha256.Sum256(content)

@@ -151,7 +151,7 @@ func (r *Reconciler) leaveEtcd(ctx context.Context, seen *observation, action ro
 	return err
 }
 
-// maxForwards is how often a member is asked to give up leadership. One that leads still then leaves as the leader.
+// maxForwards limits leadership transfer attempts. After that, the member leaves while still the leader.
 const maxForwards = 3
 
 func (r *Reconciler) forwardLeadership(ctx context.Context, seen *observation, action rollout.ForwardLeadership) error {
@@ -162,7 +162,7 @@ func (r *Reconciler) forwardLeadership(ctx context.Context, seen *observation, a
 
 	_, err = seen.nodes.ForwardLeadership(ctx, action.Machine, action.From)
 
-	// A node that was not reached has not been asked.
+	// A call that never reached the node does not count.
 	if !errors.Is(err, talos.ErrUnreachable) && !errors.Is(err, talos.ErrNoAddress) {
 		seen.plane.forwards[m.object.UID]++
 	}

@@ -92,7 +92,7 @@ func (r *Reconciler) reportObservationFailed(ctx context.Context, tcp *controlpl
 
 		return nil
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
-		return nil // it is tried again
+		return nil // the reconcile is retried
 	default:
 		counted(actionReport, err)
 
@@ -233,8 +233,8 @@ func setLastRemediation(seen *observation) {
 	}
 }
 
-// versionsOf are the Kubernetes versions of machines, the oldest first: what the kubelet says, else what is wanted. Cluster API takes
-// them for wrong in any other order.
+// versionsOf counts Machines by kubelet version, falling back to spec.version. Cluster API requires the oldest version
+// first.
 func versionsOf(machines []*clusterv1.Machine) []clusterv1.StatusVersion {
 	counts := map[string]int32{}
 

@@ -68,12 +68,12 @@ func (r *Reconciler) reportHealth(ctx context.Context, seen *observation, m *mac
 	return nil
 }
 
-// ours are the conditions of a Machine that nobody else writes.
+// ours returns the Machine conditions that only this controller writes.
 func ours(machine *clusterv1.Machine) []metav1.Condition {
 	return slices.DeleteFunc(slices.Clone(machine.Status.Conditions), func(c metav1.Condition) bool { return !slices.Contains(machineConditions, c.Type) })
 }
 
-// reportRemediation writes what is done about an unhealthy machine. Cluster API's MachineHealthCheck makes that condition, and removes it.
+// reportRemediation updates the OwnerRemediated condition, which Cluster API's MachineHealthCheck creates and removes.
 func (r *Reconciler) reportRemediation(ctx context.Context, m *machine, note *rollout.RemediationNote) error {
 	change := remediation(m.object, note)
 	if change == nil {
@@ -111,7 +111,8 @@ func gone(err error) bool {
 	return ok && !slices.ContainsFunc(all.Errors(), func(part error) bool { return !gone(part) })
 }
 
-// remediation is the change of a Machine's OwnerRemediated condition: what is done about it, or that it is healthy again. Nil leaves it.
+// remediation returns a function that updates a Machine's OwnerRemediated condition or removes it after recovery. It returns
+// nil for no change.
 func remediation(machine *clusterv1.Machine, note *rollout.RemediationNote) func(*clusterv1.Machine) {
 	asked := conditions.IsFalse(machine, controlplanev1.MachineOwnerRemediatedCondition)
 

@@ -84,7 +84,7 @@ func (r *Reconciler) sweepOne(ctx context.Context, seen *observation, object cli
 		return nil
 	}
 
-	// The cache of Machines may be behind.
+	// The Machine cache may be stale.
 	err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(object), &clusterv1.Machine{})
 	if !apierrors.IsNotFound(err) {
 		return err

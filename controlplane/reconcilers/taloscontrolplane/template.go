@@ -86,7 +86,7 @@ func (o *observation) ofKind(ctx context.Context, kind schema.GroupKind, read fu
 	return err
 }
 
-// unreadable says which kinds cannot be read.
+// unreadable describes the kinds that could not be read.
 func (o *observation) unreadable() string {
 	var all []string
 
@@ -97,7 +97,7 @@ func (o *observation) unreadable() string {
 	return prose.Named(all)
 }
 
-// metadata is that of an object which a reference names, nil when the object does not exist. Cluster API finds the version of the kind.
+// metadata returns the referenced object's metadata, or nil if it does not exist. Cluster API resolves the API version.
 func (r *Reconciler) metadata(
 	ctx context.Context, seen *observation, ref clusterv1.ContractVersionedObjectReference, namespace string,
 ) (*metav1.PartialObjectMetadata, error) {
@@ -136,7 +136,7 @@ func (r *Reconciler) infrastructure(ctx context.Context, seen *observation, mach
 	return metadata, nil
 }
 
-// observeTemplate notes whether the template exists that machines are made from.
+// observeTemplate records whether the infrastructure template exists.
 func (r *Reconciler) observeTemplate(ctx context.Context, seen *observation) error {
 	tcp := seen.controlPlane
 	if seen.cluster == nil || !tcp.DeletionTimestamp.IsZero() || !seen.cluster.DeletionTimestamp.IsZero() {
@@ -198,7 +198,7 @@ func (r *Reconciler) ownTemplate(ctx context.Context, seen *observation) error {
 	return nil
 }
 
-// newInfrastructure is a machine's infrastructure machine to be made, from the template as it is now.
+// newInfrastructure builds an infrastructure machine from the current template.
 func (r *Reconciler) newInfrastructure(ctx context.Context, seen *observation, name string) (*unstructured.Unstructured, error) {
 	tcp := seen.controlPlane
 	ref := tcp.Spec.MachineTemplate.Spec.InfrastructureRef

@@ -33,14 +33,14 @@ const controllerName = "taloscontrolplane"
 // SetupWithManager adds the reconciler to the manager, with everything that it watches:
 //
 //	TalosControlPlane                  itself
-//	Machine                            the control plane of its cluster, when it is a control-plane Machine; any, while the control plane goes
+//	Machine                            the control plane of its cluster, when it is a control-plane Machine; any, while the control plane is deleted
 //	Cluster                            the control plane that it refers to
 //	TalosConfig                        the control plane of its cluster, when it is of a control-plane Machine
-//	TalosClusterConfig                 the control planes of the clusters that it targets: it says how nodes are reached
-//	Secret with cluster-name label     the control plane of its cluster: bundle, authority, kubeconfig
-//	connection to a workload cluster   the control plane of the cluster, when it comes and when it goes
+//	TalosClusterConfig                 the control planes of the clusters that it targets: it configures Talos API access
+//	Secret with cluster-name label     the control plane of its cluster: bundle, CA, kubeconfig
+//	connection to a workload cluster   the control plane of the cluster, on connect and disconnect
 //
-// Nodes are not watched: they are looked at when that is due.
+// Nodes are polled, not watched.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
 	if r.Client == nil || r.APIReader == nil || r.Metadata == nil || r.Recorder == nil || r.Secrets == nil || r.ClusterCache == nil ||
 		r.Talos == nil || r.Clock == nil || r.GracePeriod <= 0 || r.HealthInterval <= 0 || r.PollInterval <= 0 {
@@ -100,7 +100,8 @@ func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}}}
 }
 
-// forClusterNamed names the control plane of a Cluster. Without the Cluster, those that have belonged to it: they may be going.
+// forClusterNamed returns a Cluster's control plane. If the Cluster is gone, it returns its former control planes, which may
+// still be deleting.
 func (r *Reconciler) forClusterNamed(ctx context.Context, namespace, name string) []reconcile.Request {
 	if name == "" {
 		return nil
@@ -131,7 +132,7 @@ func (r *Reconciler) forClusterNamed(ctx context.Context, namespace, name string
 	return requests
 }
 
-// forMachine handles control-plane Machines, and workers that are being deleted, for which a control plane that goes waits.
+// forMachine handles control-plane Machines, and deleted workers, which block the control plane's deletion.
 func (r *Reconciler) forMachine(ctx context.Context, object client.Object) []reconcile.Request {
 	if _, ours := object.GetLabels()[clusterv1.MachineControlPlaneLabel]; !ours && object.GetDeletionTimestamp().IsZero() {
 		return nil
@@ -153,7 +154,7 @@ func (r *Reconciler) forConfig(ctx context.Context, object client.Object) []reco
 	return r.forClusterNamed(ctx, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
 }
 
-// forSecret handles the Secrets of clusters as a whole. Bootstrap data has the label, too, and is of no interest.
+// forSecret handles cluster-level Secrets. It ignores bootstrap data, which has the same label.
 func (r *Reconciler) forSecret(ctx context.Context, object client.Object) []reconcile.Request {
 	cluster := object.GetLabels()[clusterv1.ClusterNameLabel]
 	if cluster == "" || !isOwnSecret(object.GetName(), cluster) {
