@@ -52,7 +52,7 @@ type (
 	// AdoptMachine makes the control plane the controller of a Machine that has none.
 	AdoptMachine struct{ Machine string }
 
-	// AddHook puts our pre-terminate hook on a Machine.
+	// AddHook adds the etcd pre-terminate hook to a Machine.
 	AddHook struct{ Machine string }
 
 	// RecordAddress sets HadAddressAnnotation on a Machine.
@@ -76,7 +76,7 @@ type (
 
 	// CreateMachine creates the infrastructure machine, the TalosConfig and the Machine with its etcd hook.
 	CreateMachine struct {
-		// FailureDomain to make it in; empty when the Cluster has none.
+		// FailureDomain is empty if the Cluster has none.
 		FailureDomain string
 
 		// Remediation is the record to put on the Machine when it replaces an unhealthy one.
@@ -98,7 +98,7 @@ type (
 		From, To etcd.MemberID
 	}
 
-	// LeaveEtcd has a node's own member leave etcd.
+	// LeaveEtcd makes a node's own member leave etcd.
 	LeaveEtcd struct {
 		Machine string
 		Member  etcd.MemberID
@@ -109,14 +109,14 @@ type (
 		Machine string
 		Member  etcd.MemberID
 
-		// Through is the Machine whose node is asked to do it: that of a healthy voter.
+		// Through names the Machine whose node performs the removal. It runs a healthy voter.
 		Through string
 	}
 
-	// ShutDownNode shuts a node down that has no etcd data, without a drain. One that has some by then is left alone.
+	// ShutDownNode shuts down a node without draining it, provided that it still has no etcd data.
 	ShutDownNode struct{ Machine string }
 
-	// ReleaseHook takes our pre-terminate hook off a Machine.
+	// ReleaseHook removes the etcd pre-terminate hook from a Machine.
 	ReleaseHook struct{ Machine string }
 
 	// ReleaseHooks removes the hook from several Machines when the control plane is deleted.

@@ -29,7 +29,7 @@ func (p *planner) bootstrap() *Decision {
 	bad := p.badRecord()
 
 	switch {
-	case bad != nil && p.initialized: // nothing is bootstrapped any more, whatever the record says
+	case bad != nil && p.initialized: // an initialized cluster is never bootstrapped, regardless of the record
 		p.hold(bad)
 
 		return nil
@@ -38,7 +38,7 @@ func (p *planner) bootstrap() *Decision {
 	case p.initialized:
 		return p.recordDone()
 	case len(p.live) == 0:
-		return nil // the first machine is made by scale
+		return nil // scale creates the first Machine
 	}
 
 	d := secretsThere(p, nil)
@@ -93,13 +93,13 @@ func (p *planner) callBootstrap(record BootstrapRecord, complete bool) *Decision
 	m := p.machine(record.Machine)
 
 	switch {
-	case m == nil: // a user may remove the record from one place after the other: it is not copied back
+	case m == nil: // do not restore the record: the user may be removing its two copies one at a time
 		return wait(controlplanev1.PlanBootstrapMachineGoneReason,
 			"Machine %s was chosen to bootstrap etcd but no longer exists. If its node and data are permanently gone, %s", record.Machine, p.etcdLostAdvice())
 	case !complete:
 		return do(RecordBootstrap{record}, controlplanev1.PlanRecordingReason, "Preparing to bootstrap etcd on Machine %s", record.Machine)
 	case m.Deletion != nil:
-		return nil // leave lets it go, and then the user is asked
+		return nil // leave removes its hook, and then the user must confirm the loss of etcd
 	case !m.BootstrapCalled.IsZero() && p.Now.Before(m.BootstrapCalled.Add(BootstrapWait)):
 		return wait(controlplanev1.PlanBootstrappingReason,
 			"Waiting for Machine %s to start etcd; the bootstrap will be retried if it still has no etcd data after %s", m.Name, minutes(BootstrapWait))
@@ -181,7 +181,7 @@ func (p *planner) badRecord() *Decision {
 	}
 }
 
-// record is the record, and whether both places have it.
+// record returns the bootstrap record and whether both copies exist and match.
 func (p *planner) record() (*BootstrapRecord, bool) {
 	own, bundle := p.ControlPlane.Bootstrap, p.ControlPlane.BundleBootstrap
 

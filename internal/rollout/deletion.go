@@ -79,7 +79,7 @@ func (p *planner) hooked() []string {
 	return out
 }
 
-// beforeInfrastructure is true as long as Cluster API has not begun to delete what the Machine runs on.
+// beforeInfrastructure is true until Cluster API starts deleting the Machine's infrastructure.
 func (d *Deletion) beforeInfrastructure() bool {
 	switch d.Stage {
 	case "", clusterv1.MachineNotDeletingReason, clusterv1.MachineDeletingReason, clusterv1.MachineDeletingInternalErrorReason,

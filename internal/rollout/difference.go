@@ -40,8 +40,7 @@ type Stored struct {
 	// InfrastructureAnnotations are those of its infrastructure machine, or nil.
 	InfrastructureAnnotations map[string]string
 
-	// Contract is the config contract of the cluster's machines, for one whose own is not recorded; empty when that is not
-	// known.
+	// Contract is the cluster's config contract, used if the Machine has none recorded. It is empty if unknown.
 	Contract string
 }
 

@@ -53,7 +53,7 @@ var removal = []gate{
 	{"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.", storageAllows},
 }
 
-// Gates are the gates in their order, for documentation: what they are for, and a line of reason each.
+// Gates returns the rationale of each step and gate, grouped by purpose and in evaluation order, for documentation.
 func Gates() map[string][]string {
 	reasons := func(gates []gate) []string {
 		out := make([]string, 0, len(gates))
@@ -189,7 +189,7 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 
 	serve, reason := false, controlplanev1.PlanWaitingForMachineReason
 
-	// The last whole Kubernetes control plane stays until there is another, also when all are to be replaced.
+	// Keep the last Machine with healthy control-plane components until there is another, even if all are outdated.
 	last := m != nil && m.componentsHealthy() && !slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsHealthy() })
 
 	for _, other := range p.ours {
@@ -247,7 +247,7 @@ func (p *planner) possibleMembers(m *Machine) []etcd.MemberState {
 	return members
 }
 
-// memberMayLeave asks about each member that may be the machine's.
+// memberMayLeave checks every member that may belong to the Machine.
 func memberMayLeave(p *planner, m *Machine) *Decision {
 	members := p.possibleMembers(m)
 
@@ -266,7 +266,7 @@ func memberMayLeave(p *planner, m *Machine) *Decision {
 	return nil
 }
 
-// well is true for a machine that has a Node and everything that is required.
+// well reports whether the Machine has a Node and meets all required conditions.
 func (m *Machine) well() bool {
 	return m.NodeName != "" && !slices.ContainsFunc(required, func(name string) bool { return !m.conditionStatus(name) })
 }
@@ -305,7 +305,7 @@ func (p *planner) healthProblem(m *Machine, needs []string) string {
 
 		switch c := meta.FindStatusCondition(m.Conditions, name); {
 		case c == nil:
-			what = "" // it says nothing
+			what = "" // the condition is not reported
 		case c.Status != metav1.ConditionTrue:
 			what = joined(string(c.Status), c.Message)
 		default:
@@ -372,7 +372,7 @@ func (p *planner) notJoined(m *Machine) string {
 	}
 
 	if !m.Etcd.Answered && m.Etcd.Problem == "" && len(m.Addresses) > 0 {
-		return "" // it was not asked
+		return "" // not probed
 	}
 
 	if !m.Etcd.Answered || m.Etcd.Problem != "" {
@@ -390,12 +390,12 @@ func joined(what, why string) string {
 	return what + ": " + why
 }
 
-// conditionStatus is the status of a condition of the machine.
+// conditionStatus reports whether the condition is true.
 func (m *Machine) conditionStatus(condition string) bool {
 	return meta.IsStatusConditionTrue(m.Conditions, condition)
 }
 
-// componentsHealthy is true when the machine has a whole Kubernetes control plane.
+// componentsHealthy reports whether the Machine has a Node and a healthy API server, controller manager and scheduler.
 func (m *Machine) componentsHealthy() bool {
 	return m.NodeName != "" && !slices.ContainsFunc(ofKubernetes, func(name string) bool { return !m.conditionStatus(name) })
 }

@@ -59,7 +59,7 @@ func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UI
 	return out, out.readRecords(machine)
 }
 
-// readRecords reads our annotations.
+// readRecords parses Ichor's annotations.
 func (m *Machine) readRecords(machine *clusterv1.Machine) error {
 	var err error
 
@@ -125,7 +125,7 @@ func deletionOf(machine *clusterv1.Machine) *Deletion {
 	return d
 }
 
-// addressesOf are the IP addresses of a Machine, in one form each.
+// addressesOf returns a Machine's canonical IP addresses.
 func addressesOf(machine *clusterv1.Machine) []string {
 	var out []string
 

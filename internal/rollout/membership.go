@@ -28,7 +28,7 @@ func (p *planner) leave() *Decision {
 	for _, m := range p.leaving {
 		d := p.leaveInTurn(m)
 
-		if _, done := d.Action.(ReleaseHook); done { // what has left etcd is finished first
+		if _, done := d.Action.(ReleaseHook); done { // first finish Machines that have left etcd
 			return d
 		}
 
@@ -181,7 +181,7 @@ func (p *planner) bootstrapsBeside(m *Machine) bool {
 	return asked || p.unproven() == nil && first.empty()
 }
 
-// removeMember has a member leave, or removes it by its ID when its node cannot.
+// removeMember makes a member leave, or removes it by ID if its node cannot do that.
 func (p *planner) removeMember(m *Machine, member etcd.MemberState) *Decision {
 	if verdict := p.etcd.MayRemove(member.ID); !verdict.OK {
 		return blockedByEtcd(verdict, "Machine "+m.Name+" cannot be deleted until its etcd member can be removed")
@@ -262,7 +262,7 @@ func (p *planner) removeUnmatchedMember(m *Machine) *Decision {
 	unmatchedMember, doubt := p.unmatchedMember(func(name string) bool {
 		going := p.machine(name).Deletion
 
-		return going != nil && (going.AtHook || !going.beforeInfrastructure()) // before that it is drained, and needs its member
+		return going != nil && (going.AtHook || !going.beforeInfrastructure()) // until then it is draining and needs its member
 	})
 	if unmatchedMember == nil {
 		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: %s", m.Name, doubt)

@@ -18,23 +18,23 @@ const (
 	// RandomLength is how many random letters and digits are in a Machine's name.
 	RandomLength = 5
 
-	// maxName is that of a DNS label: the name is a host's too.
+	// maxName is the DNS label limit, because the name is also a hostname.
 	maxName = 63
 
 	defaultNaming = "{{ .talosControlPlane.name }}-{{ .random }}"
 )
 
-// Naming is what the template of a Machine's name may use.
+// Naming holds the variables of a Machine name template.
 type Naming struct {
 	// Cluster and ControlPlane are names of objects.
 	Cluster, ControlPlane string
 
-	// Random are RandomLength letters and digits in lower case.
+	// Random holds RandomLength lowercase alphanumeric characters.
 	Random string
 }
 
-// MachineName is the name of a new Machine by spec.machineNaming.template; an empty template is the default. A name that is too long is cut,
-// and ends with what is random. The error says what is wrong with the template.
+// MachineName renders spec.machineNaming.template, or the default if it is empty. An overlong name is truncated and ends
+// with the random part.
 func MachineName(text string, naming Naming) (string, error) {
 	if text == "" {
 		text = defaultNaming
@@ -106,7 +106,7 @@ func parseNaming(text string) (*template.Template, error) {
 // namingFunctions are the allowed template functions. The others emit invalid characters, and js can double its input.
 var namingFunctions = []string{"and", "or", "not", "eq", "ne", "lt", "le", "gt", "ge", "len", "index", "slice", "print", "printf"}
 
-// namingFormat is what printf may be given: each value once, and no wider than a name can be.
+// namingFormat matches the allowed printf formats: no argument indexes, and widths of at most two digits.
 var namingFormat = regexp.MustCompile(`^([^%]|%[-+ 0]*[0-9]{0,2}(\.[0-9]{0,2})?[sdv]|%%)*$`)
 
 // plain rejects loops, variables and wide formats, with which a short template could exhaust the manager's time or memory.
@@ -114,7 +114,7 @@ func plain(node parse.Node) error {
 	switch n := node.(type) {
 	case *parse.ListNode:
 		if n == nil {
-			return nil // an else that is not there
+			return nil // no else branch
 		}
 
 		return plainAll(n.Nodes)
@@ -192,7 +192,7 @@ func plainFormat(command *parse.CommandNode) error {
 // boundedText is a writer with a size limit.
 type boundedText struct{ strings.Builder }
 
-// maxWritten is more than any name that a template writes by mistake.
+// maxWritten limits template output, well above any accidentally long name.
 const maxWritten = 1024
 
 func (b *boundedText) Write(p []byte) (int, error) {

@@ -49,7 +49,7 @@ func (p *planner) orphans() *Decision {
 	}
 
 	if d := p.spare(orphan, what); d != nil {
-		if !orphan.Pending || p.graceOf(orphan.ID) <= OrphanGrace-time.Minute { // each member is so for a moment
+		if !orphan.Pending || p.graceOf(orphan.ID) <= OrphanGrace-time.Minute { // every new member is briefly pending
 			p.hold(d)
 		}
 
@@ -130,7 +130,7 @@ func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.
 		return nil, ""
 	}
 
-	// As long as one still joins, no other can be removed.
+	// Learners go first, because no other member can be removed while one is joining.
 	slices.SortStableFunc(unowned, func(a, b etcd.MemberState) int { return truth(b.Learner) - truth(a.Learner) })
 
 	var silent []string
@@ -167,7 +167,7 @@ func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.
 	return nil, doubt
 }
 
-// liveNode is a ready Node that a member may run on, other than those of Machines.
+// liveNode returns a ready Node without a Machine that may run the member, or "".
 func (p *planner) liveNode(member *etcd.MemberState) string {
 	addresses := etcd.PeerAddresses(member.PeerURLs)
 

@@ -24,8 +24,8 @@ const (
 	// restInterval is the requeue delay of a settled control plane.
 	restInterval = 5 * time.Minute
 
-	// OrphanGrace is how long an etcd member must have had no Machine before it is removed: longer than it takes for a Machine and its
-	// node to be seen, also after a restart or a move.
+	// OrphanGrace is how long an etcd member must stay unmatched before its removal. It exceeds the time needed to observe a
+	// Machine and its node, even after a restart or move.
 	OrphanGrace = 5 * time.Minute
 )
 
@@ -38,7 +38,7 @@ type planner struct {
 	// ours are the control plane's Machines, oldest first; live those that are not being deleted, leaving the others, by the time of
 	// their deletion.
 	ours, live, leaving []*Machine
-	byName              map[string]*Machine // only of many
+	byName              map[string]*Machine // nil for small clusters; see many
 
 	// initialized is true once the API server has responded, according to status, the record, a linked Node, or a Machine
 	// moved to an already serving cluster.
@@ -166,7 +166,7 @@ func (p *planner) finish(d Decision) Decision {
 	return d
 }
 
-// note is the status of an unhealthy machine's remediation, also when something else comes first.
+// note returns an unhealthy Machine's remediation status, even if another step takes precedence.
 func (p *planner) note(d Decision) *RemediationNote {
 	if p.remediation != nil || p.ControlPlane.Deleting || d.Reason == controlplanev1.PlanPausedReason {
 		return p.remediation
@@ -262,7 +262,7 @@ func (p *planner) protect() *Decision {
 func (p *planner) recordMember() *Decision {
 	for _, m := range p.ours {
 		if m.Deletion != nil && !m.Hook {
-			continue // there may be no time to lose (see strip)
+			continue // removing its member is more urgent (see strip)
 		}
 
 		self := m.Etcd.Self
@@ -293,7 +293,7 @@ func (p *planner) recordAddress() *Decision {
 // awaitHealthy waits for unhealthy or starting Machines and members.
 func (p *planner) awaitHealthy() *Decision {
 	if !p.initialized {
-		return nil // bootstrap has said what it waits for
+		return nil // bootstrap already reported the wait
 	}
 
 	for _, m := range p.live {
@@ -325,7 +325,7 @@ func (p *planner) untilRollout() time.Duration {
 	return restInterval
 }
 
-// replicas that the spec wants.
+// replicas returns spec.replicas, which defaults to 1.
 func (p *planner) replicas() int {
 	if n := p.ControlPlane.Spec.Replicas; n != nil {
 		return int(*n)

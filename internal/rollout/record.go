@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// BootstrapRecord says on which machine etcd is bootstrapped: the value of BootstrapAnnotation.
+// BootstrapRecord is the value of BootstrapAnnotation. It names the Machine that bootstraps etcd.
 type BootstrapRecord struct {
 	Machine string `json:"machine"`
 
@@ -18,21 +18,21 @@ type BootstrapRecord struct {
 	Done bool `json:"done,omitempty"`
 }
 
-// BootstrapMark is such a record as it was read. The zero value is none.
+// BootstrapMark is a parsed BootstrapAnnotation. The zero value means that it is absent.
 type BootstrapMark struct {
 	// Set is true when there is a record, readable or not.
 	Set    bool
 	Record BootstrapRecord
 
-	// Problem says why it cannot be read.
+	// Problem explains why the record is invalid.
 	Problem string
 }
 
-// Marshal is the record as an annotation has it.
+// Marshal returns the annotation value.
 func (r BootstrapRecord) Marshal() string { return marshal(r) }
 
-// ParseBootstrapMark reads the value of an annotation. What cannot be read counts as set: a record that nobody understands must not
-// allow a second bootstrap.
+// ParseBootstrapMark parses an annotation value. An invalid record counts as set, so that it cannot allow a second
+// bootstrap.
 func ParseBootstrapMark(value string, set bool) BootstrapMark {
 	if !set {
 		return BootstrapMark{}
@@ -67,7 +67,7 @@ func (s *Snapshot) LoseEtcd(machine string) {
 	c.Initialized = false
 }
 
-// RemediationRecord is the value of the annotations that follow a remediation.
+// RemediationRecord is the value of the annotations that track a remediation.
 type RemediationRecord struct {
 	// Machine that was deleted because it was unhealthy.
 	Machine string `json:"machine"`
@@ -79,7 +79,7 @@ type RemediationRecord struct {
 	RetryCount int `json:"retryCount"`
 }
 
-// Marshal is the record as an annotation has it.
+// Marshal returns the annotation value.
 func (r RemediationRecord) Marshal() string { return marshal(r) }
 
 // ParseRemediationRecord reads the value of an annotation.
@@ -99,7 +99,7 @@ func ParseRemediationRecord(value string) (*RemediationRecord, error) {
 func marshal(v any) string {
 	data, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // records hold strings, numbers and times in years of four digits only
+		panic(err) // records hold only strings, numbers and times with four-digit years
 	}
 
 	return string(data)

@@ -21,7 +21,7 @@ const minHealthyPeriod = time.Hour
 
 // rejection is a gate's rejection of a remediation.
 type rejection struct {
-	// deferred is true when something else has to be over first; otherwise the machine cannot be replaced.
+	// deferred is true if the remediation must wait, and false if the Machine cannot be replaced.
 	deferred bool
 	message  string
 
@@ -125,7 +125,7 @@ func (p *planner) noteDeleting() {
 	}
 }
 
-// replaces is the record of a remediation whose replacement is still to be made.
+// replaces returns the record of a remediation whose replacement has not been created yet, or nil.
 func (p *planner) replaces() *RemediationRecord {
 	record := p.ControlPlane.Remediation
 	if record == nil || p.machine(record.Machine) != nil || p.replaced(record) {
@@ -198,7 +198,7 @@ func truth(b bool) int {
 	return 0
 }
 
-// nextRecord is the record of a machine's remediation, or why there may be none now.
+// nextRecord returns the record for remediating a Machine, and a rejection if the retry limits forbid that now.
 func (p *planner) nextRecord(m *Machine) (RemediationRecord, *rejection) {
 	spec := p.ControlPlane.Spec.Remediation
 	next := RemediationRecord{Machine: m.Name, Timestamp: p.Now.UTC().Truncate(time.Second)}
@@ -294,7 +294,8 @@ func replacementFirst(p *planner, m *Machine) *rejection {
 	return later("the replacement for %s has not been created yet", record.Machine)
 }
 
-// obstructs is true for a machine whose etcd members are all dead: as long as they count, etcd takes in no other (etcd.Cluster.MayAdd).
+// obstructs reports whether all of a Machine's etcd members are unhealthy. Until they are removed, no member can be added
+// (etcd.Cluster.MayAdd).
 func (p *planner) obstructs(m *Machine) bool {
 	members := p.possibleMembers(m)
 

@@ -106,7 +106,7 @@ func (p *planner) surge() int {
 	return 1
 }
 
-// scale makes or deletes a machine.
+// scale creates or deletes a Machine to match spec.replicas.
 func (p *planner) scale() *Decision {
 	have, want := len(p.live), p.replicas()
 
@@ -189,7 +189,7 @@ func (m *Machine) differs() string {
 	return strings.Join(out, ", ")
 }
 
-// described names machines and what is different.
+// described lists Machines with their differences.
 func described(machines []*Machine) string {
 	out := make([]string, 0, len(machines))
 	for _, m := range machines {

@@ -11,17 +11,18 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// Snapshot is everything that a decision depends on, read once. What could not be read is in it as unknown: an unreachable node is no
-// error, and no reason to leave anything else out.
+// Snapshot holds all inputs of a decision, read once. Unreadable state, such as an unreachable node, is recorded as unknown
+// and does not affect the rest.
 type Snapshot struct {
 	Now time.Time
 
-	// Cluster that the control plane belongs to. Nil when it does not exist, any more or yet.
+	// Cluster is the owning Cluster, or nil if it does not exist.
 	Cluster *Cluster
 
 	ControlPlane ControlPlane
 
-	// Machines are all control-plane Machines of the Cluster, by label, whoever owns them, those that are being deleted included.
+	// Machines lists all Machines with the control-plane label in the Cluster, regardless of owner, including those being
+	// deleted.
 	Machines []Machine
 
 	// Workers names the Cluster's other Machines and MachinePools.
@@ -40,15 +41,15 @@ type Cluster struct {
 	Paused   bool
 	Deleting bool
 
-	// InfrastructureProvisioned and Endpoint say whether its infrastructure is there and it has a valid control-plane endpoint.
+	// InfrastructureProvisioned mirrors the Cluster's status. Endpoint is true if the control-plane endpoint is valid.
 	InfrastructureProvisioned bool
 	Endpoint                  bool
 
 	// FailureDomains that are meant for control planes.
 	FailureDomains []string
 
-	// TopologyVersion is the version in the Cluster's topology, or empty; UpgradeStep that of the step which a topology's upgrade is
-	// at, from the annotation of that name.
+	// TopologyVersion is the version in the Cluster's topology, or empty. UpgradeStep is the version in the topology's
+	// upgrade-step annotation.
 	TopologyVersion string
 	UpgradeStep     string
 }
@@ -70,10 +71,10 @@ type ControlPlane struct {
 	// Begins). ServedElsewhere is true if that is recorded for the current endpoint.
 	Serving, ServedElsewhere bool
 
-	// SecretsProblem says why the cluster's secrets bundle cannot be used; empty when it can.
+	// SecretsProblem explains why the secrets bundle is unusable, or is empty.
 	SecretsProblem string
 
-	// TemplateProblem says why no infrastructure machine can be made from the template; empty when one can.
+	// TemplateProblem explains why the infrastructure template is unusable, or is empty.
 	TemplateProblem string
 
 	// Restoring is true while the etcd restore command is to bootstrap etcd.
@@ -89,7 +90,7 @@ type ControlPlane struct {
 	Remediation *RemediationRecord
 }
 
-// Machine is a control-plane Machine with everything that belongs to it. MachineOf fills in what the objects say.
+// Machine is the planner's view of a control-plane Machine. MachineOf fills in the stored state.
 type Machine struct {
 	Name    string
 	Created time.Time
@@ -97,10 +98,10 @@ type Machine struct {
 	// Ours is true when the control plane is its controller, Orphan when it has none.
 	Ours, Orphan bool
 
-	// Deletion is how far its deletion is, or nil.
+	// Deletion is nil unless the Machine is being deleted.
 	Deletion *Deletion
 
-	// Hook is true when it has our pre-terminate hook; OtherHooks are the pre-terminate hooks of others.
+	// Hook is true if the Machine has the etcd pre-terminate hook. OtherHooks lists its other pre-terminate hooks.
 	Hook       bool
 	OtherHooks []string
 
@@ -118,14 +119,13 @@ type Machine struct {
 	// Conditions of the Machine.
 	Conditions []metav1.Condition
 
-	// DeleteRequested and RemediateRequested say whether it has the annotations with which users ask for its deletion first, and for
-	// its remediation.
+	// DeleteRequested and RemediateRequested reflect the delete-machine and remediate-machine annotations.
 	DeleteRequested, RemediateRequested bool
 
-	// Differences from what the spec wants.
+	// Differences is empty if the Machine is up to date.
 	Differences []Difference
 
-	// RemediationFor is the record of the remediation that it was made by, or nil.
+	// RemediationFor is the record of the remediation that created the Machine, or nil.
 	RemediationFor *RemediationRecord
 
 	// RecordedMembers are the member IDs in EtcdMembersAnnotation.
@@ -141,18 +141,17 @@ type Machine struct {
 	// NeedsStorageNode is true if it is being deleted and its replicas have no node to move to.
 	NeedsStorageNode bool
 
-	// LeaveFailed is true when its etcd member was asked to leave and did not, as far as the observer remembers. It is then removed by
-	// its ID.
+	// LeaveFailed is true if its member failed to leave etcd and must be removed by ID. It is kept only in memory.
 	LeaveFailed bool
 
-	// ForwardFailed is true when its node was asked to give up leadership and leads still, as far as the observer remembers. Its member
-	// then leaves as the leader: etcd elects another.
+	// ForwardFailed is true if leadership transfers failed. The member then leaves as the leader, and etcd elects another.
+	// It is kept only in memory.
 	ForwardFailed bool
 
-	// BootstrapCalled is when its node was last asked to bootstrap etcd and may have begun, as far as the observer remembers. Zero: never.
+	// BootstrapCalled is the time of the last Bootstrap call that may have succeeded, or zero. It is kept only in memory.
 	BootstrapCalled time.Time
 
-	// ShutdownCalled is when its node was first asked to shut down, as far as the observer remembers. Zero: never.
+	// ShutdownCalled is the time of the first Shutdown call, or zero. It is kept only in memory.
 	ShutdownCalled time.Time
 
 	// Steady is true if the node is booting or running rather than shutting down.
@@ -162,14 +161,15 @@ type Machine struct {
 	Etcd etcd.View
 }
 
-// Deletion is how far a Machine's deletion is.
+// Deletion is the progress of a Machine's deletion.
 type Deletion struct {
 	Since time.Time
 
 	// Stage is the reason of the Machine's Deleting condition.
 	Stage string
 
-	// AtHook is true when Cluster API waits for pre-terminate hooks: the node is drained, the infrastructure still there.
+	// AtHook is true while Cluster API waits for pre-terminate hooks: the node is drained, and the infrastructure still
+	// exists.
 	AtHook bool
 }
 
@@ -196,10 +196,10 @@ var required = []string{
 	controlplanev1.MachineTalosHealthyCondition,
 }
 
-// Of those, the first three are about a whole Kubernetes control plane.
+// ofKubernetes are the conditions of the Kubernetes control-plane components.
 var ofKubernetes = required[:3]
 
-// forOthers are those without which no other machine can join.
+// forOthers are the conditions that must hold for other machines to join.
 var forOthers = []string{controlplanev1.MachineAPIServerPodHealthyCondition, controlplanev1.MachineEtcdMemberHealthyCondition}
 
 // ShowsAPIServer is true if the Machine has a Node, which proves that an API server responded. Released Machines do not
@@ -208,12 +208,12 @@ func (m *Machine) ShowsAPIServer() bool {
 	return m.NodeName != "" && (m.Deletion == nil || m.Hook)
 }
 
-// Host converts the Machine for package etcd.
+// host converts the Machine for package etcd.
 func (m *Machine) host() etcd.Host {
 	return etcd.Host{Name: m.Name, Addresses: m.Addresses, NodeName: m.NodeName, Recorded: m.RecordedMembers, View: m.Etcd}
 }
 
-// EtcdOf judges the etcd cluster of a Snapshot, as Plan does.
+// EtcdOf evaluates a Snapshot's etcd cluster, as Plan does.
 func EtcdOf(s Snapshot) etcd.Cluster { return etcdOf(&s) }
 
 func etcdOf(s *Snapshot) etcd.Cluster {

@@ -23,7 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// timeout bounds one question.
+// timeout limits one request.
 const timeout = 5 * time.Second
 
 // Clients has a client for each workload cluster. Cluster API's ClusterCache is one.
@@ -31,7 +31,7 @@ type Clients interface {
 	GetUncachedClient(ctx context.Context, cluster client.ObjectKey) (client.Client, error)
 }
 
-// Nodes are the Nodes of a cluster, read live.
+// Nodes lists a cluster's Nodes, bypassing the cache.
 func Nodes(ctx context.Context, clients Clients, cluster client.ObjectKey) ([]rollout.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -56,7 +56,7 @@ func Nodes(ctx context.Context, clients Clients, cluster client.ObjectKey) ([]ro
 	return out, nil
 }
 
-// addresses are the IP addresses of a Node, in one form each.
+// addresses returns a Node's canonical IP addresses.
 func addresses(node *corev1.Node) []string {
 	var out []string
 
@@ -77,8 +77,8 @@ func ready(node *corev1.Node) bool {
 	})
 }
 
-// Answers is nil when the Kubernetes API server of a cluster says that it is ready, at the cluster's endpoint and to whom the cluster's
-// kubeconfig names. Cluster API's connection to the cluster may take half a minute more to be there.
+// Answers returns nil if the cluster's API server reports ready. It uses the kubeconfig directly, because the ClusterCache
+// may take another 30 seconds to connect.
 func Answers(ctx context.Context, reader client.Reader, cluster client.ObjectKey) error {
 	config, err := restConfig(ctx, reader, cluster)
 	if err != nil {
@@ -112,9 +112,9 @@ func Answers(ctx context.Context, reader client.Reader, cluster client.ObjectKey
 	return nil
 }
 
-// Serves is nil when a Kubernetes API server that an authority vouches for is at an address, as https://10.0.0.10:6443, in whatever state it
-// is. Only that proves it: that nobody answers, that the connection is not taken or that somebody else answers is an error. Nothing is told to
-// the server about who asks. It takes five seconds at most.
+// Serves returns nil if server, such as https://10.0.0.10:6443, presents a certificate signed by the given CA, regardless of
+// its health. A timeout, a refused connection or any other certificate is an error. It sends no credentials and takes at
+// most five seconds.
 func Serves(ctx context.Context, server string, authorityPEM []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -130,7 +130,7 @@ func Serves(ctx context.Context, server string, authorityPEM []byte) error {
 		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
 		TLSClientConfig: &tls.Config{
 			MinVersion:         tls.VersionTLS12,
-			InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies all but the name: who has taken the cluster over may call it otherwise.
+			InsecureSkipVerify: true, //nolint:gosec // VerifyConnection checks the chain but not the name, which a new owner of the cluster may have changed.
 			VerifyConnection: func(state tls.ConnectionState) error {
 				if err := vouchedFor(state.PeerCertificates, authorities); err != nil {
 					return err
@@ -154,7 +154,7 @@ func Serves(ctx context.Context, server string, authorityPEM []byte) error {
 		err = response.Body.Close()
 	}
 
-	// One that is too busy to answer is one all the same.
+	// A verified handshake is enough, even if the server is too busy to respond.
 	if proved.Load() {
 		return nil
 	}
@@ -166,14 +166,14 @@ func Serves(ctx context.Context, server string, authorityPEM []byte) error {
 	return fmt.Errorf("ask %s: %w", server, err)
 }
 
-// vouchedFor says whether a server's certificate is of one of the authorities. Whether it is still valid, or by a clock that is behind not yet,
-// makes no difference: a control plane whose certificates nobody has renewed has an etcd all the same.
+// vouchedFor verifies that one of the CAs issued the server's certificate. It ignores the validity period: clocks may be
+// wrong, and a control plane with expired certificates still has etcd data.
 func vouchedFor(chain []*x509.Certificate, authorities []*x509.Certificate) error {
 	if len(chain) == 0 {
 		return errors.New("no certificate was presented")
 	}
 
-	// An authority that was renewed with its key may have begun after the certificate has ended.
+	// A CA renewed with the same key may have become valid only after the certificate expired.
 	if slices.ContainsFunc(authorities, func(authority *x509.Certificate) bool { return chain[0].CheckSignatureFrom(authority) == nil }) {
 		return nil
 	}
