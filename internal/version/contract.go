@@ -16,32 +16,32 @@ import (
 const (
 	talosMajor = 1
 
-	// oldestContractMinor is the oldest config format that machinery has a name for (config.TalosVersion1_0). A cluster keeps the
-	// format that it was born with for life, so none is given up before machinery gives it up.
+	// oldestContractMinor is the oldest contract that machinery defines (config.TalosVersion1_0). A cluster keeps its
+	// original contract, so Ichor supports each one for as long as machinery does.
 	oldestContractMinor = 0
 
-	// oldestNodeMinor is the oldest Talos that Ichor runs nodes of, and with that the oldest format that new clusters get.
+	// oldestNodeMinor is the oldest supported Talos version, and therefore the oldest contract for new clusters.
 	oldestNodeMinor = 12
 )
 
 var (
 	contractPattern = regexp.MustCompile(`^v([0-9]{1,3})\.(0|[1-9][0-9]{0,2})$`)
 
-	// newestMinor is that of the machinery that Ichor is built with. It is read from machinery itself: an upgrade of machinery moves
-	// it, and the tests that want goldens for every supported contract fail until there are some.
+	// newestMinor is the minor version of the linked machinery. After a machinery upgrade, tests fail until the new contract
+	// has golden files.
 	newestMinor = machineryMinor(gendata.VersionTag)
 )
 
 // Contract is a Talos config format, named by the minor release that introduced it: "v1.13". The zero value is no contract.
 // Contracts are comparable with ==.
 //
-// A contract is not a version: it says how a machine config is written, never which Talos a node runs.
+// A contract determines the format of a machine config, not the Talos version that a node runs.
 type Contract struct {
 	major, minor int
 }
 
-// ParseContract parses a config format such as "v1.13". It accepts every format that machinery can produce, and refuses what
-// machinery itself would take and silently treat as something else, such as "v1.99", "1.13", "v1" or "v1.13.2".
+// ParseContract parses a contract such as "v1.13". It accepts every contract that machinery can generate, and rejects input
+// that machinery would silently reinterpret, such as "v1.99", "1.13", "v1" or "v1.13.2".
 func ParseContract(s string) (Contract, error) {
 	match := contractPattern.FindStringSubmatch(s)
 	if match == nil {
@@ -63,8 +63,8 @@ func ParseContract(s string) (Contract, error) {
 	return Contract{major: major, minor: minor}, nil
 }
 
-// Supported lists the contracts that new clusters may be made with, oldest first: from that of the oldest Talos that nodes may run
-// to the newest that machinery can produce. Each of them has golden configs.
+// Supported returns the contracts available to new clusters, in order from that of the oldest supported Talos to Newest.
+// Each has golden configs.
 func Supported() []Contract {
 	contracts := make([]Contract, 0, newestMinor-oldestNodeMinor+1)
 	for minor := oldestNodeMinor; minor <= newestMinor; minor++ {
@@ -74,7 +74,7 @@ func Supported() []Contract {
 	return contracts
 }
 
-// Newest is the newest contract that machinery can produce.
+// Newest returns the newest contract that machinery can generate.
 func Newest() Contract {
 	return Contract{major: talosMajor, minor: newestMinor}
 }
@@ -87,7 +87,7 @@ func oldestNode() Contract {
 	return Contract{major: talosMajor, minor: oldestNodeMinor}
 }
 
-// String returns the form that ParseContract takes. The zero value is the empty string.
+// String returns the form that ParseContract accepts, or "" for the zero value.
 func (c Contract) String() string {
 	if c.IsZero() {
 		return ""
@@ -101,8 +101,8 @@ func (c Contract) IsZero() bool {
 	return c == Contract{}
 }
 
-// Machinery returns the contract as machinery wants it. It is never nil, which machinery reads as "whatever is current": a contract
-// that is not set must not silently become the newest one, so an unset contract panics.
+// Machinery converts the contract to machinery's type. It panics on the zero value instead of returning nil, which machinery
+// would silently treat as the newest contract.
 func (c Contract) Machinery() *config.VersionContract {
 	if c.IsZero() {
 		panic("version: the unset contract has no machinery form")
@@ -111,8 +111,8 @@ func (c Contract) Machinery() *config.VersionContract {
 	return &config.VersionContract{Major: c.major, Minor: c.minor}
 }
 
-// Talos is the first release whose format the contract is. It stands for the Talos of a machine of which only the contract is known. For
-// a contract that is older than the oldest Talos that nodes may run it is that oldest one.
+// Talos returns the release that introduced the contract, or the oldest supported release if that is newer. It is the
+// assumed version of a machine for which only the contract is known.
 func (c Contract) Talos() Talos {
 	if c.IsZero() {
 		return Talos{}
@@ -135,8 +135,7 @@ func (c Contract) Less(other Contract) bool {
 	return c.minor < other.minor
 }
 
-// CheckContract checks that a machine that boots the given Talos can read a config of the given format: an older format stays valid
-// on a newer Talos, a newer one is refused.
+// CheckContract returns an error if the Talos release cannot read the contract. Talos reads its own and older contracts.
 func CheckContract(contract Contract, talos Talos) error {
 	if contract.IsZero() || talos.IsZero() {
 		return errors.New("config contract: neither the contract nor the Talos version may be unset")
@@ -150,8 +149,8 @@ func CheckContract(contract Contract, talos Talos) error {
 	return nil
 }
 
-// machineryMinor is the minor release in machinery's own version tag. The tag is a constant of the build: one that does not parse
-// means a machinery that Ichor cannot be built with, and the program must not start.
+// machineryMinor returns the minor version in machinery's version tag. The tag is a build constant, so an unsupported one
+// means a broken build and causes a panic.
 func machineryMinor(tag string) int {
 	contract, err := config.ParseContractFromVersion(tag)
 	if err != nil || contract.Major != talosMajor || contract.Minor < oldestNodeMinor {

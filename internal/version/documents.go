@@ -10,21 +10,21 @@ import (
 	"strings"
 )
 
-// TooNewError says that a document kind, a field of one, or a value of a field came with a newer Talos than the one that the machine runs.
+// TooNewError reports that a document kind, field or value requires a newer Talos than the machine runs.
 type TooNewError struct {
 	// Kind of the document.
 	Kind string
 
-	// Field is the JSON Pointer of the field. Empty when the node does not know the whole kind.
+	// Field is the field's JSON Pointer. It is empty if the whole kind is unsupported.
 	Field string
 
-	// Value says in words which value of the field is meant. Empty when the node does not know the whole field.
+	// Value describes the unsupported value. It is empty if the whole field is unsupported.
 	Value string
 
-	// Since is the contract of the first Talos that knows it.
+	// Since is the contract of the first Talos release that supports it.
 	Since Contract
 
-	// Talos is what the machine runs.
+	// Talos is the machine's version.
 	Talos Talos
 }
 
@@ -54,9 +54,9 @@ func Kinds() []string {
 	return slices.Sorted(maps.Keys(firstMinorOfKind))
 }
 
-// FirstSupported returns the contract of the first Talos that knows the field of the document kind; an empty pointer asks for the kind
-// itself. Contracts older than the oldest Talos that nodes may run are not told apart. It is false for a kind that machinery does not
-// have. Fields are not checked for existence: a field that no Talos ever had is as old as its kind.
+// FirstSupported returns the contract of the first Talos release that supports a field, or the kind itself if pointer is
+// empty. It does not distinguish releases before the oldest supported one. It returns false for an unknown kind. An unknown
+// field yields the contract of its kind.
 func FirstSupported(kind, pointer string) (Contract, bool) {
 	minor, known := firstMinorOfKind[kind]
 	if !known {
@@ -72,7 +72,7 @@ func FirstSupported(kind, pointer string) (Contract, bool) {
 	return Contract{major: talosMajor, minor: minor}, true
 }
 
-// contains reports whether the pointer is the field, in which "*" matches one segment, or something below it.
+// contains reports whether pointer is at or below field, in which "*" matches one segment.
 func contains(field, pointer string) bool {
 	want, have := strings.Split(field, "/"), strings.Split(pointer, "/")
 	if len(have) < len(want) {
@@ -88,11 +88,12 @@ func contains(field, pointer string) bool {
 	return true
 }
 
-// CheckDocument checks that a node knows a document kind and the given fields of it. A node refuses a whole config for one kind or field
-// that it does not know, and machinery, which is newer, does not notice. Fields are JSON Pointers with list indices as numbers; leaves
-// are enough, since whatever is above a leaf is looked at too. The legacy document has the kind "v1alpha1".
+// CheckDocument checks that a Talos release supports a document kind and the given fields. A node rejects the whole config
+// for one unknown kind or field, which the newer machinery library does not detect. Fields are JSON Pointers with numeric
+// list indexes. Passing leaves is enough, because their ancestors are also checked. The legacy document has the kind
+// "v1alpha1".
 //
-// The error holds a *TooNewError for the kind, or for each field that is too new, in order, each once however many leaves are below it.
+// The error wraps a *TooNewError for the kind, or one for each unsupported field, in order.
 func CheckDocument(talos Talos, kind string, fields ...string) error {
 	if talos.IsZero() {
 		return errors.New("the machine's Talos version must be known to check documents against it")
@@ -121,7 +122,7 @@ func CheckDocument(talos Talos, kind string, fields ...string) error {
 	return errors.Join(errs...)
 }
 
-// tooNew lists the fields that the node does not know, above or at the given ones.
+// tooNew returns the given fields, or their ancestors, that the node does not support.
 func tooNew(node Contract, kind string, fields []string) []string {
 	var found []string
 
@@ -144,7 +145,7 @@ func tooNew(node Contract, kind string, fields []string) []string {
 	return outermost(slices.Compact(found))
 }
 
-// outermost leaves out what is below another field of the sorted list.
+// outermost removes from a sorted list the pointers that are below another one.
 func outermost(sorted []string) []string {
 	kept := sorted[:0]
 

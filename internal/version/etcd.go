@@ -4,8 +4,8 @@ package version
 
 import "fmt"
 
-// EtcdOf is the minor version of etcd that a Talos runs when its config names no image: "3.6", or "3.7" from Talos 1.14 on. It is empty for
-// the zero value.
+// EtcdOf returns the default etcd minor version of a Talos release: "3.6", or "3.7" since Talos 1.14. It returns "" for the
+// zero value.
 func EtcdOf(talos Talos) string {
 	switch {
 	case talos.IsZero():
@@ -17,8 +17,8 @@ func EtcdOf(talos Talos) string {
 	}
 }
 
-// CheckEtcd says why an etcd 3.<minor> does not start with the flags that a Talos gives it: Talos 1.14 sets some that came with etcd 3.6, and
-// the Talos before it some that etcd 3.7 has no longer.
+// CheckEtcd returns an error if etcd 3.<minor> would not start with the flags that Talos sets. Talos 1.14 uses flags added
+// in etcd 3.6, and earlier releases use flags removed in etcd 3.7.
 func CheckEtcd(talos Talos, minor int) error {
 	switch own := EtcdOf(talos); {
 	case own == "3.7" && minor < 6:

@@ -12,8 +12,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/compatibility"
 )
 
-// maxProbedKubernetesMinor bounds the search for the range that a Talos supports. Machinery tells for one Kubernetes version whether
-// it goes with a Talos, not which ones do.
+// maxProbedKubernetesMinor bounds the search for a Talos release's supported range. Machinery can test one Kubernetes
+// version but does not expose the range.
 const maxProbedKubernetesMinor = 100
 
 // Kubernetes is a release of Kubernetes, such as v1.36.1. The zero value is no release.
@@ -21,8 +21,8 @@ type Kubernetes struct {
 	version semver.Version
 }
 
-// ParseKubernetes parses a Kubernetes release: "v1.36.1", or without the v, which Cluster API adds to a Machine's version if it is
-// missing. Build metadata ("v1.36.1+k3s1") is refused: it names another distribution, and no image tag can carry it.
+// ParseKubernetes parses a Kubernetes release such as "v1.36.1". As in Cluster API, the v is optional. Build metadata
+// ("v1.36.1+k3s1") is rejected, because it denotes another distribution and is invalid in an image tag.
 func ParseKubernetes(s string) (Kubernetes, error) {
 	const example = "v1.36.1"
 
@@ -51,12 +51,12 @@ func (k Kubernetes) String() string {
 	return "v" + k.version.String()
 }
 
-// Number returns the release without the v, as machinery's config generator wants it.
+// Number returns the release without the v, as machinery's config generator expects.
 func (k Kubernetes) Number() string {
 	return strings.TrimPrefix(k.String(), "v")
 }
 
-// Minor returns the second number of the release: 36 of v1.36.1.
+// Minor returns the minor version, such as 36 for v1.36.1.
 func (k Kubernetes) Minor() uint64 {
 	return k.version.Minor
 }
@@ -76,8 +76,8 @@ func (k Kubernetes) Equal(other Kubernetes) bool {
 	return k.Compare(other) == 0
 }
 
-// CheckKubernetes checks that the Kubernetes release goes with the Talos release, by machinery's compatibility tables. The error names
-// both and the range that is supported.
+// CheckKubernetes checks the two releases against machinery's compatibility tables. The error names both and the supported
+// range.
 func CheckKubernetes(talos Talos, kubernetes Kubernetes) error {
 	if talos.IsZero() || kubernetes.IsZero() {
 		return errors.New("neither the Talos version nor the Kubernetes version may be unset")
@@ -100,7 +100,7 @@ func CheckKubernetes(talos Talos, kubernetes Kubernetes) error {
 	return fmt.Errorf("kubernetes version %s: Talos %s only supports Kubernetes 1.%d to 1.%d", kubernetes, talos, oldest, newest)
 }
 
-// kubernetesRange returns the oldest and the newest minor release of Kubernetes that goes with the Talos release.
+// kubernetesRange returns the oldest and newest Kubernetes minor versions that the Talos release supports.
 func kubernetesRange(talos Talos) (oldest, newest int, err error) {
 	oldest = -1
 
@@ -128,7 +128,7 @@ func kubernetesRange(talos Talos) (oldest, newest int, err error) {
 	return oldest, newest, nil
 }
 
-// NewestKubernetes is the newest minor release of Kubernetes that goes with the Talos release, by machinery's compatibility tables.
+// NewestKubernetes returns the newest Kubernetes minor release that the Talos release supports, according to machinery.
 func NewestKubernetes(talos Talos) (Kubernetes, error) {
 	_, newest, err := kubernetesRange(talos)
 	if err != nil {
@@ -138,8 +138,8 @@ func NewestKubernetes(talos Talos) (Kubernetes, error) {
 	return ParseKubernetes(fmt.Sprintf("v1.%d.0", newest))
 }
 
-// supports asks machinery's tables about one Kubernetes version. Their answer is an error text; that the version itself is well formed
-// is known beforehand, so every error there means no.
+// supports looks up one Kubernetes version in machinery's tables. The version is already parsed, so any error from
+// SupportedWith means that it is unsupported.
 func supports(talos Talos, number string) (bool, error) {
 	release, err := talos.machinery()
 	if err != nil {
@@ -154,8 +154,8 @@ func supports(talos Talos, number string) (bool, error) {
 	return kubernetes.SupportedWith(release) == nil, nil
 }
 
-// CheckKubernetesOfAny checks that a Talos that nodes may run, and that can read configs of the format, runs the Kubernetes release. The
-// zero contract is older than every Talos.
+// CheckKubernetesOfAny checks that at least one supported Talos release can both read the contract and run the Kubernetes
+// release. The zero contract matches every Talos release.
 func CheckKubernetesOfAny(format Contract, kubernetes Kubernetes) error {
 	if kubernetes.IsZero() {
 		return errors.New("the Kubernetes version may not be unset")

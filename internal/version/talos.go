@@ -17,9 +17,8 @@ type Talos struct {
 	version semver.Version
 }
 
-// ParseTalos parses a Talos release: "v1.14.1", with the v, all three numbers and, if it has one, the pre-release ("v1.14.0-rc.1").
-// It accepts every release from 1.12.0 on whose minor this build of Ichor knows; any other is refused, as nobody has checked what
-// its nodes accept.
+// ParseTalos parses a full Talos version with a leading v and an optional pre-release, such as "v1.14.1" or "v1.14.0-rc.1".
+// It accepts releases from 1.12.0 through the newest minor version known to this build. Others are untested and rejected.
 func ParseTalos(s string) (Talos, error) {
 	parsed, err := parseRelease(s)
 	if err != nil {
@@ -42,7 +41,7 @@ func ParseTalos(s string) (Talos, error) {
 	return Talos{version: parsed}, nil
 }
 
-// Contract is the newest config format that the release can read: that of its minor.
+// Contract returns the newest contract that the release can read, which is that of its minor version.
 func (t Talos) Contract() Contract {
 	if t.IsZero() {
 		return Contract{}
@@ -51,7 +50,7 @@ func (t Talos) Contract() Contract {
 	return Contract{major: talosMajor, minor: int(t.version.Minor)} //nolint:gosec // ParseTalos bounds it
 }
 
-// String returns the form that ParseTalos takes. The zero value is the empty string.
+// String returns the form that ParseTalos accepts, or "" for the zero value.
 func (t Talos) String() string {
 	if t.IsZero() {
 		return ""
@@ -75,7 +74,8 @@ func (t Talos) Equal(other Talos) bool {
 	return t.Compare(other) == 0
 }
 
-// machinery returns the release in the form of machinery's compatibility tables. They want it as a node reports it; only the tag counts.
+// machinery converts the release for machinery's compatibility tables, which expect a node's version report but read only
+// its tag.
 func (t Talos) machinery() (*compatibility.TalosVersion, error) {
 	report := machineryversion.NewVersion()
 	report.Tag = t.String()
@@ -83,7 +83,7 @@ func (t Talos) machinery() (*compatibility.TalosVersion, error) {
 	return compatibility.ParseTalosVersion(report)
 }
 
-// parseRelease parses a full version with a leading v. It does not use semver's tolerant form, which takes "v1" for 1.0.0.
+// parseRelease parses a full version with a leading v. It avoids semver.ParseTolerant, which reads "v1" as 1.0.0.
 func parseRelease(s string) (semver.Version, error) {
 	number, found := strings.CutPrefix(s, "v")
 	if !found {

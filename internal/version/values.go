@@ -10,28 +10,28 @@ import (
 	"strings"
 )
 
-// valueRule says since when Talos takes certain values of a field that it knew before.
+// valueRule records when Talos started accepting certain values of an existing field.
 type valueRule struct {
 	// field is a JSON Pointer.
 	field string
 
-	// since is the minor of the first Talos that takes the values.
+	// since is the minor version of the first Talos release that accepts the values.
 	since int
 
-	// value says which values are meant, in words.
+	// value describes the values for error messages.
 	value string
 
-	// meant tells one of them.
+	// meant reports whether the rule applies to a value.
 	meant func(value string) bool
 }
 
-// valueRules are the values that came after the field that they are in, as far as they are no constants of the field's type, which
-// firstMinorOfValue has. A node refuses the whole config for one.
+// valueRules lists values that are newer than their field, except for the enum constants in firstMinorOfValue. An older node
+// rejects the whole config if it contains one.
 //
 // Source: the decoders and validation of machinery 1.12.0, 1.13.0 and 1.14.1, compared.
 var valueRules = map[string][]valueRule{
 	"BondConfig": {
-		// Talos 1.12 reads a number here and no name, and the name is what machinery writes since.
+		// Talos 1.12 expects a number, but newer machinery writes the name.
 		{field: "/failOverMac", since: 13, value: "a mode by its name", meant: func(string) bool { return true }},
 	},
 	"RawVolumeConfig":  {negativeSize},
@@ -52,7 +52,7 @@ func oneOf(values ...string) func(string) bool {
 	return func(value string) bool { return slices.Contains(values, value) }
 }
 
-// rulesOfConstants are the rules that follow from firstMinorOfValue, sorted. Talos reads a constant's text in any case.
+// rulesOfConstants derives sorted rules from firstMinorOfValue. Talos parses constants case-insensitively.
 func rulesOfConstants(kind string) []valueRule {
 	fields := firstMinorOfValue[kind]
 
@@ -70,8 +70,8 @@ func rulesOfConstants(kind string) []valueRule {
 	return rules
 }
 
-// CheckValues checks that a node takes the values of a document, of which it knows kind and fields; see CheckDocument. The function
-// gives the value at a JSON Pointer as Talos writes it, and false for a field that is not set.
+// CheckValues checks that a Talos release accepts the values in a document that passed CheckDocument. valueOf returns the
+// encoded value at a JSON Pointer, or false if the field is unset.
 //
 // The error holds a *TooNewError for each field with a value that is too new, in order.
 func CheckValues(talos Talos, kind string, valueOf func(pointer string) (string, bool)) error {
