@@ -14,8 +14,9 @@ import (
 	"github.com/google/cel-go/parser"
 )
 
-// contradictory tells an expression that asks two things of one field which no value has at once, such as a transport that is NVMe and SATA.
-// It knows comparisons of a field with constants, joined by &&, || and !; of all else it believes that it may be true.
+// contradictory reports whether an expression has mutually exclusive constraints on one field, such as a transport that is
+// both NVMe and SATA. It analyzes comparisons of fields with constants, joined by &&, || and !, and assumes that anything
+// else can be true.
 func contradictory(text string, env *cel.Env) bool {
 	if !strings.Contains(text, "&&") {
 		return false
@@ -35,18 +36,18 @@ type contradictions struct {
 	env  *cel.Env
 	info *ast.SourceInfo
 
-	// constants are values by their text; what is none has nil.
+	// constants caches values by source text. Non-constant expressions map to nil.
 	constants map[string]any
 }
 
-// demand is what is asked of a field.
+// demand is a constraint on a field.
 type demand struct {
-	// values are those at which the answer may change.
+	// values are the boundary values to test.
 	values []any
 	fits   func(any) bool
 }
 
-// impossible tells an expression that nothing can make true.
+// impossible reports whether the expression can never be true.
 func (c contradictions) impossible(expr ast.Expr) bool {
 	switch function, args := called(expr); function {
 	case operators.LogicalOr:
@@ -60,7 +61,7 @@ func (c contradictions) impossible(expr ast.Expr) bool {
 	}
 }
 
-// collect gathers what a conjunction asks of fields. It is false when a part of it is impossible by itself.
+// collect gathers a conjunction's constraints by field. It returns false if any operand is impossible on its own.
 func (c contradictions) collect(expr ast.Expr, demands map[string][]demand) bool {
 	if function, args := called(expr); function == operators.LogicalAnd {
 		return c.collect(args[0], demands) && c.collect(args[1], demands)
@@ -75,7 +76,7 @@ func (c contradictions) collect(expr ast.Expr, demands map[string][]demand) bool
 	return !c.impossible(expr)
 }
 
-// unsatisfiable tries the values at which answers change, and those beside them.
+// unsatisfiable reports whether no boundary value satisfies all constraints.
 func unsatisfiable(demands []demand) bool {
 	if len(demands) < 2 {
 		return false
@@ -92,7 +93,7 @@ func unsatisfiable(demands []demand) bool {
 	return true
 }
 
-// demandOf reads a comparison of a field with a constant, or a field that is true or false itself.
+// demandOf extracts the constraint from a boolean field or a comparison of a field with a constant.
 func (c contradictions) demandOf(expr ast.Expr) (path string, asked demand, ok bool) {
 	if path = pathOf(expr); path != "" {
 		return path, equals(true), true
@@ -128,14 +129,14 @@ func (c contradictions) demandOf(expr ast.Expr) (path string, asked demand, ok b
 	return path, asked, ok
 }
 
-// mirrored are comparisons as they are with their sides changed.
+// mirrored maps each comparison operator to its equivalent with swapped operands.
 var mirrored = map[string]string{
 	operators.Equals: operators.Equals, operators.NotEquals: operators.NotEquals,
 	operators.Less: operators.Greater, operators.LessEquals: operators.GreaterEquals,
 	operators.Greater: operators.Less, operators.GreaterEquals: operators.LessEquals,
 }
 
-// membership reads a field that is one of a list of constants.
+// membership extracts the constraint from "field in [constants]".
 func (c contradictions) membership(args []ast.Expr) (path string, asked demand, ok bool) {
 	path = pathOf(args[0])
 	if path == "" || args[1].Kind() != ast.ListKind {
@@ -160,7 +161,7 @@ func equals(constant any) demand {
 	return demand{[]any{constant}, func(value any) bool { return value == constant }}
 }
 
-// anotherText stands for every text that no constant is.
+// anotherText represents any string that differs from all constants.
 const anotherText = "\x00"
 
 func compare(function string, constant any) (demand, bool) {
@@ -190,7 +191,7 @@ func compare(function string, constant any) (demand, bool) {
 	}}, known
 }
 
-// others are values beside a constant.
+// others returns sample values that are adjacent to, or different from, a constant.
 func others(constant any) []any {
 	switch constant := constant.(type) {
 	case bool:
@@ -202,7 +203,7 @@ func others(constant any) []any {
 	}
 }
 
-// constant is the value of an expression that has no field in it, such as 100u * GB.
+// constant evaluates an expression without field references, such as 100u * GB.
 func (c contradictions) constant(expr ast.Expr) (any, bool) {
 	text, err := parser.Unparse(expr, c.info)
 	if err != nil {
@@ -251,7 +252,7 @@ func (c contradictions) evaluate(text string) any {
 	}
 }
 
-// called is the function of a call with its arguments.
+// called returns the function and arguments of a non-member call.
 func called(expr ast.Expr) (function string, args []ast.Expr) {
 	if expr.Kind() != ast.CallKind || expr.AsCall().IsMemberFunction() {
 		return "", nil
@@ -260,7 +261,7 @@ func called(expr ast.Expr) (function string, args []ast.Expr) {
 	return expr.AsCall().FunctionName(), expr.AsCall().Args()
 }
 
-// pathOf is the path of a field, such as disk.transport, empty for anything else.
+// pathOf returns a field path such as disk.transport, or "" for any other expression.
 func pathOf(expr ast.Expr) string {
 	switch expr.Kind() { //nolint:exhaustive // nothing else is a field
 	case ast.IdentKind:

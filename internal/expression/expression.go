@@ -17,24 +17,24 @@ import (
 )
 
 const (
-	// MaxLength is how many letters an expression may have. Talos' own examples have fewer than a hundred.
+	// MaxLength is the maximum length of an expression in characters. Talos' examples have fewer than 100.
 	MaxLength = 2048
 
-	// maxNesting is how many comprehensions (all, exists, filter, map) may stand inside each other. Talos offers nothing with lists in
-	// lists; the time of the type checker doubles with each.
+	// maxNesting limits nested comprehensions (all, exists, filter, map). Each level doubles type-checking time, and Talos
+	// exposes no nested lists.
 	maxNesting = 4
 
-	// maxError is how much is told of what is wrong. The parser tells of every letter that it does not know.
+	// maxError limits the error length, because the parser reports every invalid character.
 	maxError = 512
 )
 
-// ParseBoolean reads an expression that must be true or false. The error quotes the expression.
+// ParseBoolean parses a boolean expression. The error quotes the expression.
 func ParseBoolean(text string, env *cel.Env) (talos.Expression, error) {
 	return parse(text, env, talos.ParseBooleanExpression)
 }
 
-// ParseSelector reads an expression that selects among disks, volumes or links: true for some of them, as far as can be told without one.
-// The error quotes the expression.
+// ParseSelector parses a disk, volume or link selector and rejects one that provably never matches. The error quotes the
+// expression.
 func ParseSelector(text string, env *cel.Env) (talos.Expression, error) {
 	expression, err := ParseBoolean(text, env)
 
@@ -48,16 +48,16 @@ func ParseSelector(text string, env *cel.Env) (talos.Expression, error) {
 	}
 }
 
-// bareWord is what stands in a selector when a condition is forgotten.
+// bareWord matches a plain value written in place of a condition.
 var bareWord = regexp.MustCompile(`^(?:["'][^"']*["']|[A-Za-z0-9/_:-]+)$`)
 
-// ErrNeverTrue is of a selector that selects nothing, and that Talos takes.
+// ErrNeverTrue is returned for a selector that Talos accepts but that can never match.
 var ErrNeverTrue = errors.New(`is always false and selects nothing: compare an unquoted field with a single value, such as disk.transport == "nvme", or remove the document`)
 
-// maxCost bounds how long is looked for whether an expression can be true.
+// maxCost limits the evaluation cost of neverTrue.
 const maxCost = 10000
 
-// neverTrue tells an expression that is false without a look at what it is asked about.
+// neverTrue reports whether an expression evaluates to false regardless of its input.
 func neverTrue(text string, env *cel.Env) bool {
 	tree, issues := env.Parse(text)
 	if issues.Err() != nil || !hasConstant(tree) {
@@ -89,7 +89,8 @@ func neverTrue(text string, env *cel.Env) bool {
 	return err == nil && value == types.False
 }
 
-// hasConstant tells an expression in which something is the same whatever is looked at. Most have nothing of the sort, and need no second look.
+// hasConstant reports whether an expression contains a boolean literal or a call on literals only. Most do not and can skip
+// partial evaluation.
 func hasConstant(tree *cel.Ast) bool {
 	literal := func(expr ast.Expr) bool { return expr.Kind() == ast.LiteralKind }
 
@@ -108,7 +109,7 @@ func hasConstant(tree *cel.Ast) bool {
 	})) > 0
 }
 
-// ParseDouble reads an expression that must be a number with a fraction. The error quotes the expression.
+// ParseDouble parses an expression of type double. The error quotes the expression.
 func ParseDouble(text string, env *cel.Env) (talos.Expression, error) {
 	return parse(text, env, talos.ParseDoubleExpression)
 }
@@ -120,7 +121,7 @@ func parse(text string, env *cel.Env, typed func(string, *cel.Env) (talos.Expres
 
 	// Each comprehension has a parenthesis. Most expressions have so few that they need not be parsed twice.
 	if strings.Count(text, "(") > maxNesting {
-		// The parser's bounds are its own, and it is fast. What it refuses, Talos refuses in the same words.
+		// The parser is fast and has its own limits. Talos would return the same syntax errors.
 		parsed, issues := env.Parse(text)
 		if err := issues.Err(); err != nil {
 			return talos.Expression{}, shorten(err)
@@ -148,7 +149,7 @@ func shorten(err error) error {
 	return errors.New(strings.ToValidUTF8(text[:maxError], "") + "...")
 }
 
-// nesting is how many comprehensions stand inside each other at most. The parser bounds the depth of the tree.
+// nesting returns the maximum comprehension depth. The parser limits the depth of the tree.
 func nesting(expr ast.Expr) int {
 	deepest := 0
 	below := func(exprs ...ast.Expr) {
