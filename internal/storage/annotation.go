@@ -25,7 +25,7 @@ const (
 	diskTypeBlock      = "block"
 )
 
-// diskDrivers are the ways in which the V2 engine may drive a block disk. Empty is Longhorn's choice.
+// diskDrivers lists the V2 engine's block disk drivers. An empty value lets Longhorn choose.
 var diskDrivers = []string{"", "auto", "aio", "nvme"}
 
 // longhornDisk is one entry of the annotation LonghornDisksConfigAnnotation, in Longhorn's own field names and order.
@@ -40,13 +40,12 @@ type longhornDisk struct {
 	Tags              []string `json:"tags,omitempty"`
 }
 
-// CheckDisksConfig checks the value of the annotation LonghornDisksConfigAnnotation, whoever wrote it: of everything that makes Longhorn
-// ignore the whole of it with no more than a log line, that which can be seen without the node. The error names the disk by its place in
-// the list.
+// CheckDisksConfig validates a LonghornDisksConfigAnnotation value as far as possible without the node. Longhorn ignores an
+// invalid annotation entirely and only logs the error. Errors identify a disk by its index.
 func CheckDisksConfig(value string) error {
 	var disks []longhornDisk
 
-	// Fields that Longhorn does not have are harmless: it overlooks them too.
+	// Like Longhorn, ignore unknown fields.
 	if err := json.Unmarshal([]byte(value), &disks); err != nil {
 		return fmt.Errorf("not a JSON list of Longhorn disks, and Longhorn would ignore it: %w", err)
 	}
@@ -65,13 +64,13 @@ func CheckDisksConfig(value string) error {
 	return errors.Join(errs...)
 }
 
-// UnknownDiskFields says which fields in the value of the annotation LonghornDisksConfigAnnotation Longhorn does not have. It overlooks
-// them, and where one is mistyped the disk is not what its writer wanted.
+// UnknownDiskFields returns a message for each unknown field in a LonghornDisksConfigAnnotation value. Longhorn ignores such
+// fields, so a typo silently misconfigures the disk.
 func UnknownDiskFields(value string) []string {
 	var disks []map[string]json.RawMessage
 
 	if json.Unmarshal([]byte(value), &disks) != nil {
-		return nil // told by CheckDisksConfig, or no annotation
+		return nil // absent, or reported by CheckDisksConfig
 	}
 
 	var known []string
@@ -85,7 +84,7 @@ func UnknownDiskFields(value string) []string {
 
 	for i, disk := range disks {
 		for _, name := range slices.Sorted(maps.Keys(disk)) {
-			// Longhorn's decoder takes a name in any case.
+			// Longhorn matches field names case-insensitively.
 			if slices.ContainsFunc(known, func(field string) bool { return strings.EqualFold(field, name) }) {
 				continue
 			}
@@ -102,7 +101,7 @@ func UnknownDiskFields(value string) []string {
 	return unknown
 }
 
-// begins gives the field that begins as a name does, but for the name's last letter: allowScheduling for allowSchedule.
+// begins returns the field that starts with name minus its last character, such as allowScheduling for allowSchedule.
 func begins(name string, fields []string) string {
 	for _, field := range fields {
 		if len(name) > 4 && strings.HasPrefix(field, name[:len(name)-1]) {
@@ -150,7 +149,7 @@ func checkDisk(i int, disk longhornDisk) error {
 	return errors.Join(errs...)
 }
 
-// CheckNodeTags checks the value of the annotation LonghornNodeTagsAnnotation: Longhorn ignores the whole of it if one tag is invalid.
+// CheckNodeTags validates a LonghornNodeTagsAnnotation value. Longhorn ignores the whole annotation if one tag is invalid.
 func CheckNodeTags(value string) error {
 	var tags []string
 
@@ -166,7 +165,7 @@ func CheckNodeTags(value string) error {
 	return errors.Join(errs...)
 }
 
-// badTags finds, by their places, tags that are not qualified names, which is what Longhorn takes, and tags that are given twice.
+// badTags yields the index and an error for each tag that is a duplicate or not a qualified name, which Longhorn requires.
 func badTags(tags []string) iter.Seq2[int, error] {
 	return func(yield func(int, error) bool) {
 		for i, tag := range tags {
@@ -183,7 +182,7 @@ func badTags(tags []string) iter.Seq2[int, error] {
 	}
 }
 
-// once reports a value that an earlier disk has too.
+// once rejects a value that an earlier disk already uses.
 func once(seen map[string]int, i int, field, value string) error {
 	if value == "" {
 		return nil
@@ -198,7 +197,7 @@ func once(seen map[string]int, i int, field, value string) error {
 	return nil
 }
 
-// onceVolume reports a second disk in one user volume: Longhorn refuses two disks on one file system (longhorn#1285).
+// onceVolume rejects a second disk in one user volume. Longhorn allows one disk per file system (longhorn#1285).
 func onceVolume(seen map[string]int, i int, disk longhornDisk) error {
 	below, found := strings.CutPrefix(cleanPath(disk.Path), constants.UserVolumeMountPoint+"/")
 	if !found || disk.DiskType == diskTypeBlock {

@@ -8,19 +8,19 @@ import (
 	"strings"
 )
 
-// Error is a fault in a TalosStorage, which only a user can mend.
+// Error is a problem in a TalosStorage that only the user can fix.
 type Error struct {
 	// Storage is the name of the TalosStorage.
 	Storage string
 
-	// Field is the path of the field at fault, for example "spec.volume.encryption.keys[0].slot".
+	// Field is the path of the invalid field, for example "spec.volume.encryption.keys[0].slot".
 	Field string
 
-	// Err says what is wrong and what to do.
+	// Err describes the problem and the remedy.
 	Err error
 }
 
-// Error is "TalosStorage longhorn: spec.volume.minSize: 20GiB is more than maxSize 10GiB".
+// Error returns a message such as "TalosStorage longhorn: spec.volume.minSize: 20GiB is more than maxSize 10GiB".
 func (e *Error) Error() string {
 	var parts []string
 
@@ -35,7 +35,7 @@ func (e *Error) Error() string {
 	return strings.Join(append(parts, e.Err.Error()), ": ")
 }
 
-// Unwrap returns the error below.
+// Unwrap returns the underlying error.
 func (e *Error) Unwrap() error { return e.Err }
 
 // Errors returns the Errors in err, which may be joined, in order. Select and Prepare return no others.
@@ -60,12 +60,12 @@ func Errors(err error) []*Error {
 	return []*Error{{Err: err}}
 }
 
-// fault is an Error of a field. The name of the TalosStorage is put in where it is known.
+// fault returns an Error for a field. named adds the TalosStorage name later.
 func fault(field, format string, arguments ...any) error {
 	return &Error{Field: field, Err: fmt.Errorf(format, arguments...)}
 }
 
-// named puts the name of the TalosStorage into the Errors of err.
+// named sets the TalosStorage name on each Error in err.
 func named(name string, err error) error {
 	var all []error
 

@@ -152,7 +152,7 @@ func (q *deletionQueue) disrupts(d Deletion) bool {
 	return q.state.Reachable(d.Request.Node) && (d.ControlPlane || q.state.HoldsData(d.Request.Node))
 }
 
-// exhausted reports whether the lease has no room for the deletion.
+// exhausted reports whether the lease has no capacity left for the deletion.
 func (q *deletionQueue) exhausted(d Deletion) bool {
 	used := 0
 

@@ -30,7 +30,7 @@ const (
 	// LonghornNodeTagsAnnotation on a Node lists the node's tags, as JSON. Longhorn reads it once.
 	LonghornNodeTagsAnnotation = "node.longhorn.io/default-node-tags"
 
-	// LonghornDefaultNamespace is where Longhorn runs if a TalosStorage does not say otherwise.
+	// LonghornDefaultNamespace is Longhorn's namespace unless a TalosStorage specifies another.
 	LonghornDefaultNamespace = "longhorn-system"
 
 	// createFromConfig is the value of the label that makes Longhorn read the annotation.
@@ -40,16 +40,17 @@ const (
 
 	hugePagesSysctl = "vm.nr_hugepages"
 
-	// hugePages are the pages of 2 MiB that the V2 engine's data path wants: 2 GiB. Source: Longhorn's documentation, "V2 data engine".
+	// hugePages is the number of 2 MiB pages (2 GiB) that the V2 engine requires. Source: Longhorn's documentation, "V2 data
+	// engine".
 	hugePages = "1024"
 )
 
-// longhornV2Modules are the kernel modules that the V2 engine wants: NVMe over TCP, the user-space drivers for disks, and the block device
-// in user space. Source: Longhorn's documentation, "Talos Linux support".
+// longhornV2Modules lists the kernel modules that the V2 engine requires: NVMe over TCP, the userspace disk drivers, and the
+// userspace block device. Source: Longhorn's documentation, "Talos Linux support".
 var longhornV2Modules = []string{"nvme_tcp", "vfio_pci", "uio_pci_generic", "ublk_drv"}
 
-// longhornV1 prepares a volume with a file system. It needs no kubelet mount: Longhorn's pods reach /var/mnt through the host's
-// namespace, and a mount of the kubelet there is known to hide the volume or to pile up until the disk is full (talos#13053, talos#13069).
+// longhornV1 prepares a volume with a file system. Longhorn's pods reach /var/mnt through the host namespace, so no kubelet
+// mount is needed. Such mounts can hide the volume or accumulate until the disk is full (talos#13053, talos#13069).
 func longhornV1(spec *bootstrapv1.TalosStorageSpec) (Preparation, error) {
 	document, volumeErr := userVolume(longhornName, spec.Volume)
 
@@ -83,7 +84,7 @@ func longhornV2(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (
 	return longhornNode(spec, disk, append([]config.Document{document}, kernel(contract)...), warnings)
 }
 
-// kernel loads the V2 engine's modules and sets its huge pages: in documents of their own where the contract has them.
+// kernel configures the V2 engine's modules and huge pages, using dedicated documents if the contract supports them.
 func kernel(contract version.Contract) []config.Document {
 	modern := contract.Machinery()
 
@@ -119,7 +120,7 @@ func kernel(contract version.Contract) []config.Document {
 	return documents
 }
 
-// longhornDiskOf adds to a disk what the spec says of it.
+// longhornDiskOf applies the spec's settings to a disk.
 func longhornDiskOf(spec *bootstrapv1.TalosStorageSpec, disk longhornDisk) (longhornDisk, error) {
 	disk.Name = longhornName
 	disk.AllowScheduling = true
@@ -153,8 +154,8 @@ func longhornDiskOf(spec *bootstrapv1.TalosStorageSpec, disk longhornDisk) (long
 	return disk, errors.Join(errs...)
 }
 
-// checkReserved compares what is to stay free with what is known of the disk's size. Longhorn ignores the whole annotation if more is
-// reserved than the disk has.
+// checkReserved compares storageReserved with the volume's size limits. Longhorn ignores the whole annotation if the
+// reservation exceeds the disk size.
 func checkReserved(reserved *resource.Quantity, spec block.ProvisioningSpec) ([]string, error) {
 	if reserved == nil || reserved.Sign() <= 0 {
 		return nil, nil

@@ -11,26 +11,25 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Preparation is what a TalosStorage prepares on the nodes that it governs. It is rendered in the system layer, below every patch, so a
-// patch can override it.
+// Preparation is the node configuration generated from a TalosStorage. It is rendered in the system layer, so any patch can
+// override it.
 type Preparation struct {
-	// Documents are Talos documents: the volume, and what else the storage system needs of the kernel. They are of the contract: modern
-	// documents where it has them, the legacy document below.
+	// Documents configure the volume and any required kernel settings, in the contract's format.
 	Documents []config.Document
 
-	// NodeLabels and NodeAnnotations belong on the Kubernetes Node. Where they go depends on the contract, and the renderer puts all of
-	// a Node's labels into one place.
+	// NodeLabels and NodeAnnotations are set on the Kubernetes Node. The renderer puts them in the document that the
+	// contract uses.
 	NodeLabels, NodeAnnotations map[string]string
 
-	// DiskPath is where the storage system finds its disk on the node: a directory, or a block device.
+	// DiskPath is the directory or block device that the storage system uses on the node.
 	DiskPath string
 
-	// Warnings are what a user should know about the node, though it works.
+	// Warnings describe non-fatal problems.
 	Warnings []string
 }
 
-// Prepare returns what the TalosStorage's preset prepares on a node with a config of the given contract. The same input gives the same
-// output. The error holds an Error for each field of the spec that Talos would refuse, or that Longhorn would silently ignore.
+// Prepare returns the node configuration for a TalosStorage's preset and the given contract. It is deterministic. The error
+// wraps an Error for each spec field that Talos would reject or Longhorn would silently ignore.
 func Prepare(storage *bootstrapv1.TalosStorage, contract version.Contract) (Preparation, error) {
 	if contract.IsZero() {
 		return Preparation{}, errors.New("the config contract must be known to prepare storage")

@@ -64,7 +64,8 @@ func (v *volumeState) storedOn(node string) bool {
 		slices.ContainsFunc(v.shards, func(shard *Shard) bool { return shard.Spec.NodeID == node })
 }
 
-// healthy reports whether the replica has all data. A running engine has the last word; without one, only the timestamps are known.
+// healthy reports whether the replica has all data. A running engine is authoritative; without one, only the timestamps are
+// known.
 func (v *volumeState) healthy(r *Replica) bool {
 	if !r.Spec.Active || r.Spec.HealthyAt == "" || r.Spec.FailedAt != "" {
 		return false

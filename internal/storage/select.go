@@ -13,14 +13,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
-// Select returns the TalosStorage that governs a machine of the cluster, an element of storages, or nil if none does: of those in the
-// Cluster's namespace that target the Cluster and whose machineSelector matches the machine's labels, the first by name. The labels are
-// those of the CAPI Machine, or of a MachinePool's machine template.
+// Select returns the element of storages that governs a machine, or nil. It picks the first by name that is in the Cluster's
+// namespace, targets the Cluster and matches machineLabels. The labels are those of the Machine, or of a MachinePool's
+// machine template.
 //
 // It is the only implementation of the rule. Rendering, evacuation and status all call it with the same labels, so that a node cannot be
 // prepared by one TalosStorage and protected by another.
 //
-// The error is an Error: a TalosStorage whose selector is invalid, if that one could be the first.
+// It returns an Error if a TalosStorage with an invalid selector could be the first match.
 func Select(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage, machineLabels map[string]string) (*bootstrapv1.TalosStorage, error) {
 	byName := make([]*bootstrapv1.TalosStorage, 0, len(storages))
 	for i := range storages {
@@ -46,7 +46,7 @@ func Select(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage, mac
 }
 
 func governs(storage *bootstrapv1.TalosStorage, cluster *clusterv1.Cluster, machineLabels map[string]string) (bool, error) {
-	// Another namespace's objects do not concern the cluster, broken or not.
+	// Ignore objects in other namespaces, even invalid ones.
 	if storage.Namespace != cluster.Namespace {
 		return false, nil
 	}
@@ -68,8 +68,8 @@ func governs(storage *bootstrapv1.TalosStorage, cluster *clusterv1.Cluster, mach
 	return matches, nil
 }
 
-// selectorFault takes the name of the selector out of the words of a targeting error. One that wraps nothing is about fields that do
-// not go together, and names them itself.
+// selectorFault converts a targeting error to an Error, removing the selector name from the message. An error that wraps
+// nothing concerns conflicting fields and already names them.
 func selectorFault(field string, err error) error {
 	if inner := errors.Unwrap(err); inner != nil {
 		return &Error{Field: field, Err: inner}

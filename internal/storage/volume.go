@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// wholeDisk is the greatest size of a partition of which the user says none. It is always given: Talos refuses a partition without
-	// any size. Shares of a disk are understood by every Talos that nodes may run.
+	// wholeDisk is the default maxSize, because Talos rejects a partition without a size. Every supported Talos version
+	// accepts percentages.
 	wholeDisk = "100%"
 
 	defaultFilesystem  = string(bootstrapv1.StorageFilesystemXFS)
@@ -30,8 +30,8 @@ const (
 	maxKeySlot = 31
 )
 
-// userVolume is a volume with a file system, which Talos mounts at /var/mnt/<name>. A volume of which nothing is said is a directory on
-// EPHEMERAL: it takes no disk that the user has not named, and it is what Talos' own tests run Longhorn on.
+// userVolume returns a volume with a file system, which Talos mounts at /var/mnt/<name>. The default is a directory on
+// EPHEMERAL, which never claims a disk that the user did not select. Talos' own Longhorn tests use the same setup.
 func userVolume(name string, volume bootstrapv1.StorageVolume) (*block.UserVolumeConfigV1Alpha1, error) {
 	document := block.NewUserVolumeConfigV1Alpha1()
 	document.MetaName = name
@@ -72,7 +72,7 @@ func userVolume(name string, volume bootstrapv1.StorageVolume) (*block.UserVolum
 	return document, errors.Join(append(errs, err)...)
 }
 
-// rawVolume is a partition without a file system, at /dev/disk/by-partlabel/r-<name>.
+// rawVolume returns a partition without a file system, at /dev/disk/by-partlabel/r-<name>.
 func rawVolume(name string, volume bootstrapv1.StorageVolume) (*block.RawVolumeConfigV1Alpha1, error) {
 	document := block.NewRawVolumeConfigV1Alpha1()
 	document.MetaName = name
@@ -88,7 +88,7 @@ func rawVolume(name string, volume bootstrapv1.StorageVolume) (*block.RawVolumeC
 		errs = append(errs, volumeFault("filesystem", "must not be set with preset %s, which uses the block device itself", bootstrapv1.StoragePresetLonghornV2))
 	}
 
-	// The label of an encrypted partition leads to its LUKS header: a storage system that is pointed there overwrites it.
+	// The partition label refers to the raw LUKS device, so the storage system would overwrite the LUKS header.
 	if len(volume.Encryption.Keys) > 0 {
 		errs = append(errs, volumeFault("encryption", "must not be set with preset %s, which would overwrite the encrypted partition's header",
 			bootstrapv1.StoragePresetLonghornV2))
@@ -103,7 +103,7 @@ func rawVolume(name string, volume bootstrapv1.StorageVolume) (*block.RawVolumeC
 	return document, errors.Join(append(errs, err)...)
 }
 
-// provisioning says on which disk a volume is made, and how large.
+// provisioning returns a volume's disk selector and size limits.
 func provisioning(volume bootstrapv1.StorageVolume) (block.ProvisioningSpec, error) {
 	spec := block.ProvisioningSpec{}
 
@@ -128,7 +128,7 @@ func provisioning(volume bootstrapv1.StorageVolume) (block.ProvisioningSpec, err
 	return spec, checkSizes(volume, spec)
 }
 
-// checkSizes refuses sizes that can be read and that no partition can have.
+// checkSizes rejects sizes that parse but are invalid for a partition.
 func checkSizes(volume bootstrapv1.StorageVolume, spec block.ProvisioningSpec) error {
 	least, most := spec.ProvisioningMinSize, spec.ProvisioningMaxSize
 	share, relative := most.RelativeValue()
@@ -150,7 +150,7 @@ func checkSizes(volume bootstrapv1.StorageVolume, spec block.ProvisioningSpec) e
 	return nil
 }
 
-// encryption makes a LUKS2 volume with the given keys. None of them is a secret: they are made on the node, or sealed by a service.
+// encryption returns the LUKS2 settings. They contain no secrets, because keys are generated on the node or sealed by a KMS.
 func encryption(from bootstrapv1.StorageEncryption) (block.EncryptionSpec, error) {
 	if len(from.Keys) == 0 {
 		return block.EncryptionSpec{}, nil
@@ -197,7 +197,7 @@ func encryptionKey(field string, from bootstrapv1.StorageEncryptionKey) (block.E
 		endpoint, err := url.Parse(from.KMSEndpoint)
 		if err != nil || endpoint.Host == "" || endpoint.User != nil || endpoint.RawQuery != "" || endpoint.Fragment != "" ||
 			(endpoint.Scheme != "https" && endpoint.Scheme != "grpc") {
-			// Not quoted: what a user wrongly puts there may be a credential.
+			// Omit the value, which may contain a credential.
 			return key, volumeFault(field+"kmsEndpoint", "must be the address of the service, https:// or grpc://, without credentials, ? and #")
 		}
 
@@ -213,7 +213,8 @@ func encryptionKey(field string, from bootstrapv1.StorageEncryptionKey) (block.E
 	return key, nil
 }
 
-// onlyDirectory refuses what a directory cannot have. Talos refuses it too, but of a document that the user did not write.
+// onlyDirectory rejects fields that do not apply to a directory. Talos also rejects them, but its error refers to a
+// generated document.
 func onlyDirectory(volume bootstrapv1.StorageVolume) error {
 	var errs []error
 
@@ -249,7 +250,7 @@ func onlyWholeDisk(volume bootstrapv1.StorageVolume) error {
 	return errors.Join(errs...)
 }
 
-// set gives a Talos value its text form; nothing is set from an empty text.
+// set unmarshals text into target, unless text is empty.
 func set(target encoding.TextUnmarshaler, text string) error {
 	if text == "" {
 		return nil
@@ -258,7 +259,7 @@ func set(target encoding.TextUnmarshaler, text string) error {
 	return target.UnmarshalText([]byte(text))
 }
 
-// setField is set for a value that the user wrote; rule says what it must be.
+// setField is like set for user input. rule describes the valid values in the error.
 func setField(field, rule string, target encoding.TextUnmarshaler, text string) error {
 	if set(target, text) != nil {
 		return volumeFault(field, "%q: %s", text, rule)
