@@ -13,11 +13,11 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// Cluster reports whether an object in objectNamespace with this targeting applies to the cluster. Only Clusters of the object's own
-// namespace are targeted. An empty clusterSelector selects each of them; with neither clusterName nor clusterSelector none is, which is
-// how a TalosConfigPatch says that it applies by reference only.
+// Cluster reports whether an object in objectNamespace targets the cluster. Only Clusters in the same namespace match, and
+// an empty clusterSelector matches all of them. Without clusterName or clusterSelector, nothing matches; such a
+// TalosConfigPatch applies only by reference.
 //
-// An error names the field (clusterSelector). It is never a match: what a user cannot have meant must not reach any node.
+// Invalid targeting returns an error that names the field. It never matches, so that it cannot affect any node.
 func Cluster(target bootstrapv1.ClusterTargeting, objectNamespace string, cluster *clusterv1.Cluster) (bool, error) {
 	if target.ClusterName != "" && target.ClusterSelector != nil {
 		return false, errors.New("clusterName and clusterSelector are both set: remove one of them")
@@ -32,11 +32,11 @@ func Cluster(target bootstrapv1.ClusterTargeting, objectNamespace string, cluste
 	return target.ClusterName != "" && target.ClusterName == cluster.Name && cluster.Namespace == objectNamespace, nil
 }
 
-// Machine reports whether an object with this targeting applies to a machine with these labels, of a Cluster that it applies to. The
-// labels are those of the CAPI Machine, or of a MachinePool's machine template. Without a machineSelector, or with an empty one, it
-// applies to every machine.
+// Machine reports whether an object targets a machine with these labels, assuming that it targets the machine's Cluster. The
+// labels are those of the Machine, or of a MachinePool's machine template. A nil or empty machineSelector matches every
+// machine.
 //
-// An error names the field (machineSelector). It is never a match.
+// An invalid selector never matches and returns an error that names the field.
 func Machine(target bootstrapv1.MachineTargeting, machineLabels map[string]string) (bool, error) {
 	if target.MachineSelector == nil {
 		return true, nil
