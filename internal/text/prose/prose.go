@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	// maxNamed is how many faults, or objects of one fault, a message names.
+	// maxNamed limits how many errors, or objects per error, a message lists.
 	maxNamed = 5
 
-	// maxLength bounds one of them, in bytes: the message of a condition may have 32768 characters.
+	// maxLength limits each item in bytes, because a condition message may have at most 32768 characters.
 	maxLength = 1024
 
 	ellipsis = "..."
 )
 
-// Shorten cuts a text that is longer than 1024 bytes between two characters, and says so by three dots.
+// Shorten truncates text to 1024 bytes at a character boundary. Truncated text ends with "...".
 func Shorten(text string) string { return ShortenTo(text, maxLength) }
 
-// ShortenTo is Shorten for another limit in bytes, which has room for the dots.
+// ShortenTo is like Shorten with a custom byte limit, which must be at least 3 to fit the ellipsis.
 func ShortenTo(text string, limit int) string {
 	if len(text) <= limit {
 		return text
@@ -32,11 +32,11 @@ func ShortenTo(text string, limit int) string {
 	return strings.ToValidUTF8(text[:limit-len(ellipsis)], "") + ellipsis
 }
 
-// InLine shows what a user has named as one line, whatever is in it: names and keys may hold anything.
+// InLine is like Printable but also escapes newlines. Use it for user-supplied names and keys.
 func InLine(text string) string { return strings.ReplaceAll(Printable(text), "\n", `\n`) }
 
-// Printable shows control characters, other line breaks and what turns the direction of text as escapes, but for the newline and the tab: a
-// terminal and a condition must not obey them.
+// Printable escapes control characters, Unicode line separators and bidirectional controls, so that text is safe in
+// terminals and conditions. It keeps newlines and tabs.
 func Printable(text string) string {
 	if !strings.ContainsFunc(text, isControl) {
 		return text
@@ -59,13 +59,14 @@ func isControl(r rune) bool {
 	return r != '\n' && r != '\t' && (unicode.IsControl(r) || unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp))
 }
 
-// Named is the parts, each once, shortened, sorted and capped ("a; b; and 3 more"): the same parts give the same message in any order.
+// Named joins the parts after sorting, shortening, deduplicating and capping them ("a; b; and 3 more"). The result does not
+// depend on their order.
 func Named(parts []string) string { return list(sorted(parts), "; ", "; and %d more") }
 
-// Names is Named for names: "a, b and 3 more".
+// Names is like Named but separates with commas: "a, b and 3 more".
 func Names(names []string) string { return list(sorted(names), ", ", " and %d more") }
 
-// InOrder is Named without sorting, for parts of which the first matters most.
+// InOrder is like Named but preserves the order.
 func InOrder(parts []string) string { return list(parts, "; ", "; and %d more") }
 
 func sorted(parts []string) []string { return slices.Sorted(slices.Values(parts)) }
@@ -86,10 +87,10 @@ func list(parts []string, separator, more string) string {
 	return strings.Join(each, separator)
 }
 
-// Findings are messages with the objects for which they were found. The zero value is empty.
+// Findings groups objects by message. The zero value is ready to use.
 type Findings struct{ objects map[string][]string }
 
-// Add notes a message for an object.
+// Add records a message for an object.
 func (f *Findings) Add(object, message string) {
 	if f.objects == nil {
 		f.objects = map[string][]string{}
@@ -99,11 +100,11 @@ func (f *Findings) Add(object, message string) {
 	f.objects[message] = append(f.objects[message], object)
 }
 
-// Empty says that nothing was found.
+// Empty reports whether there are no findings.
 func (f *Findings) Empty() bool { return len(f.objects) == 0 }
 
-// String is each message once, after its objects: "Machine a, Machine b and 3 more: does not render; Machine c: ...". Messages are sorted
-// by their first object, so that the message of a condition changes only with what was found.
+// String lists each message once, after its objects: "Machine a, Machine b and 3 more: does not render; Machine c: ...". It
+// sorts by first object to keep condition messages stable.
 func (f *Findings) String() string {
 	parts := make([]string, 0, len(f.objects))
 	for _, message := range slices.Sorted(maps.Keys(f.objects)) {

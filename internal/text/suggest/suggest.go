@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// mistakes is how many letters of a name may be wrong.
+// mistakes is the maximum edit distance of a suggestion.
 const mistakes = 2
 
-// Nearest gives the candidate that differs from the name in its case only, else the one with the fewest letters to add, drop or change,
-// at most two and fewer than the name or the candidate has. Of two that are as near the first in the alphabet counts. It gives "" when
-// none is near.
+// Nearest returns a case-insensitive match, or else the candidate with the smallest edit distance. The distance must be at
+// most two and less than the length of both strings. Ties are broken alphabetically. It returns "" if no candidate
+// qualifies.
 func Nearest(name string, candidates []string) string {
 	best, least := "", mistakes+1
 
@@ -29,8 +29,8 @@ func Nearest(name string, candidates []string) string {
 	return best
 }
 
-// Longer gives the one candidate that ends with the name, or begins with it, as a word of its own: "bondMode" for "mode". It gives ""
-// when there is none, or more than one.
+// Longer returns the candidate that has name as its first or last camelCase word, such as "bondMode" for "mode". It returns
+// "" unless exactly one matches.
 func Longer(name string, candidates []string) string {
 	if len(name) <= mistakes {
 		return ""
@@ -55,7 +55,7 @@ func Longer(name string, candidates []string) string {
 	return found
 }
 
-// distance is the number of letters to add, drop or change.
+// distance returns the Levenshtein distance.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

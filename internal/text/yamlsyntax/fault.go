@@ -12,19 +12,19 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Error is where and why a text is not YAML. It shows nothing of the text, which may hold secrets.
+// Error is a YAML syntax error. It never quotes the input, which may contain secrets.
 type Error struct {
-	// Line of the fault in the text, from 1; 0 when the parser does not say.
+	// Line is the 1-based line number, or 0 if unknown.
 	Line int
 
-	// Message says what is wrong, and what to do where that is known.
+	// Message describes the problem and, if known, the remedy.
 	Message string
 }
 
-// Error is the message.
+// Error implements error.
 func (f *Error) Error() string { return f.Message }
 
-// Explain makes an Error of what the parser said of the text.
+// Explain converts a parser error for data to an Error.
 func Explain(data []byte, err error) *Error {
 	fault := &Error{Message: "not valid YAML or JSON: " + err.Error()}
 
@@ -32,7 +32,7 @@ func Explain(data []byte, err error) *Error {
 	if ok {
 		fault.Line = detail.Mark.Line
 
-		// The name of an anchor may be a password that begins with *.
+		// Omit the anchor name, which may be an unquoted password that starts with *.
 		words, _, _ := strings.Cut(detail.Message, " '")
 		if !strings.HasPrefix(words, "unknown anchor") {
 			words = detail.Message
@@ -57,7 +57,7 @@ func Explain(data []byte, err error) *Error {
 	return fault
 }
 
-// unclosed tells a quote that is opened and never closed: where the text ends is of no interest then.
+// unclosed reports whether the error is an unterminated quote, for which the opening line is the useful position.
 func unclosed(detail *yaml.LoadError) bool {
 	return strings.Contains(detail.ContextMsg, "quoted scalar") && detail.ContextMark.Line > 0 && strings.Contains(detail.Message, "end of stream")
 }
@@ -67,7 +67,7 @@ var (
 	variable      = regexp.MustCompile(`\$\{[A-Za-z_]`)
 )
 
-// adviceFor explains what the parser's own words do not, and gives the line that it is about where the parser means another.
+// adviceFor returns advice for a parser error, and a line number if it should replace the parser's.
 func adviceFor(data []byte, detail *yaml.LoadError) (int, string) {
 	if line := tabbed(data); line > 0 && (detail == nil || strings.Contains(detail.Message, "cannot start any token") || strings.Contains(detail.Message, "tab character")) {
 		return line, "YAML is indented with spaces, and a line here begins with a tab"
@@ -90,7 +90,7 @@ func adviceFor(data []byte, detail *yaml.LoadError) (int, string) {
 	return 0, ""
 }
 
-// Leftovers says what to do about a text that is a template still. It is empty for one that is none.
+// Leftovers returns advice if data contains unexpanded template syntax or variables, or "" otherwise.
 func Leftovers(data []byte) string {
 	switch {
 	case templateWords.Match(data):
@@ -102,7 +102,7 @@ func Leftovers(data []byte) string {
 	}
 }
 
-// advices are for words of the parser, the first that fits.
+// advices maps parser messages to advice. The first match wins.
 var advices = []struct{ message, context, advice string }{
 	{"end of stream", "quoted scalar", "a quote is opened here and never closed"},
 	{"did not find expected key", "block mapping", "the indentation is broken: all fields of a map must start in the same column"},
@@ -115,7 +115,7 @@ var advices = []struct{ message, context, advice string }{
 	{"unknown escape character", "", `in double quotes \ begins an escape: use single quotes, or write \\`},
 }
 
-// tabbed gives the first line whose indentation has a tab, 0 when none has.
+// tabbed returns the number of the first line indented with a tab, or 0.
 func tabbed(data []byte) int {
 	number := 0
 

@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Marshal writes an object as YAML by its JSON form, as sigs.k8s.io/yaml does, with every character that JSON may have: YAML has some
-// only as escapes, so that sigs.k8s.io/yaml refuses them, or reads a line break of another age as a space (YAML 1.2.2, 5.1 and 5.4).
+// Marshal encodes an object as YAML via JSON, like sigs.k8s.io/yaml, but preserves every character. That package rejects
+// characters that YAML allows only as escapes, and turns NEL into a space (YAML 1.2.2, sections 5.1 and 5.4).
 func Marshal(object any) ([]byte, error) {
 	data, err := json.Marshal(object)
 	if err != nil {
@@ -21,7 +21,7 @@ func Marshal(object any) ([]byte, error) {
 	return yaml.JSONToYAML([]byte(escaped(string(data))))
 }
 
-// escaped escapes what YAML has only as escapes in a JSON text, where it stands in strings alone.
+// escaped escapes the unprintable characters in a JSON document, where they can occur only inside strings.
 func escaped(text string) string {
 	if !strings.ContainsFunc(text, unprintable) {
 		return text
@@ -40,8 +40,8 @@ func escaped(text string) string {
 	return b.String()
 }
 
-// unprintable are the characters from DEL on that YAML calls so, the line break of EBCDIC, and the byte order mark. Those before DEL are
-// escaped in JSON, too.
+// unprintable reports whether r is NEL, a byte order mark, or a non-printable YAML character from DEL upward. JSON already
+// escapes those below DEL.
 func unprintable(r rune) bool {
 	return r >= 0x7f && r <= 0x9f || r == 0xfeff || r == 0xfffe || r == 0xffff
 }
