@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/validation"
 )
 
-// checkObjects finds what no schema can say and the object alone shows: what the webhooks refuse and warn of. What is wrong inside the
-// documents of patches comes with the renders, which name the machines too.
+// checkObjects runs the webhooks' single-object validation. Errors inside patch documents are left to rendering, which also
+// names the affected machines.
 func (fs *findings) checkObjects() {
 	for _, config := range fs.set.TalosClusterConfigs {
 		fs.addReport(machineconfig.KindTalosClusterConfig, config, validation.TalosClusterConfig(config))
@@ -50,7 +50,7 @@ func (fs *findings) checkObjects() {
 	}
 }
 
-// addReport takes over what was found of one object, but for the warnings that each of its renders gives.
+// addReport adds an object's validation results, except the warnings that rendering also reports.
 func (fs *findings) addReport(kind string, object metav1.Object, report validation.Report) {
 	ref := manifest.Ref{Kind: kind, Namespace: object.GetNamespace(), Name: object.GetName()}
 
@@ -63,7 +63,7 @@ func (fs *findings) addReport(kind string, object metav1.Object, report validati
 	}
 }
 
-// checkUse warns of objects that concern no machine among the files. Without a Cluster among them nothing can be said.
+// checkUse warns about objects that apply to no machine in the input. It does nothing if the input has no Cluster.
 func (fs *findings) checkUse(subjects []*inventory.Subject) {
 	if len(fs.set.Clusters) == 0 {
 		return
@@ -144,7 +144,8 @@ func (fs *findings) targetsCluster(target bootstrapv1.ClusterTargeting, namespac
 	return false
 }
 
-// meant says that the Cluster of a clusterName is not among the files, and which one may be meant. It is empty if the Cluster is.
+// meant returns a message suffix, with a suggestion if possible, when clusterName matches no Cluster in the input. Otherwise
+// it returns "".
 func (fs *findings) meant(target bootstrapv1.ClusterTargeting, namespace string) string {
 	if target.ClusterName == "" || fs.targetsCluster(target, namespace) {
 		return ""
@@ -167,7 +168,7 @@ func (fs *findings) meant(target bootstrapv1.ClusterTargeting, namespace string)
 	return message
 }
 
-// selects tells whether an object applies to one of the machines. Broken selectors are errors already.
+// selects reports whether an object applies to any of the machines. Invalid selectors are reported elsewhere.
 func selects(subjects []*inventory.Subject, namespace string, clusters bootstrapv1.ClusterTargeting, machines bootstrapv1.MachineTargeting, role bootstrapv1.MachineRole) bool {
 	for _, subject := range subjects {
 		inCluster, err := targeting.Cluster(clusters, namespace, subject.Cluster)
@@ -183,7 +184,7 @@ func selects(subjects []*inventory.Subject, namespace string, clusters bootstrap
 	return false
 }
 
-// sort brings the findings into the order of the input: by file as it was read, document and line. What has no place comes last.
+// sort orders findings by input file, document and line. Findings without a location come last.
 func (fs *findings) sort() {
 	rank := map[string]int{}
 	for i, file := range fs.set.FileNames() {

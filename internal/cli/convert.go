@@ -108,7 +108,7 @@ The patch has no clusterName or clusterSelector. Until you set one, it applies o
 	return command
 }
 
-// complete takes the "@" off, which those who know talosctl write before a file's name, and fills in what follows from the rest.
+// complete strips talosctl's "@" prefix from file names and applies defaults.
 func (o *convertOptions) complete(args []string) {
 	o.inputOptions.complete(args)
 
@@ -134,7 +134,7 @@ func (o *convertOptions) complete(args []string) {
 	}
 }
 
-// nameOf makes the name of an object from that of a file.
+// nameOf derives an object name from a file name.
 func nameOf(file string) string {
 	base := filepath.Base(filepath.Clean(file))
 	stem := strings.ToLower(strings.TrimSuffix(base, filepath.Ext(base)))
@@ -284,7 +284,7 @@ func (o *convertOptions) adoptRole(result *convert.Result) error {
 	return nil
 }
 
-// read reads the files and checks that they are YAML or JSON at all.
+// read reads the files and checks their YAML or JSON syntax.
 func (o *convertOptions) read() ([]convert.Document, error) {
 	read, err := manifest.Files{Names: o.files, Stdin: o.In, Note: o.printNote}.Read()
 
@@ -304,7 +304,7 @@ func (o *convertOptions) read() ([]convert.Document, error) {
 	return documents, errors.Join(faults...)
 }
 
-// tellFaults writes what could not be converted.
+// tellFaults prints the conversion errors.
 func (o *convertOptions) tellFaults(faults []convert.Fault) error {
 	found := &findings{set: &manifest.Set{}}
 
@@ -315,7 +315,7 @@ func (o *convertOptions) tellFaults(faults []convert.Fault) error {
 	return found.tellAll(&o.inputOptions)
 }
 
-// placed is an error at a place of the input.
+// placed returns an error finding at an input location.
 func placed(place convert.Place, message string) Finding {
 	finding := Finding{Severity: SeverityError, Document: place.Document, Field: place.Pointer, Message: message}
 	if place.File != "" {
@@ -325,7 +325,7 @@ func placed(place convert.Place, message string) Finding {
 	return finding
 }
 
-// check finds what admission and a render refuse of the patch.
+// check validates the patch as admission and rendering would.
 func (o *convertOptions) check(result *convert.Result, contract version.Contract) error {
 	found := &findings{set: &manifest.Set{}}
 
@@ -360,15 +360,15 @@ func (o *convertOptions) check(result *convert.Result, contract version.Contract
 	return found.tellAll(&o.inputOptions)
 }
 
-// lacking are words of Talos' validation for what another patch may bring.
+// lacking matches Talos validation errors about missing fields.
 var lacking = regexp.MustCompile(`\b(?:is|are) required\b|\bmust (?:always )?be (?:set|specified|provided)\b|\bcannot be empty\b`)
 
-// lacksSomething tells an error that goes away when another patch completes the document.
+// lacksSomething reports whether another patch could resolve the error by completing the document.
 func lacksSomething(finding *Finding) bool {
 	return finding.Reason == machineconfig.ReasonValidationFailed && lacking.MatchString(finding.Message)
 }
 
-// tellOldForms tells what stands in the legacy document that the config contract has elsewhere.
+// tellOldForms prints a note for each legacy setting that has a replacement in the config contract.
 func (o *convertOptions) tellOldForms(result *convert.Result, contract version.Contract) {
 	for _, each := range result.OldForms(contract) {
 		finding := placed(each.Place, each.Message)
@@ -389,7 +389,7 @@ func (o *convertOptions) admit(result *convert.Result, found *findings) error {
 
 	patch := result.Patch.DeepCopy()
 	if patch.Namespace == "" {
-		patch.Namespace = metav1.NamespaceDefault // as kubectl fills it in
+		patch.Namespace = metav1.NamespaceDefault // kubectl's default
 	}
 
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(patch)

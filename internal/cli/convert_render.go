@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// trialCluster is the cluster, and the namespace, of the machines that a conversion is rendered for.
+// trialCluster is the cluster name and namespace used to test-render a converted patch.
 const trialCluster = "trial"
 
 // renderAlone renders new machines with the patch and nothing else.
@@ -31,7 +31,7 @@ func (o *convertOptions) renderAlone(result *convert.Result, contract version.Co
 		return err
 	}
 
-	// An image of the patch may be of an older one: then the patch is for machines of that version.
+	// If an image in the patch pins a Kubernetes version, render for that version.
 	if pinned, ok := machineconfig.ParsePatch(result.Patch).Kubernetes(); ok && version.CheckKubernetes(contract.Talos(), pinned) == nil {
 		kubernetes = pinned
 	}
@@ -112,7 +112,7 @@ func checkAlone(result *convert.Result, found *findings) {
 	}
 }
 
-// trialSet is a cluster with the patch.
+// trialSet returns the objects of a placeholder cluster that uses the patch.
 func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 	patch := result.Patch.DeepCopy()
 	patch.Namespace, patch.Spec.ClusterName = trialCluster, trialCluster
@@ -158,7 +158,7 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 		config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: trialCluster}}
 		config.Spec.ConfigContract = contract.String()
 
-		// The document completes what spec.install makes, and alone lacks what Talos requires. The legacy one stands beside it.
+		// Install settings in a patch supplement spec.install and may lack required fields without it.
 		if result.Whole == nil && (hasPart(patch, machineconfigv1alpha1.KindUnattendedInstallConfig) || hasLegacyInstall(patch)) {
 			config.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/sda", Image: "installer.invalid/installer:" + contract.Talos().String()}
 		}
@@ -204,7 +204,7 @@ func trialMachine(machineType string, kubernetes version.Kubernetes) *clusterv1.
 	return machine
 }
 
-// addTrial takes over the errors of a render, at the places of the input that they are about.
+// addTrial adds render errors, mapped to their input locations.
 func addTrial(result *convert.Result, found *findings, subject *inventory.Subject, err error) {
 	faults := machineconfig.Errors(err)
 	if len(faults) == 0 {
@@ -216,7 +216,7 @@ func addTrial(result *convert.Result, found *findings, subject *inventory.Subjec
 	}
 }
 
-// ofRender is an error of the renderer, at its place of the input.
+// ofRender converts a render error to a finding at its input location.
 func ofRender(result *convert.Result, fault *machineconfig.Error) Finding {
 	finding := Finding{Severity: SeverityError, Document: fault.Document, Field: fault.Field, Reason: fault.Reason, Message: fault.Err.Error()}
 
@@ -233,7 +233,7 @@ func ofRender(result *convert.Result, fault *machineconfig.Error) Finding {
 
 var sourceIndex = regexp.MustCompile(`^spec\.documents\[(\d+)\]$`)
 
-// placeOf is the place of a render's fault: in a document that of the field, where the document has it.
+// placeOf returns the input location of a render error, down to the field if the document sets it.
 func placeOf(result *convert.Result, fault *machineconfig.Error) (convert.Place, bool) {
 	if match := sourceIndex.FindStringSubmatch(fault.Source.Path); match != nil {
 		index, err := strconv.Atoi(match[1])

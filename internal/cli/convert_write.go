@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// checkSecretsFile refuses what a file with secrets cannot be: a terminal or a pipe would show them.
+// checkSecretsFile rejects an existing path that is not a regular file. A terminal or pipe would expose the secrets.
 func checkSecretsFile(name string) error {
 	if name == "" {
 		return nil
@@ -157,8 +157,8 @@ func encodeObject(format string, object any) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// keepOther refuses a file that is there and has something else in it, which may be the only place where that is kept. The same may be
-// written again.
+// keepOther returns an error if the file exists with different content, which may be the only copy. Rewriting identical
+// content is allowed.
 func keepOther(name string, data []byte) error {
 	present, err := os.ReadFile(name)
 
@@ -174,16 +174,16 @@ func keepOther(name string, data []byte) error {
 	}
 }
 
-// writePrivate writes a file that only its owner can read, whole or not at all.
+// writePrivate atomically writes a file that only its owner can read.
 func writePrivate(name string, data []byte) (err error) {
-	file, err := os.CreateTemp(filepath.Dir(name), ".secret-*") // made with mode 0600
+	file, err := os.CreateTemp(filepath.Dir(name), ".secret-*") // created with mode 0600
 	if err != nil {
 		return err
 	}
 
 	defer func() {
 		if err != nil {
-			_ = os.Remove(file.Name()) // the error that led here counts
+			_ = os.Remove(file.Name()) // keep the original error
 		}
 	}()
 

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
-// ExplainResult is what `explain` writes.
+// ExplainResult is the output of the explain command.
 type ExplainResult struct {
 	Machine MachineRef `json:"machine"`
 
@@ -35,38 +35,39 @@ type ExplainedValue struct {
 	// Path is the value's JSON Pointer within the document.
 	Path string `json:"path"`
 
-	// Value in text form; a mask for a secret one.
+	// Value is the value as a string, or a mask for a secret.
 	Value string `json:"value"`
 
 	// Secret is true for a value that is masked unless --show-secrets is given.
 	Secret bool `json:"secret,omitempty"`
 
-	// SetBy is what set the value last.
+	// SetBy is the source that last set the value.
 	SetBy Origin `json:"setBy"`
 
-	// Covered are the earlier settings of the value, the latest first.
+	// Covered lists the overridden values, most recent first.
 	Covered []CoveredValue `json:"covered,omitempty"`
 }
 
-// CoveredValue is a value that a later layer has covered.
+// CoveredValue is a value that a later layer overrode.
 type CoveredValue struct {
 	Value string `json:"value"`
 	SetBy Origin `json:"setBy"`
 }
 
-// Origin is what set a value.
+// Origin identifies the source of a value.
 type Origin struct {
 	Layer        machineconfig.Layer `json:"layer"`
 	manifest.Ref `json:",inline"`
 
-	// Path is the field within the object. Absent when the whole object is meant.
+	// Path is the field within the object. It is omitted for the whole object.
 	Path string `json:"path,omitempty"`
 
-	// Location is where that stands. Absent when the object was not among the files.
+	// Location is the position in the input files. It is omitted if the object is not in them.
 	Location *manifest.Location `json:"location,omitempty"`
 }
 
-// String is "Pool layer, TalosConfigPatch default/gpu spec.documents[0] (gpu.yaml:12: document 1)", or "Base layer, Talos v1.14 defaults".
+// String formats the origin, for example "Pool layer, TalosConfigPatch default/gpu spec.documents[0] (gpu.yaml:12)" or "Base
+// layer, Talos v1.14 defaults".
 func (o Origin) String() string {
 	if o.Kind == machineconfig.KindTalos {
 		return fmt.Sprintf("%s layer, %s %s %s", o.Layer, o.Kind, o.Name, o.Path)
@@ -203,7 +204,8 @@ func (o *explainOptions) run(ctx context.Context) error {
 	return o.output.write(o.Out, result, result.text)
 }
 
-// instead says what there is where nothing is: the values of the document, else the kind that may be meant, else the documents.
+// instead suggests alternatives for a path that matches nothing: the document's fields, a similar kind, or the list of
+// documents.
 func (p place) instead(leaves []machineconfig.Leaf) string {
 	var paths []string
 
@@ -229,7 +231,7 @@ func (p place) instead(leaves []machineconfig.Leaf) string {
 	return "its documents are " + strings.Join(names, ", ")
 }
 
-// kinds are those of documents, each once.
+// kinds returns the sorted, distinct kinds of the documents.
 func kinds(documents []string) (all []string) {
 	for _, document := range documents {
 		kind, _, _ := strings.Cut(document, "/")
@@ -314,7 +316,7 @@ func (r ExplainResult) text(out io.Writer) error {
 	return err
 }
 
-// identifies tells a value that only says which document it is in.
+// identifies reports whether the value is a document's apiVersion, kind or name.
 func (v ExplainedValue) identifies() bool {
 	switch v.Path {
 	case "/apiVersion", "/kind":
@@ -335,7 +337,7 @@ func oneLine(value string) string {
 	return value
 }
 
-// place is a part of a config: documents by kind or identity, and a JSON Pointer; each empty for all.
+// place selects part of a config by document kind or ID, and by JSON Pointer. An empty field matches everything.
 type place struct{ document, pointer string }
 
 func parsePlace(path string) (place, error) {

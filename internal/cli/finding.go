@@ -18,27 +18,27 @@ import (
 type Severity string
 
 const (
-	// SeverityError is what admission or a render refuses.
+	// SeverityError marks input that admission or rendering rejects.
 	SeverityError Severity = "error"
 
-	// SeverityWarning is what is allowed and probably not meant.
+	// SeverityWarning marks input that is allowed but probably unintended.
 	SeverityWarning Severity = "warning"
 )
 
-// Finding is one thing that is wrong with the input.
+// Finding is one problem in the input.
 type Finding struct {
 	Severity Severity `json:"severity"`
 
-	// Location is where it stands, as nearly as is known. Absent when no single place is at fault.
+	// Location is the closest known position in the input. It is omitted if there is no single position.
 	Location *manifest.Location `json:"location,omitempty"`
 
-	// Object at fault. Absent when no single object is.
+	// Object caused the finding. It is omitted if no single object did.
 	Object *manifest.Ref `json:"object,omitempty"`
 
 	// Path is the field within the object, for example "spec.documents[0]".
 	Path string `json:"path,omitempty"`
 
-	// Layer that the object contributes to, when a render found it.
+	// Layer is the object's layer. It is set only for render findings.
 	Layer machineconfig.Layer `json:"layer,omitempty"`
 
 	// Document is the Talos document in the rendered config, for example "UserVolumeConfig/longhorn".
@@ -47,17 +47,17 @@ type Finding struct {
 	// Field is a JSON Pointer within Document.
 	Field string `json:"field,omitempty"`
 
-	// Reason is that of the TalosConfig's ConfigRendered condition, when a render found it.
+	// Reason is the reason of the TalosConfig's ConfigRendered condition. It is set only for render findings.
 	Reason machineconfig.Reason `json:"reason,omitempty"`
 
-	// Message says what is wrong and what to do.
+	// Message describes the problem and the remedy.
 	Message string `json:"message"`
 
-	// Machines on which a render found it, sorted. Absent when it does not depend on a machine.
+	// Machines lists the affected machines, sorted. It is omitted if the finding does not depend on a machine.
 	Machines []string `json:"machines,omitempty"`
 }
 
-// String is the finding as the text format has it after the severity: one line, unless the message has more.
+// String formats the finding for text output, without the severity. It is one line unless the message has several.
 func (f *Finding) String() string {
 	var parts []string
 
@@ -89,7 +89,7 @@ func (f *Finding) String() string {
 	return text
 }
 
-// findings collects; what was found on several machines is one finding.
+// findings collects findings and merges those that are identical across machines.
 type findings struct {
 	set *manifest.Set
 	all []*Finding
@@ -126,7 +126,7 @@ func (fs *findings) add(finding Finding, machine string) {
 	fs.all = append(fs.all, &finding)
 }
 
-// addProblems takes over what is wrong with single objects.
+// addProblems adds the problems found while loading objects.
 func (fs *findings) addProblems() {
 	for i := range fs.set.Problems {
 		problem := &fs.set.Problems[i]
@@ -148,7 +148,7 @@ func (fs *findings) addProblems() {
 	}
 }
 
-// addMissing takes over the joined MissingErrors of an inventory.
+// addMissing adds the joined MissingErrors of an inventory.
 func (fs *findings) addMissing(err error) {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if !ok {
@@ -162,7 +162,7 @@ func (fs *findings) addMissing(err error) {
 	}
 }
 
-// addRender takes over the error of a render of the subject.
+// addRender adds the subject's render errors.
 func (fs *findings) addRender(subject *inventory.Subject, err error) {
 	faults := machineconfig.Errors(err)
 	if len(faults) == 0 && err != nil {
@@ -176,7 +176,8 @@ func (fs *findings) addRender(subject *inventory.Subject, err error) {
 	}
 }
 
-// toldAlready tells whether the object alone has shown what a render found at the same place. It may have said it in other words.
+// toldAlready reports whether single-object validation already found an error in the same field, possibly with a different
+// message.
 func (fs *findings) toldAlready(finding *Finding) bool {
 	return finding.Field != "" && slices.ContainsFunc(fs.all, func(each *Finding) bool {
 		return each.Severity == SeverityError && len(each.Machines) == 0 &&
@@ -191,7 +192,7 @@ func fromFault(subject *inventory.Subject, fault *machineconfig.Error) Finding {
 		Reason: fault.Reason, Message: fault.Err.Error(),
 	}
 
-	// The namespace is what the files have.
+	// The object may only be missing from the input files.
 	if absent, ok := errors.AsType[*machineconfig.AbsentError](fault.Err); ok {
 		finding.Message += fmt.Sprintf(", or add the file of the %s with -f", absent.Kind)
 	}
@@ -205,7 +206,7 @@ func fromFault(subject *inventory.Subject, fault *machineconfig.Error) Finding {
 	ref, path := subject.Object(fault.Source)
 	finding.Object, finding.Path = &ref, path
 
-	// Without a document, the field is one of the object.
+	// Without a document, Field is a path in the object.
 	if fault.Document == "" && fault.Field != "" {
 		finding.Path, finding.Field = strings.TrimPrefix(path+"."+fault.Field, "."), ""
 	}
@@ -213,7 +214,7 @@ func fromFault(subject *inventory.Subject, fault *machineconfig.Error) Finding {
 	return finding
 }
 
-// addPatches takes over what is wrong with each patch by itself, whether or not it selects a machine here.
+// addPatches validates each patch on its own, whether or not it selects a machine.
 func (fs *findings) addPatches(namespace string, patches []*machineconfig.Patch) {
 	for _, patch := range patches {
 		for _, warning := range patch.UnfilledVariables() {
@@ -230,7 +231,6 @@ func (fs *findings) addPatches(namespace string, patches []*machineconfig.Patch)
 	}
 }
 
-// count tells how many findings of the severity there are.
 func (fs *findings) count(severity Severity) int {
 	n := 0
 

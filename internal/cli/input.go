@@ -47,7 +47,7 @@ func (o *inputOptions) addTo(command *cobra.Command) {
 	flags.BoolVarP(&o.verbose, "verbose", "v", false, "report ignored objects")
 }
 
-// complete adds the arguments to the files: a shell makes them of -f *.yaml.
+// complete treats positional arguments as files, which is how a shell expands -f *.yaml.
 func (o *inputOptions) complete(args []string) {
 	if len(o.files) > 0 {
 		o.files = append(o.files, args...)
@@ -78,12 +78,13 @@ func (o *inputOptions) validate(command *cobra.Command, args []string) error {
 	return nil
 }
 
-// loadRules reads the definitions in this program, which are costly to make into rules.
+// loadRules compiles the embedded CRDs once, because that is expensive.
 var loadRules = sync.OnceValues(func() (*admission.Rules, error) {
 	return admission.Load(bootstrapcrd.Bases(), controlplanecrd.Bases())
 })
 
-// load reads the files. An error means that they could not be read; what is wrong with objects is in the set.
+// load reads the files, or the live cluster if there are none. It returns an error only for unreadable input; invalid
+// objects are recorded in the set.
 func (o *inputOptions) load(ctx context.Context) (*manifest.Set, error) {
 	if len(o.files) == 0 {
 		c, namespace, err := o.connection.connect()
@@ -113,19 +114,19 @@ func (o *inputOptions) load(ctx context.Context) (*manifest.Set, error) {
 
 func (o *inputOptions) printNote(message string) { o.tell("note", message) }
 
-// note tells something that only -v asks for.
+// note prints a message if -v is set.
 func (o *inputOptions) note(format string, args ...any) {
 	if o.verbose {
 		o.tell("note", fmt.Sprintf(format, args...))
 	}
 }
 
-// tell writes a line to the error stream, whose own errors nobody could be told of.
+// tell writes a line to stderr. Write errors are ignored, because there is nowhere to report them.
 func (o *inputOptions) tell(severity, message string) {
 	_, _ = fmt.Fprintf(o.ErrOut, "%s: %s\n", severity, message)
 }
 
-// subjects lists the machines among the files. What machines refer to and is missing goes to the findings.
+// subjects returns the machines in the input and adds their unresolved references to findings.
 func (o *inputOptions) subjects(set *manifest.Set, findings *findings) []*inventory.Subject {
 	subjects, others, err := inventory.Subjects(set)
 	findings.addMissing(err)
@@ -137,8 +138,8 @@ func (o *inputOptions) subjects(set *manifest.Set, findings *findings) []*invent
 	return subjects
 }
 
-// subject is the one machine that a user named. What other machines lack is of no interest, unless the named one is not found:
-// then that may be the reason, and is told.
+// subject returns the named machine. It reports unresolved references only if the machine is not found, because they may be
+// the cause.
 func (o *inputOptions) subject(set *manifest.Set, name string) (*inventory.Subject, error) {
 	missing := &findings{set: set}
 

@@ -45,7 +45,7 @@ func (o *outputFlag) validate() error {
 
 // write writes a result as JSON or YAML, or with text in the text format.
 func (o *outputFlag) write(out io.Writer, result any, text func(io.Writer) error) error {
-	// All is formed before anything is written, so that an error leaves no half output behind.
+	// Buffer the output so that an error does not leave it half written.
 	var buffer bytes.Buffer
 
 	switch o.format {

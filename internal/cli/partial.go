@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// encodePartial writes a config that may be a part of one. Talos writes some fields of the legacy document even when nobody set
-// them (token: ""), and a part with them, used as a patch later, would empty these fields. So they are left out.
+// encodePartial encodes a possibly incomplete config. It omits the unset legacy fields that Talos always writes (token: ""),
+// which would clear those fields if the output were later used as a patch.
 func encodePartial(merged *merge.Config) ([]byte, error) {
 	unset, err := alwaysWritten()
 	if err != nil {
@@ -39,7 +39,7 @@ func encodePartial(merged *merge.Config) ([]byte, error) {
 			continue
 		}
 
-		// Whole lines can be compared: at these two depths, the legacy document has nothing but keys.
+		// Comparing whole lines is safe, because the legacy document has only keys at these two depths.
 		for line := range strings.Lines(string(data)) {
 			if !unset[line] {
 				out.WriteString(line)
@@ -50,7 +50,7 @@ func encodePartial(merged *merge.Config) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// alwaysWritten are the lines that Talos writes for fields of the legacy document that nobody set.
+// alwaysWritten returns the lines that Talos writes for unset legacy fields.
 func alwaysWritten() (map[string]bool, error) {
 	lines := map[string]bool{}
 

@@ -23,7 +23,7 @@ type patchOptions struct {
 	patches []string
 }
 
-// masked finds values that a render has masked: merged, they would make a config that no node can use.
+// masked matches the masked values in render output. Merging them would produce an unusable config.
 var masked = regexp.MustCompile(`(?m)^[^#\n]*[:-] +['"]?` + regexp.QuoteMeta(merge.Mask) + `['"]?\s*$`)
 
 func newPatchCommand(streams genericiooptions.IOStreams) *cobra.Command {
@@ -60,7 +60,7 @@ Nothing is masked: this is a filter on your own files.`,
 	return command
 }
 
-// complete takes the "@" off, which those who know talosctl write before a file's name.
+// complete strips talosctl's "@" prefix from file names.
 func (o *patchOptions) complete() {
 	for i, name := range o.patches {
 		o.patches[i] = strings.TrimPrefix(name, "@")
@@ -131,7 +131,7 @@ func (o *patchOptions) run() error {
 	return err
 }
 
-// readBase reads the config with the strictness that patches have, so that a mistake in it is named as well.
+// readBase parses the base config as strictly as a patch, so that its errors are located too.
 func (o *patchOptions) readBase() (*merge.Config, error) {
 	data, err := o.read(o.base)
 	if err != nil {
@@ -206,7 +206,7 @@ func inFile(name string, err error) error {
 	return &findingError{fmt.Errorf("%s: %w", name, err)}
 }
 
-// noArguments refuses arguments in words that help: a forgotten -f is the usual cause.
+// noArguments rejects positional arguments with a hint about -f, whose omission is the usual cause.
 func noArguments(command *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return usagef("%q is not expected: specify files with -f (see '%s --help')", args[0], command.CommandPath())

@@ -16,17 +16,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// RenderResult is what `render` writes.
+// RenderResult is the output of the render command.
 type RenderResult struct {
 	Machines []RenderedMachine `json:"machines"`
 }
 
-// MachineRef names a machine and says what it is.
+// MachineRef identifies and describes a machine.
 type MachineRef struct {
-	// Name of the machine; "<owner>-template" for one that is still to be made.
+	// Name is the machine's name, or "<owner>-template" for a machine derived from a template.
 	Name string `json:"name"`
 
-	// Object is the object that the machine is, or that makes it.
+	// Object is the Machine or MachinePool, or the object that would create the machine.
 	Object manifest.Ref `json:"object"`
 
 	// Cluster is the name of its Cluster.
@@ -43,31 +43,31 @@ type MachineRef struct {
 type RenderedMachine struct {
 	MachineRef `json:",inline"`
 
-	// ThrowawayBundle is true when the cluster's secrets were made for this output alone.
+	// ThrowawayBundle is true if the secrets bundle was generated only for this output.
 	ThrowawayBundle bool `json:"throwawayBundle,omitempty"`
 
-	// SecretsMasked is true when Config is not what the node gets, but has a mask in the place of each secret.
+	// SecretsMasked is true if the secrets in Config are masked, so that it differs from what the node receives.
 	SecretsMasked bool `json:"secretsMasked,omitempty"`
 
 	// Hash is the SHA-256 of the config that the node gets, secrets included. Absent with a throwaway bundle.
 	Hash string `json:"hash,omitempty"`
 
-	// Inputs are the objects that went in, in the order in which they did.
+	// Inputs lists the contributing objects in application order.
 	Inputs []Input `json:"inputs"`
 
-	// Warnings are what is allowed and probably not meant.
+	// Warnings describe settings that are allowed but probably unintended.
 	Warnings []string `json:"warnings,omitempty"`
 
 	// Config is the machine config: YAML documents.
 	Config string `json:"config"`
 }
 
-// Input is an object that went into a config.
+// Input is an object that contributed to a config.
 type Input struct {
 	Layer        machineconfig.Layer `json:"layer"`
 	manifest.Ref `json:",inline"`
 
-	// Location of the object. Absent when it was not among the files.
+	// Location is omitted if the object is not in the input files.
 	Location *manifest.Location `json:"location,omitempty"`
 }
 
@@ -175,7 +175,7 @@ func (o *renderOptions) run(ctx context.Context) error {
 	return found.tellAll(&o.inputOptions)
 }
 
-// chosen are the machines to render: all, or the one that was named.
+// chosen returns the named machine, or all machines if none was named.
 func (o *renderOptions) chosen(set *manifest.Set, found *findings) ([]*inventory.Subject, error) {
 	if o.machine != "" {
 		subject, err := o.subject(set, o.machine)
@@ -237,7 +237,7 @@ func machineRef(subject *inventory.Subject, rendered inventory.Result) MachineRe
 	}
 }
 
-// String says in a line what the machine is.
+// String returns a one-line description of the machine.
 func (m MachineRef) String() string {
 	return fmt.Sprintf("%s (%s), cluster %s, %s, config contract %s", m.Name, m.Object, m.Cluster, m.Role, m.ConfigContract)
 }
@@ -259,14 +259,13 @@ func (r RenderResult) text(out io.Writer) error {
 	return nil
 }
 
-// addWarnings takes over what a render warns of.
 func (fs *findings) addWarnings(subject *inventory.Subject, rendered inventory.Result) {
 	for _, warning := range rendered.Warnings {
 		fs.add(Finding{Severity: SeverityWarning, Message: warning}, subject.Machine.Name)
 	}
 }
 
-// throwaways tells of each cluster once that its secrets were made up.
+// throwaways reports once per cluster that a throwaway secrets bundle was used.
 type throwaways struct {
 	options *inputOptions
 	told    map[manifest.Ref]bool

@@ -14,17 +14,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 )
 
-// Exit status of the program.
+// Exit codes.
 const (
 	ExitFine     = 0
 	ExitFindings = 1
 	ExitUsage    = 2
 )
 
-// errFindings ends a command that has told its findings already.
+// errFindings ends a command that has already printed its findings.
 var errFindings = errors.New("findings")
 
-// usageError is a mistake in the call of a command.
+// usageError reports invalid flags or arguments.
 type usageError struct{ err error }
 
 func (e *usageError) Error() string { return e.err.Error() }
@@ -32,14 +32,13 @@ func (e *usageError) Unwrap() error { return e.err }
 
 func usagef(format string, args ...any) error { return &usageError{fmt.Errorf(format, args...)} }
 
-// findingError is something wrong with the content of the input.
+// findingError reports invalid content in the input.
 type findingError struct{ err error }
 
 func (e *findingError) Error() string { return e.err.Error() }
 func (e *findingError) Unwrap() error { return e.err }
 
-// Main runs the program and returns its exit status. args are those of the process, with the program's name first; version is
-// that of the build.
+// Main runs the CLI and returns its exit code. args has the form of os.Args, and version is the build version.
 func Main(args []string, version string, streams genericiooptions.IOStreams) int {
 	command := NewCommand(args[0], version, streams)
 	command.SetArgs(args[1:])
@@ -58,7 +57,7 @@ func Main(args []string, version string, streams genericiooptions.IOStreams) int
 	}
 
 	for _, each := range apart(err) {
-		_, _ = fmt.Fprintf(streams.ErrOut, "error: %s\n", each) // nobody is left to be told of an error here
+		_, _ = fmt.Fprintf(streams.ErrOut, "error: %s\n", each) // there is nowhere to report a write error
 	}
 
 	var (
@@ -73,7 +72,7 @@ func Main(args []string, version string, streams genericiooptions.IOStreams) int
 	return ExitUsage
 }
 
-// apart takes joined errors apart, so that each has a line of its own.
+// apart flattens joined errors so that each can be printed on its own line.
 func apart(err error) []error {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if !ok {
@@ -88,7 +87,7 @@ func apart(err error) []error {
 	return all
 }
 
-// NewCommand makes the root command. program is the path that the program was called by, from which it takes its name.
+// NewCommand returns the root command. Its display name derives from program, the path used to invoke the binary.
 func NewCommand(program, version string, streams genericiooptions.IOStreams) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "clusterctl-ichor",
@@ -131,7 +130,7 @@ Secrets are never shown unless --show-secrets is given.`,
 	return command
 }
 
-// displayName is how users call the program: as a plugin of clusterctl or kubectl.
+// displayName returns the command's name as a clusterctl or kubectl plugin.
 func displayName(program string) string {
 	name := strings.TrimSuffix(filepath.Base(program), ".exe")
 

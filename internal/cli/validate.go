@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// ValidateResult is what `validate` writes.
+// ValidateResult is the output of the validate command.
 type ValidateResult struct {
 	// Valid is true when there are no errors.
 	Valid bool `json:"valid"`
@@ -91,7 +91,7 @@ func (o *validateOptions) run(ctx context.Context) error {
 
 	result := ValidateResult{Machines: []string{}}
 
-	// A broken object would make others look broken that refer to it, so machines are rendered once all objects are sound.
+	// Render only if every object is valid, to avoid follow-on errors in the objects that reference an invalid one.
 	if found.count(SeverityError) == 0 {
 		result.Machines = o.renderAll(set, found)
 	} else if n := len(set.Machines) + len(set.MachinePools) + len(set.MachineSets) + len(set.MachineDeployments) + len(set.TalosControlPlanes); n > 0 {
@@ -157,7 +157,7 @@ func (o *validateOptions) renderAll(set *manifest.Set, found *findings) []string
 		}
 	}
 
-	// A machine that could not be put together may be the one that an object is for.
+	// An object that appears unused may target a machine whose references could not be resolved.
 	if complete {
 		found.checkUse(subjects)
 	}
@@ -167,7 +167,7 @@ func (o *validateOptions) renderAll(set *manifest.Set, found *findings) []string
 	return names
 }
 
-// text writes a line for each finding, and what it comes to.
+// text writes one line per finding, followed by a summary.
 func (r ValidateResult) text(out io.Writer) error {
 	var b strings.Builder
 

@@ -16,24 +16,24 @@ import (
 	ichorversion "github.com/maesh-dev/ichor/internal/version"
 )
 
-// VersionResult is what `version` writes.
+// VersionResult is the output of the version command.
 type VersionResult struct {
-	// Version of this program.
+	// Version is the CLI's version.
 	Version string `json:"version"`
 
-	// Machinery is the version of the Talos machinery in it, which configs are made and checked with.
+	// Machinery is the version of the Talos library that generates and validates configs.
 	Machinery string `json:"machinery"`
 
-	// ConfigContracts are the config formats that new clusters may have, oldest first.
+	// ConfigContracts lists the contracts available to new clusters, oldest first.
 	ConfigContracts []string `json:"configContracts"`
 
-	// ClusterAPIContract is the version of Cluster API's objects that is read.
+	// ClusterAPIContract is the supported API version of Cluster API objects.
 	ClusterAPIContract string `json:"clusterAPIContract"`
 
-	// Go is the version of Go that the program was built with.
+	// Go is the Go version that built the binary.
 	Go string `json:"go"`
 
-	// Platform that it was built for.
+	// Platform is the binary's OS and architecture.
 	Platform string `json:"platform"`
 }
 
@@ -65,7 +65,7 @@ func newVersionCommand(version string, streams genericiooptions.IOStreams) *cobr
 	return command
 }
 
-// complete takes the module's version where the build did not set one.
+// complete falls back to the module version if the build did not set one.
 func (o *versionOptions) complete() {
 	if o.version != "" {
 		return

@@ -28,21 +28,21 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Finding is one thing for which the API server would refuse an object.
+// Finding is one reason why the API server would reject an object.
 type Finding struct {
-	// Field is where, for example "spec.documents[0].hostnameConfig.auto". Empty when the object as a whole is meant.
+	// Field is a path such as "spec.documents[0].hostnameConfig.auto". It is empty for the whole object.
 	Field string
 
-	// Message says what is wrong and what is allowed.
+	// Message describes the problem and what is allowed.
 	Message string
 }
 
-// Rules are those of a set of CustomResourceDefinitions. Any number of goroutines may use them at once.
+// Rules holds the validation rules of a set of CRDs. It is safe for concurrent use.
 type Rules struct {
 	kinds map[schema.GroupVersionKind]*kind
 }
 
-// kind is the rules of one kind. What is costly to make is made at first use.
+// kind holds the rules of one kind. Its validators are expensive and are built on first use.
 type kind struct {
 	namespaced bool
 	props      *apiextensions.JSONSchemaProps
@@ -54,7 +54,7 @@ type kind struct {
 	rules      *cel.Validator
 }
 
-// Load reads the definitions in every file below the roots.
+// Load reads the CRDs in every file under the roots.
 func Load(roots ...fs.FS) (*Rules, error) {
 	rules := &Rules{kinds: map[schema.GroupVersionKind]*kind{}}
 
@@ -110,14 +110,14 @@ func (r *Rules) add(data []byte) error {
 	return nil
 }
 
-// Kinds are the kinds that the rules are for, sorted by name.
+// Kinds returns the loaded kinds, sorted.
 func (r *Rules) Kinds() []schema.GroupVersionKind {
 	return slices.SortedFunc(maps.Keys(r.kinds), func(a, b schema.GroupVersionKind) int {
 		return strings.Compare(a.String(), b.String())
 	})
 }
 
-// Has tells whether there are rules for the kind.
+// Has reports whether there are rules for the kind.
 func (r *Rules) Has(gvk schema.GroupVersionKind) bool { return r.kinds[gvk] != nil }
 
 func (k *kind) prepare() error {
@@ -136,9 +136,9 @@ func (k *kind) prepare() error {
 	return k.err
 }
 
-// Check finds everything for which the API server would refuse to create the object, with unknown fields as errors, as
-// kubectl asks for. The object is not changed, and its status is not looked at, since a creation drops it. An error means that
-// the rules themselves are broken.
+// Check returns every reason why the API server would reject creating the object. Unknown fields are errors, as with
+// kubectl. It does not modify the object, and ignores status, which creation drops. An error means that the CRD is missing
+// or invalid.
 func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 	u := &unstructured.Unstructured{Object: runtime.DeepCopyJSON(object)}
 	delete(u.Object, "status")
@@ -163,7 +163,7 @@ func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 	errs = append(errs, objectmeta.Validate(nil, u.Object, k.structural, false)...)
 	errs = append(errs, listtype.ValidateListSetsAndMaps(nil, k.structural, u.Object)...)
 
-	// As in the API server, rules are tried only on what has the right types, since they would fail on the rest.
+	// Like the API server, skip CEL rules after type errors, which would make them fail.
 	if !blocksRules(errs) {
 		broken, _ := k.rules.Validate(context.Background(), nil, k.structural, u.Object, nil, celconfig.RuntimeCELCostBudget)
 		errs = append(errs, broken...)
@@ -186,14 +186,14 @@ func blocksRules(errs field.ErrorList) bool {
 	})
 }
 
-// followsFromType tells an error that is one only because the value has the wrong type, which is told already.
+// followsFromType reports whether err is only a consequence of a type error in the same field.
 func followsFromType(err *field.Error, errs field.ErrorList) bool {
 	return err.Type == field.ErrorTypeNotSupported && slices.ContainsFunc(errs, func(other *field.Error) bool {
 		return other.Type == field.ErrorTypeTypeInvalid && other.Field == err.Field
 	})
 }
 
-// inOrder sorts by field and drops what was said twice.
+// inOrder sorts findings by field and removes duplicates.
 func inOrder(findings []Finding) []Finding {
 	slices.SortStableFunc(findings, func(a, b Finding) int { return strings.Compare(a.Field, b.Field) })
 

@@ -12,7 +12,7 @@ const (
 	quantityForm = "a Kubernetes quantity, such as 100m or 2 for CPUs, 512Mi or 1Gi for memory"
 )
 
-// forms say in words what texts the patterns of the schema accept: a pattern helps nobody who writes YAML.
+// forms maps schema patterns to descriptions for error messages.
 var forms = map[string]string{
 	`^-?(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+)$`:                 durationForm,
 	`^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$`:                       durationForm,
@@ -50,7 +50,7 @@ var forms = map[string]string{
 // quantity is the pattern of resource.Quantity.
 const quantity = `^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$`
 
-// formOf says in words what a message with a pattern wants. It is false for another message.
+// formOf rewrites a pattern mismatch message to describe the expected format. It returns false for other messages.
 func formOf(message string) (string, bool) {
 	pattern, ok := strings.CutPrefix(message, "should match '")
 	if !ok {

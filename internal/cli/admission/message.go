@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
-// fieldOf is the field of an error; the schema's own errors of the whole object have a name that says nothing.
+// fieldOf returns an error's field, or "" for an error about the whole object.
 func fieldOf(err *field.Error) string {
 	if err.Field == "<nil>" {
 		return ""
@@ -24,7 +24,7 @@ func fieldOf(err *field.Error) string {
 	return err.Field
 }
 
-// inContext adds what the field is to a message that is nothing but a pattern or a limit.
+// inContext appends the field's description to a bare pattern or limit message.
 func inContext(root *structuralschema.Structural, err *field.Error, message string) string {
 	if err.Type != field.ErrorTypeInvalid || !strings.HasPrefix(err.Detail, err.Field+" in body ") {
 		return message
@@ -55,11 +55,11 @@ func descriptionOf(root *structuralschema.Structural, path string) string {
 	return ""
 }
 
-// document is a Talos document as a whole. That it sets too many fields is all that the schema has to say of it.
+// document matches the path of a whole Talos document, whose only schema limit is the number of fields set.
 var document = regexp.MustCompile(`^spec\.documents\[\d+\]$`)
 
-// describe says what is wrong without the value, which may be a password in the wrong place. The one exception are values of
-// which only a few are allowed: to see what one wrote is what helps there, and nobody writes a password there.
+// describe formats an error without its value, which may be a misplaced password. Enum errors are the exception, because the
+// value is helpful there and unlikely to be secret.
 func describe(err *field.Error) string {
 	detail := strings.TrimPrefix(err.Detail, err.Field+" in body ")
 
@@ -87,7 +87,7 @@ func describe(err *field.Error) string {
 	return detail
 }
 
-// typeMessage helps with the one mistake of types that YAML makes for its writers.
+// typeMessage explains a type error, with hints for YAML's implicit typing.
 func typeMessage(detail string) string {
 	if before, ok := strings.CutSuffix(detail, `: "null"`); ok {
 		_, want, _ := strings.Cut(before, "must be of type ")
@@ -123,7 +123,7 @@ func typeMessage(detail string) string {
 	}
 }
 
-// typeWords are the schema's types in other words.
+// typeWords returns the user-facing name of a schema type.
 func typeWords(t string) string {
 	switch t {
 	case "object":
@@ -159,7 +159,7 @@ func after(separator, text string) string {
 	return separator + text
 }
 
-// unknownField says that a field does not exist, and which one may be meant.
+// unknownField returns the message for an unknown field, with a suggestion if possible.
 func unknownField(root *structuralschema.Structural, path string) string {
 	const message = "unknown field"
 
@@ -181,7 +181,7 @@ func unknownField(root *structuralschema.Structural, path string) string {
 	}
 }
 
-// above walks to the object that a field is in. It is nil where the schema says nothing of it.
+// above returns the schema of a field's parent, or nil if there is none, and the field's name.
 func above(node *structuralschema.Structural, path string) (*structuralschema.Structural, string) {
 	tokens := strings.FieldsFunc(path, func(r rune) bool { return r == '.' || r == '[' || r == ']' })
 	if len(tokens) == 0 {

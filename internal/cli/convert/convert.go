@@ -18,51 +18,50 @@ import (
 )
 
 const (
-	// maxInput bounds all documents together, in bytes: parsed, they need many times as much memory.
+	// maxInput limits the total input size in bytes, because parsing needs many times as much memory.
 	maxInput = 4 << 20
 
-	// maxDocuments is how many documents a patch can hold, and as many again that do nothing but delete.
+	// maxDocuments allows the most documents that a patch can hold, plus as many that contain only deletions.
 	maxDocuments = 2 * 128
 
-	// maxEntries is how many entries the longest list of a patch can have, and maxValues how many values all documents together: to
-	// convert more takes long, and comes to nothing.
+	// maxEntries limits the entries of one list or map, and maxValues the values in all documents. Larger input is slow to
+	// convert and would not fit in a patch.
 	maxEntries = 1024
 	maxValues  = 20000
 
-	// maxObject bounds the patch and the Secret, in bytes of JSON. The API server takes a Secret of at most 1 MiB, and etcd a
-	// request of 1.5 MiB, in which an object may stand twice.
+	// maxObject limits the JSON size of the patch and the Secret in bytes. The API server limits a Secret to 1 MiB, and etcd
+	// limits a request, which may contain the object twice, to 1.5 MiB.
 	maxObject = 700 << 10
 )
 
 // Document is one YAML or JSON document of a file.
 type Document struct {
-	// File is the name by which messages call the file.
+	// File is the file name used in messages.
 	File string
 
 	// Index of the document in the file, from 0.
 	Index int
 
-	// Data is the document after as many line feeds as there are lines before it in its file, so that a parser's line numbers
-	// are those of the file.
+	// Data is the document, padded with leading newlines so that parser line numbers match the file.
 	Data []byte
 
-	// Commented tells that comments stood before the document, which are not in Data.
+	// Commented is true if leading comments were stripped from Data.
 	Commented bool
 }
 
-// Options say what patch to make.
+// Options configures a conversion.
 type Options struct {
-	// Name of the TalosConfigPatch, and of the Secret for what moves out of it.
+	// Name is the name of the TalosConfigPatch and of the Secret for extracted credentials.
 	Name string
 
-	// Namespace of both. Empty: none is written.
+	// Namespace is the namespace of both objects. It is omitted if empty.
 	Namespace string
 
-	// Layer of the patch, and its role, which is set with layer Role and only then.
+	// Layer is the patch's layer. Role is set if and only if the layer is Role.
 	Layer bootstrapv1.PatchLayer
 	Role  bootstrapv1.MachineRole
 
-	// Secrets says that a Secret may be made. Without, documents with credentials are refused.
+	// Secrets allows creating a Secret. Otherwise, documents with credentials are rejected.
 	Secrets bool
 	// Allow lists the rules whose errors become warnings. It is stored in the patch's allow annotation.
 	Allow []rules.ID
@@ -70,15 +69,15 @@ type Options struct {
 	Contract version.Contract
 }
 
-// Result is a conversion.
+// Result is the output of Convert.
 type Result struct {
 	// Patch is the TalosConfigPatch.
 	Patch *bootstrapv1.TalosConfigPatch
 
-	// Secret holds what moved out of the documents. It is nil when nothing did.
+	// Secret holds the values extracted from the documents. It is nil if there are none.
 	Secret *corev1.Secret
 
-	// Comments tells that the documents had comments, which are lost.
+	// Comments is true if the input had comments, which are not preserved.
 	Comments bool
 	// ConfigMap holds the admission plugin configurations that have no typed form. It is nil if there are none.
 	ConfigMap *corev1.ConfigMap
@@ -93,7 +92,7 @@ type Result struct {
 	deletions []removal
 }
 
-// Convert turns documents into a patch, in their order. The error is an *Error, which has everything that is wrong.
+// Convert turns documents into a patch, preserving their order. On failure, it returns an *Error that lists every problem.
 func Convert(documents []Document, options Options) (*Result, error) {
 	c := &converter{options: options, secret: newVault(options), out: &Result{}}
 
@@ -146,12 +145,12 @@ type converter struct {
 	sources   []*source
 	removals  []removal
 	documents []machineconfigv1alpha1.Document
-	written   []*source // for each of documents, what it was made of
+	written   []*source // the source of each entry in documents
 	secret    *vault
 	faults    []Fault
 	comments  bool
 
-	// values is how many the documents have so far.
+	// values counts the values read so far.
 	values int
 }
 
@@ -193,7 +192,7 @@ func (c *converter) add(s *source) {
 	c.out.Warnings = append(c.out.Warnings, s.warnings...)
 }
 
-// convert makes what the patch holds of a document that Talos takes.
+// convert adds a decoded document and its deletions to the patch.
 func (c *converter) convert(s *source) {
 	for _, each := range s.removed {
 		deletion, err := each.deletion()
@@ -241,7 +240,7 @@ func (c *converter) result() (*Result, error) {
 		result.Patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: strings.Join(ids, ",")}
 	}
 
-	// Said twice it is the same deletion.
+	// Drop duplicate deletions.
 	seen := map[bootstrapv1.PatchDeletion]bool{}
 
 	for _, each := range c.removals {
@@ -265,8 +264,8 @@ func (r *Result) Empty() bool { return len(r.Patch.Spec.Documents)+len(r.Patch.S
 const largeManifestAdvice = "a whole machine config must fit in a Secret of 1 MiB, so install large manifests from a URL " +
 	"(cluster.extraManifests, KubeExternalManifestConfig) or with a ClusterResourceSet"
 
-// checkOrder finds deletions of what a document sets afterwards: in Talos a document's deletions come before its own settings
-// and those of the documents after it, in a TalosConfigPatch after all documents.
+// checkOrder rejects deletions of values that are set again later. Talos applies a document's deletions before its settings
+// and later documents, but a TalosConfigPatch applies deletions after all documents.
 func (c *converter) checkOrder() {
 	for _, each := range c.removals {
 		for _, s := range c.written {

@@ -37,7 +37,7 @@ func (r removal) pointer() string {
 	return b.String()
 }
 
-// deletion is the removal as a patch has it.
+// deletion converts the removal to its API form.
 func (r removal) deletion() (bootstrapv1.PatchDeletion, error) {
 	deletion := bootstrapv1.PatchDeletion{Kind: r.id.Kind, Name: r.id.Name, Path: r.pointer()}
 	if r.key == "" {
@@ -50,7 +50,7 @@ func (r removal) deletion() (bootstrapv1.PatchDeletion, error) {
 	return deletion, err
 }
 
-// setAgain finds what a document sets of what the removal deletes.
+// setAgain returns the pointer at which s sets the deleted value, if it does.
 func (r removal) setAgain(s *source) (string, bool) {
 	node := find(s.root, r.pointer())
 
@@ -70,7 +70,8 @@ func (r removal) setAgain(s *source) (string, bool) {
 	return "", false
 }
 
-// taker takes every `$patch: delete` out of a document that the merge has accepted. Maps and lists that have nothing left go too.
+// taker extracts every `$patch: delete` from a document that merge.Load accepted, and drops the maps and lists that become
+// empty.
 type taker struct {
 	id      merge.ID
 	place   Place
@@ -93,7 +94,7 @@ func (t *taker) add(node *yaml.Node, tokens []string, key, value string) {
 	t.removed = append(t.removed, removal{id: t.id, place: t.place, line: node.Line, tokens: slices.Clone(tokens), key: key, value: value})
 }
 
-// walk tells whether the node has nothing left.
+// walk extracts deletions and reports whether the node became empty.
 func (t *taker) walk(node *yaml.Node, tokens []string) bool {
 	before := len(node.Content)
 
@@ -132,7 +133,7 @@ func (t *taker) walk(node *yaml.Node, tokens []string) bool {
 	return before > 0 && len(node.Content) == 0
 }
 
-// selectorOf gives the field by which a list element is selected: as in Talos, the first one beside $patch.
+// selectorOf returns the field that selects a list element. As in Talos, it is the first field other than $patch.
 func selectorOf(node *yaml.Node) (key, value string) {
 	for i := 0; i+1 < len(node.Content); i += 2 {
 		if node.Content[i].Value != "$patch" {

@@ -37,7 +37,7 @@ func (d *differ) reduce(s *source) error {
 		return &Error{base.faults}
 	}
 
-	// The source has already lost these values.
+	// These values were already removed from the source.
 	(&converter{out: &Result{}}).takeClusterValues(base)
 
 	d.place = s.place

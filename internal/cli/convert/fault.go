@@ -9,9 +9,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// Place is where something stands in the input.
+// Place is a location in the input.
 type Place struct {
-	// File as the input calls it. Empty when no single place is meant.
+	// File is the input file name. It is empty if there is no single location.
 	File string
 
 	// Index of the document in the file, from 0.
@@ -20,25 +20,25 @@ type Place struct {
 	// Line in the file, from 1.
 	Line int
 
-	// Document is the Talos document, for example "UserVolumeConfig/longhorn"; "Config" is the legacy one. Empty when it is none.
+	// Document is the Talos document, if any, such as "UserVolumeConfig/longhorn". "Config" is the legacy document.
 	Document string
 
-	// Pointer is the JSON Pointer of the field within the document, empty when the document as a whole is meant.
+	// Pointer is the field's JSON Pointer, or empty for the whole document.
 	Pointer string
 }
 
-// String is "patch.yaml:12".
+// String formats the place as "patch.yaml:12".
 func (p Place) String() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
 
-// Fault is something that a patch cannot hold. It carries no value that could be a secret.
+// Fault describes input that a patch cannot represent. It never contains a value that could be secret.
 type Fault struct {
 	Place
 
-	// Message says what is wrong and what to do.
+	// Message describes the problem and the remedy.
 	Message string
 }
 
-// String is "patch.yaml:12: document 0: Config: /machine/token: cluster secret; ...".
+// String returns a message such as "patch.yaml:12: document 0: Config: /machine/token: cluster secret; ...".
 func (f Fault) String() string {
 	var parts []string
 
@@ -55,10 +55,10 @@ func (f Fault) String() string {
 	return strings.Join(parts, ": ")
 }
 
-// Error is why documents were not converted: at least one fault, in the order of the input.
+// Error reports a failed conversion. It has at least one Fault, and they are in input order.
 type Error struct{ Faults []Fault }
 
-// Error has a line for each fault.
+// Error returns one line per Fault.
 func (e *Error) Error() string {
 	lines := make([]string, len(e.Faults))
 	for i, fault := range e.Faults {

@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
-// notOffered says that a field is unknown, and which one may be meant.
+// notOffered returns the message for an unknown field, with a suggestion if possible.
 func notOffered(name string, known fields) string {
 	var names []string
 
@@ -36,12 +36,12 @@ func notOffered(name string, known fields) string {
 	}
 }
 
-// maxNamed bounds how many fields are named: a longer list helps nobody.
+// maxNamed limits how many valid fields a message lists.
 const maxNamed = 12
 
-// refusal is why no patch can hold a field, empty for one that it can hold.
+// refusal returns the reason why patches cannot set a field, or "".
 func refusal(field reflect.StructField) string {
-	// A message begins with the field as the schema knows it; here the whole path is known.
+	// Strip the leading field name, because the caller reports the full path.
 	_, why, _ := strings.Cut(machineconfigv1alpha1.Refusal(field), ": ")
 	if why != "" && !strings.Contains(why, "use ") {
 		why += "; remove the field"
@@ -50,7 +50,7 @@ func refusal(field reflect.StructField) string {
 	return why
 }
 
-// refusedAt finds a field at or above a pointer that no patch can hold, and why. It is empty when there is none.
+// refusedAt returns a forbidden field at or above the pointer and the reason, or empty strings.
 func refusedAt(id merge.ID, pointer string) (above, why string) {
 	member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(id.Kind)
 	if !ok {
@@ -87,7 +87,7 @@ func refusedAt(id merge.ID, pointer string) (above, why string) {
 	return "", ""
 }
 
-// fields are those of a struct by JSON name, and by the field that each reference stands for.
+// fields indexes a struct's fields by JSON name, and its reference fields by the field that they resolve to.
 type fields struct {
 	byName     map[string]reflect.StructField
 	references map[string]reflect.StructField

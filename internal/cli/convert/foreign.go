@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// denied says why no patch may hold documents of a kind, and what to do. It is empty for every other kind.
+// denied returns the reason and remedy if patches cannot contain the kind, or "".
 func denied(kind string) string {
 	row, ok := machineconfigv1alpha1.Denied(kind)
 	if !ok {
@@ -31,7 +31,7 @@ func denied(kind string) string {
 	return fmt.Sprintf("%s: remove the document; instead: %s", row.Reason, row.Instead)
 }
 
-// foreign tells what a document is that is none of Talos'. It is empty for one that may be.
+// foreign describes input that is not a Talos document. It returns "" if the input may be one.
 func foreign(root *yaml.Node) string {
 	switch root.Kind { //nolint:exhaustive // aliases are gone
 	case yaml.SequenceNode:
@@ -52,7 +52,7 @@ func foreign(root *yaml.Node) string {
 	return foreignObject(root, kind, apiVersion)
 }
 
-// foreignObject tells objects of Kubernetes.
+// foreignObject describes a Kubernetes-style object, or returns "".
 func foreignObject(root *yaml.Node, kind, apiVersion string) string {
 	group, _, grouped := strings.Cut(apiVersion, "/")
 
@@ -74,7 +74,8 @@ func foreignObject(root *yaml.Node, kind, apiVersion string) string {
 	}
 }
 
-// isManifest tells a Kubernetes object without a group by its metadata, which a RAIDArrayConfig has too.
+// isManifest recognizes a Kubernetes object by its metadata. It excludes Talos kinds, because RAIDArrayConfig also has that
+// field.
 func isManifest(root *yaml.Node, kind string) bool {
 	return kind != "" && has(root, "metadata") && !slices.Contains(version.Kinds(), kind)
 }
@@ -83,7 +84,7 @@ func has(root *yaml.Node, keys ...string) bool {
 	return !slices.ContainsFunc(keys, func(key string) bool { _, value := child(root, key); return value == nil })
 }
 
-// foreignFile tells files of Talos and its tools that are no config.
+// foreignFile describes a Talos-related file that is not a machine config, or returns "".
 func foreignFile(root *yaml.Node) string {
 	switch {
 	case has(root, "context", "contexts"):
@@ -102,7 +103,8 @@ func foreignFile(root *yaml.Node) string {
 // wrappers are the fields of other providers and tools in which patches are wrapped.
 var wrappers = []string{"strategicPatches", "configPatches", "patches"}
 
-// wrapper tells patches that are wrapped as texts or as JSON patches. A list of documents is told of where a document's kind is missing.
+// wrapper describes a wrapped list of strings or JSON patches, or returns "". A wrapped list of documents is reported with
+// the missing kind error instead.
 func wrapper(root *yaml.Node) string {
 	for _, key := range wrappers {
 		_, list := child(root, key)
@@ -116,7 +118,7 @@ func wrapper(root *yaml.Node) string {
 	return ""
 }
 
-// foreignList tells what a list is. A patch is no list.
+// foreignList describes a top-level list, which is never a valid patch.
 func foreignList(root *yaml.Node) string {
 	operation := slices.IndexFunc(root.Content, func(item *yaml.Node) bool { return textOf(item, "op") != "" })
 
@@ -144,7 +146,7 @@ func jsonPatch(operation *yaml.Node) string {
 	return fmt.Sprintf("%s; for example %s for the path %s", reason, exampleFor(at, textOf(operation, "op")), at)
 }
 
-// encrypted tells a file that SOPS has encrypted, by what it adds.
+// encrypted returns a message if the file has SOPS metadata, or "".
 func encrypted(root *yaml.Node) string {
 	if _, added := child(root, "sops"); added == nil || added.Kind != yaml.MappingNode {
 		return ""
@@ -154,7 +156,7 @@ func encrypted(root *yaml.Node) string {
 		"credentials in it then move to the Secret that --secrets-file writes"
 }
 
-// exampleFor is a document for an operation of a JSON patch, without the value.
+// exampleFor returns an example document equivalent to a JSON Patch operation, without its value.
 func exampleFor(pointer, op string) string {
 	example, tokens := "...", tokensOf(pointer)
 
@@ -176,7 +178,7 @@ func exampleFor(pointer, op string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(example, "{"), "}")
 }
 
-// hint adds to an error of the merge where a field belongs that is unknown where it stands, or a document without a kind.
+// hint returns advice to append to a merge error about a misplaced field or a missing kind.
 //
 //nolint:gocyclo // One case for each mistake.
 func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
@@ -223,7 +225,7 @@ func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
 	return ""
 }
 
-// mapForms are the fields that users take for a list, since Kubernetes has one there, with how they are written.
+// mapForms gives the syntax of map fields that users often write as Kubernetes-style lists.
 var mapForms = map[string]string{
 	"extraArgs":  `a map of flags without their dashes, such as extraArgs: {rotate-server-certificates: "true"}`,
 	"taints":     "a map of keys with value and effect, such as taints: {example.com/dedicated: storage:NoSchedule}",
@@ -233,7 +235,7 @@ var mapForms = map[string]string{
 	"env":        "a map, such as env: {HTTP_PROXY: http://proxy.example.com:3128}",
 }
 
-// wrapped tells fields of a Talos document that are written as those of a Kubernetes object.
+// wrapped returns a hint if a Talos document uses Kubernetes-style metadata or spec fields.
 func wrapped(id merge.ID, pointer string) string {
 	if (pointer != "/metadata" && pointer != "/spec") || !slices.Contains(version.Kinds(), id.Kind) {
 		return ""
@@ -242,14 +244,15 @@ func wrapped(id merge.ID, pointer string) string {
 	return "; a Talos document has no metadata: and spec:, unlike a Kubernetes object: write name: and the fields at the top level, next to kind:"
 }
 
-// wrapsDocuments tells a list of documents, as files of other tools have it.
+// wrapsDocuments reports whether the node is a list of documents, as other tools use.
 func wrapsDocuments(node *yaml.Node) bool {
 	return node.Kind == yaml.SequenceNode && len(node.Content) > 0 && !slices.ContainsFunc(node.Content, func(item *yaml.Node) bool {
 		return item.Kind != yaml.MappingNode || headOf(item).Kind == ""
 	})
 }
 
-// fieldHint finds a field by its name one step below where it stands, or where the legacy document's field of that name went.
+// fieldHint suggests where an unknown field belongs: at the replacement for a legacy field of that name, or one level
+// deeper.
 func fieldHint(id merge.ID, tokens []string) string {
 	if write := rules.MovedField(id.Kind, tokens); write != "" {
 		return "; in this config format it is " + write

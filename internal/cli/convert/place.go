@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Find gives the place in the input of a field of the patch, such as "spec.documents[2].wireguardConfig.privateKeySecretRef". It is
-// false for a field that comes from no document.
+// Find returns the input location of a patch field, such as "spec.documents[2].wireguardConfig.privateKeySecretRef". It
+// returns false if the field does not come from an input document.
 func (r *Result) Find(path string) (Place, bool) {
 	tokens := pathTokens(path)
 	if len(tokens) < 3 || tokens[0] != "spec" {
@@ -41,13 +41,14 @@ func (r *Result) Find(path string) (Place, bool) {
 	return r.FindField(index, plainPointer(tokens[min(4, len(tokens)):]))
 }
 
-// plainPointer is the pointer in the Talos document of what a field of the patch stands for: of a reference, the field that it fills.
+// plainPointer converts a patch field path to a pointer in the Talos document. A reference maps to the field that it
+// populates.
 func plainPointer(tokens []string) string {
 	var b strings.Builder
 
 	for i, token := range tokens {
 		if i > 0 && (token == "secretKeyRef" || token == "configMapKeyRef") {
-			break // what follows is about the reference alone
+			break // the remaining tokens are fields of the reference
 		}
 
 		plain, refers := strings.CutSuffix(token, "SecretRef")
@@ -65,7 +66,7 @@ func plainPointer(tokens []string) string {
 	return b.String()
 }
 
-// FindField gives the place in the input of a field of one of the patch's documents, as a JSON Pointer in the Talos document.
+// FindField returns the input location of a JSON Pointer in the patch document with the given index.
 func (r *Result) FindField(index int, pointer string) (Place, bool) {
 	if index < 0 || index >= len(r.documents) {
 		return Place{}, false
@@ -74,8 +75,8 @@ func (r *Result) FindField(index int, pointer string) (Place, bool) {
 	return r.documents[index].at(pointer), true
 }
 
-// OldForms tells the settings of legacy documents that the config contract has in documents of their own, in the order of the input. They
-// are no faults: Talos takes both forms.
+// OldForms returns, in input order, the legacy settings for which the contract has dedicated documents. They are not errors,
+// because Talos accepts both forms.
 func (r *Result) OldForms(contract version.Contract) []Fault {
 	var old []Fault
 
@@ -97,7 +98,8 @@ func (r *Result) OldForms(contract version.Contract) []Fault {
 	return old
 }
 
-// pathTokens takes "spec.documents[0].config.machine.sysctls[net.core.somaxconn]" apart: a dot within brackets belongs to a key.
+// pathTokens splits a path such as "spec.documents[0].config.machine.sysctls[net.core.somaxconn]". Bracketed keys may
+// contain dots.
 func pathTokens(path string) []string {
 	var tokens []string
 

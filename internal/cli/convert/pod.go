@@ -37,7 +37,7 @@ func aboutField(fault machineconfigv1alpha1.ReferenceFault) string {
 	return message
 }
 
-// podField finds the field of a Pod that may have been meant by a path such as "spec.hostnetwork".
+// podField suggests the Pod field for a misspelled path such as "spec.hostnetwork".
 func podField(path string) string {
 	t := reflect.TypeFor[corev1.Pod]()
 	tokens := pathTokens(path)

@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// refer moves what stands in a field into the Secret and sets the field that refers to it, where that is called for. It is false
-// for a field that stays as it is.
+// refer moves a field's value to the Secret and sets the matching reference, if needed. It returns false if the value stays
+// inline.
 func (w *walker) refer(out map[string]any, reference, plain reflect.StructField, node *yaml.Node, pointer string) bool {
 	name, _, _ := strings.Cut(reference.Tag.Get("json"), ",")
 	refused := machineconfigv1alpha1.Refusal(plain) != ""
@@ -197,7 +197,7 @@ func (w *walker) put(text string, line int, pointer string) (any, bool) {
 	return map[string]any{"name": w.secret.name, "key": key}, true
 }
 
-// talosJSON is the document as Talos reads it, with what the Secret holds.
+// talosJSON returns the document as Talos JSON with its references resolved.
 func talosJSON(made *machineconfigv1alpha1.Document, secret *vault) ([]byte, error) {
 	return made.TalosJSON(func(source machineconfigv1alpha1.Source) (string, bool) {
 		values := secret.values
@@ -211,14 +211,14 @@ func talosJSON(made *machineconfigv1alpha1.Document, secret *vault) ([]byte, err
 	})
 }
 
-// leaves are the values of a document by pointer. Lists whose order has changed are keyed by the names of their variables.
+// leaves returns a document's values by pointer. Entries of reordered lists are keyed by variable name.
 func (w *walker) leaves(document config.Document) map[string]string {
 	out := map[string]string{}
 
 	for _, leaf := range merge.LeavesOf(document) {
 		pointer, text := leaf.Pointer, leaf.Value.Reveal()
 		if pointer == "/version" || pointer == "/kind" || pointer == "/apiVersion" {
-			continue // said by the kind of the document, or left to be understood
+			continue // implied by the document kind
 		}
 
 		var list []string

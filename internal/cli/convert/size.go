@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// measure counts the values of a document. It is false, with a fault, for what no patch can hold.
+// measure counts a document's values. If they exceed the limits of a patch, it records an error and returns false.
 func (c *converter) measure(s *source) bool {
 	var count func(node *yaml.Node, pointer string, line int) bool
 

@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// maxFaults bounds how many faults of one document are told: after so many, nobody reads on.
+// maxFaults limits the number of errors reported per document.
 const maxFaults = 50
 
 // source is one document of the input.
@@ -32,11 +32,11 @@ type source struct {
 	root     *yaml.Node
 	comments bool
 
-	// document is what Talos makes of it; nil when it has deletions alone.
+	// document is the decoded Talos document, or nil if there are only deletions.
 	document config.Document
 	removed  []removal
 
-	// order is the place in the sequence of documents.
+	// order is the document's position in the input.
 	order  int
 	faults []Fault
 
@@ -66,9 +66,9 @@ func (s *source) fault(pointer string, line int, message string) {
 	}
 }
 
-// parse reads the YAML. It is false when there is nothing to go on with; a document without content is none and no fault.
+// parse reads the YAML and reports whether it succeeded. An empty document is not an error and leaves root nil.
 func (s *source) parse(data []byte) (ok bool) {
-	// As where the merge reads documents: the parser has panicked on malformed input before.
+	// The parser has been known to panic on malformed input.
 	defer func() {
 		if recover() != nil {
 			s.fault("", 0, "cannot be read: the YAML parser failed on it")
@@ -118,7 +118,7 @@ func (s *source) parse(data []byte) (ok bool) {
 	}
 }
 
-// load has Talos read the document. It is false when there are faults.
+// load decodes the Talos document. It returns false if there are errors.
 func (s *source) load() bool {
 	if reason := foreign(s.root); reason != "" {
 		s.id = merge.ID{}
@@ -199,8 +199,8 @@ func (s *source) findEscapedPatch() (found bool) {
 	return found
 }
 
-// tellAll tells an error of the merge, and what is wrong beside it: the merge stops at the first fault, so what is at fault is
-// taken out and the rest is tried again. It gives what is left in the end, nil if that cannot be read either.
+// tellAll records a load error and any further ones. merge.Load stops at the first error, so tellAll removes the invalid
+// field and retries. It returns the remaining patch, or nil if that cannot be loaded.
 func (s *source) tellAll(err error) *merge.Patch {
 	tree, pointers := clone(s.root)
 
@@ -221,7 +221,7 @@ func (s *source) tellAll(err error) *merge.Patch {
 
 		message := detail.Err.Error() + hint(s.root, s.id, detail)
 
-		// That the form is wrong as well of what no patch can hold is of no interest.
+		// If the field is forbidden, report that instead of its invalid format.
 		if above, why := refusedAt(s.id, pointer); why != "" {
 			pointer, message = above, why
 		}
@@ -248,8 +248,7 @@ func (s *source) tellAll(err error) *merge.Patch {
 	}
 }
 
-// findLeftovers finds what is no value but a place for one: braces of a template, the mask of a printed config, and the tags of other programs,
-// which Talos ignores.
+// findLeftovers finds placeholders: template braces, masked values, and the YAML tags of other tools, which Talos ignores.
 func (s *source) findLeftovers(node *yaml.Node, pointer string) {
 	if tag := node.ShortTag(); strings.HasPrefix(tag, "!") && !strings.HasPrefix(tag, "!!") && tag != "!" {
 		s.fault(pointer, node.Line, "has the tag "+tag+", which another tool resolves: run that tool first, and convert the output")
@@ -278,14 +277,14 @@ func (s *source) findLeftovers(node *yaml.Node, pointer string) {
 	}
 }
 
-// isTemplate looks at single lines: longer texts are files and manifests, in which braces may be meant.
+// isTemplate checks only single-line values. Multi-line values are files or manifests, where braces may be intentional.
 func isTemplate(text string) bool {
 	_, rest, ok := strings.Cut(text, "{{")
 
 	return ok && strings.Contains(rest, "}}") && !strings.Contains(text, "\n")
 }
 
-// at is the place of a field in the file: of one that is not there, that of the deepest one above it that is.
+// at returns the location of a field or, if it is missing, of its closest existing ancestor.
 func (s *source) at(pointer string) Place {
 	place := s.place
 	place.Document, place.Pointer = s.id.String(), pointer
@@ -303,7 +302,7 @@ func (s *source) at(pointer string) Place {
 	return place
 }
 
-// isEmpty says that a legacy document sets nothing; a null says nothing. Of other kinds, a document with a name alone can be one.
+// isEmpty reports whether a legacy document has only null settings. Other kinds can be meaningful with just a name.
 func (s *source) isEmpty() bool {
 	if s.id.Kind != merge.LegacyKind {
 		return false
@@ -318,14 +317,14 @@ func (s *source) isEmpty() bool {
 	return true
 }
 
-// inOrder sorts the faults by line.
+// inOrder returns the errors sorted by line.
 func (s *source) inOrder() []Fault {
 	slices.SortStableFunc(s.faults, func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })
 
 	return s.faults
 }
 
-// headOf tells kind and name of a document by what Talos goes by.
+// headOf determines a document's kind and name as Talos does.
 func headOf(root *yaml.Node) merge.ID {
 	if root.Kind != yaml.MappingNode {
 		return merge.ID{}

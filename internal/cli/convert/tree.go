@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	// maxNodes and maxDepth bound what a document may expand to; they are those of the merge.
+	// maxNodes and maxDepth limit alias expansion. They match the limits in package merge.
 	maxNodes = 1 << 18
 	maxDepth = 128
 )
 
-// expander copies a tree of YAML nodes, with aliases and merge keys spelled out.
+// expander copies a YAML tree, expanding aliases and merge keys.
 type expander struct {
 	nodes int
-	line  int // of an error
+	line  int // the line of the error, if any
 }
 
 var (
@@ -62,7 +62,7 @@ func (e *expander) copy(node *yaml.Node, depth int) (*yaml.Node, error) {
 	return out, nil
 }
 
-// copyPairs copies the pairs of a map; those of a merge key come last, and none that is there already.
+// copyPairs copies a map's entries. Entries from merge keys come last and never override existing ones.
 func (e *expander) copyPairs(node, out *yaml.Node, depth int) error {
 	var merged []*yaml.Node
 
@@ -132,7 +132,7 @@ func (e *expander) mergePairs(node, out *yaml.Node, depth int) error {
 	}
 }
 
-// clone copies a tree that has no aliases, and tells for each node of the copy its pointer.
+// clone copies an alias-free tree and returns the JSON Pointer of each copied node.
 func clone(root *yaml.Node) (*yaml.Node, map[*yaml.Node]string) {
 	pointers := map[*yaml.Node]string{}
 
@@ -159,8 +159,7 @@ func clone(root *yaml.Node) (*yaml.Node, map[*yaml.Node]string) {
 	return walk(root, ""), pointers
 }
 
-// child is a value below a node, with the node to whose line it belongs: its key, or itself in a list. Of a key that is there
-// twice it is the last.
+// child returns a child's key and value nodes. A list item serves as its own key, and the last duplicate key wins.
 func child(node *yaml.Node, token string) (key, value *yaml.Node) {
 	switch node.Kind { //nolint:exhaustive // the others have nothing below them
 	case yaml.MappingNode:
@@ -188,7 +187,7 @@ func find(node *yaml.Node, pointer string) *yaml.Node {
 	return node
 }
 
-// prune takes what is at the pointer out of the tree, and tells whether it was there.
+// prune removes the value at the pointer and reports whether it existed.
 func prune(root *yaml.Node, pointer string) bool {
 	tokens := tokensOf(pointer)
 
@@ -214,7 +213,7 @@ func prune(root *yaml.Node, pointer string) bool {
 	return true
 }
 
-// tokensOf takes a JSON Pointer apart.
+// tokensOf splits a JSON Pointer into unescaped tokens.
 func tokensOf(pointer string) []string {
 	if pointer == "" {
 		return nil
@@ -228,7 +227,7 @@ func tokensOf(pointer string) []string {
 	return tokens
 }
 
-// textOf is the text of a field, empty when there is none.
+// textOf returns the value of a scalar field, or "".
 func textOf(node *yaml.Node, key string) string {
 	if _, value := child(node, key); value != nil && value.Kind == yaml.ScalarNode && !isNull(value) {
 		return value.Value

@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
-// typed makes the document of the API from one that Talos takes. Presence in the file decides what is set: an explicit zero is
-// kept, and nothing is added.
+// typed converts a decoded Talos document to its API type. It sets exactly the fields present in the file, including
+// explicit zeros.
 func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
 	var made machineconfigv1alpha1.Document
 
@@ -54,7 +54,7 @@ func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
 
 	content := w.root(member.Type)
 
-	// What stands in a field without a place for a reference to it is all that is left here.
+	// The remaining plaintext secrets are in fields that do not support references.
 	for _, pointer := range slices.Sorted(maps.Keys(w.plain)) {
 		if !allowPlain {
 			s.report(rules.Finding{Rule: rules.PlaintextSecret, Field: pointer, Err: w.plain[pointer]})
@@ -86,30 +86,31 @@ func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
 	return made, len(s.faults) == 0
 }
 
-// walker makes the JSON values of the API's types from YAML nodes.
+// walker converts YAML nodes to the JSON values of API types.
 type walker struct {
 	s      *source
 	secret *vault
 
-	// plain are the secrets in so many words that have not found a place yet, by pointer.
+	// plain holds the plaintext secrets that have not been moved yet, by pointer.
 	plain map[string]error
 
-	// named are the variables whose names say that they hold a secret, by pointer. They move where there is a place for a reference.
+	// named holds the variables with secret-like names, by pointer. They are moved if the field supports references.
 	named map[string]bool
 
-	// canonical are the values as Talos writes them, by pointer: it takes some words in any case, the API server does not.
+	// canonical holds the values as Talos encodes them, by pointer. Talos reads some enums case-insensitively, but the API
+	// server does not.
 	canonical map[string]string
 
-	// reordered are the lists of which entries moved, and credentials the fields that did.
+	// reordered holds the lists with entries moved to the Secret, and credentials the moved fields.
 	reordered, credentials []string
 
-	// single are the lists of one text that say the same as the text.
+	// single holds the one-element lists that are equivalent to a plain string.
 	single []string
 	// sizes are the fields whose unit may have changed case.
 	sizes []string
 }
 
-// root leaves out what says which document it is.
+// root converts the document without the fields that identify its type.
 func (w *walker) root(t reflect.Type) any {
 	bare := *w.s.root
 	bare.Content = nil
@@ -134,7 +135,7 @@ func (w *walker) root(t reflect.Type) any {
 	return w.value(&bare, t, "")
 }
 
-// value is the JSON value of a node. Where a type has its own way to be read, the text of a scalar is enough for it.
+// value returns the JSON value of a node for type t. A type with a custom unmarshaler can take a scalar as a string.
 func (w *walker) value(node *yaml.Node, t reflect.Type, pointer string) any {
 	t = target(t)
 
@@ -171,7 +172,7 @@ var sizeTypes = []reflect.Type{
 
 var unmarshaler = reflect.TypeFor[json.Unmarshaler]()
 
-// own is for types that read JSON themselves: quantities, numbers with names, arguments.
+// own handles types with a custom JSON unmarshaler: quantities, named numbers and arguments.
 func (w *walker) own(node *yaml.Node, t reflect.Type, pointer string) any {
 	switch {
 	case node.Kind == yaml.SequenceNode && t.Kind() == reflect.Slice:
@@ -191,7 +192,7 @@ func (w *walker) own(node *yaml.Node, t reflect.Type, pointer string) any {
 	}
 }
 
-// text is a scalar as its text. A word of the API that Talos knows under the same letters is written as Talos does.
+// text returns a scalar as a string, normalizing the case of enum values and size units.
 func (w *walker) text(node *yaml.Node, t reflect.Type, pointer string) any {
 	if isNull(node) {
 		return ""
@@ -220,7 +221,7 @@ func (w *walker) scalar(node *yaml.Node, t reflect.Type, pointer string) any {
 	return value.Elem().Interface()
 }
 
-// wanted says what a plain type takes.
+// wanted describes the values that a primitive type accepts.
 func wanted(node *yaml.Node, kind reflect.Kind) string {
 	var (
 		want  string
@@ -252,7 +253,7 @@ func (w *walker) structure(node *yaml.Node, t reflect.Type, pointer string) any 
 	for i := 0; i+1 < len(node.Content); i += 2 {
 		key, value := node.Content[i], node.Content[i+1]
 		if isNull(value) {
-			continue // says nothing, as in Talos
+			continue // null sets nothing, as in Talos
 		}
 
 		at := pointer + "/" + merge.EscapePointer(key.Value)
@@ -281,7 +282,7 @@ func (w *walker) structure(node *yaml.Node, t reflect.Type, pointer string) any 
 	return out
 }
 
-// forget drops the secrets at and below a pointer that was told of already.
+// forget drops the pending secrets at or below a pointer that was already handled.
 func (w *walker) forget(pointer string) {
 	for each := range w.plain {
 		if each == pointer || strings.HasPrefix(each, pointer+"/") {
@@ -311,7 +312,7 @@ func (w *walker) items(node *yaml.Node, t reflect.Type, pointer string) any {
 	return out
 }
 
-// freeForm is a value without a type: what YAML makes of it, with times as the text that was written.
+// freeForm decodes an untyped YAML value, keeping timestamps as literal strings.
 func freeForm(node *yaml.Node) any {
 	switch node.Kind { //nolint:exhaustive // aliases are gone
 	case yaml.MappingNode:
@@ -342,7 +343,7 @@ func freeForm(node *yaml.Node) any {
 	return value
 }
 
-// compare proves that Talos reads the same out of the patch as it did out of the file.
+// compare verifies that the converted document and the input decode to the same Talos values.
 func (w *walker) compare(made *machineconfigv1alpha1.Document) {
 	const other = "cannot be represented in a TalosConfigPatch: use the format shown in the Talos reference"
 
@@ -373,7 +374,7 @@ func (w *walker) compare(made *machineconfigv1alpha1.Document) {
 
 	for pointer := range after {
 		if _, ok := before[pointer]; !ok {
-			before[pointer] = "" // differs, or is as good as absent
+			before[pointer] = "" // compare a missing value as empty
 		}
 	}
 

@@ -13,18 +13,18 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// moveLabel has `clusterctl move` take an object along that no owner reference ties to the cluster.
+// moveLabel makes `clusterctl move` include an object that has no owner reference to the cluster.
 const moveLabel = "clusterctl.cluster.x-k8s.io/move"
 
-// maxKey leaves room for a number behind a key, which may have 253 characters.
+// maxKey leaves space for a numeric suffix within the 253-character key limit.
 const maxKey = 240
 
-// vault collects what goes into the Secret.
+// vault collects the Secret's data.
 type vault struct {
 	allowed         bool
 	name, namespace string
 	values          map[string]string
-	// public holds what goes into the ConfigMap instead.
+	// public holds the ConfigMap's data.
 	public map[string]string
 }
 
@@ -32,7 +32,7 @@ func newVault(options Options) *vault {
 	return &vault{allowed: options.Secrets, name: options.Name, namespace: options.Namespace, values: map[string]string{}, public: map[string]string{}}
 }
 
-// store keeps a value and gives its key, which is made of the document and the field.
+// store adds a value and returns its key, which derives from the document and field.
 func store(values map[string]string, id merge.ID, pointer, value string) string {
 	parts := tokensOf(pointer)
 	if id.Name != "" {
@@ -64,7 +64,7 @@ func store(values map[string]string, id merge.ID, pointer, value string) string 
 	}
 }
 
-// object is the Secret, or nil when there is nothing for it.
+// object returns the Secret, or nil if it would be empty.
 func (v *vault) object() *corev1.Secret {
 	if len(v.values) == 0 {
 		return nil
@@ -76,7 +76,7 @@ func (v *vault) object() *corev1.Secret {
 		Type:       corev1.SecretTypeOpaque,
 	}
 
-	// What is no text was refused: it could not be referred to.
+	// Binary values were rejected earlier, because they cannot be referenced.
 	secret.StringData = maps.Clone(v.values)
 
 	return secret

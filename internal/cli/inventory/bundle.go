@@ -15,23 +15,23 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// bundle is the secrets of a cluster.
+// bundle holds a cluster's secrets.
 type bundle struct {
 	cluster manifest.Ref
 
-	// content is nil until make, when it is a throwaway.
+	// content is nil for a throwaway bundle until make is called.
 	content *secrets.Bundle
 
 	// contract is the config contract that was pinned for the cluster, or unset.
 	contract version.Contract
 
-	// supplied are the cluster's certificate authorities that a user brought along.
+	// supplied holds the user-provided CA Secrets.
 	supplied  []*corev1.Secret
 	throwaway bool
 }
 
-// bundleOf finds the bundle of the machine's cluster: the Secret that the controllers keep it in, else the user's own, else one
-// that is still to be made.
+// bundleOf returns the secrets bundle of the machine's cluster. It prefers the controller-managed Secret, then the
+// user-provided one, and falls back to a throwaway bundle that is generated later.
 func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterConfig) (*bundle, error) {
 	cluster := manifest.Ref{Kind: machineconfig.KindCluster, Namespace: subject.Cluster.Namespace, Name: subject.Cluster.Name}
 	if known, ok := r.bundles[cluster]; ok {
@@ -95,7 +95,7 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error
 	return bundleFault(users.Name, secrets.CheckSameBundle(b.content, users.Name, other))
 }
 
-// usersBundle is the Secret that a TalosClusterConfig brings the secrets of its cluster in, or nil.
+// usersBundle returns the Secret named by the TalosClusterConfig's secretsRef, or nil.
 func (r *Renderer) usersBundle(config *bootstrapv1.TalosClusterConfig) (*corev1.Secret, error) {
 	if config == nil || config.Spec.SecretsRef == nil {
 		return nil, nil
@@ -123,7 +123,7 @@ func decode(secret *corev1.Secret) (*secrets.Bundle, version.Contract, error) {
 	return content, contract, bundleFault(secret.Name, err)
 }
 
-// bundleFault makes an Error that names a Secret; it is nil without an error.
+// bundleFault wraps err in an Error that names the Secret. It returns nil if err is nil.
 func bundleFault(secret string, err error) error {
 	if err == nil {
 		return nil
@@ -136,7 +136,7 @@ func bundleFault(secret string, err error) error {
 	}
 }
 
-// make makes the secrets of a cluster that came without, and checks those of one that came with.
+// make generates a throwaway bundle or validates a provided one.
 func (b *bundle) make(contract version.Contract) error {
 	if !b.throwaway {
 		return bundleFault(secrets.BundleName(b.cluster.Name), secrets.Check(b.content, contract))
@@ -146,7 +146,7 @@ func (b *bundle) make(contract version.Contract) error {
 		return nil
 	}
 
-	// The other kind of key for service accounts takes a second to make, and makes no difference to be seen.
+	// An RSA service account key takes a second to generate and makes no visible difference.
 	content, err := secrets.New(machinerysecrets.NewClock(), contract, secrets.WithECDSAServiceAccountKey())
 	if err != nil {
 		return fmt.Errorf("generate a throwaway secrets bundle: %w", err)

@@ -15,14 +15,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// Renderer renders the configs of a set's machines. It is for one goroutine.
+// Renderer renders the configs of a set's machines. It is not safe for concurrent use.
 type Renderer struct {
 	set     *manifest.Set
 	patches map[string][]*machineconfig.Patch
 	bundles map[manifest.Ref]*bundle
 
-	// StandIns lets a render go on without what is often not kept beside manifests: Secrets, and an endpoint that the
-	// infrastructure provider sets. What is made up in their place is told in Result.StandIns.
+	// StandIns allows placeholders for inputs that manifests often lack: Secrets, and an endpoint that the infrastructure
+	// provider sets. Result.StandIns lists the placeholders used.
 	StandIns bool
 }
 
@@ -33,23 +33,23 @@ type Result struct {
 	// ClusterConfig that targets the machine's Cluster, or nil.
 	ClusterConfig *bootstrapv1.TalosClusterConfig
 
-	// ThrowawayBundle tells that the cluster's secrets were made for this output alone.
+	// ThrowawayBundle is true if the secrets bundle was generated only for this output.
 	ThrowawayBundle bool
 
-	// StandIns are the objects for which something was made up, and why.
+	// StandIns lists the placeholders used, and why.
 	StandIns []StandIn
 
 	bundle *secrets.Bundle
 }
 
-// StandIn is something made up in the place of what is not among the files.
+// StandIn describes a placeholder for something missing from the input.
 type StandIn struct {
 	Ref     manifest.Ref
 	Field   string
 	Message string
 }
 
-// NewRenderer prepares renders of the set's machines.
+// NewRenderer returns a Renderer for the set's machines.
 func NewRenderer(set *manifest.Set) *Renderer {
 	r := &Renderer{set: set, patches: map[string][]*machineconfig.Patch{}, bundles: map[manifest.Ref]*bundle{}}
 
@@ -63,10 +63,10 @@ func NewRenderer(set *manifest.Set) *Renderer {
 // ShareBundles makes the renderer use the secrets bundles of another, so that two throwaway bundles do not show up as a difference.
 func (r *Renderer) ShareBundles(other *Renderer) { r.bundles = other.bundles }
 
-// AllPatches are the patches by namespace, ready to be merged.
+// AllPatches returns the parsed patches by namespace.
 func (r *Renderer) AllPatches() map[string][]*machineconfig.Patch { return r.patches }
 
-// Render makes the config of one machine. The errors are those of the renderer; see machineconfig.Errors.
+// Render renders the config of one machine. Use machineconfig.Errors to inspect the error.
 func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	var result Result
 
@@ -124,8 +124,8 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	return result, err
 }
 
-// resolve finds the Secrets and ConfigMaps that the machine's patches refer to. Where that is allowed, a document goes without those that
-// are not among the files: nothing that was made up in their place would be sure to be what Talos takes.
+// resolve looks up the Secrets and ConfigMaps that the machine's patches reference. With StandIns, it omits documents that
+// reference missing objects, because Talos might reject a placeholder value.
 func (r *Renderer) resolve(input *machineconfig.Input) []StandIn {
 	namespace, values := input.Cluster.Namespace, map[machineconfig.ObjectKey]machineconfig.Object{}
 
@@ -167,7 +167,7 @@ func (r *Renderer) resolve(input *machineconfig.Input) []StandIn {
 	return standIns
 }
 
-// content is what a Secret or ConfigMap holds.
+// content returns the data of a Secret or ConfigMap.
 func (r *Renderer) content(namespace string, object machineconfig.ObjectKey) (machineconfig.Object, bool) {
 	if object.Kind == machineconfig.KindSecret {
 		secret := find(r.set.Secrets, namespace, object.Name)
@@ -186,7 +186,7 @@ func (r *Renderer) content(namespace string, object machineconfig.ObjectKey) (ma
 	return machineconfig.ConfigMapObject(configMap), true
 }
 
-// cluster is the machine's Cluster, with a made-up endpoint where that is allowed and needed.
+// cluster returns the machine's Cluster, with a placeholder endpoint if needed and allowed.
 func (r *Renderer) cluster(subject *Subject) (*clusterv1.Cluster, []StandIn) {
 	endpoint := subject.Cluster.Spec.ControlPlaneEndpoint
 	if !r.StandIns || endpoint.Host != "" || endpoint.Port != 0 {
@@ -233,7 +233,7 @@ func (r *Renderer) credentials(config *bootstrapv1.TalosClusterConfig, bundle *b
 	return credentials, standIns, err
 }
 
-// standIn is a Secret that has what the config's references to it need.
+// standIn returns placeholder data that satisfies the config's references to a Secret.
 func (b *bundle) standIn(config *bootstrapv1.TalosClusterConfig, name string) map[string][]byte {
 	values := map[string][]byte{}
 	named := func(ref *corev1.LocalObjectReference) bool { return ref != nil && ref.Name == name }

@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// Kinds of objects that make machines, beside those that the renderer knows.
+// Kinds that machines derive from, in addition to those in package machineconfig.
 const (
 	KindMachineDeployment   = "MachineDeployment"
 	KindMachineSet          = "MachineSet"
@@ -28,41 +28,41 @@ const (
 	KindTalosControlPlane   = "TalosControlPlane"
 )
 
-// Subject is a machine that a config can be rendered for: a Machine, a MachinePool, or the machine that a TalosControlPlane,
-// MachineDeployment or MachineSet would make.
+// Subject is a machine that a config can be rendered for: a Machine, a MachinePool, or the Machine that a TalosControlPlane,
+// MachineDeployment or MachineSet would create.
 type Subject struct {
-	// Ref is the object that the machine is, or that makes it.
+	// Ref is the Machine or MachinePool, or the object that would create the machine.
 	Ref manifest.Ref
 
-	// Machine is what a render needs to know. Of a machine that is still to be made, the name is "<owner>-template".
+	// Machine holds the render inputs. A machine derived from a template is named "<owner>-template".
 	Machine machineconfig.Machine
 
 	// Cluster is the Cluster of the machine.
 	Cluster *clusterv1.Cluster
 
-	// TalosConfig of the machine, made from Template when that is set, and from the TalosControlPlane that Ref then is.
+	// TalosConfig is the machine's config. It derives from Template if set, or from Ref if that is a TalosControlPlane.
 	TalosConfig *bootstrapv1.TalosConfig
 
-	// Template is the name of the TalosConfigTemplate that TalosConfig was made from, else empty.
+	// Template is the name of the source TalosConfigTemplate, if any.
 	Template string
 }
 
-// MissingError is an object that is referred to and is not among the files.
+// MissingError reports a referenced object that is not in the input.
 type MissingError struct {
-	// From and Field are what refers to it.
+	// From and Field locate the reference.
 	From  manifest.Ref
 	Field string
 
-	// Ref is what is referred to.
+	// Ref is the missing object.
 	Ref manifest.Ref
 }
 
-// Error says what is missing and what to do.
+// Error implements error.
 func (m *MissingError) Error() string {
 	return fmt.Sprintf("%s is not in the input: add its manifest, or correct the reference", m.Ref)
 }
 
-// origin is what a machine is made from: its own object, or a template.
+// origin is the object or template that a machine derives from.
 type origin struct {
 	ref         manifest.Ref
 	clusterName string
@@ -70,12 +70,12 @@ type origin struct {
 	bootstrap   clusterv1.Bootstrap
 	machine     machineconfig.Machine
 
-	// config is that of the machine where the object that makes it has it in itself.
+	// config is set if the owner embeds the TalosConfig spec.
 	config *bootstrapv1.TalosConfigSpec
 }
 
-// Subjects lists the machines of the set, sorted by namespace, kind and name. Machines that are not Ichor's to configure are
-// left out, and named in others. The error consists of MissingErrors, and then lacks a subject for each.
+// Subjects returns the set's machines, sorted by namespace, kind and name. Machines that Ichor does not configure are
+// returned in others. The error joins a MissingError for each machine omitted because of an unresolved reference.
 func Subjects(set *manifest.Set) (subjects []*Subject, others []manifest.Ref, err error) {
 	var faults []error
 
@@ -148,7 +148,7 @@ func origins(set *manifest.Set) []origin {
 	return all
 }
 
-// ClusterOf is the Cluster that has a TalosControlPlane as its own, or nil if none among the files has.
+// ClusterOf returns the Cluster that references the TalosControlPlane, or nil if the set has none.
 func ClusterOf(set *manifest.Set, controlPlane *controlplanev1.TalosControlPlane) *clusterv1.Cluster {
 	for _, cluster := range set.Clusters {
 		ref := cluster.Spec.ControlPlaneRef
@@ -161,7 +161,7 @@ func ClusterOf(set *manifest.Set, controlPlane *controlplanev1.TalosControlPlane
 	return nil
 }
 
-// ofControlPlane is a machine that a TalosControlPlane would make.
+// ofControlPlane returns the machine that a TalosControlPlane would create.
 func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster string) origin {
 	machine := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: controlPlane.Spec.Version, Taints: controlPlane.Spec.MachineTemplate.Spec.Taints}}
 	machine.Name, machine.Namespace = controlPlane.Name+"-template", controlPlane.Namespace
@@ -178,7 +178,7 @@ func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster stri
 	}
 }
 
-// templated is the machine that a template stands for, as Cluster API would make it.
+// templated returns the machine that Cluster API would create from a template.
 func templated(kind string, owner metav1.ObjectMeta, clusterName string, template clusterv1.MachineTemplateSpec, ownerLabel string) origin {
 	machine := &clusterv1.Machine{Spec: *template.Spec.DeepCopy()}
 	machine.Name, machine.Namespace = owner.Name+"-template", owner.Namespace
@@ -241,7 +241,7 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 		return subject, nil
 	}
 
-	// A reference of Ichor's group to another kind leads nowhere, whatever is called so.
+	// A reference to any other kind in Ichor's group is unresolved, even if a TalosConfig has that name.
 	kind := cmp.Or(ref.Kind, machineconfig.KindTalosConfig)
 	if kind == machineconfig.KindTalosConfig {
 		subject.TalosConfig = find(set.TalosConfigs, o.ref.Namespace, ref.Name)
@@ -267,7 +267,7 @@ func find[T metav1.Object](objects []T, namespace, name string) T {
 	return none
 }
 
-// in keeps the objects of a namespace.
+// in returns copies of the objects in a namespace.
 func in[S any, T interface {
 	*S
 	metav1.Object
@@ -283,8 +283,8 @@ func in[S any, T interface {
 	return kept
 }
 
-// Matches tells whether a name on the command line means the subject: the name of the machine or of the object that makes it,
-// with the kind or namespace before it where needed: "worker-1", "MachineDeployment/workers", "default/worker-1".
+// Matches reports whether a command-line name selects the subject. It accepts the name of the machine or its owner,
+// optionally prefixed with the kind or namespace: "worker-1", "MachineDeployment/workers", "default/worker-1".
 func (s *Subject) Matches(name string) bool {
 	prefix, rest, ok := strings.Cut(name, "/")
 	if ok {
@@ -297,7 +297,7 @@ func (s *Subject) Matches(name string) bool {
 	return name == s.Machine.Name || name == s.Ref.Name
 }
 
-// Object is the object in the files that a source means. What stands in a template is said of the template.
+// Object maps a source to an input object and path. Values from a template are attributed to the template.
 func (s *Subject) Object(source machineconfig.Source) (ref manifest.Ref, path string) {
 	ref = manifest.Ref{Kind: source.Kind, Namespace: s.Ref.Namespace, Name: source.Name}
 
@@ -320,7 +320,7 @@ func (s *Subject) Object(source machineconfig.Source) (ref manifest.Ref, path st
 	return ref, path
 }
 
-// inControlPlane is where a TalosControlPlane has what is at a path of its Machines.
+// inControlPlane maps a Machine field path to the corresponding TalosControlPlane path.
 func inControlPlane(path string) string {
 	if path == "" || path == "spec.version" {
 		return path

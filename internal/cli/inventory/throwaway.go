@@ -15,8 +15,8 @@ const (
 	throwawayID          = "(id of a throwaway bundle)"
 )
 
-// Steady takes out of a text what is random in a throwaway bundle without being a secret, so that two runs print the same and
-// can be compared. Without a throwaway bundle the text is unchanged.
+// Steady replaces the random, non-secret values of a throwaway bundle with fixed placeholders, so that output is
+// reproducible. Without a throwaway bundle, it returns text unchanged.
 func (r *Result) Steady(text string) string {
 	if !r.ThrowawayBundle || r.bundle == nil {
 		return text
@@ -25,7 +25,7 @@ func (r *Result) Steady(text string) string {
 	for _, certificate := range certificatesOf(r.bundle) {
 		text = strings.ReplaceAll(text, base64.StdEncoding.EncodeToString(certificate), throwawayCertificate)
 
-		// In YAML, every line after the first has an indentation.
+		// In YAML, every line after the first is indented.
 		lines := strings.Split(strings.TrimSpace(string(certificate)), "\n")
 		for i, line := range lines {
 			lines[i] = regexp.QuoteMeta(line)

@@ -14,15 +14,15 @@ import (
 	"strings"
 )
 
-// Stdin is the name of standard input among the files.
+// Stdin is the file name that selects standard input.
 const Stdin = "-"
 
-// UnreadableError is an input that could not be read at all: a file that is not there, or one that is neither YAML nor JSON.
+// UnreadableError reports input that could not be read, such as a missing file or invalid YAML or JSON.
 type UnreadableError struct{ Err error }
 
 func (e *UnreadableError) Error() string { return e.Err.Error() }
 
-// Unwrap gives the cause.
+// Unwrap returns the underlying error.
 func (e *UnreadableError) Unwrap() error { return e.Err }
 
 func unreadable(format string, args ...any) error {
@@ -33,11 +33,10 @@ func unreadable(format string, args ...any) error {
 type Document struct {
 	Location
 
-	// Data is the document after as many line feeds as there are lines before it in its file, so that a parser's line
-	// numbers are those of the file.
+	// Data is the document, padded with leading newlines so that parser line numbers match the file.
 	Data []byte
 
-	// Commented tells that comments stand before the document, which are not in Data.
+	// Commented is true if leading comments were stripped from Data.
 	Commented bool
 }
 
@@ -46,7 +45,7 @@ type Files struct {
 	// Names are files, directories, and "-" for standard input.
 	Names []string
 
-	// Recursive reads directories below directories too.
+	// Recursive includes subdirectories.
 	Recursive bool
 
 	// Stdin is read when "-" is among the names.
@@ -56,8 +55,8 @@ type Files struct {
 	Note func(message string)
 }
 
-// Read reads all files and takes them apart, in the order in which they were named; those of a directory by name. Of a
-// directory, files that end in .yaml, .yml and .json are read. Every error is an UnreadableError.
+// Read splits all files into documents, in the order given. For a directory, it reads the .yaml, .yml and .json files in
+// name order. Every error is an UnreadableError.
 func (f Files) Read() ([]Document, error) {
 	var (
 		documents []Document
@@ -100,11 +99,11 @@ func (f Files) Read() ([]Document, error) {
 	return documents, errors.Join(faults...)
 }
 
-// maxFile bounds what is read of one file: more is no manifest, and the parsers need many times as much memory.
+// maxFile limits the size of one file. No real manifest is larger, and parsing needs many times as much memory.
 const maxFile = 64 << 20
 
-// Read gives the content of a file, or of standard input for the name Stdin. What cannot be read, or is larger than any manifest, is
-// an UnreadableError.
+// Read returns the content of a file, or of standard input if name is Stdin. It returns an UnreadableError if reading fails
+// or the input is too large.
 func Read(name string, stdin io.Reader) ([]byte, error) {
 	shown, source := name, stdin
 
@@ -132,7 +131,7 @@ func Read(name string, stdin io.Reader) ([]byte, error) {
 	return normalize(data), nil
 }
 
-// cause is a path error without the path, which is named already.
+// cause strips the path from a PathError, because the caller already includes it.
 func cause(err error) error {
 	if detail, ok := errors.AsType[*fs.PathError](err); ok {
 		return detail.Err
@@ -141,7 +140,7 @@ func cause(err error) error {
 	return err
 }
 
-// expand gives the files that a name stands for.
+// expand resolves a file or directory name to a list of files.
 func (f Files) expand(name string) ([]string, error) {
 	if name == Stdin {
 		return []string{Stdin}, nil
@@ -222,7 +221,7 @@ func Split(file string, data []byte) []Document {
 	}
 
 	if chunks[0].trim(); len(chunks[0].text) == 0 && len(chunks) > 1 {
-		// What stands before the first separator is about the document behind it.
+		// Comments before the first separator belong to the document after it.
 		chunks[1].commented = chunks[0].commented
 		chunks = chunks[1:]
 	}
@@ -251,7 +250,7 @@ func Split(file string, data []byte) []Document {
 	return documents
 }
 
-// separator tells a line that begins a document, and what else stands in it.
+// separator reports whether a line starts a document, and returns the rest of the line.
 func separator(line string) (string, bool) {
 	rest, ok := strings.CutPrefix(line, "---")
 	if !ok || rest != "" && !strings.ContainsRune(" \t\r\n", rune(rest[0])) {

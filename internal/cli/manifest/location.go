@@ -10,9 +10,9 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Location is where something stands in the input.
+// Location is a position in the input.
 type Location struct {
-	// File as it was named on the command line, or found in a directory that was; "-" is standard input.
+	// File is the path as given on the command line or found in a directory. "-" is standard input.
 	File string `json:"file"`
 
 	// Document is the index of the YAML or JSON document in the file, from 0.
@@ -22,7 +22,7 @@ type Location struct {
 	Line int `json:"line"`
 }
 
-// String is "patches.yaml:12: document 1".
+// String formats the location as "patches.yaml:12: document 1".
 func (l Location) String() string {
 	if l.File == "" {
 		return ""
@@ -31,8 +31,8 @@ func (l Location) String() string {
 	return fmt.Sprintf("%s:%d: document %d", l.File, l.Line, l.Document)
 }
 
-// lineOf finds the line of a field such as "spec.documents[0].hostnameConfig.auto" below a node. Of a field that is not there
-// it is the line of the deepest one above it that is.
+// lineOf returns the line of a field such as "spec.documents[0].hostnameConfig.auto" or, if it is missing, of its closest
+// existing ancestor.
 func lineOf(node *yaml.Node, path string) int {
 	line := node.Line
 
@@ -52,7 +52,7 @@ func lineOf(node *yaml.Node, path string) int {
 	return line
 }
 
-// child is a value below a node, with the line that its key, or it itself in a list, stands in.
+// child returns a child node and the line of its key, or its own line for a list item.
 func child(node *yaml.Node, token string) (*yaml.Node, int) {
 	switch node.Kind { //nolint:exhaustive // the others have nothing below them
 	case yaml.MappingNode:
@@ -88,7 +88,7 @@ func keyed(list *yaml.Node, key string) (*yaml.Node, int) {
 	return nil, 0
 }
 
-// fieldTokens takes "spec.sysctls[net.core.somaxconn]" apart. A dot within brackets belongs to a key.
+// fieldTokens splits a path such as "spec.sysctls[net.core.somaxconn]". Bracketed keys may contain dots.
 func fieldTokens(path string) []string {
 	var tokens []string
 

@@ -25,7 +25,7 @@ type Ref struct {
 	Name      string `json:"name"`
 }
 
-// String is "TalosConfigPatch default/gpu".
+// String formats the reference as "TalosConfigPatch default/gpu".
 func (r Ref) String() string { return r.Kind + " " + r.Namespace + "/" + r.Name }
 
 // Object is one object of a document.
@@ -40,7 +40,7 @@ type Object struct {
 	node    *yaml.Node
 }
 
-// At is the location of a field of the object, as far as it is there.
+// At returns the location of a field, or of its closest existing ancestor.
 func (o *Object) At(path string) Location {
 	location := o.Location
 	if o.node != nil {
@@ -50,7 +50,7 @@ func (o *Object) At(path string) Location {
 	return location
 }
 
-// Syntax is nil for a document that is YAML or JSON, and else an UnreadableError that says where it is not.
+// Syntax returns an UnreadableError with the location if the document is not valid YAML or JSON.
 func (d Document) Syntax() error {
 	_, err := d.parse()
 
@@ -81,7 +81,7 @@ func (d Document) parse() (*yaml.Node, error) {
 	return root, nil
 }
 
-// parse reads the objects of a document: one, or the items of a List. The namespace is for objects that name none.
+// parse returns a document's object, or the items of a List. namespace is the default for objects without one.
 func parse(document Document, namespace string) ([]*Object, error) {
 	root, err := document.parse()
 	if err != nil {

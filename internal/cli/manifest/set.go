@@ -21,17 +21,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// Problem is something wrong with one object, which the object alone shows.
+// Problem is an error or warning found by checking one object in isolation.
 type Problem struct {
 	Object  *Object
 	Field   string
 	Message string
 
-	// Warning marks what is not refused.
+	// Warning is true if the object is still accepted.
 	Warning bool
 }
 
-// Set is what was read, sorted by kind. Objects with problems that are not warnings are not in it.
+// Set holds the loaded objects, grouped by kind. Objects with errors are excluded.
 type Set struct {
 	Clusters           []*clusterv1.Cluster
 	Machines           []*clusterv1.Machine
@@ -50,13 +50,13 @@ type Set struct {
 
 	Secrets []*corev1.Secret
 
-	// ConfigMaps hold what patches refer to.
+	// ConfigMaps may be referenced by patches.
 	ConfigMaps []*corev1.ConfigMap
 
 	// Problems of single objects, in the order of the input.
 	Problems []Problem
 
-	// Ignored are the objects that play no part.
+	// Ignored lists the objects that do not affect machine configs.
 	Ignored []*Object
 
 	// Live is set if the objects come from a cluster. They have no locations, and Object does not return them.
@@ -66,13 +66,13 @@ type Set struct {
 	files   []string
 }
 
-// FileNames are the files that were read, in their order.
+// FileNames returns the files that were read, in order.
 func (s *Set) FileNames() []string { return s.files }
 
 // Object finds an object that was read, with or without problems.
 func (s *Set) Object(ref Ref) *Object { return s.objects[ref] }
 
-// Failed tells whether an object has a problem that is not a warning.
+// Failed reports whether any object has an error.
 func (s *Set) Failed() bool {
 	for i := range s.Problems {
 		if !s.Problems[i].Warning {
@@ -83,8 +83,8 @@ func (s *Set) Failed() bool {
 	return false
 }
 
-// Load reads the files into a Set. Objects that name no namespace are taken to be in the given one. What is wrong with single
-// objects is in Set.Problems; the error tells what could not be read at all, and consists of UnreadableErrors.
+// Load reads the files into a Set, using namespace for objects without one. Invalid objects are recorded in Set.Problems.
+// The error joins an UnreadableError for each input that could not be read.
 func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 	documents, err := files.Read()
 	faults := []error{err}
@@ -116,7 +116,7 @@ func (s *Set) problem(object *Object, field, format string, args ...any) {
 	s.Problems = append(s.Problems, Problem{Object: object, Field: field, Message: fmt.Sprintf(format, args...)})
 }
 
-// add sorts an object in. An error means that the rules are broken.
+// add validates an object and adds it to the set. An error means that its CRD is invalid.
 func (s *Set) add(object *Object, rules *admission.Rules) error {
 	if isEncrypted(object.content) && object.GVK.Group == "" {
 		s.Problems = append(s.Problems, Problem{
@@ -161,7 +161,7 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 	return nil
 }
 
-// target is where an object of the kind is decoded to, nil when the kind plays no part. strict is for Ichor's own kinds.
+// target returns an empty object to decode into, or nil for an irrelevant kind. strict is true for Ichor's kinds.
 func (s *Set) target(object *Object) (into metav1.Object, strict bool) {
 	switch object.GVK {
 	case clusterv1.GroupVersion.WithKind("Cluster"):
@@ -197,7 +197,7 @@ func (s *Set) target(object *Object) (into metav1.Object, strict bool) {
 	}
 }
 
-// decode turns the object into its Go type. The decoder's own words are kept only where no secret can be in them.
+// decode converts the object to its Go type. It keeps the decoder's message only if that cannot contain a secret.
 func (s *Set) decode(object *Object, into metav1.Object, strict bool) {
 	data, err := json.Marshal(object.content)
 	if err != nil {
@@ -286,7 +286,7 @@ func mergeStringData(secret *corev1.Secret) {
 	secret.StringData = nil
 }
 
-// other is for kinds that play no part, and for those that look as if they were meant to.
+// other ignores irrelevant kinds and reports those with a likely wrong kind or apiVersion.
 func (s *Set) other(object *Object, rules *admission.Rules) {
 	switch {
 	case object.GVK.Group == bootstrapv1.GroupVersion.Group || object.GVK.Group == controlplanev1.GroupVersion.Group:
@@ -306,12 +306,12 @@ func (s *Set) other(object *Object, rules *admission.Rules) {
 	}
 }
 
-// foreign tells a kind of another provider's that may be taken for one of Ichor's.
+// foreign reports whether the kind belongs to another provider and could be mistaken for one of Ichor's.
 func foreign(gvk schema.GroupVersionKind) bool {
 	return (gvk.Group == "bootstrap.cluster.x-k8s.io" || gvk.Group == "controlplane.cluster.x-k8s.io") && !strings.HasPrefix(gvk.Kind, "Kubeadm")
 }
 
-// kindsOf are the kinds of a group of Ichor's, which has one version.
+// kindsOf returns the kinds and the only version of an Ichor API group.
 func kindsOf(group string, rules *admission.Rules) (names []string, version string) {
 	for _, gvk := range rules.Kinds() {
 		if gvk.Group == group {
