@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command clusterctl-ichor is the plugin of clusterctl, and of kubectl under the name kubectl-ichor, that shows and checks the
-// machine configs that Ichor makes. See package internal/cli.
+// Command clusterctl-ichor is a clusterctl plugin that inspects and validates the machine configs that Ichor generates.
+// Installed as kubectl-ichor, it is also a kubectl plugin. See package internal/cli.
 package main
 
 import (
