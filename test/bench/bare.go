@@ -22,15 +22,15 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
-// bareLoop makes the writes and the renders that a manager makes for a machine, and nothing else: no cache, no watch, no queue, no
-// event, and nothing to decide. What it writes is what the manager has written for a machine before.
+// bareLoop is the baseline for the manager. It performs the same renders and writes with no cache, watch, queue, events or
+// decisions. It copies the status and annotations from a machine that the manager has reconciled.
 type bareLoop struct {
 	admin, writer client.Client
 	status        bootstrapv1.TalosConfigStatus
 	annotations   map[string]string
 }
 
-// newBareLoop learns from a fleet that a manager has made ready.
+// newBareLoop takes its sample objects from a namespace that a manager has already reconciled.
 func newBareLoop(ctx context.Context, world *scale.World, namespace string) (*bareLoop, error) {
 	config, err := world.UserConfig(scale.BareUser, "system:masters")
 	if err != nil {
@@ -59,7 +59,7 @@ func newBareLoop(ctx context.Context, world *scale.World, namespace string) (*ba
 	return loop, nil
 }
 
-// run makes a fleet ready, with as many requests under way as a manager has.
+// run makes a fleet ready, with the manager's concurrency.
 func (l *bareLoop) run(ctx context.Context, namespace string) (time.Duration, error) {
 	input, err := l.input(ctx, namespace)
 	if err != nil {
@@ -90,7 +90,7 @@ func (l *bareLoop) run(ctx context.Context, namespace string) (time.Duration, er
 	return time.Since(start), err
 }
 
-// input is what all machines of the fleet are rendered from.
+// input returns the render input shared by all machines of the fleet.
 func (l *bareLoop) input(ctx context.Context, namespace string) (machineconfig.Input, error) {
 	in := machineconfig.Input{Cluster: &clusterv1.Cluster{}, ClusterConfig: &bootstrapv1.TalosClusterConfig{}}
 

@@ -28,25 +28,25 @@ import (
 )
 
 const (
-	// maxAvailable is what a new cluster's control plane may take from its first Node to be Available, in seconds: Cluster API's connection to
-	// the cluster alone may take 30.
+	// maxAvailable limits the seconds from a cluster's first Node until its control plane is Available. Cluster API can take
+	// 30 seconds just to connect.
 	maxAvailable = 35
 
-	// clusterNodes are the control-plane nodes of each cluster, and fewClusters the part of all clusters that growth is measured against.
+	// clusterNodes is the control-plane size of each cluster. Growth is measured from 1/fewClusters of the clusters.
 	clusterNodes = 3
 	fewClusters  = 5
 
 	clusterPoll     = 250 * time.Millisecond
 	clustersTimeout = 40 * time.Minute
 
-	// healthInterval is how often the manager looks at a node when all is well: its default.
+	// healthInterval is the manager's default probe interval for healthy nodes.
 	healthInterval = time.Minute
 )
 
-// look is the call that each look at a control-plane node makes once.
+// look is the Talos API method that each probe of a control-plane node calls once.
 const look = "EtcdStatus"
 
-// clusters is a stage with light clusters, each with a Kubernetes API in memory.
+// clusters is a test environment of light clusters, each with an in-memory Kubernetes API.
 type clusters struct {
 	*stage.Stage
 
@@ -56,14 +56,14 @@ type clusters struct {
 	made        int
 }
 
-// load is what the control-plane manager needs with some clusters.
+// load is the control-plane manager's resource usage at a given number of clusters.
 type load struct {
 	clusters   int
 	memory     scale.Memory
 	goroutines int
 }
 
-// measureClusters measures the control-plane manager, as a process of its own, with many clusters.
+// measureClusters measures the control-plane manager, running as a separate process, with many clusters.
 func measureClusters(ctx context.Context, s sizes) (results []result, err error) {
 	ctx, cancel := context.WithTimeout(ctx, clustersTimeout)
 	defer cancel()
@@ -129,17 +129,17 @@ func (w *clusters) measure(ctx context.Context, s sizes) ([]result, error) {
 	return append([]result{
 		told("no cluster: resident", resident(loads[0]), mega, fmt.Sprintf("%d goroutines", loads[0].goroutines)),
 		told(name+"resident", resident(loads[2]), mega, fmt.Sprintf("peak %.0f MB", float64(loads[2].memory.Peak)/megabyte)),
-		told(name+"for each more", each(resident, loads[1], loads[2]), mega, note),
-		limited(name+"goroutines for each more", each(goroutines, loads[1], loads[2]), units, maxGoroutines, note),
+		told(name+"memory per added cluster", each(resident, loads[1], loads[2]), mega, note),
+		limited(name+"goroutines per added cluster", each(goroutines, loads[1], loads[2]), units, maxGoroutines, note),
 		limited("a new cluster: Available after its first Node", available.Seconds(), second, maxAvailable, ""),
-		limited("a new cluster: noticed by the manager, the latest", noticed.longest.Seconds(), second, maxNoticed, noticed.what),
+		limited("a new cluster: longest detection delay", noticed.longest.Seconds(), second, maxNoticed, noticed.what),
 	}, steady...), nil
 }
 
-// maxGoroutines bounds what a cluster may add: Cluster API's connection and its watches, and three connections to nodes.
+// maxGoroutines is the limit per cluster. It covers Cluster API's connection and watches, and three node connections.
 const maxGoroutines = 150
 
-// grow makes clusters until there are so many, and waits until all their control planes have all their machines.
+// grow creates clusters until there are n, and waits for all their control planes to settle.
 func (w *clusters) grow(ctx context.Context, n int) error {
 	for ; w.made < n; w.made++ {
 		if err := w.create(ctx, clusterName(w.made)); err != nil {
@@ -171,7 +171,7 @@ func (w *clusters) create(ctx context.Context, name string) error {
 	return nil
 }
 
-// await waits until a control plane is as it should be. How it was last is in the error.
+// await waits until a control plane satisfies the predicate. The error includes its last plan.
 func (w *clusters) await(ctx context.Context, name string, is func(*controlplanev1.TalosControlPlane) bool) error {
 	tcp := &controlplanev1.TalosControlPlane{}
 
@@ -197,7 +197,7 @@ func available(tcp *controlplanev1.TalosControlPlane) bool {
 	return conditions.IsTrue(tcp, controlplanev1.AvailableCondition)
 }
 
-// quiet waits until the manager has written nothing for the settling period, however long that takes on a machine that is busy.
+// quiet waits until the manager has written nothing for the settling period.
 func (w *clusters) quiet(ctx context.Context) error {
 	for {
 		begin := time.Now()
@@ -211,7 +211,7 @@ func (w *clusters) quiet(ctx context.Context) error {
 	}
 }
 
-// load is what the manager needs when it has come to rest.
+// load measures the manager once it is idle.
 func (w *clusters) load(ctx context.Context) (load, error) {
 	if err := w.quiet(ctx); err != nil {
 		return load{}, err
@@ -242,7 +242,7 @@ func (w *clusters) load(ctx context.Context) (load, error) {
 	return load{}, errors.New("metrics: no go_goroutines")
 }
 
-// steady watches the clusters for some intervals: what the manager writes, and how often it looks at a node.
+// steady counts the manager's writes and node probes over the given number of health intervals.
 func (w *clusters) steady(ctx context.Context, intervals int) ([]result, error) {
 	if intervals == 0 {
 		return nil, nil
@@ -267,14 +267,14 @@ func (w *clusters) steady(ctx context.Context, intervals int) ([]result, error) 
 
 	return []result{
 		limited(name+"writes", float64(len(writes)), units, 0, strings.Join(writes[:min(len(writes), shownWrites)], ", ")),
-		limited(name+"looks at a node, the most", float64(most), units, float64(intervals+1), "one a minute is due"),
+		limited(name+"max probes per node", float64(most), units, float64(intervals+1), "one per minute expected"),
 	}, nil
 }
 
-// shownWrites are told in full.
+// shownWrites is the number of writes listed in the result's note.
 const shownWrites = 3
 
-// looks counts the looks at each node.
+// looks returns the probe count of each node.
 func (w *clusters) looks() map[string]int {
 	all := map[string]int{}
 
@@ -287,7 +287,7 @@ func (w *clusters) looks() map[string]int {
 	return all
 }
 
-// writes are what the manager has written since then, but for events.
+// writes lists the manager's writes since the given time, excluding events and auth reviews.
 func (w *clusters) writes(since time.Time) ([]string, error) {
 	requests, err := w.Requests(installation.ControlPlane.User())
 	if err != nil {
@@ -306,8 +306,8 @@ func (w *clusters) writes(since time.Time) ([]string, error) {
 	return all, nil
 }
 
-// newcomer is how long a new cluster's control plane takes from its first Node to be Available, and how soon the manager notices what happens
-// until it has all its machines.
+// newcomer creates a cluster. It returns the time from the first Node to Available, and the manager's detection delays until
+// the control plane settles.
 func (w *clusters) newcomer(ctx context.Context) (time.Duration, *noticed, error) {
 	name := clusterName(w.made)
 	if err := w.create(ctx, name); err != nil {

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// comparison is one promise: subject costs at most so many times what baseline costs.
+// comparison limits the cost of subject to a multiple of the cost of baseline.
 type comparison struct {
 	name               string
 	subject, baseline  func() error
-	maxTime, maxAllocs float64 // zero: told only
+	maxTime, maxAllocs float64 // zero means no limit
 }
 
-// cost is what one call costs.
+// cost is the average cost of one call.
 type cost struct {
 	time   time.Duration
 	allocs float64
@@ -56,7 +56,7 @@ func ratio(name string, measured, limit float64, note string) result {
 	return limited(name, measured, times, limit, note)
 }
 
-// measure runs the two in turns, so that what disturbs the machine disturbs both, and takes medians.
+// measure returns median costs. It alternates subject and baseline, so that other load affects both equally.
 func (c comparison) measure(rounds, calls int) (subject, baseline cost, err error) {
 	var subjects, baselines []cost
 

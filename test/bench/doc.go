@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command bench measures what Ichor promises about its speed, and prints it as ratios between two things that are measured
-// in the same run: interleaved rounds, medians. It exits with 1 when a ratio is above its limit. Run it with `make bench`, on
-// a machine that does nothing else; tests assert only what does not depend on the machine.
+// Command bench measures Ichor against its performance limits and exits with status 1 if any is exceeded. Ratios compare the
+// medians of interleaved rounds in the same run. Run it with `make bench` on an idle machine. The package's tests assert
+// only hardware-independent results.
 package main

@@ -24,26 +24,25 @@ import (
 
 const (
 	maxAnswer       = time.Second
-	maxAnswerMemory = 100 // MB, of the manager, and what it adds to the API server's
+	maxAnswerMemory = 100 // MB of extra memory, in the manager and in the API server
 
-	// webhookTimeout bounds the wait for the API server to heed the webhooks, on a busy machine.
+	// webhookTimeout bounds the wait for the API server to start calling the webhooks on a busy machine.
 	webhookTimeout = 2 * time.Minute
 
-	// digestion is what the controllers get to look at a patch that was accepted, which counts for memory.
+	// digestion is the time allowed for controllers to process an accepted patch, so that their memory use is included.
 	digestion = 500 * time.Millisecond
 )
 
-// answer is what one hostile patch costs.
+// answer is the cost and status code of one request.
 type answer struct {
 	took            time.Duration
-	processor       time.Duration // of both processes, for the answer
-	manager, server float64       // MB above rest
+	processor       time.Duration // CPU time of both processes
+	manager, server float64       // MB above idle
 	code            int
 }
 
-// measureHostile has hostile patches answered in four ways: by the API server alone, as objects of a kind of which it knows nothing; by the same
-// with the definition of their own kind, and nothing else of Ichor; by the API server and the manager, as users see it; and by the manager alone,
-// asked as the API server asks it.
+// measureHostile submits worst-case patches in four ways: to the API server with a schemaless CRD, with the real CRD, with
+// the real CRD and the webhook (as users do), and directly to the webhook.
 func measureHostile(ctx context.Context, world *scale.World, s sizes) ([]result, error) {
 	fleet, err := world.NewFleet(ctx, "hostile")
 	if err != nil {
@@ -60,7 +59,7 @@ func measureHostile(ctx context.Context, world *scale.World, s sizes) ([]result,
 		return nil, err
 	}
 
-	plain, err := b.all(ctx, way{"API server, a kind without a schema", plainPatch, b.createPlain}, s.hostileTries)
+	plain, err := b.all(ctx, way{"API server, schemaless CRD", plainPatch, b.createPlain}, s.hostileTries)
 	if err != nil {
 		return nil, err
 	}
@@ -92,22 +91,22 @@ func measureHostile(ctx context.Context, world *scale.World, s sizes) ([]result,
 	return append(hostileResults(plain, alone, whole, asked), kept...), manager.Stop()
 }
 
-// hostileResults are the worst of all patches, each with its name.
+// hostileResults returns the worst value of each figure and names the patch that caused it.
 func hostileResults(plain, alone, whole, asked map[string]answer) []result {
 	var own, slowest, server, busiest, manages, adds, serves, servesPlain result
 
 	for _, name := range slices.Sorted(maps.Keys(whole)) {
 		p, a, w, m := plain[name], alone[name], whole[name], asked[name]
-		note := fmt.Sprintf("%s: answered with %d", name, w.code)
+		note := fmt.Sprintf("%s: HTTP status %d", name, w.code)
 		took := func(a answer) float64 { return float64(a.took.Milliseconds()) }
 
-		own = worst(own, limited("hostile patches: manager's slowest answer", took(m), millis, float64(maxAnswer.Milliseconds()), name))
-		slowest = worst(slowest, limited("hostile patches: slowest answer", took(w), millis, float64(maxAnswer.Milliseconds()),
+		own = worst(own, limited("hostile patches: manager's slowest response", took(m), millis, float64(maxAnswer.Milliseconds()), name))
+		slowest = worst(slowest, limited("hostile patches: slowest response", took(w), millis, float64(maxAnswer.Milliseconds()),
 			fmt.Sprintf("%s, %.0f ms without the manager", note, took(a))))
-		server = worst(server, told("hostile patches: slowest answer of the API server alone", took(a), millis, name))
-		busiest = worst(busiest, told("hostile patches: most processor time", float64(w.processor.Milliseconds()), millis, note))
+		server = worst(server, told("hostile patches: slowest response of the API server alone", took(a), millis, name))
+		busiest = worst(busiest, told("hostile patches: max CPU time", float64(w.processor.Milliseconds()), millis, note))
 		manages = worst(manages, limited("hostile patches: manager's memory", max(w.manager, m.manager), mega, maxAnswerMemory, note))
-		adds = worst(adds, limited("hostile patches: memory that the manager adds to the API server's", max(0, w.server-a.server), mega, maxAnswerMemory,
+		adds = worst(adds, limited("hostile patches: API server memory added by the webhook", max(0, w.server-a.server), mega, maxAnswerMemory,
 			note))
 		serves = worst(serves, told("hostile patches: API server's memory", max(a.server, w.server), mega, note))
 		servesPlain = worst(servesPlain, told("hostile patches: API server's memory without a schema", p.server, mega, name))
@@ -124,21 +123,22 @@ func worst(a, b result) result {
 	return b
 }
 
-// hostileBench sends patches and looks at the processes that answer.
+// hostileBench sends patches and measures the processes that handle them.
 type hostileBench struct {
 	world         *scale.World
 	manager       *harness.Provider
-	server        int // process
+	server        int // PID
 	http, webhook *http.Client
 	url, plainURL string
 	namespace     string
 	specs         map[string]string
 
-	// settling is how long memory must have stopped to shrink at the start and at the end; between two patches, a third of that.
+	// settling is how long memory must be stable before the first patch and after the last. A third of it applies between
+	// patches.
 	settling time.Duration
 
 	managerRest, serverRest   scale.Memory // before the patch
-	managerFirst, serverFirst scale.Memory // before all
+	managerFirst, serverFirst scale.Memory // before the first patch
 }
 
 func newHostileBench(ctx context.Context, world *scale.World, manager *harness.Provider, namespace string, s sizes) (*hostileBench, error) {
@@ -147,7 +147,7 @@ func newHostileBench(ctx context.Context, world *scale.World, manager *harness.P
 	maps.DeleteFunc(b.specs, func(name, _ string) bool { return s.hostile != nil && !s.hostile.MatchString(name) })
 
 	if len(b.specs) == 0 {
-		return nil, fmt.Errorf("-patches %s: no hostile patch has such a name", s.hostile)
+		return nil, fmt.Errorf("-patches %s: no hostile patch matches", s.hostile)
 	}
 
 	var err error
@@ -180,7 +180,7 @@ func newHostileBench(ctx context.Context, world *scale.World, manager *harness.P
 	return b, nil
 }
 
-// rest waits until both processes have given back what the patch before has cost, and remembers what they need at rest.
+// rest waits for both processes to release the memory used by the previous patch, and records their idle usage.
 func (b *hostileBench) rest(ctx context.Context, settling time.Duration) (err error) {
 	if b.serverRest, err = b.world.SettledServerMemory(ctx, settling); err != nil {
 		return err
@@ -191,7 +191,7 @@ func (b *hostileBench) rest(ctx context.Context, settling time.Duration) (err er
 	return err
 }
 
-// kept is by how much more both need at rest after everything.
+// kept reports how much the idle memory of both processes has grown over the run.
 func (b *hostileBench) kept(ctx context.Context) ([]result, error) {
 	if err := b.rest(ctx, b.settling); err != nil {
 		return nil, err
@@ -202,13 +202,13 @@ func (b *hostileBench) kept(ctx context.Context) ([]result, error) {
 	}
 
 	return []result{
-		limited("hostile patches: manager's memory kept", more(b.managerFirst, b.managerRest), mega, maxAnswerMemory, "at rest, after all of them"),
-		told("hostile patches: API server's memory kept", more(b.serverFirst, b.serverRest), mega, "at rest, after all of them"),
+		limited("hostile patches: manager's retained memory", more(b.managerFirst, b.managerRest), mega, maxAnswerMemory, "idle, after all patches"),
+		told("hostile patches: API server's retained memory", more(b.serverFirst, b.serverRest), mega, "idle, after all patches"),
 	}, nil
 }
 
-// waitForWebhooks installs them and tries until the API server asks them. What is refused is something that no schema can: a webhook is
-// asked after the schema. The first answers also warm both sides.
+// waitForWebhooks installs the webhooks and polls until the API server calls them, which also warms up both processes. The
+// invalid patch must pass schema validation, which runs before the webhook.
 func (b *hostileBench) waitForWebhooks(ctx context.Context) error {
 	if err := b.world.InstallWebhooks(ctx); err != nil {
 		return err
@@ -226,13 +226,13 @@ func (b *hostileBench) waitForWebhooks(ctx context.Context) error {
 		return code == http.StatusUnprocessableEntity && bytes.Contains(text, []byte("validation.talosconfigpatch.")), err
 	})
 	if err != nil {
-		return fmt.Errorf("the webhook refuses nothing: %w: the last answer was %.300s", err, last)
+		return fmt.Errorf("wait for the webhook to reject an invalid patch: %w: last response: %.300s", err, last)
 	}
 
 	return nil
 }
 
-// all has all patches answered in one way.
+// all measures every patch in the given way.
 func (b *hostileBench) all(ctx context.Context, by way, tries int) (map[string]answer, error) {
 	answers := map[string]answer{}
 
@@ -244,14 +244,14 @@ func (b *hostileBench) all(ctx context.Context, by way, tries int) (map[string]a
 
 		answers[name] = measured
 
-		progress("%s: %s: %v (processors %v), manager %.0f MB, API server %.0f MB, status %d", by.name, name,
+		progress("%s: %s: %v (CPU %v), manager %.0f MB, API server %.0f MB, status %d", by.name, name,
 			measured.took.Round(time.Millisecond), measured.processor, measured.manager, measured.server, measured.code)
 	}
 
 	return answers, nil
 }
 
-// patch has the patch answered some times: the median of the times, and the most memory.
+// patch submits a patch repeatedly and returns the median times and peak memory.
 func (b *hostileBench) patch(ctx context.Context, patch []byte, tries int, ask func(context.Context, []byte) (int, error)) (answer, error) {
 	var (
 		took, processor []time.Duration
@@ -325,7 +325,7 @@ func (b *hostileBench) once(ctx context.Context, patch []byte, ask func(context.
 	return measured, b.remove(ctx, code)
 }
 
-// processorTime is that of both processes so far.
+// processorTime returns the combined CPU time of both processes.
 func (b *hostileBench) processorTime() (time.Duration, error) {
 	manager, err := scale.ProcessorTime(b.manager.PID())
 	if err != nil {
@@ -337,7 +337,7 @@ func (b *hostileBench) processorTime() (time.Duration, error) {
 	return manager + server, err
 }
 
-// above is by how much the peak is above rest, in MB.
+// above returns the peak minus the idle memory, in MB.
 func above(peak uint64, rest scale.Memory) float64 {
 	return max(0, (float64(peak)-float64(rest.Own()))/megabyte)
 }

@@ -18,14 +18,14 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
-// way is one in which a patch is answered: what is sent for a spec, and to whom. It returns the status.
+// way is a method of submitting a patch: body builds the request, and ask sends it and returns the HTTP status.
 type way struct {
 	name string
 	body func(spec string) []byte
 	ask  func(ctx context.Context, body []byte) (int, error)
 }
 
-// plainVersion is that of a kind with the name of the patches and without a schema.
+// plainVersion is the API version of a schemaless TalosConfigPatch kind.
 var plainVersion = schema.GroupVersion{Group: "plain.bench.test", Version: "v1"}
 
 func plainKind() *apiextensionsv1.CustomResourceDefinition {
@@ -55,7 +55,7 @@ func patchOf(version schema.GroupVersion, spec string) []byte {
 	return fmt.Appendf(nil, `{"apiVersion":%q,"kind":"TalosConfigPatch","metadata":{"name":"hostile"},"spec":%s}`, version, spec)
 }
 
-// create creates a patch at the API server.
+// create submits a patch to the API server.
 func (b *hostileBench) create(ctx context.Context, patch []byte) (int, error) {
 	return b.createAt(ctx, b.url, patch)
 }
@@ -65,7 +65,6 @@ func (b *hostileBench) createPlain(ctx context.Context, patch []byte) (int, erro
 	return b.createAt(ctx, b.plainURL, patch)
 }
 
-// createAt creates an object.
 func (b *hostileBench) createAt(ctx context.Context, url string, object []byte) (int, error) {
 	code, text, err := b.post(ctx, url, object)
 	if err != nil {
@@ -76,11 +75,11 @@ func (b *hostileBench) createAt(ctx context.Context, url string, object []byte) 
 	case http.StatusCreated, http.StatusUnprocessableEntity, http.StatusForbidden, http.StatusBadRequest, http.StatusRequestEntityTooLarge:
 		return code, nil
 	default:
-		return 0, fmt.Errorf("answered with %d: %.300s", code, text)
+		return 0, fmt.Errorf("unexpected HTTP status %d: %.300s", code, text)
 	}
 }
 
-// remove removes what was created.
+// remove deletes the object if it was created.
 func (b *hostileBench) remove(ctx context.Context, code int) error {
 	if code != http.StatusCreated {
 		return nil
@@ -96,12 +95,12 @@ func (b *hostileBench) remove(ctx context.Context, code int) error {
 	return errors.Join(errs...)
 }
 
-// review is the question whether a patch may be created.
+// review builds the AdmissionReview for creating a patch.
 func (b *hostileBench) review(spec string) []byte {
 	return scale.Review(b.namespace, "hostile", hostilePatch(spec))
 }
 
-// ask asks the manager.
+// ask calls the manager's webhook directly.
 func (b *hostileBench) ask(ctx context.Context, review []byte) (int, error) {
 	allowed, err := b.world.Ask(ctx, b.webhook, review)
 	if allowed {

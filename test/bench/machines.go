@@ -22,16 +22,16 @@ const (
 	// The Secret and the status.
 	maxWritesPerMachine = 2
 
-	// Writes that are the cluster's and not a machine's: its other Secrets, and the status of its settings and patches.
+	// Cluster-level writes: the other Secrets, and the status of the TalosClusterConfig and patches.
 	maxClusterWrites = 50
 
-	// Events that are the cluster's.
+	// Cluster-level events.
 	maxClusterEvents = 5
 
-	// What a manager may take in comparison with the same writes and renders in a bare loop.
+	// The manager's time as a multiple of the bare loop's.
 	maxLoopTime = 1.75
 
-	// quiet is how long a manager that has made every Secret must have written nothing to be done. It is no part of what is measured.
+	// quiet is the write-free period that ends a round once all Secrets exist. It is excluded from the measured time.
 	quiet = 3 * time.Second
 
 	// steadyPasses is how often each TalosConfig is reconciled while nothing changes.
@@ -41,17 +41,17 @@ const (
 	roundTimeout = 10 * time.Minute
 )
 
-// round is one fleet, made ready by a manager or by a bare loop.
+// round is the result of making one fleet ready.
 type round struct {
 	took   time.Duration
 	writes tally
 }
 
-// measureMachines has managers and bare loops make fleets ready, in a world whose API server notes its requests.
+// measureMachines compares the manager with the bare loop. The API server must have audit logging enabled.
 func measureMachines(ctx context.Context, world *scale.World, s sizes) ([]result, error) {
 	b := &machinesBench{world: world, machines: s.machines}
 
-	// The first round is not counted: it warms the API server, and shows the bare loop what to write.
+	// The first round is not counted. It warms up the API server and provides the bare loop's sample objects.
 	if _, err := b.manager(ctx, "warm-up"); err != nil {
 		return nil, err
 	}
@@ -72,18 +72,18 @@ func measureMachines(ctx context.Context, world *scale.World, s sizes) ([]result
 	return append(b.results(), steady...), nil
 }
 
-// machinesBench has what the rounds have measured.
+// machinesBench accumulates the results of the rounds.
 type machinesBench struct {
 	world           *scale.World
 	machines        int
 	loop            *bareLoop
 	managers, loops []time.Duration
-	machine         []string // the writes of any round for the machine for which there were the most
-	cluster         int      // the most writes of any round that are no machine's
+	machine         []string // the most writes for one machine in any round
+	cluster         int      // the most cluster-level writes in any round
 	events          int
 }
 
-// rounds measures the two in turns, each as often first as second.
+// rounds measures the manager and the bare loop n times, alternating which runs first.
 func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	for i := range n {
 		manager := func() error {
@@ -115,7 +115,7 @@ func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	return nil
 }
 
-// note keeps the worst of all rounds.
+// note records the worst counts across rounds.
 func (b *machinesBench) note(measured round) {
 	if most := measured.writes.mostOfMachine(); len(most) > len(b.machine) {
 		b.machine = most
@@ -129,15 +129,15 @@ func (b *machinesBench) results() []result {
 	prefix := fmt.Sprintf("%d Machines: ", b.machines)
 
 	return []result{
-		limited(prefix+"writes for a Machine, the most", float64(len(b.machine)), units, maxWritesPerMachine, strings.Join(b.machine, ", ")),
-		limited(prefix+"writes for the cluster", float64(b.cluster), units, maxClusterWrites, "its other Secrets, status of settings and patches"),
-		limited(prefix+"events", float64(b.events), units, maxClusterEvents, "none for a Machine; not among the writes"),
+		limited(prefix+"max writes per Machine", float64(len(b.machine)), units, maxWritesPerMachine, strings.Join(b.machine, ", ")),
+		limited(prefix+"cluster-level writes", float64(b.cluster), units, maxClusterWrites, "cluster Secrets, TalosClusterConfig and patch status"),
+		limited(prefix+"events", float64(b.events), units, maxClusterEvents, "cluster-level only; not counted as writes"),
 		limited(prefix+"time", float64(manager)/float64(bare), times, maxLoopTime,
 			fmt.Sprintf("%v, bare loop %v, medians of %d rounds", manager.Round(time.Millisecond), bare.Round(time.Millisecond), len(b.managers))),
 	}
 }
 
-// manager makes a fleet and has a new manager make it ready. The time is that from the manager's first write to its last.
+// manager creates a fleet and starts a manager to reconcile it. It measures from the first write to the last.
 func (b *machinesBench) manager(ctx context.Context, namespace string) (measured round, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -166,7 +166,7 @@ func (b *machinesBench) manager(ctx context.Context, namespace string) (measured
 	return measured, errors.Join(process.Stop(), b.checkReady(ctx, namespace))
 }
 
-// fleet makes one of which no manager knows yet.
+// fleet creates a fleet that no manager has reconciled.
 func (b *machinesBench) fleet(ctx context.Context, namespace string) error {
 	fleet, err := b.world.NewFleet(ctx, namespace)
 	if err != nil {
@@ -203,7 +203,7 @@ func (r *round) watch(ctx context.Context, requests *harness.RequestReader, mach
 		}
 
 		if err = scale.Pause(ctx, 200*time.Millisecond); err != nil {
-			return fmt.Errorf("%d of %d data Secrets are there: %w", r.writes.secrets, machines, err)
+			return fmt.Errorf("%d of %d data Secrets exist: %w", r.writes.secrets, machines, err)
 		}
 	}
 
@@ -212,7 +212,7 @@ func (r *round) watch(ctx context.Context, requests *harness.RequestReader, mach
 	return nil
 }
 
-// checkReady says so when a TalosConfig is not ready after all.
+// checkReady returns an error unless all expected TalosConfigs are ready.
 func (b *machinesBench) checkReady(ctx context.Context, namespace string) error {
 	configs := &bootstrapv1.TalosConfigList{}
 	if err := b.world.Admin.List(ctx, configs, client.InNamespace(namespace)); err != nil {
@@ -232,7 +232,7 @@ func (b *machinesBench) checkReady(ctx context.Context, namespace string) error 
 	return nil
 }
 
-// bare has the bare loop make a fleet ready.
+// bare creates a fleet and times the bare loop on it.
 func (b *machinesBench) bare(ctx context.Context, namespace string) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -244,7 +244,7 @@ func (b *machinesBench) bare(ctx context.Context, namespace string) (time.Durati
 	return b.loop.run(ctx, namespace)
 }
 
-// steady reconciles a fleet that is ready, by a manager that has just started: it knows nothing but what it caches.
+// steady counts the writes and live reads of a newly started manager on a fleet that is already ready.
 func (b *machinesBench) steady(ctx context.Context, namespace string, period time.Duration) (results []result, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -272,7 +272,7 @@ func (b *machinesBench) steady(ctx context.Context, namespace string, period tim
 		return err
 	}
 
-	// The first pass may read live what a new manager has not seen yet, but write nothing.
+	// The first pass may read past the cache, but must not write.
 	if _, err = reconciled(ctx, b.world, process, b.machines); err != nil {
 		return nil, err
 	}
@@ -293,7 +293,7 @@ func (b *machinesBench) steady(ctx context.Context, namespace string, period tim
 		return nil, err
 	}
 
-	progress("steady state: %d reconciles, live reads %v, and before, at the start, %v", reconciles, total.live, first)
+	progress("steady state: %d reconciles, live reads %v, live reads at startup %v", reconciles, total.live, first)
 
 	note := fmt.Sprintf("%d reconciles", reconciles)
 
@@ -303,7 +303,7 @@ func (b *machinesBench) steady(ctx context.Context, namespace string, period tim
 	}, nil
 }
 
-// reconciled waits for so many reconciles of TalosConfigs, and returns how many there were.
+// reconciled waits for at least want TalosConfig reconciles and returns the actual count.
 func reconciled(ctx context.Context, world *scale.World, process *harness.Provider, want int) (int, error) {
 	for {
 		ended, err := world.Reconciles(ctx, process)

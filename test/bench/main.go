@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
-// sizes say how much is measured. Tests run every part with small ones.
+// sizes holds the benchmark parameters. Tests use small values.
 type sizes struct {
 	renderRounds, renderCalls int
 
@@ -33,31 +33,32 @@ type sizes struct {
 
 	hostileTries int
 
-	// hostile are the patches of the part hostile, by their names. Nil: all.
+	// hostile selects patches by name for the "hostile" part. Nil selects all.
 	hostile *regexp.Regexp
 
-	// settling is how long a process must have been quiet, or its memory have stopped to shrink, to be at rest.
+	// settling is how long a process must be inactive, or its memory stable, to count as idle.
 	settling time.Duration
 
 	planMachines, planRounds int
 
-	// workers is the size of the part operations, and fleet that of the part fleet.
+	// workers and fleet are the node counts of the "operations" and "fleet" parts.
 	workers, fleet int
 
-	// clusters are those of the part clusters, which are watched for so many intervals of the manager when they are at rest. Zero: not at all.
+	// The "clusters" part observes its idle clusters for steadyIntervals health intervals. Zero skips that step.
 	clusters, steadyIntervals int
 
-	// lightNodes are started nodeRounds times in the part nodes, and a cluster of full fidelity with fullControlPlanes once.
+	// The "nodes" part starts lightNodes nodes nodeRounds times, and one full-fidelity cluster with fullControlPlanes
+	// control-plane nodes.
 	lightNodes, nodeRounds, fullControlPlanes int
 
-	// scenarioRounds are how often the part scenario plays.
+	// scenarioRounds is the number of runs in the "scenario" part.
 	scenarioRounds int
 
-	// profiles is a directory for profiles of what the managers of the part memory keep. Empty: none are written.
+	// profiles is the directory for heap profiles from the "memory" part. Empty disables them.
 	profiles string
 }
 
-// part is one group of promises.
+// part is a group of measurements that -run can select.
 type part struct {
 	name    string
 	measure func(context.Context, sizes) ([]result, error)
@@ -79,7 +80,7 @@ var parts = []part{
 	{"scenario", measureScenario},
 }
 
-// inWorld measures a part in a management cluster of its own.
+// inWorld runs a part in a dedicated management cluster.
 func inWorld(options scale.Options, measure func(context.Context, *scale.World, sizes) ([]result, error)) func(context.Context, sizes) ([]result, error) {
 	return func(ctx context.Context, s sizes) (results []result, err error) {
 		world, err := scale.Start(ctx, options)
@@ -96,28 +97,28 @@ func inWorld(options scale.Options, measure func(context.Context, *scale.World, 
 func main() {
 	var s sizes
 
-	patches := flag.String("patches", "", "hostile patches whose name matches the regular expression; empty: all")
+	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
 	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage, admit, operations, fleet, snapshot, clusters, nodes, scenario")
 
-	flag.IntVar(&s.renderRounds, "rounds", 15, "interleaved rounds for each comparison of renders")
-	flag.IntVar(&s.renderCalls, "calls", 40, "renders in a round")
-	flag.IntVar(&s.machines, "machines", 1000, "Machines in a round of the part machines")
-	flag.IntVar(&s.machineRounds, "machine-rounds", 5, "interleaved rounds of the part machines")
-	flag.DurationVar(&s.steadyPeriod, "steady-period", 5*time.Second, "how often the Machines of the part machines are reconciled while nothing changes")
-	flag.IntVar(&s.configs, "configs", 10_000, "TalosConfigs of the part memory")
-	flag.IntVar(&s.hostileTries, "tries", 3, "tries for each patch of the part hostile")
-	flag.DurationVar(&s.settling, "settling", 10*time.Second, "how long memory must have stopped to shrink to be that of a process at rest")
-	flag.StringVar(&s.profiles, "profiles", "", "directory for heap profiles of the part memory, for go tool pprof")
-	flag.IntVar(&s.planMachines, "plan-machines", 1000, "Machines of the part plan")
-	flag.IntVar(&s.planRounds, "plan-rounds", 25, "rounds of the part plan")
-	flag.IntVar(&s.workers, "workers", 100, "workers of the part operations")
-	flag.IntVar(&s.fleet, "fleet", 1000, "nodes of the part fleet")
-	flag.IntVar(&s.clusters, "clusters", 50, "clusters of the part clusters")
-	flag.IntVar(&s.steadyIntervals, "steady", 2, "minutes for which the clusters at rest are watched; 0: they are not")
-	flag.IntVar(&s.lightNodes, "nodes", 200, "light nodes of the part nodes")
-	flag.IntVar(&s.nodeRounds, "node-rounds", 5, "how often the part nodes starts them")
-	flag.IntVar(&s.fullControlPlanes, "full-control-planes", 3, "control-plane nodes of full fidelity of the part nodes")
-	flag.IntVar(&s.scenarioRounds, "scenario-rounds", 3, "how often the part scenario plays its scenario")
+	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
+	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
+	flag.IntVar(&s.machines, "machines", 1000, "machines: number of Machines per round")
+	flag.IntVar(&s.machineRounds, "machine-rounds", 5, "machines: number of interleaved rounds")
+	flag.DurationVar(&s.steadyPeriod, "steady-period", 5*time.Second, "machines: resync period in steady state")
+	flag.IntVar(&s.configs, "configs", 10_000, "memory: number of TalosConfigs")
+	flag.IntVar(&s.hostileTries, "tries", 3, "hostile: number of requests per patch")
+	flag.DurationVar(&s.settling, "settling", 10*time.Second, "how long memory must be stable before a process counts as idle")
+	flag.StringVar(&s.profiles, "profiles", "", "memory: directory to write pprof heap profiles to")
+	flag.IntVar(&s.planMachines, "plan-machines", 1000, "plan, admit: number of Machines")
+	flag.IntVar(&s.planRounds, "plan-rounds", 25, "plan, admit: number of rounds")
+	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
+	flag.IntVar(&s.fleet, "fleet", 1000, "fleet: number of nodes")
+	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")
+	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip)")
+	flag.IntVar(&s.lightNodes, "nodes", 200, "nodes: number of light nodes")
+	flag.IntVar(&s.nodeRounds, "node-rounds", 5, "nodes: number of times to start the light nodes")
+	flag.IntVar(&s.fullControlPlanes, "full-control-planes", 3, "nodes: number of full-fidelity control-plane nodes")
+	flag.IntVar(&s.scenarioRounds, "scenario-rounds", 3, "scenario: number of runs")
 	flag.Parse()
 	ctrl.SetLogger(harness.NewLogger(io.Discard))
 
@@ -162,7 +163,7 @@ func run(ctx context.Context, only string, s sizes) error {
 	}
 
 	if len(results) == 0 {
-		return fmt.Errorf("-run %q: no part has such a name", only)
+		return fmt.Errorf("-run %q: no part matches", only)
 	}
 
 	failed, err := printResults(os.Stdout, results)
@@ -177,7 +178,7 @@ func run(ctx context.Context, only string, s sizes) error {
 	return nil
 }
 
-// progress tells what is being done, apart from the table.
+// progress logs to stderr, separately from the results table.
 func progress(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, "%s  "+format+"\n", append([]any{time.Now().Format(time.TimeOnly)}, args...)...)
 }

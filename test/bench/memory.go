@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	maxResident = 300 // MB, whatever the number of TalosConfigs up to 10,000
+	maxResident = 300 // MB, for up to 10,000 TalosConfigs
 	megabyte    = 1e6
 
 	memoryTimeout = 40 * time.Minute
 )
 
-// measureMemory has a manager render many TalosConfigs, and another begin with all of them in its caches. Each is looked at by the kernel,
-// as a process of its own. The Machines have the status that Cluster API's core manager gives them.
+// measureMemory measures the RSS of one manager process that renders many TalosConfigs, and of another that starts after
+// they are rendered. The Machines have the status that Cluster API's core manager would set.
 func measureMemory(ctx context.Context, world *scale.World, s sizes) ([]result, error) {
 	ctx, cancel := context.WithTimeout(ctx, memoryTimeout)
 	defer cancel()
@@ -51,7 +51,7 @@ func measureMemory(ctx context.Context, world *scale.World, s sizes) ([]result, 
 		return nil, err
 	}
 
-	progress("%d Machines with their TalosConfigs are there", s.configs)
+	progress("created %d Machines and their TalosConfigs", s.configs)
 
 	rendering, rendered, err := renderedMemory(ctx, s, world, fleet)
 	if err != nil {
@@ -65,21 +65,21 @@ func measureMemory(ctx context.Context, world *scale.World, s sizes) ([]result, 
 
 	prefix := fmt.Sprintf("%d TalosConfigs: ", s.configs)
 	each := func(m scale.Memory) string {
-		return fmt.Sprintf("of which %.0f MB program; %.0f bytes for each above an empty manager",
+		return fmt.Sprintf("includes %.0f MB of executable pages; %.0f bytes added per TalosConfig",
 			float64(m.Program)/megabyte, (float64(m.Resident)-float64(empty.Resident))/float64(s.configs))
 	}
 
 	return []result{
 		told("no TalosConfig: resident", float64(empty.Resident)/megabyte, mega,
-			fmt.Sprintf("of which pages of the program's file %.0f MB", float64(empty.Program)/megabyte)),
+			fmt.Sprintf("includes %.0f MB of executable pages", float64(empty.Program)/megabyte)),
 		limited(prefix+"resident after rendering", float64(rendered.Resident)/megabyte, mega, maxResident, each(rendered)),
 		limited(prefix+"resident after a restart", float64(restarted.Resident)/megabyte, mega, maxResident, each(restarted)),
 		limited(prefix+"peak while rendering", float64(rendering.Peak)/megabyte, mega, maxResident, ""),
-		limited(prefix+"peak of a restart", float64(restarted.Peak)/megabyte, mega, maxResident, ""),
+		limited(prefix+"peak during a restart", float64(restarted.Peak)/megabyte, mega, maxResident, ""),
 	}, nil
 }
 
-// restartedMemory is that of a manager that has started and rested.
+// restartedMemory starts a manager and returns its idle memory.
 func restartedMemory(ctx context.Context, s sizes, world *scale.World, name string) (scale.Memory, error) {
 	process, err := world.StartManager(ctx, name)
 	if err != nil {
@@ -96,8 +96,8 @@ func restartedMemory(ctx context.Context, s sizes, world *scale.World, name stri
 	return memory, errors.Join(err, process.Stop())
 }
 
-// settledMemory is that of a manager at rest, which nobody asks for anything: to make a profile, it would read much of its program's file. A
-// profile tells afterwards what it is.
+// settledMemory returns a manager's idle memory. It takes the heap profile afterward, because profiling pages in much of the
+// executable.
 func settledMemory(ctx context.Context, s sizes, world *scale.World, process *harness.Provider, name string) (scale.Memory, error) {
 	memory, err := scale.Settled(ctx, process.PID(), s.settling, func() error { return nil })
 	if err != nil || s.profiles == "" {
@@ -112,8 +112,8 @@ func settledMemory(ctx context.Context, s sizes, world *scale.World, process *ha
 	return memory, os.WriteFile(filepath.Join(s.profiles, name+".heap"), profile, 0o600)
 }
 
-// untilQuiet waits until the manager has reconciled nothing for a period, which must be longer than it gathers changes before it reports on
-// patches.
+// untilQuiet waits until the manager has reconciled nothing for period, which must exceed the batching delay of patch status
+// updates.
 func untilQuiet(ctx context.Context, world *scale.World, process *harness.Provider, period time.Duration) error {
 	var before map[string]int
 
@@ -131,7 +131,7 @@ func untilQuiet(ctx context.Context, world *scale.World, process *harness.Provid
 	}
 }
 
-// renderedMemory is that of a manager when it has rendered everything, and when it has rested after that.
+// renderedMemory returns a manager's memory right after rendering all configs, and again once idle.
 func renderedMemory(ctx context.Context, s sizes, world *scale.World, fleet *scale.Fleet) (rendering, rendered scale.Memory, err error) {
 	process, err := world.StartManager(ctx, "rendering")
 	if err != nil {
@@ -161,7 +161,7 @@ func renderedMemory(ctx context.Context, s sizes, world *scale.World, fleet *sca
 	return rendering, rendered, errors.Join(err, process.Stop())
 }
 
-// waitForSecrets counts without reading them.
+// waitForSecrets waits for more than n Secrets, without listing them all.
 func waitForSecrets(ctx context.Context, c client.Client, namespace string, n int) error {
 	for {
 		page := &corev1.SecretList{}
@@ -179,7 +179,7 @@ func waitForSecrets(ctx context.Context, c client.Client, namespace string, n in
 	}
 }
 
-// checkAllReady says so when not so many TalosConfigs are ready.
+// checkAllReady returns an error unless exactly n TalosConfigs are ready.
 func checkAllReady(ctx context.Context, c client.Client, namespace string, n int) error {
 	ready, page := 0, &bootstrapv1.TalosConfigList{}
 

@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// What the test world may take to start its light nodes, and a cluster of full fidelity, in seconds.
+	// Startup limits in seconds for the light nodes and for a full-fidelity cluster.
 	maxLightNodes  = 2
 	maxFullCluster = 60
 
 	nodesPoll    = 50 * time.Millisecond
 	nodesTimeout = 10 * time.Minute
 
-	// Of the nodes of a cluster of full fidelity that are no control-plane nodes.
+	// The number of workers in the full-fidelity cluster.
 	fullWorkers = 2
 )
 
@@ -52,12 +52,12 @@ func measureNodes(ctx context.Context, s sizes) ([]result, error) {
 
 	return []result{
 		limited(fmt.Sprintf("%d light nodes: started", s.lightNodes), median(took).Seconds(), second, maxLightNodes, fmt.Sprintf("median of %d", s.nodeRounds)),
-		limited(fmt.Sprintf("%d control-plane nodes and %d workers of full fidelity: ready", s.fullControlPlanes, fullWorkers), full.Seconds(), second, maxFullCluster, ""),
+		limited(fmt.Sprintf("%d control-plane nodes and %d workers at full fidelity: ready", s.fullControlPlanes, fullWorkers), full.Seconds(), second, maxFullCluster, ""),
 	}, nil
 }
 
-// startNodes starts the nodes of a cluster in a world of their own, and returns how long that took: until they have booted, and with full fidelity
-// until etcd is bootstrapped and all of them are ready.
+// startNodes starts a cluster in a new simulation and returns the time until its nodes have booted. With full fidelity, the
+// time includes bootstrapping etcd and waiting for all nodes to be ready.
 func startNodes(ctx context.Context, options talossim.Options, controlPlanes, workers int) (_ time.Duration, err error) {
 	world, err := talossim.New(options)
 	if err != nil {
@@ -107,7 +107,7 @@ func startNodes(ctx context.Context, options talossim.Options, controlPlanes, wo
 	return time.Since(begin), nil
 }
 
-// bootstrap has the first node bootstrap etcd, and waits until all are ready.
+// bootstrap bootstraps etcd on the first node and waits until all nodes are ready.
 func bootstrap(ctx context.Context, world *talossim.World, cluster *talossim.Cluster) error {
 	c, err := cluster.Client(ctx, world.Nodes()[0], role.Admin)
 	if err != nil {

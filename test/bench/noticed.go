@@ -20,24 +20,24 @@ import (
 )
 
 const (
-	// maxNoticed is how long it may take the manager to notice what has come true on a cluster that comes up, in seconds.
+	// maxNoticed limits the seconds that the manager takes to detect progress in a starting cluster.
 	maxNoticed = 2
 
 	noticedPoll = 50 * time.Millisecond
 
-	// greeting is the call with which each look at a node begins, also at one without etcd.
+	// greeting is the first call of every probe, even on a node without etcd.
 	greeting = "Version"
 )
 
-// noticed measures how long it takes the manager to notice what comes true on a cluster that comes up: that a node answers, starts etcd, is ready;
-// that the API server answers. A node is noticed with the manager's next call to it.
+// noticed measures how long the manager takes to detect that a node responds, starts etcd or becomes ready, or that the API
+// server responds. A node change counts as detected at the manager's next probe.
 type noticed struct {
 	world *clusters
 	key   client.ObjectKey
 
 	nodes map[string]*newNode
 
-	// serves is since when the API server answers.
+	// serves is when the API server first responded.
 	serves time.Time
 
 	mu      sync.Mutex
@@ -45,9 +45,9 @@ type noticed struct {
 	what    string
 }
 
-// newNode is a node until it is ready and that is noticed.
+// newNode tracks a node until the manager detects that it is ready.
 type newNode struct {
-	// state is how it is, and since when nobody has noticed that; zero when the manager has.
+	// state is the node's latest state. since is the time of its oldest undetected change, or zero if there is none.
 	state string
 	since time.Time
 }
@@ -81,7 +81,7 @@ func (n *noticed) follow(ctx context.Context) error {
 	}
 }
 
-// look notes what has changed on the nodes. One can be asked once its Machine has an address.
+// look records node state changes. It skips Machines without an address, which the manager cannot probe.
 func (n *noticed) look(ctx context.Context) error {
 	for _, each := range n.world.Machines(n.key) {
 		machine := &clusterv1.Machine{}
@@ -115,7 +115,7 @@ func (n *noticed) note(machine *machines.Machine) {
 		})
 	}
 
-	// What happens to one that was ready is another matter.
+	// Ignore changes after the node first becomes ready.
 	if known.state == string(talossim.NodeReady) {
 		return
 	}
@@ -131,7 +131,7 @@ func (n *noticed) note(machine *machines.Machine) {
 	}
 }
 
-// heard notes that the manager looks at a node.
+// heard records a probe by the manager.
 func (n *noticed) heard(name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -148,12 +148,12 @@ func (n *noticed) took(late time.Duration, what string) {
 	}
 }
 
-// lookAtAPI notes since when the API server answers, and when the manager has found that out.
+// lookAtAPI records when the API server first responds and when the manager detects it.
 func (n *noticed) lookAtAPI(ctx context.Context, initialized bool) {
 	if initialized {
 		if !n.serves.IsZero() {
 			n.mu.Lock()
-			n.took(time.Since(n.serves), "the API server answers")
+			n.took(time.Since(n.serves), "the API server responds")
 			n.mu.Unlock()
 		}
 

@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// What a decision may take for 1,000 Machines, in milliseconds.
+	// The limit for one decision on 1,000 Machines, in milliseconds.
 	maxPlan = 20
 
-	// What four times the Machines may take: four times as long, and half as much again for what grows with them in the cache.
+	// Four times as many Machines may take six times as long: linear growth plus 50% for cache effects.
 	planGrowth    = 4
 	maxPlanGrowth = 6
 
-	// Members of the measured control plane: more than anybody should have.
+	// The etcd member count, deliberately larger than recommended.
 	planMembers = 7
 )
 
@@ -45,7 +45,7 @@ func measurePlan(_ context.Context, s sizes) ([]result, error) {
 	}, nil
 }
 
-// plans is the median time of decisions about a control plane in which every machine has to be replaced.
+// plans returns the median time to plan for a control plane in which every Machine is outdated.
 func plans(machines, rounds int) (time.Duration, error) {
 	snapshot := planSnapshot(machines)
 	took := make([]time.Duration, 0, rounds)

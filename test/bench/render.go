@@ -23,7 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Limits of the design, section "Speed" of rendering.
+// Render limits, relative to bare machinery, and fixture settings.
 const (
 	maxRenderTime      = 1.25
 	maxRenderAllocs    = 1.3
@@ -34,7 +34,8 @@ const (
 	benchmarkNamespace = "default"
 )
 
-// modernPatches are five patches as the 1.14 format has them, legacyPatches as the older ones do: the same for both sides.
+// modernPatches use the 1.14 format, and legacyPatches are their older equivalents. Ichor and the baseline get the same
+// patches.
 var (
 	modernPatches = [patchesPerMachine]string{
 		"kind: SysctlConfig\napiVersion: v1alpha1\nparams: {vm.max_map_count: '262144', net.core.somaxconn: '65535'}",
@@ -53,7 +54,7 @@ var (
 	}
 )
 
-// renderComparison is one machine, rendered by Ichor and by the bare calls of machinery.
+// renderComparison is one machine to render with both Ichor and bare machinery.
 type renderComparison struct {
 	name     string
 	input    machineconfig.Input
@@ -165,7 +166,7 @@ func renderMachine(bundle *machinerysecrets.Bundle, contract string, machineType
 	return each, nil
 }
 
-// typedPatch makes a TalosConfigPatch of a Talos document.
+// typedPatch converts a Talos document to a TalosConfigPatch.
 func typedPatch(name, text string) (*machineconfig.Patch, error) {
 	var document map[string]any
 	if err := yaml.Unmarshal([]byte(text), &document); err != nil {
@@ -208,7 +209,7 @@ func (cloud) String() string        { return "cloud" }
 func (cloud) RequiresInstall() bool { return false }
 func (cloud) InContainer() bool     { return false }
 
-// bare is what machinery alone needs: generate, load the patches, apply them, validate, encode.
+// bare is the machinery-only baseline: generate, load and apply the patches, validate and encode.
 func (r renderComparison) bare() error {
 	generator, err := generate.NewInput("c1", controlPlaneURL, kubernetesVersion,
 		generate.WithVersionContract(r.contract), generate.WithSecretsBundle(r.input.Bundle))

@@ -8,7 +8,8 @@ import (
 	"text/tabwriter"
 )
 
-// result is one figure. A limit of zero forbids everything; one without a limit is told only.
+// result is one figure. If limited is set, the limit is enforced even when it is zero. Otherwise the figure is
+// informational.
 type result struct {
 	name     string
 	measured float64
@@ -72,7 +73,7 @@ const (
 	octets = "B"
 )
 
-// amount writes counts and bytes without what they cannot have.
+// amount formats a value, omitting decimals for whole counts, bytes and subsecond units.
 func amount(value float64, unit string) string {
 	switch {
 	case unit == octets, unit == micros, unit == millis, unit == units && value == float64(int64(value)):

@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	// lightScenario is a test of test/framework/scenario: it makes a Cluster of five light machines, bootstraps it, waits until nothing happens any more, and
-	// deletes it.
+	// lightScenario is the test in test/framework/scenario that creates a Cluster of five light machines, bootstraps it,
+	// waits for it to settle and deletes it.
 	lightScenario = "TestLightCluster"
 
-	// What it may take on a stage that is there, in seconds.
+	// The limit in seconds, excluding startup of the test environment.
 	maxScenario = 10
 )
 
-// measureScenario has go test play a scenario, as who writes one does, and takes the time that it tells.
+// measureScenario runs a scenario with go test and uses the reported duration.
 func measureScenario(ctx context.Context, s sizes) ([]result, error) {
 	root, err := tools.RepositoryRoot()
 	if err != nil {
@@ -47,7 +47,7 @@ func measureScenario(ctx context.Context, s sizes) ([]result, error) {
 	}, nil
 }
 
-// elapsed reads from what go test -json says how long each run of a test took that has passed.
+// elapsed returns the duration of each passing run of a test from go test -json output.
 func elapsed(output []byte, test string) ([]time.Duration, error) {
 	var took []time.Duration
 

@@ -10,26 +10,26 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// writing are the verbs that change something.
+// writing lists the mutating verbs.
 var writing = []string{"create", "update", "patch", "delete", "deletecollection"}
 
-// tally counts the requests of a manager in a namespace, as the API server has noted them.
+// tally counts a manager's requests in one namespace from the audit log.
 type tally struct {
 	namespace string
 
-	// machines are the writes for each machine: of its TalosConfig and of its data Secret, which have its name.
+	// machines maps each machine name to the writes to its TalosConfig and data Secret.
 	machines map[string][]string
 
 	// secrets is how many data Secrets were created.
 	secrets int
 
-	// others are the writes that are no machine's, and events those of events.
+	// others counts cluster-level writes, and events counts Event writes.
 	others, events int
 
-	// refused are writes that the API server has refused: they change nothing, and are not among the others.
+	// refused counts rejected writes, which are excluded from others.
 	refused int
 
-	// live are the reads past the manager's caches, of single objects and of lists.
+	// live lists the get and list requests that bypassed the manager's caches.
 	live []string
 }
 
@@ -37,7 +37,7 @@ func newTally(namespace string) tally {
 	return tally{namespace: namespace, machines: map[string][]string{}}
 }
 
-// add counts a request and says whether it is a write that the API server took, events aside.
+// add counts a request and reports whether it is a successful write to anything but an Event.
 func (t *tally) add(request harness.Request) bool {
 	switch {
 	case request.Namespace != t.namespace:
@@ -79,7 +79,7 @@ func (t *tally) count(request harness.Request) {
 	t.machines[request.Name] = append(t.machines[request.Name], request.Verb+" "+request.Resource)
 }
 
-// writes are all that were taken.
+// writes returns the number of successful writes plus events.
 func (t *tally) writes() int {
 	sum := t.others + t.events
 
@@ -90,7 +90,7 @@ func (t *tally) writes() int {
 	return sum
 }
 
-// mostOfMachine are the writes for the machine for which there were the most.
+// mostOfMachine returns the longest list of writes for any one machine.
 func (t *tally) mostOfMachine() []string {
 	var most []string
 

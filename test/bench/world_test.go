@@ -52,7 +52,7 @@ func checkMachines(t *testing.T, world *scale.World) {
 
 	results, err := measureMachines(t.Context(), world, small)
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(named(results, "10 Machines: writes for a Machine, the most").measured).To(Equal(2.0))
+	g.Expect(named(results, "10 Machines: max writes per Machine").measured).To(Equal(2.0))
 	g.Expect(named(results, "10 Machines: time").measured).To(BeNumerically(">", 0))
 
 	for _, each := range results {
@@ -88,8 +88,8 @@ func checkHostile(t *testing.T, world *scale.World) {
 
 	results, err := measureHostile(t.Context(), world, small)
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(named(results, "hostile patches: slowest answer").measured).To(BeNumerically(">", 0))
-	g.Expect(named(results, "hostile patches: manager's memory").note).To(ContainSubstring("answered with"))
+	g.Expect(named(results, "hostile patches: slowest response").measured).To(BeNumerically(">", 0))
+	g.Expect(named(results, "hostile patches: manager's memory").note).To(ContainSubstring("HTTP status"))
 }
 
 // TestClusters has a few clusters come up, with as few goroutines for each as is promised. How long that takes, and what is written when they
@@ -115,11 +115,11 @@ func TestClusters(t *testing.T) {
 	resident := named(results, "2 clusters of 3 nodes: resident")
 	g.Expect(resident.measured).To(BeNumerically(">", 1))
 
-	goroutines := named(results, "2 clusters of 3 nodes: goroutines for each more")
+	goroutines := named(results, "2 clusters of 3 nodes: goroutines per added cluster")
 	g.Expect(goroutines.limited).To(BeTrue())
 	g.Expect(goroutines.ok()).To(BeTrue(), "%s: %s (%s)", goroutines.name, amount(goroutines.measured, goroutines.unit), goroutines.note)
 	g.Expect(named(results, "a new cluster: Available after its first Node").measured).To(BeNumerically(">", 0))
-	g.Expect(named(results, "a new cluster: noticed by the manager, the latest").measured).To(BeNumerically(">", 0))
+	g.Expect(named(results, "a new cluster: longest detection delay").measured).To(BeNumerically(">", 0))
 }
 
 // TestNodes starts a few nodes of each kind. How fast that goes is for the benchmark to judge.
@@ -133,7 +133,7 @@ func TestNodes(t *testing.T) {
 	results, err := measureNodes(t.Context(), small)
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(named(results, "3 light nodes: started").measured).To(BeNumerically(">", 0))
-	g.Expect(named(results, "1 control-plane nodes and 2 workers of full fidelity: ready").measured).To(BeNumerically(">", 0))
+	g.Expect(named(results, "1 control-plane nodes and 2 workers at full fidelity: ready").measured).To(BeNumerically(">", 0))
 }
 
 // The time of a scenario is what go test says of each run that has passed.
