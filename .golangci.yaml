@@ -1,5 +1,5 @@
-# Lint rules of this repository. `make verify-lint-rules` proves on internal/tools/golangci-lint/rules/testdata
-# that each rule of ours reports what it must and nothing else; add a fixture with every rule.
+# `make verify-lint-rules` checks that each project rule reports exactly the expected findings in
+# internal/tools/golangci-lint/rules/testdata. Add a fixture with every rule.
 version: "2"
 
 run:
@@ -44,9 +44,8 @@ linters:
     - wastedassign
 
   settings:
-    # Who may import whom (docs and doc.go of each package say why). Two things to know when changing a list:
-    # entries are prefixes unless they end in "$"; and only the nearest entry in sort order is compared, so that
-    # no list may hold two entries of which one is a prefix of the other.
+    # Import rules. The docs and each package's doc.go give the reasons. Entries are prefixes unless they end in "$". Only the nearest
+    # entry in sort order is compared, so no entry may be a prefix of another in the same list.
     depguard:
       rules:
         everywhere:
@@ -86,7 +85,7 @@ linters:
             - {pkg: "k8s.io/apimachinery/pkg/util/wait", desc: "API packages hold types, not behaviour"}
             - {pkg: "net/http", desc: "API packages hold types, not behaviour"}
 
-        # Pure packages: an allow-list, so that a new dependency is a decision. Their tests are free.
+        # Pure packages use an allowlist, so that each new dependency is deliberate. Their tests are exempt.
         pure:
           list-mode: strict
           files:
@@ -135,7 +134,7 @@ linters:
             - {pkg: "path/filepath", desc: "a pure package does no input or output"}
             - {pkg: "testing$", desc: "for tests only"}
 
-        # The same, for those that speak Talos' config types.
+        # The allowlist for pure packages that use Talos config types.
         pure-with-machinery:
           list-mode: strict
           files:
@@ -200,7 +199,7 @@ linters:
             - {pkg: "path/filepath", desc: "a pure package does no input or output"}
             - {pkg: "testing$", desc: "for tests only"}
 
-        # Clock and source of randomness are handed in; crypto/rand may be named here as what to hand in.
+        # The clock and random source are injected. crypto/rand is allowed as the value to inject.
         secrets:
           list-mode: strict
           files: ["${base-path}/internal/secrets/**", "!$test"]
@@ -267,7 +266,7 @@ linters:
             - {pkg: "github.com/maesh-dev/ichor/cmd", desc: "imports run one way"}
             - {pkg: "github.com/maesh-dev/ichor/internal/codegen", desc: "the generator runs at build time"}
 
-        # The generator must run when what it generates does not compile.
+        # The generator must run even if its output does not compile.
         codegen:
           list-mode: lax
           files: ["${base-path}/internal/codegen/**", "!$test"]
@@ -276,7 +275,7 @@ linters:
           deny:
             - {pkg: "github.com/maesh-dev/ichor", desc: "the generator imports none of the packages it generates for"}
 
-    # A message that starts with "pure:" holds in pure packages only (see exclusions).
+    # Rules whose message starts with "pure:" apply only to pure packages (see exclusions).
     forbidigo:
       analyze-types: true
       exclude-godoc-examples: false
@@ -306,11 +305,11 @@ linters:
     exhaustive:
       check: [switch]
       default-signifies-exhaustive: true
-      # Code that walks values names the kinds that matter to it.
+      # Reflection code lists only the kinds that it handles.
       ignore-types: [^reflect\.Kind$]
 
     gochecksumtype:
-      # A default clause would swallow the variant that is added next year.
+      # A default clause would hide newly added variants.
       default-signifies-exhaustive: false
 
     funlen:
@@ -352,7 +351,7 @@ linters:
       require-specific: true
 
     revive:
-      # The default rules, and some more.
+      # The default rules, plus a few others.
       enable-default-rules: true
       rules:
         - {name: bare-return}
@@ -414,7 +413,7 @@ linters:
               useProtobuf: Forbid
             forbiddenmarkers:
               markers:
-                # The topology controller compares dry runs: a default in a template is a rollout.
+                # The topology controller compares dry runs, so a default in a template triggers a rollout.
                 - identifier: default
                 - identifier: kubebuilder:default
             optionalfields:
@@ -431,28 +430,27 @@ linters:
                   equivalentIdentifiers: [{identifier: "kubebuilder:validation:Required"}]
 
   exclusions:
-    # A generated file is whatever follows Go's convention, nothing looser.
+    # Only files that follow Go's convention count as generated.
     generated: strict
     warn-unused: false
     paths:
       - (^|/)testdata/
     rules:
-      # Hand-written kinds only: api/machineconfig mirrors Talos' own documents, whose style is not ours to choose.
+      # Hand-written kinds only: api/machineconfig mirrors Talos' documents and follows their style.
       - path-except: ^api/(bootstrap|controlplane)/
         linters: [kubeapilinter]
-      # Switches that exist in Talos, and CAPI's contract field.
+      # Booleans defined by Talos or by the Cluster API contract.
       - path: ^api/bootstrap/
         linters: [kubeapilinter]
         text: "^nobools: field (InstallSpec.Wipe|Registry.SkipFallback|RegistryEndpoint.OverridePath|RegistryTLS.InsecureSkipVerify|TalosConfigInitializationStatus.DataSecretCreated) "
       - path: ^api/controlplane/
         linters: [kubeapilinter]
         text: "^nobools: field (TalosControlPlaneInitializationStatus.ControlPlaneInitialized|NodeOperationsSpec.AllowDowntime) "
-      # Types of others: omitzero writes none, and an empty one means the same as none or is refused by its own markers.
+      # External types: omitzero omits empty values, which either mean unset or are rejected by the type's markers.
       - path: ^api/controlplane/
         linters: [kubeapilinter]
         text: "^(optional|required)fields: field (RolloutSpec.After|LastRemediationStatus.Time|PlanStatus.Since|EtcdSnapshotStatus.LastSuccessTime|\\w+.TalosConfigSpec|\\w+.InfrastructureRef) has a valid zero value"
-      # An empty spec or metadata means the same as none, and omitzero writes none. The linter cannot see CAPI's
-      # own markers on its ObjectMeta.
+      # An empty spec or metadata means unset, and omitzero omits it. The linter cannot see the markers on Cluster API's ObjectMeta.
       - path: ^api/(bootstrap|controlplane)/
         linters: [kubeapilinter]
         text: "^(optional|required)fields: field \\w+\\.(ObjectMeta|Spec) has a valid zero value"
@@ -461,27 +459,27 @@ linters:
       - path-except: ^internal/(cli/convert|configchange|etcd|machineconfig|nodeops|text/prose|rollout|secrets|storage|targeting|version)/
         linters: [forbidigo]
         text: "pure:"
-      # A comment on a constant of a block, or on a getter, may say what it is without its name.
+      # Comments on grouped constants and getters need not start with the name.
       - linters: [revive]
         text: "comment on exported .* should be of the form"
       - path: _test\.go$
         linters: [revive]
         text: "^unused-parameter:"
-      # Tables are data, however long.
+      # Data tables have no length limit.
       - path: ^internal/codegen/tables/
         linters: [funlen]
-      # Talos deprecates its legacy document piece by piece; the formats of older clusters are written in it.
+      # Talos is gradually deprecating its legacy document, which older config contracts still use.
       - path: ^internal/(codegen|machineconfig|storage|version)/
         linters: [staticcheck]
         text: "^SA1019: .*machinery/config/types/v1alpha1"
-      # The simulated node answers what older nodes answer, deprecated or not.
+      # The simulator also serves the deprecated APIs of older Talos versions.
       - path: ^test/sim/talossim/
         linters: [staticcheck]
         text: "^SA1019: .*machinery/(api/machine|client|config/types/v1alpha1)"
       - path: _test\.go$
         linters: [forbidigo]
         text: "pure:"
-      # The programs of the test world print to a terminal or into a hash.
+      # Test environment binaries write to a terminal or a hash.
       - path: ^test/
         linters: [errcheck]
         text: "fmt.Fprint"
@@ -502,7 +500,7 @@ formatters:
       - (^|/)testdata/
 
 issues:
-  # Two linters may have something to say about one line.
+  # Report every linter's findings for a line.
   uniq-by-line: false
   max-issues-per-linter: 0
   max-same-issues: 0

@@ -1,5 +1,5 @@
-# The same cluster, of the ClusterClass ichor: clusterctl generate cluster NAME --infrastructure sim --flavor topology.
-# Cluster API's core manager needs the feature gate ClusterTopology for it.
+# A simulated cluster from the ClusterClass ichor: clusterctl generate cluster NAME --infrastructure sim --flavor topology.
+# Requires the ClusterTopology feature gate on Cluster API's core manager.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata:
@@ -37,6 +37,6 @@ spec:
   clusterName: ${CLUSTER_NAME}
   talos:
     version: ${TALOS_VERSION:=v1.14.1}
-    # For machines that Talos is installed on: the class's variable installDisk.
+    # Used when Talos is installed to disk. See the ClusterClass variable installDisk.
     installer:
       platform: ${TALOS_PLATFORM:=metal}

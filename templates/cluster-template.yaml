@@ -1,5 +1,5 @@
-# A cluster of simulated machines, for trying out on one computer: clusterctl generate cluster NAME --infrastructure sim.
-# The objects of group infrastructure.ichor.maesh.dev are what differs with another provider.
+# A cluster of simulated machines, for trying Ichor locally: clusterctl generate cluster NAME --infrastructure sim.
+# For another provider, replace the objects in the group infrastructure.ichor.maesh.dev.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata:
@@ -37,7 +37,7 @@ spec:
   clusterName: ${CLUSTER_NAME}
   talos:
     version: ${TALOS_VERSION:=v1.14.1}
-    # For machines that Talos is installed on: a TalosConfig with install.
+    # Used when Talos is installed to disk. See the TalosConfig field install.
     installer:
       platform: ${TALOS_PLATFORM:=metal}
 ---

@@ -1,5 +1,5 @@
-# A class of clusters of simulated machines. With another provider, put its templates in the place of those of group
-# infrastructure.ichor.maesh.dev.
+# A ClusterClass for simulated machines.
+# For another provider, replace the templates in the group infrastructure.ichor.maesh.dev.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: ClusterClass
 metadata:

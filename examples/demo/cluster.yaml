@@ -1,5 +1,5 @@
-# A cluster with one control-plane machine and two workers. Its machines are simulated, and answer at loopback addresses: put the
-# kinds of your infrastructure provider in their place.
+# A cluster with one control-plane machine and two workers. The machines are simulated and listen on loopback addresses.
+# For real machines, substitute your infrastructure provider's kinds.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata:

@@ -1,5 +1,5 @@
-# Bare machines: each boots from a medium into maintenance mode, gets its config there, installs Talos and reboots.
-# The control-plane machine carries Cluster API's control-plane label; its TalosConfig says nothing of it.
+# Each machine boots from installation media into maintenance mode, receives its config, installs Talos and reboots.
+# The role comes from Cluster API's control-plane label on the Machine, not from the TalosConfig.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Machine
 metadata:
@@ -51,7 +51,7 @@ metadata:
     cluster.x-k8s.io/cluster-name: demo
     pool: storage
     machine: storage-1
-    # A label with this prefix is put on the Node too.
+    # Labels with this prefix propagate to the Node.
     node.cluster.x-k8s.io/pool: storage
 spec:
   clusterName: demo

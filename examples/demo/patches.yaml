@@ -1,4 +1,4 @@
-# One patch in each layer. A later layer wins: see what `explain` says of vm.max_map_count.
+# One patch per layer. Later layers take precedence: run `explain` and look at vm.max_map_count.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata:
@@ -36,7 +36,7 @@ spec:
       networkRuleConfig:
         name: kubelet
         portSelector:
-          ports: [10250, 50000]   # the Talos API too: without it nothing can upgrade or repair the machine
+          ports: [10250, 50000]   # includes the Talos API, which upgrades and repairs need
           protocol: tcp
         ingress:
           - subnet: 10.0.0.0/8
@@ -53,7 +53,7 @@ spec:
     matchLabels:
       pool: storage
   documents:
-    # A sparse patch of the volume that TalosStorage prepares: the disk selector stays.
+    # A sparse patch of the volume that TalosStorage prepares. The disk selector is preserved.
     - kind: UserVolumeConfig
       userVolumeConfig:
         name: longhorn
@@ -80,7 +80,7 @@ spec:
       kubeNodeConfig:
         labels:
           example.com/rack: r2
-  # To show what validate warns of: without this rule nobody reaches the machine's Talos API. Leave it out of what you copy.
+  # Do not copy this deletion. It demonstrates a validate warning: without the rule, the machine's Talos API is unreachable.
   deletions:
     - kind: NetworkRuleConfig
       name: kubelet

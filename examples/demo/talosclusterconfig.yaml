@@ -1,4 +1,4 @@
-# What is the same for every machine of the cluster.
+# Cluster-wide settings.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosClusterConfig
 metadata:
@@ -37,7 +37,7 @@ spec:
   certSANs:
     - api.demo.lab.example.com
 ---
-# The registry's password: it reaches the nodes' config and nothing else.
+# The registry password. It is copied only into the machine configs.
 apiVersion: v1
 kind: Secret
 metadata:

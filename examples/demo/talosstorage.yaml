@@ -1,4 +1,4 @@
-# Longhorn on the machines of the storage pool, on an NVMe disk of its own.
+# Longhorn on a dedicated NVMe disk of each machine in the storage pool.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosStorage
 metadata:

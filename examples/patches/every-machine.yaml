@@ -1,4 +1,4 @@
-# For every machine of the cluster that make demo makes. A later layer wins over this one: see workers.yaml.
+# For every machine of the demo cluster (make demo). Later layers override this one: see workers.yaml.
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata:

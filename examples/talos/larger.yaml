@@ -1,4 +1,4 @@
-# A patch of volume.yaml: the disk selector and the least size stay.
+# A patch for volume.yaml. The disk selector and minimum size are preserved.
 apiVersion: v1alpha1
 kind: UserVolumeConfig
 name: data

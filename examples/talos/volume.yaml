@@ -1,4 +1,4 @@
-# A part of a Talos config, as talosctl knows it. The commands patch and convert of clusterctl-ichor work on such files.
+# A Talos config fragment in talosctl's format, as input for clusterctl-ichor patch and convert.
 apiVersion: v1alpha1
 kind: UserVolumeConfig
 name: data

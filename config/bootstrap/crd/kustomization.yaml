@@ -1,4 +1,4 @@
-# The definitions are generated from the API types, labels included: `make generate`.
+# `make generate` generates the CRDs, including their labels, from the API types.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

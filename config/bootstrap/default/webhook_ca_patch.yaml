@@ -1,4 +1,4 @@
-# Has cert-manager put its authority into the configuration. The two names are filled in by the replacements.
+# Makes cert-manager inject its CA into the webhook configuration. Kustomize replacements fill in both placeholders.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:

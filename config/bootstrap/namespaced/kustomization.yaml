@@ -1,4 +1,4 @@
-# The manager for one namespace, with rights in that namespace alone: put its name in place of my-clusters, in three places.
+# Restricts the manager and its RBAC permissions to one namespace. Replace my-clusters here and twice in rights.yaml, then run
 # `kustomize build config/bootstrap/namespaced`.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -6,7 +6,7 @@ resources:
 - ../default
 - rights.yaml
 patches:
-# The ClusterRoles stay: bound by a RoleBinding, they count in the RoleBinding's namespace.
+# The ClusterRoles are kept: a RoleBinding grants their permissions only in its own namespace.
 - patch: |-
     $patch: delete
     apiVersion: rbac.authorization.k8s.io/v1

@@ -1,4 +1,4 @@
-# The manager's rights on objects, in one namespace.
+# Grants the manager's permissions in one namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
@@ -15,7 +15,7 @@ subjects:
   name: ichor-bootstrap-manager
   namespace: ichor-bootstrap-system
 ---
-# What it takes to label the ConfigMaps that users refer to; see ../rbac/move_label_role.yaml.
+# Allows labeling referenced ConfigMaps. See ../rbac/move_label_role.yaml.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
@@ -32,7 +32,7 @@ subjects:
   name: ichor-bootstrap-manager
   namespace: ichor-bootstrap-system
 ---
-# Who reads metrics is asked of the API server, and that is no namespace's.
+# Authenticating and authorizing metrics requests needs cluster-scoped permissions.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:

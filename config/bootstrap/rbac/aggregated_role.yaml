@@ -1,5 +1,5 @@
-# Lets Cluster API's core manager clone templates, own the configs that it makes of them, and follow them. It has rights on
-# the groups of its own project only, and gathers others by this label.
+# Lets Cluster API's core manager clone templates, and own and watch the clones. Its role covers only Cluster API's own groups, and
+# aggregates other roles by this label.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -20,7 +20,7 @@ rules:
   - patch
   - update
   - watch
-# With OwnerReferencesPermissionEnforcement, who names an owner whose deletion waits must be allowed to finalize it.
+# With OwnerReferencesPermissionEnforcement, setting blockOwnerDeletion requires permission to update the owner's finalizers.
 - apiGroups:
   - bootstrap.ichor.maesh.dev
   resources:

@@ -1,4 +1,4 @@
-# What it takes to elect a leader, and to tell of it in an event.
+# Permissions for leader election and its events.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

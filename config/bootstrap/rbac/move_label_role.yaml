@@ -1,6 +1,5 @@
-# What it takes to label the Secrets and ConfigMaps that users refer to, so that `clusterctl move` takes them along. Whoever does
-# not want to give it deletes the binding and labels them: the condition Movable says which. The manager's own Secrets need the
-# right on Secrets all the same.
+# Allows labeling referenced Secrets and ConfigMaps, so that `clusterctl move` includes them. To opt out, delete the binding and label
+# the objects listed in the Movable condition yourself. The manager still needs this permission on Secrets to manage its own.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# Kustomize does not know these fields by itself: the Service of a webhook has the prefix and namespace of all else.
+# Makes Kustomize apply the name prefix and namespace to each webhook's Service reference.
 nameReference:
 - kind: Service
   version: v1

@@ -1,4 +1,4 @@
-# cert-manager, which clusterctl installs, makes the webhooks' certificate from these and renews it.
+# cert-manager, which clusterctl installs, issues and renews the webhook serving certificate.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -22,7 +22,7 @@ spec:
     name: selfsigned-issuer
   privateKey:
     rotationPolicy: Always
-  # Not one of kustomize's names, so it has the prefix written out; the Deployment mounts it.
+  # Kustomize does not prefix this name, so the prefix is explicit. The Deployment mounts this Secret.
   secretName: ichor-controlplane-webhook-service-cert
   subject:
     organizations:

@@ -1,4 +1,4 @@
-# The name of the Issuer gets the prefix where it is referred to.
+# Applies the name prefix to references to the Issuer.
 nameReference:
 - kind: Issuer
   group: cert-manager.io

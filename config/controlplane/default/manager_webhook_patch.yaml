@@ -1,4 +1,4 @@
-# The port of the webhooks, and the certificate that cert-manager makes for them.
+# Exposes the webhook port and mounts the serving certificate from cert-manager.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,4 @@
-# The manager's rights on objects, in one namespace.
+# Grants the manager's permissions in one namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
@@ -31,7 +31,7 @@ subjects:
   name: ichor-controlplane-manager
   namespace: ichor-controlplane-system
 ---
-# Definitions are no namespace's. They say which version of a kind keeps Cluster API's contract.
+# CRDs are cluster-scoped. The manager reads them to find the API version that implements the Cluster API contract.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -62,7 +62,7 @@ subjects:
   name: ichor-controlplane-manager
   namespace: ichor-controlplane-system
 ---
-# Who reads metrics is asked of the API server, and that is no namespace's.
+# Authenticating and authorizing metrics requests needs cluster-scoped permissions.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:

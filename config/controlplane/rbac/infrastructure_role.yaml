@@ -1,5 +1,5 @@
-# The rights to the machines of infrastructure providers, gathered from the roles with this label. There is no wildcard in them: of a whole
-# group, clusters and credentials would be among it.
+# Aggregates permissions on infrastructure machines from the roles with this label. They use no wildcards, which would also grant
+# access to a provider's clusters and credentials.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,5 +1,5 @@
-# Lets the manager make machines from templates, of the infrastructure providers in Cluster API's own group. A kind that is missing here, or
-# a provider with a group of its own, needs a ClusterRole with the same label and the same verbs: docs/control-plane.md has one.
+# Lets the manager create machines from templates for providers in Cluster API's infrastructure group. For another kind or API group,
+# add a ClusterRole with the same label and verbs. See docs/control-plane.md for an example.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
