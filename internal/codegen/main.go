@@ -28,7 +28,7 @@ func main() {
 	}
 }
 
-// What is written, from the repository's root.
+// Output directories, relative to the repository root.
 var (
 	documentsDir = filepath.Join("api", "machineconfig", "v1alpha1")
 	versionDir   = filepath.Join("internal", "version")
@@ -80,7 +80,7 @@ func run(ctx context.Context) error {
 	)
 }
 
-// generate goes through the three steps.
+// generate runs the load, model and emit steps.
 func generate(ctx context.Context, source load.Source, decisions model.Tables, goPackage string) (map[string][]byte, error) {
 	api, err := build(ctx, source, decisions)
 	if err != nil {
@@ -119,7 +119,7 @@ func moduleRoot(ctx context.Context) (string, error) {
 	return filepath.Dir(strings.TrimSpace(string(mod))), nil
 }
 
-// write brings what matches the pattern in a folder in line with files: it writes what differs and removes what earlier runs left.
+// write writes the changed files to dir and deletes stale files that match pattern.
 func write(dir, pattern string, files map[string][]byte) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("make the folder: %w", err)
@@ -150,7 +150,7 @@ func write(dir, pattern string, files map[string][]byte) error {
 		}
 
 		if bytes.Equal(have, source) {
-			continue // an unchanged file keeps its time, so that builds stay cached
+			continue // preserve the modification time, so that builds stay cached
 		}
 
 		if err := os.WriteFile(path, source, 0o644); err != nil {

@@ -2,8 +2,8 @@
 
 package main
 
-// The types that stand in for what is free-form in machinery are read from these packages as source. The imports keep their
-// modules in the build list, and so say which versions are read.
+// The generator reads these packages as source to type machinery's free-form fields. The imports keep their modules in the
+// build list, which pins their versions.
 import (
 	_ "github.com/opencontainers/runtime-spec/specs-go"
 	_ "k8s.io/apiserver/pkg/apis/apiserver/v1"

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// choiceMarkers are the rules between the fields of a struct.
+// choiceMarkers returns the validation markers for a struct's discriminated fields.
 func choiceMarkers(s *model.Struct) []string {
 	var out []string
 
@@ -22,7 +22,8 @@ func choiceMarkers(s *model.Struct) []string {
 	return out
 }
 
-// choiceRule says that a field is set only for values that have a type, and has the fields of that type alone.
+// choiceRule returns a CEL rule that allows the field only if the discriminator selects a type, and only with that type's
+// fields.
 func choiceRule(field string, c *model.Choice) string {
 	var (
 		names []string
@@ -54,11 +55,12 @@ func choiceRule(field string, c *model.Choice) string {
 		return rule
 	}
 
-	// The lists of one keep the rule short: each value is named once.
+	// Single-element lists bind each value to a variable, which keeps the rule short.
 	return rule + fmt.Sprintf("&&[self.%s].all(n,[self.%s].all(c,%s))", c.By, field, strings.Join(parts, "&&"))
 }
 
-// choiceTags tell the encoder what choiceRule tells the API server: by:"name" with the fields and the kind of each value.
+// choiceTags encodes choiceRule as struct tags for the encoder: by:"name", plus the fields and kind for each discriminator
+// value.
 func choiceTags(c *model.Choice) string {
 	var choices []string
 

@@ -15,11 +15,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// Prefix begins the name of every file that is emitted; a file of this form that is not emitted any more is stale. DeepCopy
-// functions are another generator's, see DeepCopyFile.
+// Prefix starts the name of every emitted file. Any other file with this prefix is stale, except DeepCopyFile.
 const Prefix = "zz_generated."
 
-// DeepCopyFile is written by controller-gen from the emitted types, and never stale for us.
+// DeepCopyFile is written by controller-gen from the emitted types and is never considered stale.
 const DeepCopyFile = Prefix + "deepcopy.go"
 
 //go:embed *.tmpl
@@ -99,7 +98,7 @@ func Files(api *model.API, goPackage string) (map[string][]byte, error) {
 	return files, nil
 }
 
-// imports lists what the scalars need.
+// imports lists the packages that the scalar types need.
 func imports(scalars []*model.Scalar) []string {
 	for _, s := range scalars {
 		if s.Base == model.IntOrString || s.Base == model.Number {
@@ -110,8 +109,7 @@ func imports(scalars []*model.Scalar) []string {
 	return nil
 }
 
-// goType is a field's Go type. Whatever is optional and not a list or map is a pointer, so that a zero that the user wrote is
-// told from nothing.
+// goType returns a field's Go type. Optional fields other than lists and maps are pointers, to distinguish zero from unset.
 func goType(f *model.Field) string {
 	name := typeName(f.Type)
 
@@ -184,7 +182,7 @@ func tag(f *model.Field) string {
 	case f.Required:
 		options = ""
 	case !strings.HasPrefix(goType(f), "*"):
-		// An empty list or map that the user wrote is kept, like a zero: in Talos it can mean something.
+		// Keep an explicitly empty list or map, which can be meaningful in Talos.
 		options = ",omitzero"
 	}
 
@@ -208,11 +206,11 @@ func tag(f *model.Field) string {
 	return "`" + out + "`"
 }
 
-// longestRefusal is how many bytes the text of a refused field may have: the schema has no room for more.
+// longestRefusal limits the description of a rejected field, in bytes, to keep the schema within its size limit.
 const longestRefusal = 90
 
-// fieldText is what the schema says of a field. Of a refused one it is what the refusal says, which otherwise only they get to read who
-// have set the field; where that is long, without what can be done besides.
+// fieldText returns a field's schema description. A rejected field shows its rejection message, so that users see it before
+// setting the field. A long message is shortened by dropping its alternatives.
 func fieldText(f *model.Field) string {
 	if f.Refusal == "" {
 		return f.Note
@@ -228,7 +226,7 @@ func fieldText(f *model.Field) string {
 	return "Rejected: " + why + "."
 }
 
-// comment makes a Go comment of text that is not empty.
+// comment formats text as a Go comment. Empty text yields no comment.
 func comment(indent, text string) string {
 	if text == "" {
 		return ""

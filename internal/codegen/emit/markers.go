@@ -11,8 +11,8 @@ import (
 
 const validation = "kubebuilder:validation:"
 
-// fieldMarkers are the markers of a field, without the plus sign, in a fixed order. Lists need none to be atomic: they are so
-// by default, and saying it takes the schema 14 KB.
+// fieldMarkers returns a field's markers in a fixed order, without the plus sign. Lists are atomic by default, and marking
+// them would add 14 KB to the schema.
 func fieldMarkers(f *model.Field) []string {
 	var out []string
 
@@ -30,7 +30,8 @@ func fieldMarkers(f *model.Field) []string {
 	}
 
 	if f.Refusal != "" {
-		// The literal false refuses every value and costs nothing. Whoever says the message says the field too.
+		// The rule "false" rejects every value at no CEL cost. The error already includes the field path, so strip it from
+		// the message.
 		_, why, _ := strings.Cut(f.Refusal, ": ")
 
 		return append(out, secretRule("false", why))
@@ -65,13 +66,13 @@ func fieldMarkers(f *model.Field) []string {
 	return out
 }
 
-// structMarkers are the rules that several fields of a struct are subject to.
+// structMarkers returns a struct's cross-field rules.
 func structMarkers(s *model.Struct) []string {
 	return append(sourceMarkers(s), choiceMarkers(s)...)
 }
 
-// sourceMarkers say that a text comes from one place. That a map or list and its sources have no name in common is not said
-// here: such a rule costs more than it is worth, and whoever makes the document for Talos checks it.
+// sourceMarkers makes a string and its reference mutually exclusive. A CEL rule against duplicate names between a map or
+// list and its sources would be too expensive, so conversion to a Talos document checks that.
 func sourceMarkers(s *model.Struct) []string {
 	plain := map[string]bool{}
 
@@ -122,12 +123,12 @@ func scalarMarkers(s *model.Scalar) []string {
 	return out
 }
 
-// secretRule refuses a value that may be a secret: the reason keeps it out of the message.
+// secretRule returns a rule for a value that may be secret. The reason FieldValueForbidden keeps the value out of the error.
 func secretRule(rule, message string) string {
 	return fmt.Sprintf("%sXValidation:rule=%q,message=%q,reason=%q", validation, rule, message, "FieldValueForbidden")
 }
 
-// enum quotes values that kubebuilder would read as something other than a word.
+// enum quotes the values, so that kubebuilder parses each as a string.
 func enum(values []string) string {
 	quoted := make([]string, 0, len(values))
 	for _, v := range values {
@@ -137,12 +138,12 @@ func enum(values []string) string {
 	return strings.Join(quoted, ";")
 }
 
-// quotePattern uses backquotes, in which kubebuilder takes everything as it is.
+// quotePattern uses backquotes, whose content kubebuilder reads literally.
 func quotePattern(pattern string) string { return "`" + pattern + "`" }
 
-// ruleNamed says that the member which kind names is set; that no other is follows from the number of properties, which the
-// schema bounds. Every access to a field of such a wide object takes the API server some 20 microseconds, so kind is read once,
-// through a list of one, and one member is looked at: kind is searched for by halves in the sorted kinds.
+// ruleNamed returns a CEL rule that requires the member selected by kind. The schema's property limit excludes other
+// members. Each field access on such a wide object takes the API server about 20 microseconds, so the rule binds kind once
+// and uses binary search to check a single member.
 func ruleNamed(documents []*model.Document) string {
 	return "[self.kind].all(k," + namedOf(documents) + ")"
 }

@@ -2,9 +2,9 @@
 
 package flannel
 
-// Backend has the options of all backends; each backend reads its own and passes over the rest.
+// Backend combines the options of all backends. Each backend ignores the others' options.
 type Backend struct {
-	// Type, Port and MTU have fields of their own in Talos.
+	// Talos has dedicated fields for Type, Port and MTU.
 	Type string `json:"Type,omitempty"`
 	Port int32  `json:"Port,omitempty"`
 	MTU  int32  `json:"MTU,omitempty"`
@@ -38,10 +38,10 @@ type Backend struct {
 	AccessKeySecret string `json:"AccessKeySecret,omitempty"`
 }
 
-// WireguardMode says how the wireguard backend uses IP versions.
+// WireguardMode selects how the wireguard backend uses IP versions.
 type WireguardMode string
 
-// The modes.
+// WireguardMode values.
 const (
 	Separate WireguardMode = "separate"
 	Auto     WireguardMode = "auto"

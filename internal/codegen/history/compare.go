@@ -12,34 +12,34 @@ import (
 	"strings"
 )
 
-// FormChange decides what it means that a field is read in another form than in the minor before. From and To are forms as Field
-// has them. Every change needs a row, and every row must match one.
+// FormChange records that a field's format changed between minors. From and To are Field.Form values. Every change needs a
+// row, and every row must match a change.
 type FormChange struct {
 	From, To string
-	// Items is the first minor whose nodes take what only the new form has below the field, as items of a list. Zero if the change
-	// needs no row in the table of fields.
+	// Items is the first minor that accepts list items under the field. It is zero if the change needs no entry in
+	// FirstFields.
 	Items int
-	// Reason says what follows from the change.
+	// Reason explains the consequences of the change.
 	Reason string
 }
 
-// Table says since when documents, fields and values are known: the minor of the first Talos. Fields are JSON Pointers in which
-// "*" stands for any list index or map key.
+// Table records the Talos minor that introduced each kind, field and value. Fields are JSON Pointers in which "*" matches
+// any list index or map key.
 type Table struct {
-	// Releases are those that were compared, oldest first.
+	// Releases are the compared releases, oldest first.
 	Releases []*Release
-	// FirstKinds has every kind of the newest release. What is older than the oldest release counts as that one's.
+	// FirstKinds has every kind of the newest release. Kinds that predate the oldest release are attributed to it.
 	FirstKinds map[string]int
-	// FirstFields has what is newer than the kind and than the field that it is in.
+	// FirstFields has the fields that are newer than their kind and parent field.
 	FirstFields map[string]map[string]int
-	// FirstValues has what is newer than its field.
+	// FirstValues has the values that are newer than their field.
 	FirstValues map[string]map[string]map[string]int
 }
 
-// Compare makes the table of releases that are in order, oldest first, without a gap between minors.
+// Compare builds the table from consecutive minor releases, oldest first.
 //
-// It is an error if a release lost a kind or field that the one before had, if a field changed its form without a row that says
-// what follows, and if a row matches nothing.
+// It returns an error if a release removed a kind or field, a format changed without a FormChange, or a FormChange is
+// unused.
 func Compare(releases []*Release, changes []FormChange) (*Table, error) {
 	if len(releases) == 0 {
 		return nil, errors.New("no release to compare")
@@ -103,7 +103,7 @@ func (c *comparison) fail(format string, args ...any) {
 	c.errs = append(c.errs, fmt.Errorf(format, args...))
 }
 
-// step takes one release after the one before.
+// step compares a release with its predecessor.
 func (c *comparison) step(before, next *Release) {
 	for _, kind := range slices.Sorted(maps.Keys(before.Documents)) {
 		if next.Documents[kind] == nil {
@@ -130,7 +130,7 @@ func (c *comparison) document(kind string, old, now Document, before, next *Rele
 		}
 	}
 
-	// Sorted, so that what a field is in comes before it.
+	// Sorting visits parents before their children.
 	for _, pointer := range slices.Sorted(maps.Keys(now)) {
 		field := now[pointer]
 
@@ -138,7 +138,7 @@ func (c *comparison) document(kind string, old, now Document, before, next *Rele
 
 		switch {
 		case !known:
-			// What came along with the field that it is in is as old as that one.
+			// A field introduced with its parent inherits the parent's version.
 			if _, along := old[path.Dir(pointer)]; along || path.Dir(pointer) == "/" {
 				set(c.table.FirstFields, kind, pointer, next.Minor)
 			}
@@ -201,7 +201,7 @@ func set(table map[string]map[string]int, outer, inner string, minor int) {
 // Newest is the newest release.
 func (t *Table) Newest() *Release { return t.Releases[len(t.Releases)-1] }
 
-// First is the minor of the first Talos that knows a field; the empty pointer asks for the kind.
+// First returns the Talos minor that introduced a field, or the kind if pointer is empty.
 func (t *Table) First(kind, pointer string) int {
 	first := t.FirstKinds[kind]
 
@@ -212,8 +212,8 @@ func (t *Table) First(kind, pointer string) int {
 	return first
 }
 
-// Fields tells for each field by machinery's names ("path.Type.Field") the minor that it came with, if it is newer than what it is in.
-// Where a type is used in several places and the field came to them at different times, it is the latest.
+// Fields maps each field ("path.Type.Field") that is newer than its parent to the minor that introduced it. If that differs
+// between uses of the type, the latest minor applies.
 func (t *Table) Fields() map[string]int {
 	since := map[string]int{}
 

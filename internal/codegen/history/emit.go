@@ -14,7 +14,7 @@ import (
 //go:embed tables.go.tmpl
 var tablesTemplate string
 
-// Source renders the table as a Go file of a package. The same table gives the same bytes.
+// Source renders the table as a Go file. The output is deterministic.
 func (t *Table) Source(goPackage string) ([]byte, error) {
 	tmpl, err := template.New("tables").Parse(tablesTemplate)
 	if err != nil {

@@ -12,29 +12,29 @@ import (
 	"path/filepath"
 )
 
-// Where machinery has its documents and what registers them.
+// Locations of machinery's document types and registration function.
 const (
 	documentsDir = "config/types"
 	registryPath = "config/internal/registry"
 	registerName = "Register"
 
-	// controlPlaneMark is the method by which a document says that it is none for workers.
+	// controlPlaneMark is the marker method of control-plane-only documents.
 	controlPlaneMark = "ControlplaneOnlyDocument"
 )
 
-// Release is what one release of machinery reads.
+// Release describes the documents that one machinery release accepts.
 type Release struct {
-	// Module and Version are machinery's; Minor is the 13 of v1.13.0.
+	// Module and Version identify the release. Minor is 13 for v1.13.0.
 	Module, Version string
 	Minor           int
-	// Documents are by the kind that machinery registers.
+	// Documents is keyed by registered kind.
 	Documents map[string]Document
-	// ControlPlaneOnly has the kinds that Talos refuses on workers.
+	// ControlPlaneOnly has the kinds that Talos rejects on workers.
 	ControlPlaneOnly map[string]bool
 }
 
-// Read reads a release. It is an error if the module cannot be had, or if a registration or a type has a form that is not
-// understood: a field that is overlooked would be taken for one that is new later.
+// Read downloads and parses a release. An unrecognized registration or type is an error, because a missed field would appear
+// to be new in a later release.
 func Read(ctx context.Context, from Source) (*Release, error) {
 	mod, err := from.fetch(ctx)
 	if err != nil {
@@ -177,7 +177,7 @@ func registration(p *pkg, call *ast.CallExpr) (kind, typ string, err error) {
 	return kind, typ, err
 }
 
-// text is a string literal, or the string of a constant of the package.
+// text returns the value of a string literal or package-level string constant.
 func (p *pkg) text(expr ast.Expr) string {
 	name, ok := expr.(*ast.Ident)
 	if !ok {

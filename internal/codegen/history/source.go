@@ -13,22 +13,22 @@ import (
 	"github.com/blang/semver/v4"
 )
 
-// Source says where the source of one release of machinery is found.
+// Source locates the source code of one machinery release.
 type Source struct {
-	// Dir is a folder of the module whose build list decides the version and whose go.sum the checksum.
+	// Dir is a directory in the module whose build list and go.sum pin the release.
 	Dir string
-	// Modfile names another file than go.mod, in the form of the go command's flag. Empty for go.mod.
+	// Modfile is the go command's -modfile value. Empty means go.mod.
 	Modfile string
 	// Module is the path of the module that is read.
 	Module string
 }
 
-// module is what the go command says of a module that it has fetched.
+// module is the output of go mod download -json.
 type module struct {
 	Path, Version, Dir, Error string
 }
 
-// fetch puts the module's source into the module cache, if it is not there, and tells where it is.
+// fetch downloads the module into the module cache if needed, and returns its location.
 func (s Source) fetch(ctx context.Context) (module, error) {
 	args := []string{"mod", "download", "-json"}
 	if s.Modfile != "" {
@@ -44,7 +44,7 @@ func (s Source) fetch(ctx context.Context) (module, error) {
 
 	var found module
 
-	// A module that cannot be had is told about in the output too, in better words than by the exit status.
+	// Prefer the error in the JSON output, which is more specific than the exit status.
 	if err := json.Unmarshal(out.Bytes(), &found); err == nil && found.Error != "" {
 		return module{}, fmt.Errorf("module %s: %s", s.Module, found.Error)
 	}
@@ -60,7 +60,7 @@ func (s Source) fetch(ctx context.Context) (module, error) {
 	return found, nil
 }
 
-// minorOf is the minor of a module's version, of which the major must be 1: the table counts minors alone.
+// minorOf returns a module's minor version. The major version must be 1, because the table stores only minors.
 func minorOf(m module) (int, error) {
 	version, err := semver.Parse(strings.TrimPrefix(m.Version, "v"))
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// source is one module's source, parsed as far as it was asked for.
+// source is one module's source code, parsed on demand.
 type source struct {
 	dir, module string
 	fset        *token.FileSet
@@ -24,11 +24,11 @@ type source struct {
 
 // pkg is the syntax of one package.
 type pkg struct {
-	// path is the import path below the module.
+	// path is the import path relative to the module.
 	path    string
 	types   map[string]declared
 	methods map[string]map[string]bool
-	// values are the texts of a type's constants, by the type's name.
+	// values maps each type name to the string forms of its constants.
 	values map[string][]string
 	files  []*ast.File
 }
@@ -39,7 +39,7 @@ type declared struct {
 	file *ast.File
 }
 
-// linux decides which files belong to a package, the same on every machine.
+// linux makes file selection independent of the host platform.
 var linux = build.Context{GOOS: "linux", GOARCH: "amd64", Compiler: "gc"}
 
 // load parses a package of the module, once.
@@ -63,7 +63,7 @@ func (s *source) load(importPath string) (*pkg, error) {
 		}
 
 		if match, err := linux.MatchFile(dir, entry.Name()); err != nil || !match {
-			continue // what is broken is found by the parser
+			continue // the parser reports malformed files
 		}
 
 		file, err := parser.ParseFile(s.fset, filepath.Join(dir, entry.Name()), nil, parser.ParseComments|parser.SkipObjectResolution)
@@ -105,8 +105,8 @@ func (p *pkg) declarations(file *ast.File) {
 	}
 }
 
-// constants collects the texts of exported constants of a named type: of strings the string, of numbers the comment behind, from
-// which machinery makes the text.
+// constants collects the string forms of exported, typed constants. For a numeric constant, that is the trailing comment,
+// from which machinery generates the string.
 func (p *pkg) constants(group *ast.GenDecl) {
 	typ := ""
 
@@ -143,7 +143,7 @@ func (p *pkg) constants(group *ast.GenDecl) {
 	}
 }
 
-// importOf tells the import path that a package's name stands for in a file.
+// importOf resolves a package name in a file to its import path.
 func importOf(file *ast.File, name string) string {
 	for _, spec := range file.Imports {
 		imported, err := strconv.Unquote(spec.Path.Value)
@@ -182,7 +182,7 @@ func receiver(d *ast.FuncDecl) string {
 
 	name, _ := expr.(*ast.Ident)
 	if name == nil {
-		return "" // of a generic type, which no document has
+		return "" // generic receiver, which no document uses
 	}
 
 	return name.Name

@@ -11,24 +11,24 @@ import (
 	"strings"
 )
 
-// The forms of what is no leaf.
+// Forms of non-leaf fields.
 const (
 	FormObject = "object"
 	FormList   = "list"
 	FormMap    = "map"
 )
 
-// Field is one field of a document, or what stands for any item of a list or any value of a map.
+// Field describes a document field, list item or map value.
 type Field struct {
-	// Go is the field by machinery's names, "path.Type.Field". Empty for items and values.
+	// Go is the machinery field, "path.Type.Field". It is empty for items and values.
 	Go string
 	// Type is the named Go type, "path.Type", or the basic one. Empty for lists and maps without a name.
 	Type string
-	// Form says what is read: one of the constants, or the type of a leaf and the methods by which it reads itself.
+	// Form is a Form constant or, for a leaf, its type and unmarshal methods.
 	Form string
 	// Merge is machinery's merge tag.
 	Merge string
-	// Values are the texts of the type's constants, if it has any.
+	// Values are the string forms of the type's constants, if any.
 	Values []string
 }
 
@@ -42,7 +42,7 @@ type walker struct {
 	outer  []string
 }
 
-// place is where a type expression stands.
+// place is the context of a type expression.
 type place struct {
 	pkg     *pkg
 	file    *ast.File
@@ -56,7 +56,7 @@ func (p place) at(pkg *pkg, file *ast.File) place {
 	return p
 }
 
-// element is any item or value of what stands at p.
+// element returns the place of p's list items or map values.
 func (p place) element() place {
 	p.pointer += "/*"
 	p.field = Field{}
@@ -142,7 +142,7 @@ func (w *walker) named(p place, pkg *pkg, name string) error {
 	switch t := d.spec.Type.(type) {
 	case *ast.StructType:
 		if embeds(t) {
-			w.leaf(p, p.field.Type, []string{"embedded"}) // reads itself by the methods of what it embeds
+			w.leaf(p, p.field.Type, []string{"embedded"}) // decoded by the embedded type's methods
 
 			return nil
 		}
@@ -215,7 +215,7 @@ func (w *walker) structFields(p place, owner string, st *ast.StructType) error {
 	return nil
 }
 
-// inlined adds the fields of a struct to those of the one that it is inlined in.
+// inlined adds an inlined struct's fields to its parent.
 func (w *walker) inlined(p place, expr ast.Expr) error {
 	inner := walker{source: w.source, fields: Document{}, outer: w.outer}
 
@@ -254,7 +254,7 @@ func (w *walker) setValues(pointer string, values []string) {
 	w.fields[pointer] = field
 }
 
-// readers are the methods by which a type reads its own form.
+// readers are the methods that customize decoding.
 var readers = []string{"UnmarshalJSON", "UnmarshalText", "UnmarshalYAML"}
 
 func readsItself(methods map[string]bool) []string {

@@ -13,15 +13,15 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// Source says where document kinds are registered.
+// Source specifies where document kinds are registered.
 type Source struct {
-	// Dir is a folder of the module whose build list decides the version that is read.
+	// Dir is a directory in the module whose build list selects the version to load.
 	Dir string
-	// Patterns are package patterns, as the go command takes them.
+	// Patterns are go command package patterns.
 	Patterns []string
 	// Register is the import path and name of the function that registers a kind: "example.com/registry.Register".
 	Register string
-	// Types are types of other modules in the same build list, "import/path.Type", that are wanted besides.
+	// Types are additional types to load from other modules in the build list, as "import/path.Type".
 	Types []string
 }
 
@@ -33,13 +33,13 @@ type Kind struct {
 	Type *types.Named
 }
 
-// Catalog is all that was found.
+// Catalog is the result of Load.
 type Catalog struct {
 	// Module and Version name the module that holds the kinds. Version is empty for the main module.
 	Module, Version string
 	// Kinds are sorted by name.
 	Kinds []Kind
-	// Types are those that the source names, by its names.
+	// Types maps each name in Source.Types to its type.
 	Types map[string]*types.Named
 }
 
@@ -60,7 +60,7 @@ func Load(ctx context.Context, source Source) (*Catalog, error) {
 		return nil, err
 	}
 
-	// All at once, so that one type is one type wherever it is met.
+	// Load all packages together to preserve type identity.
 	pkgs, err := packages.Load(cfg, append(slices.Clip(source.Patterns), others...)...)
 	if err != nil {
 		return nil, fmt.Errorf("load %s: %w", strings.Join(source.Patterns, " "), err)

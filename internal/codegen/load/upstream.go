@@ -21,7 +21,7 @@ func packageOf(name string) (importPath, typeName string, ok bool) {
 	return name[:dot], name[dot+1:], true
 }
 
-// typePatterns are the packages of the types of other modules.
+// typePatterns returns the import paths of the named types.
 func typePatterns(names []string) ([]string, error) {
 	var (
 		out  []string
@@ -42,7 +42,7 @@ func typePatterns(names []string) ([]string, error) {
 	return out, errors.Join(errs...)
 }
 
-// findTypes looks the types of other modules up in what was loaded.
+// findTypes looks up the named types in the loaded packages.
 func findTypes(pkgs []*packages.Package, names []string) (map[string]*types.Named, error) {
 	byPath := map[string]*packages.Package{}
 	for _, pkg := range pkgs {

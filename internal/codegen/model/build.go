@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/load"
 )
 
-// Build applies the tables to the kinds that were loaded. All errors that it finds are returned together.
+// Build applies the tables to the loaded kinds. It returns all errors together.
 func Build(catalog *load.Catalog, tables Tables) (*API, error) {
 	rows, err := indexTables(tables)
 	if err != nil {
@@ -91,7 +91,7 @@ func (b *builder) fail(format string, args ...any) {
 	b.errs = append(b.errs, fmt.Errorf(format, args...))
 }
 
-// claim reserves a Go name, which two different things must not share.
+// claim reserves a Go name and records an error on a collision.
 func (b *builder) claim(name, source string) {
 	if first, taken := b.names[name]; taken && first != source {
 		b.fail("name %s: wanted for %s and for %s", name, first, source)
@@ -165,7 +165,7 @@ func (b *builder) requireName(doc *Document) {
 	b.fail("kind %s: documents are keyed by name, but %s has no string field that is called name", doc.TalosKind, doc.Struct.Source)
 }
 
-// structType returns the mirror of a struct and makes it if need be. The empty name stands for <Package><Type>.
+// structType returns a struct's mirror, creating it if needed. An empty name defaults to <Package><Type>.
 func (b *builder) structType(named *types.Named, st *types.Struct, name, at string) *Struct {
 	source := b.rows.shortType(named)
 

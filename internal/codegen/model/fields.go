@@ -46,7 +46,7 @@ func (b *builder) fields(owner *types.Named, st *types.Struct, at string) []*Fie
 	return out
 }
 
-// mergeNote tells how a field merges where that is not what its form suggests.
+// mergeNote documents a field's merge behavior if it differs from the default for its type.
 func (b *builder) mergeNote(f *Field, merge, key, at string) {
 	switch {
 	case merge != "" && merge != "replace":
@@ -119,7 +119,7 @@ func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 	return f
 }
 
-// formed is the type that an override gives.
+// formed returns the type specified by an override.
 func (b *builder) formed(form Form, at string) Type {
 	scalar := Type{Shape: ScalarRef, Scalar: b.namedScalar(form.Name, "form "+form.Name, form.Scalar, at)}
 	if form.Map {
@@ -129,7 +129,7 @@ func (b *builder) formed(form Form, at string) Type {
 	return scalar
 }
 
-// bound sets the bounds that follow from a field's form.
+// bound sets the default bounds for a field's type.
 func (b *builder) bound(f *Field, t types.Type) {
 	bounds := b.rows.tables.Bounds
 	leaf := f.Type
@@ -145,7 +145,7 @@ func (b *builder) bound(f *Field, t types.Type) {
 	}
 
 	if leaf.Shape == Text || leaf.Shape == Base64 {
-		// No marker bounds the values of a map; the bound on their number and the request's size do.
+		// No marker limits the length of map values. The entry count and request size bound them.
 		if f.Type.Shape != Map {
 			f.MaxLength = bounds.MaxLength
 		}
@@ -159,7 +159,7 @@ func (b *builder) bound(f *Field, t types.Type) {
 func (b *builder) limit(f *Field, key, at string) {
 	row, ok := b.rows.limit(key)
 
-	// Bounds of ours would be arbitrary in other projects' types, and take the schema 9 KB.
+	// Default bounds would be arbitrary for upstream types and would add 9 KB to the schema.
 	if b.rows.isUpstreamKey(key) {
 		defer func(f *Field) { f.MaxLength, f.MaxItems = row.MaxLength, row.MaxItems }(f)
 	}

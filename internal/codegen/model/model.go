@@ -4,19 +4,19 @@ package model
 
 import "go/types"
 
-// API is everything that is to be emitted.
+// API describes all types to emit.
 type API struct {
-	// Module and Version say which machinery was read.
+	// Module and Version identify the machinery release.
 	Module, Version string
 	// Documents are the members of the union, sorted by discriminator.
 	Documents []*Document
-	// Structs are all structs, the documents' own included, sorted by name.
+	// Structs are all structs, including the document types, sorted by name.
 	Structs []*Struct
 	// Scalars are the named scalars in use, sorted by name.
 	Scalars []*Scalar
-	// Secrets tell what becomes of every field that is a secret or is called like one, in the order of kinds.
+	// Secrets records how each secret or secret-like field is handled, ordered by kind.
 	Secrets []Secret
-	// Denied are the kinds that are never offered, and Owned the fields of the others that have an owner.
+	// Denied lists the forbidden kinds, and Owned the fields of supported kinds that have an Owner.
 	Denied []DecidedKind
 	Owned  []Owned
 }
@@ -29,9 +29,9 @@ type Document struct {
 	TalosKind string
 	// JSON is the member's JSON name.
 	JSON string
-	// Named tells whether Talos keys documents of this kind by their name.
+	// Named reports whether Talos keys documents of this kind by name.
 	Named bool
-	// Doc is the sentence for users and the address of Talos' page.
+	// Doc is the user-facing summary and the URL of the Talos documentation.
 	Doc string
 	// Struct is the document's type.
 	Struct *Struct
@@ -41,7 +41,7 @@ type Document struct {
 type Struct struct {
 	// Name is the Go name.
 	Name string
-	// Package is the last element of the machinery package's path: it decides the file.
+	// Package is the last element of the machinery import path. It selects the output file.
 	Package string
 	// Source is the short path and name of machinery's type.
 	Source string
@@ -55,40 +55,40 @@ type Struct struct {
 type Field struct {
 	// Name is the Go name and JSON the name on the wire.
 	Name, JSON string
-	// Type is the form.
+	// Type is the field's type.
 	Type Type
 	// Required is set for the name by which Talos keys a document; every other field is optional.
 	Required bool
-	// Demanded is set for a field without which a mirrored object is broken: the schema requires it, the Go type does not.
+	// Demanded marks a field that an upstream object needs. It is required in the schema but optional in the Go type.
 	Demanded bool
-	// Enum lists the permitted values of a string that has no type of its own.
+	// Enum lists the permitted values of a plain string field.
 	Enum []string
 	// Part is the type that a field of a merged struct comes from.
 	Part string
-	// Choice is set for a field whose content follows from another one's value.
+	// Choice is set if the field's content depends on a discriminator field.
 	Choice *Choice
-	// Note is text for users.
+	// Note is the field's description in the schema.
 	Note string
-	// Remark is text for users that only the reference has.
+	// Remark is a description shown only in the reference.
 	Remark string
-	// Refusal is the message with which every value is refused, if any.
+	// Refusal is the error message if the field is always rejected.
 	Refusal string
-	// Resolves is the wire name of the field whose value this one refers to, if it is a reference.
+	// Resolves is, for a reference, the wire name of the field whose value it supplies.
 	Resolves string
-	// Form is what such a value becomes, where it is not a text: "bytes", "pod" or "object".
+	// Form is the type of the referenced value if it is not a string: "bytes", "pod" or "object".
 	Form string
 	// MaxLength bounds a string or the strings of a list, MaxItems a list or map, Minimum and Maximum an integer.
 	MaxLength, MaxItems int
 	Minimum, Maximum    *int64
 
 	source string     // "path.Type.Field", by machinery's names
-	goType types.Type // nil where no Go field stands behind it
+	goType types.Type // nil for synthesized fields
 }
 
 // Shape is the kind of a Type.
 type Shape int
 
-// The shapes.
+// Shape values.
 const (
 	Bool Shape = iota + 1
 	Int32

@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// initialisms are the words that Go writes in capitals. The list only shapes Go names, never the wire.
+// initialisms are the words that are uppercased in Go names. They do not affect wire names.
 var initialisms = map[string]bool{
 	"api": true, "arp": true, "bgp": true, "ca": true, "cel": true, "cidr": true, "cni": true, "cpu": true, "cri": true,
 	"dhcp": true, "dns": true, "gid": true, "http": true, "https": true, "id": true, "ip": true, "ipv4": true, "ipv6": true,
@@ -49,7 +49,8 @@ func memberName(kind string) string {
 	return strings.ToLower(string(runes[:end])) + string(runes[end:])
 }
 
-// words splits at every step from a lower-case letter or digit to an upper-case letter, and at characters that no Go name has.
+// words splits a name before an uppercase letter that follows a lowercase letter or digit, and at characters invalid in Go
+// identifiers.
 func words(name string) []string {
 	var (
 		out  []string

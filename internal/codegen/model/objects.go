@@ -10,17 +10,17 @@ import (
 	"strings"
 )
 
-// ObjectRow says that a struct which encodes itself is an object on the wire, of texts or of bytes in base64.
+// ObjectRow describes a struct whose custom encoding is an object of strings or base64 bytes.
 type ObjectRow struct {
 	// Go is the type, "path.Type".
 	Go string
-	// Wire maps the names of its Go fields to those on the wire. It names every field.
+	// Wire maps every Go field name to its wire name.
 	Wire map[string]string
-	// Reason says why the type needs a row.
+	// Reason explains why the type needs a row.
 	Reason string
 }
 
-// objectType is the mirror of a struct that encodes itself.
+// objectType returns the mirror of a struct with a custom encoding.
 func (b *builder) objectType(named *types.Named, row ObjectRow, at string) (Type, bool) {
 	source := b.rows.shortType(named)
 
@@ -67,7 +67,7 @@ func (x *rowIndex) object(named *types.Named) (ObjectRow, bool) {
 	return lookup[ObjectRow](x, inObjects, x.shortType(named))
 }
 
-// inObject reports whether a field belongs to such a struct.
+// inObject reports whether a field belongs to a struct with an ObjectRow.
 func (x *rowIndex) inObject(field string) bool {
 	_, ok := x.rows[inObjects+strings.TrimSuffix(field, path.Ext(field))]
 

@@ -9,27 +9,27 @@ import (
 	"strings"
 )
 
-// Owner says whom it belongs to that no patch may set.
+// Owner identifies what controls a kind or field that patches must not set.
 type Owner string
 
-// The owners.
+// Owner values.
 const (
-	// Bundle owns what is secret in a cluster, and what its machines trust.
+	// Bundle owns the cluster's secrets and trust roots.
 	Bundle Owner = "SecretsBundle"
-	// Cluster owns what says which cluster and what part of it a machine is: it follows from the objects of Cluster API.
+	// Cluster owns a machine's cluster identity and role, which derive from Cluster API objects.
 	Cluster Owner = "Cluster"
-	// Another owns what hands a machine over to another manager.
+	// Another owns the settings that hand a machine over to another management system.
 	Another Owner = "AnotherManager"
 )
 
-// Owned is a field of a document that only its owner may set, so that the renderer compares it with what the owner says.
+// Owned is a document field that only its owner may set. The renderer compares it with the owner's value.
 type Owned struct {
 	// Kind is the union's discriminator and Pointer a JSON Pointer into the document.
 	Kind, Pointer string
 	Owner         Owner
 }
 
-// denied are the kinds that are never offered, in the order of their names.
+// denied returns the forbidden kinds, sorted by name.
 func (x *rowIndex) denied() []DecidedKind {
 	out := slices.Clone(x.tables.Denied)
 	slices.SortFunc(out, func(a, b DecidedKind) int { return strings.Compare(a.Kind, b.Kind) })
@@ -37,7 +37,7 @@ func (x *rowIndex) denied() []DecidedKind {
 	return out
 }
 
-// ownersKnown finds rows without one of the owners: every denied kind has one, and a refused field may.
+// ownersKnown validates the owners, which are required for denied kinds and optional for rejected fields.
 func ownersKnown(tables Tables) error {
 	var errs []error
 
@@ -58,7 +58,7 @@ func ownersKnown(tables Tables) error {
 	return errors.Join(errs...)
 }
 
-// ownedFields notes the fields of a document that have an owner. There is no way to compare one within a list or map.
+// ownedFields records a document's owned fields. One inside a list or map is an error, because it cannot be compared.
 func (b *builder) ownedFields(kind string, s *Struct, pointer string, compares bool) {
 	for _, f := range s.Fields {
 		at := pointer + "/" + f.JSON

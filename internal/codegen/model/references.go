@@ -7,36 +7,36 @@ import (
 	"go/types"
 )
 
-// ReferenceForm says how a field comes by reference.
+// ReferenceForm specifies how a field's value is supplied by reference.
 type ReferenceForm int
 
-// The forms.
+// ReferenceForm values.
 const (
-	// Credential is a secret by its nature: the field itself is refused, and <field>SecretRef beside it names a Secret's key.
+	// Credential is always secret. The field is rejected, and its sibling <field>SecretRef selects a Secret key.
 	Credential ReferenceForm = iota + 1
-	// Content may be a secret: the field stays, and <field>From beside it names a Secret's or ConfigMap's key. A map, and a list of
-	// NAME=value, get one source for each name.
+	// Content may be secret. The field is allowed, and its sibling <field>From selects a Secret or ConfigMap key. Maps and
+	// NAME=value lists have one source per name.
 	Content
-	// Pod is a whole pod, or a list of them: too large for the schema, so the field itself is refused, and podFrom or podsFrom
-	// beside it names keys.
+	// Pod is a pod or list of pods, which is too large for the schema. The field is rejected, and its sibling podFrom or
+	// podsFrom selects the keys.
 	Pod
 	// Configuration is an object whose schema covers only some uses. The field stays, and <field>From names a key that holds any object.
 	Configuration
 )
 
-// ReferenceRow says that the value of a field comes, or can come, from a Secret or ConfigMap.
+// ReferenceRow declares that a field's value must or may come from a Secret or ConfigMap.
 type ReferenceRow struct {
-	// Go is the field, "path.Type.Field", by machinery's names.
+	// Go is the machinery field, "path.Type.Field".
 	Go string
 	// As is the form.
 	As ReferenceForm
-	// Instead names what users can do besides, in the message that refuses a credential.
+	// Instead is an alternative to suggest when rejecting an inline credential.
 	Instead string
-	// Reason says what makes the field a credential or free-form.
+	// Reason explains what makes the field a credential or free-form.
 	Reason string
 }
 
-// refusalOf is the message that refuses a field, by a row of its own or because its value comes by reference alone.
+// refusalOf returns the rejection message of a field that has a Refusal row or is reference-only.
 func (b *builder) refusalOf(key, wire string) (string, bool) {
 	if message, refused := b.rows.refusal(key); refused {
 		return message, true
@@ -67,7 +67,7 @@ const (
 	fromSuffix   = "From"
 )
 
-// withSibling is a field, and the one beside it that says where its value comes from, if there is one.
+// withSibling returns a field and its reference sibling, if any.
 func (b *builder) withSibling(v *types.Var, key, wire, at string) []*Field {
 	f := b.field(v, key, wire, at)
 	if f == nil {
@@ -81,7 +81,7 @@ func (b *builder) withSibling(v *types.Var, key, wire, at string) []*Field {
 	return []*Field{f}
 }
 
-// sibling is the field that says where the value of another one comes from, nil if there is none.
+// sibling returns the field that supplies f's value by reference, or nil.
 func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 	row, ok := b.rows.reference(key)
 	if !ok {

@@ -18,7 +18,7 @@ type rowIndex struct {
 	used   map[string]bool
 }
 
-// The tables, as errors name them.
+// Table names, as used in errors.
 const (
 	inOffered    = "offered kind "
 	inDenied     = "denied kind "
@@ -43,7 +43,7 @@ const (
 func indexTables(tables Tables) (*rowIndex, error) {
 	x := &rowIndex{tables: tables, rows: map[string]any{}, used: map[string]bool{}}
 
-	// Whatever explains a row is its reason: for an offered kind its sentence, for a refusal its message.
+	// Every row needs a reason. Offered kinds use their Doc, and refusals their Message.
 	err := errors.Join(
 		index(x, inOffered, tables.Offered, func(r OfferedKind) (string, string) { return r.Kind, r.Doc }),
 		index(x, inDenied, tables.Denied, func(r DecidedKind) (string, string) { return r.Kind, r.Reason }),
@@ -71,7 +71,7 @@ func indexTables(tables Tables) (*rowIndex, error) {
 	return x, err
 }
 
-// index adds the rows of a table, each under the name that the function gives along with its reason.
+// index adds a table's rows. The name function returns each row's key and reason.
 func index[R any](x *rowIndex, table string, rows []R, name func(R) (name, reason string)) error {
 	var errs []error
 
@@ -108,7 +108,7 @@ func notesThatFit(tables Tables) error {
 	return errors.Join(errs...)
 }
 
-// decidedTwice finds kinds that stand in more than one table.
+// decidedTwice reports kinds that appear in more than one table.
 func decidedTwice(tables Tables) error {
 	var errs []error
 
@@ -214,7 +214,7 @@ func (x *rowIndex) override(field string) (Form, bool) {
 	return row.As, ok
 }
 
-// note is the text of a field in the schema, along with the first Talos that has it, and what only the reference says.
+// note returns a field's schema description, including its first Talos version, and its reference-only remark.
 func (x *rowIndex) note(field string) (text, remark string) {
 	row, _ := lookup[Note](x, inNotes, field)
 	if row.ReferenceOnly {
@@ -259,7 +259,7 @@ func (x *rowIndex) shortName(t types.Type) string {
 	return types.TypeString(t, func(p *types.Package) string { return strings.TrimPrefix(p.Path(), x.tables.Prefix) })
 }
 
-// checkScalar proves a substitution's row: its pattern compiles, its examples fit its own rules, and it has at least one.
+// checkScalar verifies that a scalar's pattern compiles, that it has examples, and that they satisfy its rules.
 func checkScalar(s *Scalar, bounds Bounds) error {
 	if len(s.Doc) > bounds.MaxNote {
 		return fmt.Errorf("%s%s: the text has %d bytes, at most %d fit the schema", inScalars, s.Source, len(s.Doc), bounds.MaxNote)

@@ -12,20 +12,20 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/load"
 )
 
-// Decision is what becomes of a field that is called like a secret, or is one.
+// Decision specifies how a secret field, or a field with a secret-like name, is handled.
 type Decision string
 
-// The decisions.
+// Decision values.
 const (
-	// Refused fields cannot be written.
+	// Refused fields cannot be set.
 	Refused Decision = "refused"
-	// Referenced fields come from a Secret, and cannot be written themselves.
+	// Referenced fields come from a Secret and cannot be set inline.
 	Referenced Decision = "reference"
-	// EitherWay is for free-form content: it can be written, and come from a Secret.
+	// EitherWay is for free-form content that can be inline or come from a Secret.
 	EitherWay Decision = "either way"
 	// DeniedKind is for fields of kinds that are not offered.
 	DeniedKind Decision = "denied kind"
-	// Harmless fields only sound like secrets.
+	// Harmless fields have secret-like names but are not secret.
 	Harmless Decision = "harmless"
 )
 
@@ -36,23 +36,23 @@ type Secret struct {
 	// Path leads to the field: [] stands for an item of a list, {} for a value of a map.
 	Path     string
 	Decision Decision
-	// Why is the message or reason that the decision carries.
+	// Why is the decision's message or reason.
 	Why string
 }
 
-// HarmlessRow says why a field that is called like a secret is none.
+// HarmlessRow explains why a field with a secret-like name is not secret.
 type HarmlessRow struct {
-	// Go is the field, "path.Type.Field", by machinery's names.
+	// Go is the machinery field, "path.Type.Field".
 	Go, Reason string
 }
 
-// SecretRow says that a field is a secret, which its name does not tell.
+// SecretRow marks a field as secret when its name does not suggest it.
 type SecretRow struct {
-	// Go is the field, "path.Type.Field", by machinery's names.
+	// Go is the machinery field, "path.Type.Field".
 	Go, Reason string
 }
 
-// secretParts are the parts of names by which Talos' own audit finds secrets; secretWords count as whole words only.
+// secretParts are the substrings that Talos' audit uses to detect secret fields. secretWords match only whole words.
 var (
 	secretParts = []string{"password", "passphrase", "token", "secret", "privatekey", "presharedkey", "apikey"}
 	secretWords = []string{"key", "auth"}
@@ -66,7 +66,7 @@ func soundsSecret(wire string) bool {
 	return slices.ContainsFunc(words(wire), func(word string) bool { return slices.Contains(secretWords, strings.ToLower(word)) })
 }
 
-// secretsOf decides about the fields of a document that is offered.
+// secretsOf classifies the fields of a supported document.
 func (b *builder) secretsOf(doc *Document) {
 	b.secretFields(doc.Kind, doc.Struct, "")
 }
@@ -74,7 +74,7 @@ func (b *builder) secretsOf(doc *Document) {
 func (b *builder) secretFields(kind string, s *Struct, path string) {
 	for _, f := range s.Fields {
 		if f.Resolves != "" {
-			continue // it is told with the field that it stands for
+			continue // reported with the field that it supplies
 		}
 
 		at := strings.TrimPrefix(path+"."+f.JSON, ".")
@@ -97,7 +97,7 @@ func (b *builder) secretFields(kind string, s *Struct, path string) {
 	}
 }
 
-// decide says what becomes of a field, and nothing of one that neither sounds like a secret nor is one.
+// decide classifies a field. It returns an empty Decision if the field is not secret and has no secret-like name.
 func (b *builder) decide(f *Field) (Decision, string) {
 	row, referenced := b.rows.reference(f.source)
 	known := b.rows.secret(f.source)
@@ -126,7 +126,7 @@ func (b *builder) decide(f *Field) (Decision, string) {
 	return "", ""
 }
 
-// hasSecret reports whether a type has a field that sounds like a secret.
+// hasSecret reports whether a type has a field with a secret-like name.
 func hasSecret(t types.Type) bool {
 	found := false
 
@@ -137,8 +137,7 @@ func hasSecret(t types.Type) bool {
 	return found
 }
 
-// eachField visits the fields of a struct, and of the structs within it. Where a field has no name on the wire, its Go name
-// stands in.
+// eachField visits a struct's fields recursively. It uses the Go name of a field that has no wire name.
 func eachField(t types.Type, seen []types.Type, visit func(wire string)) {
 	t = elementType(t)
 
@@ -175,7 +174,7 @@ func (b *builder) deniedSecrets(kind load.Kind) {
 	b.deniedFields(Secret{Kind: kind.Name, Decision: DeniedKind, Why: row.Reason}, kind.Type, nil)
 }
 
-// deniedFields adds a line for each secret below a place, which within tells.
+// deniedFields adds a report line for each secret below within.Path.
 func (b *builder) deniedFields(within Secret, named *types.Named, seen []*types.Named) {
 	st, ok := named.Underlying().(*types.Struct)
 	if !ok || slices.Contains(seen, named) {
@@ -212,7 +211,7 @@ func (b *builder) deniedFields(within Secret, named *types.Named, seen []*types.
 	}
 }
 
-// brackets tells in a path that a field is a list or map.
+// brackets returns the path suffix that marks a list or map.
 func brackets(t types.Type) string {
 	switch u := t.Underlying().(type) {
 	case *types.Pointer:

@@ -2,50 +2,50 @@
 
 package model
 
-// Tables are the decisions of people that the generator applies. Every row must match something.
+// Tables holds the generator's configuration. Every row must match something.
 type Tables struct {
-	// Prefix is cut from the import path of a type to make the short path by which rows name types.
+	// Prefix is trimmed from import paths to form the short paths used in rows.
 	Prefix string
 	// Offered kinds become members of the union.
 	Offered []OfferedKind
 	// Denied kinds are never offered, each for a reason.
 	Denied []DecidedKind
-	// Later kinds are not offered yet; Reason says what they wait for.
+	// Later kinds are not offered yet. Reason explains what blocks them.
 	Later []DecidedKind
-	// Identity are the types (embedded) and fields that say what a document is: its apiVersion, kind or version. The union
-	// knows them, so they are left out of the document.
+	// Identity lists the embedded types and fields that hold a document's apiVersion, kind or version. They are omitted
+	// because the union determines them.
 	Identity []IdentityRow
-	// Scalars substitute Go types that have a textual or numeric wire form of their own.
+	// Scalars substitute Go types with a custom string or numeric encoding.
 	Scalars []ScalarRow
 	// Lists substitute named slice types that are plain lists on the wire.
 	Lists []ListRow
-	// Objects substitute structs that encode themselves.
+	// Objects substitute structs with a custom encoding.
 	Objects []ObjectRow
 	// Maps substitute named map types that are plain maps on the wire.
 	Maps []MapRow
-	// Refusals are fields that stay in the schema only to be refused with a message.
+	// Refusals are fields kept in the schema only to be rejected with a message.
 	Refusals []Refusal
 	// References are fields whose value comes, or can come, from Secrets and ConfigMaps.
 	References []ReferenceRow
-	// Secrets are fields that are secret although their names do not tell.
+	// Secrets are secret fields whose names do not suggest it.
 	Secrets []SecretRow
-	// Harmless are fields that only sound like secrets.
+	// Harmless are non-secret fields with secret-like names.
 	Harmless []HarmlessRow
-	// Overrides give a single field another form than its Go type has.
+	// Overrides replace the type of individual fields.
 	Overrides []Override
-	// Notes are texts for fields whose form, first version or merge is not plain.
+	// Notes describe fields whose format, first version or merge behavior is not obvious.
 	Notes []Note
-	// Since tells of fields, by machinery's names, the minor of the first Talos that has them where that is newer than what they are
-	// in. It is derived, so an entry that matches nothing is none to correct.
+	// Since maps each machinery field that is newer than its parent to the Talos minor that introduced it. It is derived, so
+	// unused entries are not errors.
 	Since map[string]int
 	// Limits raise or lower a bound for one field.
 	Limits []Limit
-	// Upstream are the packages of other projects that types are mirrored from, TypeMetas their apiVersions and kinds, and
-	// Merged the structs that are made of several of theirs.
+	// Upstream lists the third-party packages whose types are mirrored. TypeMetas gives their apiVersions and kinds, and
+	// Merged lists the structs that combine several of those types.
 	Upstream  []UpstreamPackage
 	TypeMetas []TypeMetaRow
 	Merged    []MergedRow
-	// Bounds hold for everything that no row names.
+	// Bounds are the defaults for fields without a Limit.
 	Bounds Bounds
 }
 
@@ -53,11 +53,11 @@ type Tables struct {
 type OfferedKind struct {
 	// Kind is machinery's name of the kind.
 	Kind string
-	// As is the discriminator, where it is not Kind.
+	// As overrides Kind as the discriminator.
 	As string
-	// Member is the union member's JSON name, where lowerCamel of the kind does not come out well.
+	// Member overrides the union member's JSON name, which defaults to the kind in lower camel case.
 	Member string
-	// Doc is one sentence of ours on what the document does.
+	// Doc is a one-sentence summary of the document.
 	Doc string
 }
 
@@ -95,14 +95,15 @@ type ScalarRow struct {
 	Go string
 	// Base is the JSON form.
 	Base Base
-	// Enum lists the permitted values in their canonical spelling, and Refused the others that machinery reads, and that Talos refuses
-	// in every document that has the type.
+	// Enum lists the permitted values in their canonical spelling. Refused lists values that machinery parses but Talos
+	// rejects in every document that uses the type.
 	Enum, Refused []string
 	// Pattern is a regular expression for the strings.
 	Pattern string
-	// Rule is a CEL rule for what no error may show, where a pattern would show it. It needs Message, which is told instead.
+	// Rule is a CEL rule for sensitive values, which a pattern error would reveal. It requires Message, which is reported
+	// instead.
 	Rule, Message string
-	// MinLength and MaxLength bound strings. Zero means none and the default.
+	// MinLength and MaxLength bound strings. Zero means no minimum and the default maximum.
 	MinLength, MaxLength int
 	// MaxItems bounds the values of Arguments. Zero means the default.
 	MaxItems int
@@ -112,39 +113,39 @@ type ScalarRow struct {
 	Doc string
 	// Examples are values that Talos accepts; tests use them.
 	Examples []string
-	// Reason says why the type needs a row.
+	// Reason explains why the type needs a row.
 	Reason string
 }
 
-// ListRow says that a named slice type is a plain list on the wire.
+// ListRow declares that a named slice type is encoded as a plain list.
 type ListRow struct{ Go, Reason string }
 
-// MapRow says that a named map type is a plain map on the wire.
+// MapRow declares that a named map type is encoded as a plain map.
 type MapRow struct{ Go, Reason string }
 
-// Refusal keeps a field in the schema to refuse it.
+// Refusal keeps a field in the schema in order to reject it with a message.
 type Refusal struct {
-	// Go is the field, "path.Type.Field", by machinery's names.
+	// Go is the machinery field, "path.Type.Field".
 	Go string
 	// Message tells the user why and what to use instead. It names the field as users write it.
 	Message string
-	// Owner is set for what the base of every config has from it, and no layer above may change.
+	// Owner is set if the base config takes the value from that owner and no later layer may change it.
 	Owner Owner
 }
 
-// Override gives a field another form.
+// Override replaces a field's type.
 type Override struct {
-	// Go is the field, "path.Type.Field", by machinery's names.
+	// Go is the machinery field, "path.Type.Field".
 	Go string
 	// As is the form.
 	As Form
-	// Reason says why.
+	// Reason justifies the override.
 	Reason string
 }
 
-// Form is a form that a field can be given: a scalar, a map of scalars, or a struct of another module.
+// Form is a replacement type: a scalar, a map of scalars, or a struct from another module.
 type Form struct {
-	// Type is a type of another module, "import/path.Type", or the name of a merged one. The rest is not used then.
+	// Type is an upstream type, "import/path.Type", or the name of a MergedRow. If it is set, the other fields are ignored.
 	Type string
 	Map  bool
 	// Name is the Go name of the scalar.
@@ -153,7 +154,7 @@ type Form struct {
 	Scalar ScalarRow
 }
 
-// Note is the text of a field. ReferenceOnly keeps it out of the schema.
+// Note is a field's description. ReferenceOnly keeps it out of the schema.
 type Note struct {
 	Go, Text      string
 	ReferenceOnly bool
@@ -161,19 +162,19 @@ type Note struct {
 
 // Limit sets a field's bound.
 type Limit struct {
-	// Go is the field, "path.Type.Field", by machinery's names.
+	// Go is the machinery field, "path.Type.Field".
 	Go string
 	// MaxLength bounds a string, or the strings of a list. MaxItems bounds a list or a map.
 	MaxLength, MaxItems int
-	// Reason says why.
+	// Reason justifies the limit.
 	Reason string
 }
 
 // Bounds are the defaults that keep every value, and so the cost of every rule, bounded.
 type Bounds struct {
 	MaxLength, MaxItems, MaxProperties int
-	// MaxSources bounds the entries of a map that come by reference. Zero stands for MaxProperties.
+	// MaxSources limits the map entries supplied by reference. Zero means MaxProperties.
 	MaxSources int
-	// MaxNote is the longest text, in bytes, that a field or a scalar may carry into the schema.
+	// MaxNote limits the schema description of a field or scalar, in bytes.
 	MaxNote int
 }

@@ -8,7 +8,7 @@ import (
 	"math"
 )
 
-// typeOf decides the form of a Go type. It reports failure through b.fail and returns false.
+// typeOf maps a Go type to a Type. On failure it calls b.fail and returns false.
 func (b *builder) typeOf(t types.Type, key, at string) (Type, bool) {
 	t = types.Unalias(t)
 
@@ -131,7 +131,7 @@ func (b *builder) namedScalar(name, source string, row ScalarRow, at string) *Sc
 	return s
 }
 
-// checkEnum compares an enum's row with the constants that machinery exports, so that a value that an upgrade adds shows up.
+// checkEnum compares an enum's row with machinery's exported constants, to detect values added by an upgrade.
 func checkEnum(named *types.Named, row ScalarRow) error {
 	values := constants(named)
 
@@ -142,7 +142,7 @@ func checkEnum(named *types.Named, row ScalarRow) error {
 	return nil
 }
 
-// constants are the values of the constants of a type that its package exports.
+// constants returns the values of a type's exported constants.
 func constants(named *types.Named) map[string]bool {
 	values := map[string]bool{}
 	scope := named.Obj().Pkg().Scope()
@@ -156,7 +156,7 @@ func constants(named *types.Named) map[string]bool {
 	return values
 }
 
-// marshalMethods are the methods by which a type changes its own wire form.
+// marshalMethods are the methods that customize a type's encoding.
 var marshalMethods = []string{"MarshalYAML", "UnmarshalYAML", "MarshalText", "UnmarshalText", "MarshalJSON", "UnmarshalJSON"}
 
 func marshals(named *types.Named) string {
@@ -185,7 +185,7 @@ func basicShape(t *types.Basic) (Shape, bool) {
 	}
 }
 
-// integerRange gives the range of an integer where the JSON form, which is signed and 32 or 64 bits wide, is wider.
+// integerRange returns an integer type's range if it is narrower than the schema's int32 or int64.
 func integerRange(t types.Type) (minimum, maximum *int64) {
 	basic, ok := elementType(t).Underlying().(*types.Basic)
 	if !ok {
@@ -243,8 +243,8 @@ func elementType(t types.Type) types.Type {
 	}
 }
 
-// refusedType is the loosest schema type that a value of the Go type can have: the message, not a type error, is to be seen.
-// It reports false for a type for which there is no such form.
+// refusedType returns the most permissive schema type for a rejected field, so that users get the rejection message instead
+// of a type error. It returns false if there is no such type.
 func refusedType(t types.Type) (Type, bool) {
 	switch u := t.Underlying().(type) {
 	case *types.Pointer:

@@ -11,41 +11,43 @@ import (
 	"strings"
 )
 
-// UpstreamPackage is a package of another project whose types stand in for what is free-form in machinery. Its fields are
-// called by their json tags.
+// UpstreamPackage is a third-party package whose types replace free-form fields in machinery. Field names come from json
+// tags.
 type UpstreamPackage struct {
 	// Path is the import path.
 	Path string
-	// As begins the Go names of what is mirrored, and names the file. A type's own name that begins so is left as it is.
+	// As is the prefix of the mirrored Go names, and names the output file. It is not added to names that already start with
+	// it.
 	As string
 }
 
-// TypeMetaRow says which apiVersion and kind a mirrored object has.
+// TypeMetaRow specifies a mirrored object's apiVersion and kind.
 type TypeMetaRow struct {
 	// Go is the type that embeds TypeMeta, "path.Type".
 	Go string
-	// APIVersions and Kind are what is accepted.
+	// APIVersions and Kind are the accepted values.
 	APIVersions []string
 	Kind        string
-	// Demanded is set where whoever reads the object takes it for broken without them.
+	// Demanded is set if the object's consumer requires both fields.
 	Demanded bool
-	// Refused tells why neither may be set.
+	// Refused, if set, explains why both fields are rejected.
 	Refused string
-	// Reason says who reads the object.
+	// Reason names the object's consumer.
 	Reason string
 }
 
-// MergedRow makes one struct of several upstream ones, for a field whose content follows from the field beside it.
+// MergedRow combines several upstream structs, for a field whose content depends on a sibling discriminator.
 type MergedRow struct {
 	// Name is the Go name of the struct.
 	Name string
 	// As is the package's name, as in UpstreamPackage.
 	As string
-	// By is the wire name of the field that decides.
+	// By is the wire name of the discriminator.
 	By string
-	// Of are the types, with the values of that field that they belong to.
+	// Of lists the types and the discriminator values that select them.
 	Of []MergedType
-	// Message tells what is wrong where a value has another type's fields, or no type. It begins with the field's name.
+	// Message is the error for fields of the wrong type, or a discriminator that selects no type. It starts with the field
+	// name.
 	Message string
 }
 
@@ -55,14 +57,14 @@ type MergedType struct {
 	For []string
 }
 
-// Choice says which fields of a merged struct belong to which value of the field beside it.
+// Choice maps discriminator values to the fields of a merged struct.
 type Choice struct {
 	By      string
 	Of      []ChosenFields
 	Message string
 }
 
-// ChosenFields are the fields that go with some values. Kind is empty where there is none.
+// ChosenFields lists the fields allowed for some discriminator values. Kind is empty if the type has none.
 type ChosenFields struct {
 	For    []string
 	Kind   string
@@ -93,7 +95,7 @@ func (t Tables) UpstreamTypes() []string {
 	return slices.Compact(out)
 }
 
-// upstreamForm is the form of a field that an override gives the type of another module.
+// upstreamForm sets a field to the upstream type that its override names.
 func (b *builder) upstreamForm(f *Field, name, at string) {
 	if row, merged := b.rows.merged(name); merged {
 		f.Type = Type{Shape: StructRef, Struct: b.merge(row, at)}
@@ -170,7 +172,7 @@ func isTypeMeta(v *types.Var) bool {
 	return ok && v.Embedded() && named.Obj().Name() == "TypeMeta"
 }
 
-// typeMetaFields are apiVersion and kind of an object.
+// typeMetaFields returns an object's apiVersion and kind fields.
 func (b *builder) typeMetaFields(owner *types.Named, at string) []*Field {
 	source := b.rows.shortType(owner)
 
@@ -198,7 +200,7 @@ func newTypeMeta(row TypeMetaRow) []*Field {
 	return []*Field{field("apiVersion", row.APIVersions), field("kind", []string{row.Kind})}
 }
 
-// merge makes the struct of a merged row.
+// merge builds the struct for a MergedRow.
 func (b *builder) merge(row MergedRow, at string) *Struct {
 	source := "merged " + row.Name
 
@@ -226,7 +228,7 @@ func (b *builder) merge(row MergedRow, at string) *Struct {
 	return s
 }
 
-// mergeField adds a field; apiVersion and kind of several types become one each, with the values of all.
+// mergeField adds a field. Repeated apiVersion and kind fields are combined, with the union of their values.
 func (b *builder) mergeField(s *Struct, f *Field) {
 	for _, have := range s.Fields {
 		if have.JSON != f.JSON {
@@ -249,7 +251,7 @@ func (b *builder) mergeField(s *Struct, f *Field) {
 	s.Fields = append(s.Fields, f)
 }
 
-// choice lists the fields of each part. It comes from the rows again, because the struct's fields are made once.
+// choice lists the fields of each part. It rereads the rows, because the merged struct holds each field only once.
 func (b *builder) choice(row MergedRow, s *Struct) *Choice {
 	c := &Choice{By: row.By, Message: row.Message}
 
@@ -272,7 +274,7 @@ func (b *builder) choice(row MergedRow, s *Struct) *Choice {
 	return c
 }
 
-// upstreamType decides the forms that types of other modules have by JSON's rules, and machinery's have not.
+// upstreamType handles the JSON encoding rules that apply to upstream types but not to machinery's.
 func (b *builder) upstreamType(t types.Type, key, at string) (Type, bool) {
 	if !b.rows.isUpstreamKey(key) {
 		return Type{}, false
@@ -280,7 +282,7 @@ func (b *builder) upstreamType(t types.Type, key, at string) (Type, bool) {
 
 	switch t := t.(type) {
 	case *types.Basic:
-		// JSON's numbers hold these; the integers and numbers of a schema do not.
+		// These types fit in a JSON number, but not in a schema's integer or number.
 		if row, ok := lookup[ScalarRow](b.rows, inScalars, t.Name()); ok {
 			return Type{Shape: ScalarRef, Scalar: b.namedScalar(upperFirst(t.Name()), t.Name(), row, at)}, true
 		}
@@ -298,7 +300,7 @@ func (b *builder) upstreamType(t types.Type, key, at string) (Type, bool) {
 	case *types.Named:
 		basic, ok := t.Underlying().(*types.Basic)
 		if !ok || b.rows.scalar(t) != nil || marshals(t) != "" || len(constants(t)) > 0 {
-			return Type{}, false // a row decides, or it is an error
+			return Type{}, false // requires a table row
 		}
 
 		return b.typeOf(basic, key, at)
@@ -307,7 +309,7 @@ func (b *builder) upstreamType(t types.Type, key, at string) (Type, bool) {
 	return Type{}, false
 }
 
-// packageName is what begins the Go names of a package's types, and the name of their file.
+// packageName returns the Go name prefix and output file for a type's package.
 func (b *builder) packageName(named *types.Named) (goPrefix, file string) {
 	importPath := ""
 	if pkg := named.Obj().Pkg(); pkg != nil {
@@ -362,5 +364,4 @@ func (x *rowIndex) typeMeta(name string) (TypeMetaRow, bool) {
 
 func (x *rowIndex) merged(name string) (MergedRow, bool) { return lookup[MergedRow](x, inMerged, name) }
 
-// reason is what explains an object's row.
 func (r TypeMetaRow) reason() string { return cmp.Or(r.Refused, r.Reason) }

@@ -12,12 +12,12 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 )
 
-// environment is what the CEL expressions of some fields know.
+// environment describes the CEL environment of a group of fields.
 type environment struct {
-	// Title says what the expressions choose, and Fields where they stand.
+	// Title names what the expressions select, and Fields lists where they are used.
 	Title, Fields string
 
-	// Example is an expression that Talos takes.
+	// Example is an expression that Talos accepts.
 	Example string
 
 	// Variables of the expressions, sorted.
@@ -27,7 +27,7 @@ type environment struct {
 // variable is a variable, or a field of one.
 type variable struct{ Name, Type string }
 
-// environments are Talos' own, as machinery compiles expressions with.
+// environments describes the CEL environments in which machinery compiles expressions.
 func environments() ([]environment, error) {
 	all := []struct {
 		environment
@@ -62,7 +62,7 @@ func environments() ([]environment, error) {
 	return out, nil
 }
 
-// variablesOf lists the variables of an environment, of objects their fields. The units of sizes are constants, and are left out.
+// variablesOf lists an environment's variables, expanding objects into their fields. It omits the size unit constants.
 func variablesOf(env *cel.Env) []variable {
 	var all []variable
 

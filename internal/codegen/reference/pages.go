@@ -17,32 +17,32 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// Input is what the pages are made from.
+// Input is the data for the pages.
 type Input struct {
 	API   *model.API
 	Since *history.Table
 	// Denied kinds are listed with their reasons; Later kinds may be named by Wants before they are offered.
 	Denied, Later []model.DecidedKind
-	// Wants are the lines of "I want to".
+	// Wants are the rows of the "I want to" table.
 	Wants []Want
-	// Examples are the documents that the pages show, by kind: a list of one document in YAML, as a TalosConfigPatch has it.
+	// Examples maps each kind to a YAML list of one document, as written in a TalosConfigPatch.
 	Examples map[string]string
 }
 
-// Want leads from what somebody wants to the document for it.
+// Want maps a user's task to the documents that accomplish it.
 type Want struct {
 	// To completes "I want to ...".
 	To string
 	// Use are kinds, best first.
 	Use []string
-	// Legacy are fields of the legacy document that do the same before the kinds are known, as JSON Pointers.
+	// Legacy lists the equivalent legacy fields, as JSON Pointers, for Talos versions that predate the kinds.
 	Legacy []string
 }
 
 //go:embed *.tmpl examples/*.yaml
 var files embed.FS
 
-// Examples are those of this package's folder, by kind.
+// Examples returns the embedded examples by kind.
 func Examples() (map[string]string, error) {
 	entries, err := files.ReadDir("examples")
 	if err != nil {
@@ -80,16 +80,16 @@ type kindPage struct {
 	Rows              []row
 }
 
-// Addressed tells an example that is good for one machine alone, since it has an address of its own.
+// Addressed reports whether the example has a static address and therefore suits only one machine.
 func (p kindPage) Addressed() bool { return strings.Contains(p.Example, "\n    addresses:\n") }
 
-// Virtual tells a kind whose address control-plane machines share.
+// Virtual reports whether the kind configures a virtual IP.
 func (p kindPage) Virtual() bool { return strings.HasSuffix(p.Kind, "VIPConfig") }
 
 // Page is the file's name.
 func (p kindPage) Page() string { return p.Kind + ".md" }
 
-// groups are the chapters, with the packages of machinery whose kinds they have. The last takes what is left.
+// groups maps index sections to machinery packages. The last section takes all remaining kinds.
 var groups = []struct {
 	title, text string
 	packages    []string
@@ -133,7 +133,7 @@ func Pages(in Input) (map[string][]byte, error) {
 		}
 	}
 
-	// A shared struct is free of kinds, so nothing in it has a first version of its own.
+	// A shared struct belongs to no single kind, so its fields have no first version.
 	for _, name := range slices.Sorted(maps.Keys(shared)) {
 		r := rower{in: in, alone: true}
 		r.fields(shared[name], "", "", false)
@@ -191,7 +191,7 @@ func chaptersOf(in Input) ([]group, map[string]*model.Struct) {
 	return chapters, shared
 }
 
-// unknownExamples finds examples of kinds that are neither offered nor to be.
+// unknownExamples reports examples of kinds that are neither supported nor planned.
 func unknownExamples(in Input) []error {
 	var errs []error
 
@@ -218,10 +218,10 @@ func (in Input) later(kind string) bool {
 	return slices.ContainsFunc(in.Later, func(row model.DecidedKind) bool { return row.Kind == kind })
 }
 
-// wantRow is a line of the table of wants.
+// wantRow is a row of the "I want to" table.
 type wantRow struct{ To, Now, Before string }
 
-// wanted turns wants into lines: what to use in the newest format, and what in the older ones.
+// wanted builds the table rows, with recommendations for the newest format and for older ones.
 func wanted(in Input) ([]wantRow, error) {
 	var (
 		lines []wantRow

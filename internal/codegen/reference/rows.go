@@ -17,22 +17,22 @@ type row struct {
 	Path, Form, Since, Merge, Text string
 }
 
-// freeForm is the type of what machinery does not type; its upstream type gets a page of its own.
+// freeForm is machinery's type for unstructured content. The corresponding upstream type gets a separate page.
 const freeForm = "config/types/meta.Unstructured"
 
-// rower makes the rows of one document.
+// rower builds the table rows for one document.
 type rower struct {
 	in Input
-	// kind is machinery's.
+	// kind is machinery's name for the kind.
 	kind string
 	rows []row
-	// shared collects the structs that have pages of their own.
+	// shared collects the structs that get separate pages.
 	shared map[string]*model.Struct
-	// alone says that the struct is not a part of a document, and nothing is known of its history.
+	// alone marks a struct rendered outside any document, without version history.
 	alone bool
 }
 
-// fields adds the rows of a struct's fields. The path is as users write it, the pointer as the history has it.
+// fields adds a row for each field of a struct. path is the displayed path, and pointer is the key in the history table.
 func (r *rower) fields(s *model.Struct, path, pointer string, withItem bool) {
 	for _, f := range s.Fields {
 		r.field(f, strings.TrimPrefix(path+"."+f.JSON, "."), pointer+"/"+f.JSON, withItem)
@@ -91,7 +91,7 @@ func (r *rower) freeForm(pointer, steps string) bool {
 	return document[pointer].Type == freeForm || document[pointer+steps].Type == freeForm
 }
 
-// text is what there is to say of a field: why it is refused, its note, and the values that are newer than it.
+// text describes a field: its rejection message, or its note and the values added in later versions.
 func (r *rower) text(f *model.Field, pointer string) string {
 	if f.Refusal != "" {
 		_, why, _ := strings.Cut(f.Refusal, ": ")
@@ -104,14 +104,14 @@ func (r *rower) text(f *model.Field, pointer string) string {
 		sentences = append(sentences, f.Remark)
 	}
 
-	// The first version has a column of its own.
+	// The first version has a separate column.
 	if note := sinceSentence.ReplaceAllString(f.Note, ""); note != "" {
 		sentences = append(sentences, note)
 	}
 
 	values := r.in.Since.FirstValues[r.kind][pointer]
 	for _, value := range slices.Sorted(maps.Keys(values)) {
-		// What is not offered needs no version.
+		// Skip unsupported values.
 		if offered := offeredValues(f); offered != nil && !slices.Contains(offered, value) {
 			continue
 		}
@@ -122,7 +122,7 @@ func (r *rower) text(f *model.Field, pointer string) string {
 	return strings.Join(sentences, " ")
 }
 
-// offeredValues are those that a field of few words takes, nil for other fields.
+// offeredValues returns a field's enum values, or nil if it is not an enum.
 func offeredValues(f *model.Field) []string {
 	if f.Type.Shape == model.ScalarRef {
 		return f.Type.Scalar.Enum
@@ -131,7 +131,7 @@ func offeredValues(f *model.Field) []string {
 	return f.Enum
 }
 
-// sinceSentence is what the model adds to a note.
+// sinceSentence matches the version suffix that the model appends to a note.
 var sinceSentence = regexp.MustCompile(` ?Since Talos 1\.[0-9]+\.$`)
 
 func minor(m int) string { return fmt.Sprintf("1.%d", m) }
@@ -139,7 +139,7 @@ func minor(m int) string { return fmt.Sprintf("1.%d", m) }
 // sharedPage is the page of a struct that several kinds use.
 func sharedPage(s *model.Struct) string { return "type-" + s.Name + ".md" }
 
-// cell makes a text fit a table.
+// cell escapes text for a Markdown table cell.
 func cell(text string) string {
 	return strings.NewReplacer("|", `\|`, "\n", " ", "<", "&lt;", ">", "&gt;").Replace(text)
 }

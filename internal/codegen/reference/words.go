@@ -11,10 +11,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// formsPage describes the scalars that have a form of their own.
+// formsPage documents the scalars with a custom format.
 const formsPage = "forms.md"
 
-// form says in words what a field takes.
+// form describes the values that a field accepts.
 func form(f *model.Field) string {
 	switch f.Type.Shape {
 	case model.List:
@@ -85,7 +85,7 @@ func one(f *model.Field, t model.Type) string {
 	}
 }
 
-// scalar is a form of its own: the values of an enum, or a few words that link to the whole description.
+// scalar returns an enum's values, or a short link to the format's description.
 func scalar(s *model.Scalar) string {
 	if len(s.Enum) > 0 {
 		return oneOf(s.Enum)
@@ -94,7 +94,7 @@ func scalar(s *model.Scalar) string {
 	return fmt.Sprintf("[%s](%s#%s)", shortDoc(s), formsPage, strings.ToLower(s.Name))
 }
 
-// shortDoc is a scalar's text as a phrase within a sentence: the first sentence, without article and full stop.
+// shortDoc returns the first sentence of a scalar's description, without its article and period.
 func shortDoc(s *model.Scalar) string {
 	text, _, _ := strings.Cut(s.Doc, ". ")
 	text = strings.TrimSuffix(text, ".")
@@ -148,14 +148,14 @@ func between(f *model.Field) string {
 	}
 }
 
-// listRule is how a list with a rule of its own merges.
+// listRule describes a list's custom merge behavior.
 type listRule struct {
 	words string
-	// items says that fields of an item merge one by one. Otherwise an item comes as a whole.
+	// items is set if items merge field by field instead of being replaced.
 	items bool
 }
 
-// listRules are the lists that neither append nor, by a tag of machinery's, replace. They are those of the merge, by the Go type.
+// listRules mirrors the merge package's rules, by Go type, for lists that neither append nor have machinery's replace tag.
 var listRules = map[string]listRule{
 	"config/types/v1alpha1.NetworkDeviceList":         {words: "items merge by `interface`, else `deviceSelector`", items: true},
 	"config/types/v1alpha1.VlanList":                  {words: "items merge by `vlanId`", items: true},
@@ -165,7 +165,7 @@ var listRules = map[string]listRule{
 	"config/types/v1alpha1.ClusterInlineManifests":    {words: "an item replaces the one of the same `name`"},
 }
 
-// The words for how other fields merge.
+// Descriptions of the other merge behaviors.
 const (
 	mergeKey       = "names the document"
 	mergeOverwrite = "overwrites"
@@ -177,7 +177,7 @@ const (
 	mergeNever     = ""
 )
 
-// merges says how a field merges, and whether what is below it merges by itself.
+// merges describes how a field merges and reports whether its children merge individually.
 func merges(f *model.Field, known history.Field, withItem bool) (words string, below bool) {
 	switch {
 	case f.Refusal != "":

@@ -9,8 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/history"
 )
 
-// Releases says where the source of each minor of machinery is that nodes may run, oldest first: the older ones are those by which
-// test/tools builds validators, the newest is that of the module in dir.
+// Releases locates the machinery source of each supported Talos minor, oldest first. The newest is pinned by the module in
+// dir, and the others by the validators in test/tools.
 func Releases(dir string) []history.Source {
 	module := strings.TrimSuffix(machinery, "/")
 	nested := filepath.Join(dir, "test", "tools", "machinery")
@@ -22,7 +22,7 @@ func Releases(dir string) []history.Source {
 	}
 }
 
-// FormChanges are the fields that some minor reads in another form than the one before.
+// FormChanges lists the field format changes between minors.
 func FormChanges() []history.FormChange {
 	const (
 		modern = "config/types/meta."

@@ -12,7 +12,6 @@ func offered() []model.OfferedKind {
 	return slices.Concat(networkKinds(), storageKinds(), kubernetesKinds(), machineKinds())
 }
 
-// networkKinds connect the machine.
 func networkKinds() []model.OfferedKind {
 	return []model.OfferedKind{
 		{Kind: "BGPInstanceConfig", Doc: "Runs a BGP speaker (Talos 1.14)."},
@@ -45,7 +44,7 @@ func networkKinds() []model.OfferedKind {
 	}
 }
 
-// storageKinds lay out its disks and memory.
+// storageKinds configure disks and memory.
 func storageKinds() []model.OfferedKind {
 	return []model.OfferedKind{
 		{Kind: "ExistingVolumeConfig", Doc: "Mounts an existing partition, at /var/mnt/<name>."},
@@ -63,7 +62,7 @@ func storageKinds() []model.OfferedKind {
 	}
 }
 
-// kubernetesKinds set up what Talos runs of Kubernetes.
+// kubernetesKinds configure the Kubernetes components that Talos runs.
 func kubernetesKinds() []model.OfferedKind {
 	return []model.OfferedKind{
 		{Kind: "KubeAPIServerConfig", Doc: "Sets up the Kubernetes API server (Talos 1.14)."},
@@ -88,7 +87,7 @@ func kubernetesKinds() []model.OfferedKind {
 	}
 }
 
-// machineKinds are all others.
+// machineKinds are the remaining kinds.
 func machineKinds() []model.OfferedKind {
 	return []model.OfferedKind{
 		{Kind: "CRIBaseRuntimeSpecConfig", Doc: "Overrides the OCI runtime specification that containers start with (Talos 1.14)."},

@@ -9,8 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// notes are the texts of fields that do not explain themselves. A text of a nested type is shown, and takes room in the CRD, wherever
-// the type is used, so the texts of inReferenceOnly are left out of the schema: kubectl explain does not show them.
+// notes describes the fields that are not self-explanatory. A nested type's descriptions enlarge the CRD at every use, so
+// those in inReferenceOnly are omitted from the schema and from kubectl explain.
 func notes() []model.Note {
 	var rows []model.Note
 
@@ -24,14 +24,14 @@ func notes() []model.Note {
 		}
 	}
 
-	// A map's order changes from run to run, and errors are to come in the same.
+	// Sort to keep the order of errors deterministic.
 	slices.SortFunc(rows, func(a, b model.Note) int { return strings.Compare(a.Go, b.Go) })
 
 	return rows
 }
 
-// inReferenceOnly are the fields whose texts the schema has no room for: its bound is that of what client-side apply can annotate.
-// When a newer Talos needs room for its kinds, the least used texts move here.
+// inReferenceOnly lists the fields whose descriptions are omitted to keep the CRD within the annotation size limit of
+// client-side apply. Add the least used fields here when new Talos kinds need the space.
 func inReferenceOnly() []string {
 	return []string{
 		"network.ResolverConfigV1Alpha1.ResolverHostDNS",

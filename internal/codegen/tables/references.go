@@ -14,7 +14,7 @@ func references() []model.ReferenceRow {
 	return slices.Concat(credentials(), contents(), pods(), admissionPlugins(), upstreamReferences())
 }
 
-// credentials are secrets of users by their nature: Talos' own redaction covers all of them.
+// credentials lists the user-supplied fields that are always secret. Talos redacts all of them.
 func credentials() []model.ReferenceRow {
 	const (
 		network    = "config/types/network."
@@ -49,7 +49,7 @@ func credentials() []model.ReferenceRow {
 	return rows
 }
 
-// contents are free-form and may hold a secret; Talos' own redaction covers none of them.
+// contents lists the free-form fields that may hold a secret. Talos redacts none of them.
 func contents() []model.ReferenceRow {
 	const (
 		environment = "variables often hold tokens and passwords"
@@ -86,7 +86,7 @@ func contents() []model.ReferenceRow {
 	return rows
 }
 
-// pods are whole pods: some 330 KB of schema each.
+// pods lists the fields that hold whole pods, each of which would need about 330 KB of schema.
 func pods() []model.ReferenceRow {
 	const large = "a pod's schema alone is larger than a CRD may be"
 
@@ -96,7 +96,7 @@ func pods() []model.ReferenceRow {
 	}
 }
 
-// objects are structs that encode themselves, as objects of texts in base64.
+// objects lists the structs whose custom encoding is an object of base64 strings.
 func objects() []model.ObjectRow {
 	return []model.ObjectRow{
 		{

@@ -8,12 +8,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// refusals are the fields that no patch may set. Each message begins with the field as users write it, and tells what to use.
+// refusals lists the fields that no patch may set. Each message starts with the user-facing field name and gives the
+// alternative.
 func refusals() []model.Refusal {
 	return slices.Concat(clusterSecrets(), identityFields(), upstreamRefusals())
 }
 
-// clusterSecrets are owned by the secrets bundle: setting one takes the cluster over or cuts the machine off.
+// clusterSecrets lists the fields owned by the secrets bundle. Setting one could take over the cluster or disconnect the
+// machine.
 func clusterSecrets() []model.Refusal {
 	const (
 		secret = ": cluster secret; it comes from the secrets bundle"
@@ -43,7 +45,7 @@ func clusterSecrets() []model.Refusal {
 	return owned
 }
 
-// identityFields say which cluster and what part of it a machine is.
+// identityFields lists the fields that define a machine's cluster and role.
 func identityFields() []model.Refusal {
 	const cluster = ": follows from the Cluster object"
 

@@ -4,7 +4,7 @@ package tables
 
 import "github.com/maesh-dev/ichor/internal/codegen/model"
 
-// secrets are the fields that Talos redacts although their names do not tell that they are secret.
+// secrets lists the fields that Talos redacts although their names do not suggest a secret.
 func secrets() []model.SecretRow {
 	return []model.SecretRow{
 		{Go: modernK8s + "KubeEtcdEncryptionConfigV1Alpha1.Config", Reason: "holds the keys by which etcd's content is encrypted"},
@@ -12,7 +12,7 @@ func secrets() []model.SecretRow {
 	}
 }
 
-// harmless are the fields that only sound like secrets.
+// harmless lists the non-secret fields with secret-like names.
 func harmless() []model.HarmlessRow {
 	const (
 		public = "a public key"

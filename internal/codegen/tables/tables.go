@@ -11,7 +11,7 @@ import (
 
 const machinery = "github.com/siderolabs/talos/pkg/machinery/"
 
-// Machinery says where Talos' kinds are registered. The build list of the module in dir decides the version.
+// Machinery locates the registrations of Talos' kinds. The build list of the module in dir selects the version.
 func Machinery(dir string) load.Source {
 	return load.Source{
 		Dir:      dir,
@@ -21,7 +21,7 @@ func Machinery(dir string) load.Source {
 	}
 }
 
-// Talos returns the decisions about Talos' documents.
+// Talos returns the generator tables for Talos' documents.
 func Talos() model.Tables {
 	return model.Tables{
 		Prefix:     machinery,

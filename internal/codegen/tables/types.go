@@ -8,7 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// Why types need rows.
+// Common reasons for a row.
 const (
 	textual = "machinery encodes it as text"
 	merges  = "a plain list on the wire; only the way it merges is its own"
@@ -19,7 +19,7 @@ func scalars() []model.ScalarRow {
 	return slices.Concat(everywhere(), files(), addresses(), ofTheLegacyDocument(), enums())
 }
 
-// everywhere are the types that kinds of all sorts use.
+// everywhere lists the general-purpose types.
 func everywhere() []model.ScalarRow {
 	return []model.ScalarRow{
 		{
@@ -47,7 +47,6 @@ func everywhere() []model.ScalarRow {
 	}
 }
 
-// files are the types of files.
 func files() []model.ScalarRow {
 	const number = "a number on the wire; Talos refuses a string"
 
@@ -61,7 +60,6 @@ func files() []model.ScalarRow {
 	return []model.ScalarRow{mode("config/types/runtime.EtcFileMode"), mode("config/types/v1alpha1.FileMode")}
 }
 
-// addresses are the types of networks.
 func addresses() []model.ScalarRow {
 	return []model.ScalarRow{
 		{
@@ -107,7 +105,7 @@ func addresses() []model.ScalarRow {
 	}
 }
 
-// ofTheLegacyDocument are types that the modern kinds do without.
+// ofTheLegacyDocument lists the types used only by the legacy document.
 func ofTheLegacyDocument() []model.ScalarRow {
 	return []model.ScalarRow{
 		{
@@ -129,7 +127,7 @@ func ofTheLegacyDocument() []model.ScalarRow {
 	}
 }
 
-// enums list the values as machinery spells them when it writes; it reads them in any case.
+// enums uses machinery's canonical spelling. Machinery parses the values case-insensitively.
 func enums() []model.ScalarRow {
 	return []model.ScalarRow{
 		enum("config/types/v1alpha1.InstallDiskType", "ssd", "hdd", "nvme", "sd"),
@@ -161,7 +159,7 @@ func enums() []model.ScalarRow {
 	}
 }
 
-// A URL may have user and password without a scheme too, so no @ is let through.
+// Reject any @, because a URL can contain credentials even without a scheme.
 const (
 	noUserInfo      = `!self.contains('@')`
 	userInfoMessage = "the URL must not contain credentials; write any other @ as %40"
@@ -186,7 +184,7 @@ func enum(goType string, values ...string) model.ScalarRow {
 	return model.ScalarRow{Go: goType, Enum: values, Reason: textual}
 }
 
-// without names the values that Talos refuses wherever the type is used.
+// without records the values that Talos rejects wherever the type is used.
 func without(row model.ScalarRow, refused ...string) model.ScalarRow {
 	row.Refused = refused
 

@@ -4,7 +4,7 @@ package tables
 
 import "github.com/maesh-dev/ichor/internal/codegen/model"
 
-// The packages of other projects.
+// Upstream import paths.
 const (
 	kubelet            = "k8s.io/kubelet/config/v1beta1"
 	credentialProvider = "k8s.io/kubelet/config/v1"
@@ -125,7 +125,7 @@ func merged() []model.MergedRow {
 	}
 }
 
-// upstreamForms give the fields that are free-form in machinery the types that read their content.
+// upstreamForms gives machinery's free-form fields the types that their consumers decode.
 func upstreamForms() []model.Override {
 	const reads = "free-form in machinery; this is the type that reads it"
 
@@ -181,7 +181,7 @@ func upstreamRefusals() []model.Refusal {
 		{Go: flannel + ".Backend.MTU", Message: "MTU" + twin + "backendMTU"},
 	}
 
-	// What machinery's validation refuses: kubelet.ProtectedConfigurationFields.
+	// Machinery's validation rejects these: see kubelet.ProtectedConfigurationFields.
 	for field, wire := range map[string]string{
 		"Authentication": "authentication", "Authorization": "authorization", "CgroupRoot": "cgroupRoot", "KubeletCgroups": "kubeletCgroups",
 		"Port": "port", "ProtectKernelDefaults": "protectKernelDefaults", "ResolverConfig": "resolvConf", "RotateCertificates": "rotateCertificates",

@@ -4,10 +4,10 @@ package tables
 
 import "github.com/maesh-dev/ichor/internal/codegen/model"
 
-// quantityPattern is what Kubernetes parses as a quantity, in the fewest bytes: it stands at some twenty places.
+// quantityPattern matches a Kubernetes quantity. It is kept short because the schema repeats it about 20 times.
 const quantityPattern = `^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$`
 
-// upstreamScalars stand in for the special types of other projects. They carry no text: they are described at their root.
+// upstreamScalars substitutes special upstream types. They have no descriptions, because their root field documents them.
 func upstreamScalars() []model.ScalarRow {
 	const (
 		duration = `([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+`

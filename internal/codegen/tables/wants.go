@@ -8,7 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/reference"
 )
 
-// Wants lead from what somebody wants to the kinds for it, in the order in which people ask.
+// Wants maps user tasks to document kinds, with common tasks first.
 func Wants() []reference.Want {
 	return slices.Concat(networkWants(), storageWants(), kubernetesWants(), machineWants())
 }

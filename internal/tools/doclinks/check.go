@@ -21,7 +21,7 @@ var (
 	heading = regexp.MustCompile(`^#{1,6}\s+(.*?)\s*#*$`)
 )
 
-// check gives one line, "file:line: what is wrong", for each link that leads nowhere.
+// check returns one "file:line: problem" entry per broken link.
 func check(root fs.FS) ([]string, error) {
 	var broken []string
 	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
@@ -53,10 +53,10 @@ func check(root fs.FS) ([]string, error) {
 	return broken, err
 }
 
-// skipped are directories whose files are built or belong to tests.
+// skipped lists directories of build output and test data.
 var skipped = []string{"bin", "node_modules", "testdata", "_artifacts"}
 
-// prose gives the lines of a file with those inside code fences emptied, so that line numbers stay.
+// prose returns a file's lines. It blanks fenced code, preserving line numbers.
 func prose(root fs.FS, name string) ([]string, error) {
 	data, err := fs.ReadFile(root, name)
 	if err != nil {
@@ -109,8 +109,8 @@ func resolve(root fs.FS, from, target string) error {
 	return nil
 }
 
-// anchors gives the fragment of each heading as the usual Markdown hosts make it: lower case, spaces as hyphens,
-// punctuation dropped, "-1", "-2", ... after a repeated one.
+// anchors returns each heading's URL fragment as common Markdown hosts generate it: lowercase, with hyphens for spaces, no
+// punctuation, and "-1", "-2", ... appended to duplicates.
 func anchors(lines []string) []string {
 	var all []string
 	seen := map[string]int{}

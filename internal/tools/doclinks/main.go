@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command doclinks checks the links between the Markdown files of a directory tree: that the file or directory exists,
-// and that the heading does, where a link names one. It opens no address on the web. Run from the repository's root by
-// make verify-docs; nothing imports it.
+// Command doclinks checks that Markdown links in a directory tree point to existing files, directories and headings. It does
+// not fetch external URLs. make verify-docs runs it from the repository root.
 package main
 
 import (

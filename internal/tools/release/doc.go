@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package release makes the files of a release, and repositories for clusterctl with them, from the kustomizations of a checkout.
-// internal/tools/release is its command. Tests install what it makes. It is not pure.
+// Package release builds release files and clusterctl repositories from a checkout's kustomizations. Its command is
+// internal/tools/release/cmd, and tests install its output. It is not pure.
 package release

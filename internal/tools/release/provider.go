@@ -14,7 +14,7 @@ import (
 	"slices"
 )
 
-// unnamedImage is the image in config/*/manager, which stands for the release's own.
+// unnamedImage is the image placeholder in config/*/manager.
 const unnamedImage = "image: controller:latest\n"
 
 // Provider is one of a release's providers.
@@ -25,7 +25,7 @@ type Provider struct {
 	// Name and Type are those of clusterctl's configuration.
 	Name, Type string
 
-	// Kustomization is the directory, in the checkout, of everything that is installed.
+	// Kustomization is the directory of the provider's components, relative to the checkout.
 	Kustomization string
 
 	// ComponentsFile is the name of the release file.
@@ -37,20 +37,20 @@ type Provider struct {
 	// Package is the directory, in the checkout, of the manager's main package.
 	Package string
 
-	// Templates are the templates of clusters, and the cluster classes, for this infrastructure provider, with which clusterctl looks for them.
-	// Those for the providers of others are in a release, for clusterctl's flag --from.
+	// Templates lists the cluster templates and ClusterClasses that clusterctl looks up in this infrastructure provider's
+	// repository. Templates for third-party providers are release files, for use with --from.
 	Templates []string
 
-	// RepositoryOnly keeps the provider out of releases: it is for trying out from a checkout.
+	// RepositoryOnly excludes the provider from releases. It is available only from a checkout.
 	RepositoryOnly bool
 }
 
-// has says whether a file of the release belongs to the provider's directory of a repository.
+// has reports whether a release file belongs in the provider's repository directory.
 func (p Provider) has(file string) bool {
 	return file == MetadataFile || file == p.ComponentsFile || slices.Contains(p.Templates, file)
 }
 
-// providers are all that a checkout may have.
+// providers lists all known providers.
 var providers = []Provider{
 	{
 		Label: "bootstrap-ichor", Name: "ichor", Type: "BootstrapProvider",
@@ -70,7 +70,7 @@ var providers = []Provider{
 	},
 }
 
-// Providers returns the providers of the checkout with this root: those whose installation is there.
+// Providers returns the providers whose kustomization exists under root.
 func Providers(root string) ([]Provider, error) {
 	var found []Provider
 
@@ -92,7 +92,7 @@ func Providers(root string) ([]Provider, error) {
 	return found, nil
 }
 
-// Components builds what is installed of the provider, with the image of its manager by its full name.
+// Components builds the provider's manifests with the given full image reference.
 func (p Provider) Components(ctx context.Context, root, image string) ([]byte, error) {
 	components, err := Kustomize(ctx, root, p.Kustomization)
 	if err != nil {
@@ -106,7 +106,7 @@ func (p Provider) Components(ctx context.Context, root, image string) ([]byte, e
 	return bytes.Replace(components, []byte(unnamedImage), []byte("image: "+image+"\n"), 1), nil
 }
 
-// Kustomize builds a directory of the checkout with this root. It runs kustomize as internal/tools pins it.
+// Kustomize builds a directory under root with the kustomize version pinned in internal/tools.
 func Kustomize(ctx context.Context, root, directory string) ([]byte, error) {
 	command := exec.CommandContext(ctx, "go", "tool", "-modfile=internal/tools/tools.mod", "kustomize", "build", directory)
 	command.Dir = root

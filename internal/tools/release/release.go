@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	// MetadataFile tells clusterctl the contract of each series.
+	// MetadataFile maps each release series to its contract for clusterctl.
 	MetadataFile = "metadata.yaml"
 
-	// ConfigFile is clusterctl's configuration for a repository that WriteRepository has made.
+	// ConfigFile is the clusterctl configuration that WriteRepository writes.
 	ConfigFile = "clusterctl.yaml"
 
 	checksumsFile = "SHA256SUMS"
@@ -30,7 +30,7 @@ const (
 	templatesDirectory = "templates"
 )
 
-// Options say which release is made.
+// Options configures a release.
 type Options struct {
 	// Root of the checkout.
 	Root string
@@ -38,10 +38,10 @@ type Options struct {
 	// Version of the release, for instance v0.1.0.
 	Version string
 
-	// Registry is what comes before the names of images, without a slash at the end, for instance registry.example.com/ichor.
+	// Registry is the image name prefix without a trailing slash, such as registry.example.com/ichor.
 	Registry string
 
-	// Output is the directory that is written to. It is made when it is not there.
+	// Output is the output directory. It is created if needed.
 	Output string
 }
 
@@ -61,8 +61,8 @@ func Write(ctx context.Context, o Options) error {
 	return writeAll(o.Output, append(files, file{checksumsFile, []byte(sums.String())}))
 }
 
-// WriteRepository writes a repository for clusterctl: a directory for each provider, with one for the version, and a
-// configuration that leads clusterctl there. Other versions in the output directory stay.
+// WriteRepository writes a clusterctl repository, with a directory per provider and version, and a configuration that points
+// to it. Other versions in the output directory are kept.
 func WriteRepository(ctx context.Context, o Options) error {
 	files, err := o.files(ctx, func(Provider) bool { return true })
 	if err != nil {
@@ -104,7 +104,7 @@ type Entry struct {
 	URL  string `json:"url"`
 }
 
-// WriteConfig writes a configuration for clusterctl that has these providers besides those that clusterctl knows.
+// WriteConfig writes a clusterctl configuration that adds the entries to the built-in providers.
 func WriteConfig(name string, entries []Entry) error {
 	content, err := yaml.Marshal(map[string]any{"providers": entries})
 	if err != nil {
@@ -131,13 +131,13 @@ func ReadConfig(name string) ([]Entry, error) {
 	return config.Providers, nil
 }
 
-// file is one of a release.
+// file is a release artifact.
 type file struct {
 	name    string
 	content []byte
 }
 
-// files are the metadata, the components of some providers and the templates of clusters, in the order of their names.
+// files returns the metadata, the selected providers' components and the cluster templates, sorted by name.
 func (o Options) files(ctx context.Context, wanted func(Provider) bool) ([]file, error) {
 	if o.Registry == "" {
 		return nil, errors.New("no registry: say where the managers' images are, for instance registry.example.com/ichor")
@@ -184,7 +184,7 @@ func (o Options) files(ctx context.Context, wanted func(Provider) bool) ([]file,
 	return files, nil
 }
 
-// readTemplates reads the templates of clusters, and the cluster classes that they may refer to.
+// readTemplates reads the cluster templates and ClusterClasses.
 func readTemplates(root string) ([]file, error) {
 	paths, err := filepath.Glob(filepath.Join(root, templatesDirectory, "*.yaml"))
 	if err != nil {
@@ -205,7 +205,7 @@ func readTemplates(root string) ([]file, error) {
 	return templates, nil
 }
 
-// checkVersion refuses what clusterctl would refuse later.
+// checkVersion rejects versions that clusterctl would reject.
 func checkVersion(version string, metadata []byte) error {
 	number, ok := strings.CutPrefix(version, "v")
 	parsed, err := semver.Parse(number)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package rules proves the lint rules of this repository on fixtures. It holds a test only, beside the linter but not in
-// its package, whose hundreds of dependencies would otherwise be compiled once more for the test. Nothing imports it.
+// Package rules tests the repository's lint rules against fixtures. It is separate from the linter's package to avoid
+// recompiling hundreds of dependencies for the test. Nothing imports it.
 package rules
