@@ -10,22 +10,22 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// Versions of what is built.
+// Default versions.
 const (
 	KubernetesVersion = "v1.36.1"
 	TalosVersion      = "v1.14.1"
 )
 
-// Builder is what an object, or several that belong together, are made of. The objects have no namespace; what refers to others
-// comes after them, so that they may be created in their order.
+// Builder builds one object or a related set. The objects have no namespace, and are ordered so that each follows those it
+// references.
 type Builder interface {
 	Objects() []client.Object
 }
 
-// These are objects that are made already, so that they can be where a Builder is wanted.
+// These adapts existing objects to the Builder interface.
 type These []client.Object
 
-// Objects are copies of them.
+// Objects returns deep copies of the objects.
 func (t These) Objects() []client.Object {
 	copies := make([]client.Object, 0, len(t))
 
@@ -38,7 +38,7 @@ func (t These) Objects() []client.Object {
 	return copies
 }
 
-// Objects are those of all builders, in their order.
+// Objects concatenates the objects of all builders.
 func Objects(builders ...Builder) []client.Object {
 	var all []client.Object
 	for _, each := range builders {
@@ -53,7 +53,7 @@ func named(name, cluster string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: cluster}}
 }
 
-// configSpec is that of TalosConfigs: the hostname is the Machine's name, so that nodes can be told apart.
+// configSpec returns the default TalosConfig spec, which uses the Machine name as hostname to identify nodes.
 func configSpec() bootstrapv1.TalosConfigSpec {
 	return bootstrapv1.TalosConfigSpec{Hostname: bootstrapv1.HostnameSpec{Source: bootstrapv1.HostnameSourceMachineName}}
 }
@@ -65,7 +65,6 @@ func bootstrapRef(kind, name string) clusterv1.Bootstrap {
 	}}
 }
 
-// referenceTo refers to an object that is built here.
 func referenceTo(object client.Object) clusterv1.ContractVersionedObjectReference {
 	kind := object.GetObjectKind().GroupVersionKind()
 

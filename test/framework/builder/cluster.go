@@ -19,7 +19,7 @@ type ClusterBuilder struct {
 	controlPlane   Builder
 }
 
-// Cluster is one of simulated machines of full fidelity, without a control-plane provider.
+// Cluster returns a builder for a full-fidelity simulated cluster without a control-plane provider.
 func Cluster(name string) *ClusterBuilder {
 	return &ClusterBuilder{
 		cluster: &clusterv1.Cluster{
@@ -43,15 +43,15 @@ func Cluster(name string) *ClusterBuilder {
 	}
 }
 
-// Light has simulated machines with a model of etcd and without Kubernetes, which start in milliseconds.
+// Light selects machines with an etcd model and no Kubernetes. They start in milliseconds.
 func (b *ClusterBuilder) Light() *ClusterBuilder { return b.On(Sim{Fidelity: infrav1.FidelityLight}) }
 
-// InMemory has simulated machines with a model of etcd and a Kubernetes API in memory.
+// InMemory selects machines with an etcd model and an in-memory Kubernetes API.
 func (b *ClusterBuilder) InMemory() *ClusterBuilder {
 	return b.On(Sim{Fidelity: infrav1.FidelityInMemory})
 }
 
-// On is the infrastructure.
+// On sets the infrastructure provider.
 func (b *ClusterBuilder) On(infrastructure Infrastructure) *ClusterBuilder {
 	b.infrastructure = infrastructure
 
@@ -65,8 +65,8 @@ func (b *ClusterBuilder) Label(key, value string) *ClusterBuilder {
 	return b
 }
 
-// ControlPlane has the cluster's control-plane machines made by a control plane, the last of the builder's objects: a TalosControlPlane, if it
-// is a ControlPlaneBuilder.
+// ControlPlane sets the Cluster's control plane to the last object of the given builder. For a ControlPlaneBuilder, that is
+// the TalosControlPlane.
 func (b *ClusterBuilder) ControlPlane(controlPlane Builder) *ClusterBuilder {
 	b.controlPlane = controlPlane
 
@@ -87,14 +87,14 @@ func (b *ClusterBuilder) Config(change func(*bootstrapv1.TalosClusterConfigSpec)
 	return b
 }
 
-// Topology has everything made of a ClusterClass instead, by Cluster API's topology controller.
+// Topology uses a ClusterClass instead of explicit infrastructure and control-plane objects.
 func (b *ClusterBuilder) Topology(topology clusterv1.Topology) *ClusterBuilder {
 	b.infrastructure, b.controlPlane, b.cluster.Spec.Topology = nil, nil, topology
 
 	return b
 }
 
-// Objects are the infrastructure, the TalosClusterConfig, the control plane if there is one, and the Cluster.
+// Objects returns the infrastructure, the TalosClusterConfig, the control plane if there is one, and the Cluster.
 func (b *ClusterBuilder) Objects() []client.Object {
 	if b.infrastructure == nil {
 		return []client.Object{b.config.DeepCopy(), b.cluster.DeepCopy()}

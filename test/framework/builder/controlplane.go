@@ -16,7 +16,7 @@ type ControlPlaneBuilder struct {
 	template       string
 }
 
-// ControlPlane is that of a Cluster, on simulated machines. Give it to ClusterBuilder.ControlPlane.
+// ControlPlane returns a builder for a control plane on simulated machines. Pass it to ClusterBuilder.ControlPlane.
 func ControlPlane(cluster, name string, replicas int32) *ControlPlaneBuilder {
 	return &ControlPlaneBuilder{
 		controlPlane: &controlplanev1.TalosControlPlane{
@@ -30,7 +30,7 @@ func ControlPlane(cluster, name string, replicas int32) *ControlPlaneBuilder {
 	}
 }
 
-// On is the infrastructure.
+// On sets the infrastructure provider.
 func (b *ControlPlaneBuilder) On(infrastructure Infrastructure) *ControlPlaneBuilder {
 	b.infrastructure = infrastructure
 
@@ -44,7 +44,7 @@ func (b *ControlPlaneBuilder) With(change func(*controlplanev1.TalosControlPlane
 	return b
 }
 
-// Objects are the template and the TalosControlPlane.
+// Objects returns the template and the TalosControlPlane.
 func (b *ControlPlaneBuilder) Objects() []client.Object {
 	template := b.infrastructure.Template(b.template)
 

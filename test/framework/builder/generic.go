@@ -10,10 +10,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// GenericHost is where the API server of a generic cluster would be.
+// GenericHost is the placeholder API server host of a generic cluster.
 const GenericHost = "c.example.com"
 
-// Generic is the infrastructure of the generic kinds of Cluster API's test builder, which package standin plays where it runs.
+// Generic uses the generic infrastructure kinds of Cluster API's test builder. Package standin fakes their controllers.
 type Generic struct{}
 
 // GenericCluster is a Cluster on generic kinds, at GenericHost and with the label site: lab.
@@ -23,7 +23,8 @@ func GenericCluster(name string) *ClusterBuilder {
 	})
 }
 
-// GenericControlPlane is a control plane of one machine, of a kind that package standin plays. Give it to ClusterBuilder.ControlPlane.
+// GenericControlPlane returns a one-replica control plane of a kind that package standin fakes. Pass it to
+// ClusterBuilder.ControlPlane.
 func GenericControlPlane(name string) These {
 	return These{genericObject(generic.ControlPlaneGroupVersion.WithKind(generic.GenericControlPlaneKind), name, map[string]any{
 		"version": KubernetesVersion, "replicas": int64(1),

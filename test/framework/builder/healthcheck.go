@@ -8,7 +8,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// HealthCheck is a MachineHealthCheck that has a control-plane machine replaced whose node has not been ready for a second.
+// HealthCheck returns a MachineHealthCheck that remediates a control-plane Machine whose Node is not ready for one second.
 func HealthCheck(cluster, name string) These {
 	unready := func(status corev1.ConditionStatus) clusterv1.UnhealthyNodeCondition {
 		return clusterv1.UnhealthyNodeCondition{Type: corev1.NodeReady, Status: status, TimeoutSeconds: new(int32(1))}

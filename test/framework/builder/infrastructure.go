@@ -14,15 +14,15 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// Infrastructure is a provider's objects.
+// Infrastructure builds an infrastructure provider's objects.
 type Infrastructure interface {
-	// Cluster, Machine and Template are named objects of the provider.
+	// Cluster, Machine and Template each return an object with the given name.
 	Cluster(name string) client.Object
 	Machine(name string) client.Object
 	Template(name string) client.Object
 }
 
-// Sim is the provider sim: simulated Talos nodes. Its zero value leaves everything to the provider.
+// Sim builds objects for the sim provider, which runs simulated Talos nodes. The zero value uses the provider's defaults.
 type Sim struct {
 	// Fidelity of a cluster's machines.
 	Fidelity infrav1.Fidelity
@@ -36,7 +36,7 @@ type Sim struct {
 	// Hosts limits the number of the cluster's machines.
 	Hosts int32
 
-	// MachineSpec is that of machines, and of what they are made from.
+	// MachineSpec is used for machines, templates and pools.
 	MachineSpec infrav1.SimMachineSpec
 }
 
@@ -54,7 +54,7 @@ func (s Sim) Machine(name string) client.Object {
 	return &infrav1.SimMachine{TypeMeta: simKind("SimMachine"), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: s.MachineSpec}
 }
 
-// Template is a SimMachineTemplate. It says what the provider would take anyway, since a template without a spec is refused.
+// Template returns a SimMachineTemplate. It sets the default platform explicitly, because an empty spec is rejected.
 func (s Sim) Template(name string) client.Object {
 	s.MachineSpec.Platform = cmp.Or(s.MachineSpec.Platform, infrav1.PlatformCloud)
 
@@ -76,13 +76,12 @@ func simKind(kind string) metav1.TypeMeta {
 	return metav1.TypeMeta{APIVersion: infrav1.GroupVersion.String(), Kind: kind}
 }
 
-// CAPD is Cluster API's own provider for tests, with machines in memory that nobody boots.
+// CAPD builds objects for Cluster API's test provider. Its in-memory machines never boot.
 type CAPD struct{}
 
-// capdGroup is CAPD's.
 var capdGroup = schema.GroupVersion{Group: "infrastructure.cluster.x-k8s.io", Version: "v1beta2"}
 
-// inMemory is the spec of everything of CAPD that is in memory.
+// inMemory returns the spec that selects CAPD's in-memory backend.
 func inMemory() map[string]any {
 	return map[string]any{"backend": map[string]any{"inMemory": map[string]any{}}}
 }
@@ -98,7 +97,7 @@ func capdObject(kind, name string, spec map[string]any) *unstructured.Unstructur
 // Cluster is a DevCluster.
 func (CAPD) Cluster(name string) client.Object {
 	cluster := capdObject("DevCluster", name, inMemory())
-	// CAPD adds annotations, and panics where there is none yet.
+	// CAPD panics if the annotations map is nil.
 	cluster.SetAnnotations(map[string]string{clusterv1.ClusterNameLabel: name})
 
 	return cluster

@@ -11,14 +11,14 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// MachineBuilder builds a Machine that is made by hand, its TalosConfig and its infrastructure, all of one name.
+// MachineBuilder builds a standalone Machine, its TalosConfig and its infrastructure, all with the same name.
 type MachineBuilder struct {
 	machine        *clusterv1.Machine
 	config         *bootstrapv1.TalosConfig
 	infrastructure Infrastructure
 }
 
-// Machine is a worker of a Cluster, on a simulated machine.
+// Machine returns a builder for a simulated worker.
 func Machine(cluster, name string) *MachineBuilder {
 	return &MachineBuilder{
 		machine: &clusterv1.Machine{
@@ -42,14 +42,14 @@ func ControlPlaneMachine(cluster, name string) *MachineBuilder {
 	return Machine(cluster, name).Label(clusterv1.MachineControlPlaneLabel, "")
 }
 
-// On is the infrastructure.
+// On sets the infrastructure provider.
 func (b *MachineBuilder) On(infrastructure Infrastructure) *MachineBuilder {
 	b.infrastructure = infrastructure
 
 	return b
 }
 
-// Sim has the Machine run on a simulated machine of this kind.
+// Sim runs the Machine on a simulated machine with the given spec.
 func (b *MachineBuilder) Sim(spec infrav1.SimMachineSpec) *MachineBuilder {
 	return b.On(Sim{MachineSpec: spec})
 }
@@ -75,7 +75,7 @@ func (b *MachineBuilder) Config(change func(*bootstrapv1.TalosConfigSpec)) *Mach
 	return b
 }
 
-// Data has the Machine boot from a Secret that somebody else has made, without a TalosConfig.
+// Data boots the Machine from an existing Secret instead of a TalosConfig.
 func (b *MachineBuilder) Data(secret string) *MachineBuilder {
 	b.config = nil
 	b.machine.Spec.Bootstrap = clusterv1.Bootstrap{DataSecretName: &secret}
@@ -83,7 +83,7 @@ func (b *MachineBuilder) Data(secret string) *MachineBuilder {
 	return b
 }
 
-// Objects are the infrastructure, the TalosConfig and the Machine.
+// Objects returns the infrastructure, the TalosConfig and the Machine.
 func (b *MachineBuilder) Objects() []client.Object {
 	infrastructure := b.infrastructure.Machine(b.machine.Name)
 	objects := []client.Object{infrastructure}
@@ -98,7 +98,7 @@ func (b *MachineBuilder) Objects() []client.Object {
 	return append(objects, machine)
 }
 
-// WorkersBuilder builds a MachineDeployment and the templates of its machines, all of one name.
+// WorkersBuilder builds a MachineDeployment and the templates of its machines, all with the same name.
 type WorkersBuilder struct {
 	deployment     *clusterv1.MachineDeployment
 	template       *bootstrapv1.TalosConfigTemplate
@@ -127,7 +127,7 @@ func Workers(cluster, name string, replicas int32) *WorkersBuilder {
 	}
 }
 
-// On is the infrastructure.
+// On sets the infrastructure provider.
 func (b *WorkersBuilder) On(infrastructure Infrastructure) *WorkersBuilder {
 	b.infrastructure = infrastructure
 
@@ -159,7 +159,7 @@ func (b *WorkersBuilder) Config(change func(*bootstrapv1.TalosConfigSpec)) *Work
 	return b
 }
 
-// Objects are the templates and the MachineDeployment.
+// Objects returns the templates and the MachineDeployment.
 func (b *WorkersBuilder) Objects() []client.Object {
 	infrastructure := b.infrastructure.Template(b.deployment.Name)
 
@@ -169,12 +169,12 @@ func (b *WorkersBuilder) Objects() []client.Object {
 	return []client.Object{infrastructure, b.template.DeepCopy(), deployment}
 }
 
-// PoolInfrastructure is a provider's that has machine pools.
+// PoolInfrastructure is implemented by providers that support machine pools.
 type PoolInfrastructure interface {
 	Pool(name string) client.Object
 }
 
-// PoolBuilder builds a MachinePool, its TalosConfig and its infrastructure, all of one name.
+// PoolBuilder builds a MachinePool, its TalosConfig and its infrastructure, all with the same name.
 type PoolBuilder struct {
 	pool           *clusterv1.MachinePool
 	config         *bootstrapv1.TalosConfig
@@ -202,14 +202,14 @@ func Pool(cluster, name string, replicas int32) *PoolBuilder {
 	}
 }
 
-// On is the infrastructure.
+// On sets the infrastructure provider.
 func (b *PoolBuilder) On(infrastructure PoolInfrastructure) *PoolBuilder {
 	b.infrastructure = infrastructure
 
 	return b
 }
 
-// Sim has the pool be of simulated machines of this kind.
+// Sim runs the pool on simulated machines with the given spec.
 func (b *PoolBuilder) Sim(spec infrav1.SimMachineSpec) *PoolBuilder {
 	return b.On(Sim{MachineSpec: spec})
 }
@@ -232,7 +232,7 @@ func (b *PoolBuilder) Config(change func(*bootstrapv1.TalosConfigSpec)) *PoolBui
 	return b
 }
 
-// Objects are the infrastructure, the TalosConfig and the MachinePool.
+// Objects returns the infrastructure, the TalosConfig and the MachinePool.
 func (b *PoolBuilder) Objects() []client.Object {
 	infrastructure := b.infrastructure.Pool(b.pool.Name)
 

@@ -15,7 +15,7 @@ type PatchBuilder struct {
 	patch *bootstrapv1.TalosConfigPatch
 }
 
-// Patch is one for all machines of a Cluster, with these documents.
+// Patch returns a builder for a Cluster-layer patch with the given documents.
 func Patch(cluster, name string, documents ...machineconfigv1alpha1.Document) *PatchBuilder {
 	return &PatchBuilder{patch: &bootstrapv1.TalosConfigPatch{
 		TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfigPatch"},
@@ -28,19 +28,19 @@ func Patch(cluster, name string, documents ...machineconfigv1alpha1.Document) *P
 	}}
 }
 
-// PoolPatch is one of layer Pool, which machines get that refer to it.
+// PoolPatch returns a builder for a Pool-layer patch that applies to the machines that reference it.
 func PoolPatch(name string, documents ...machineconfigv1alpha1.Document) *PatchBuilder {
 	return Patch("", name, documents...).With(func(patch *bootstrapv1.TalosConfigPatch) { patch.Spec.Layer = bootstrapv1.PatchLayerPool })
 }
 
-// Role has the patch be for machines of a role.
+// Role targets machines with the given role.
 func (b *PatchBuilder) Role(role bootstrapv1.MachineRole) *PatchBuilder {
 	b.patch.Spec.Layer, b.patch.Spec.Role = bootstrapv1.PatchLayerRole, role
 
 	return b
 }
 
-// Pool has the patch be for machines with a label.
+// Pool targets machines with the given label.
 func (b *PatchBuilder) Pool(key, value string) *PatchBuilder {
 	b.patch.Spec.Layer = bootstrapv1.PatchLayerPool
 	b.patch.Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{key: value}}
@@ -55,5 +55,5 @@ func (b *PatchBuilder) With(change func(*bootstrapv1.TalosConfigPatch)) *PatchBu
 	return b
 }
 
-// Objects is the patch.
+// Objects returns the patch.
 func (b *PatchBuilder) Objects() []client.Object { return []client.Object{b.patch.DeepCopy()} }

@@ -10,16 +10,16 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// What References refers to, and what is in the ConfigMap of it.
+// The Secret, Secret key and ConfigMap content that References uses.
 const (
 	WireguardSecret = "wireguard"
 	WireguardKey    = "private"
 	NFSSetting      = "nfsvers=4.1"
 )
 
-// References is what of a Cluster's configs stands elsewhere: a TalosConfigPatch "references" takes a file from the ConfigMap "nfs", which is
-// there, and a private key from the Secret WireguardSecret, which is the test's to make; and a TalosStorage "longhorn" selects the machines
-// whose label "role" has this value.
+// References returns a Cluster's indirect config inputs. The TalosConfigPatch "references" reads a file from the included
+// ConfigMap "nfs" and a private key from WireguardSecret, which the test must create. The TalosStorage "longhorn" selects
+// machines by their "role" label.
 func References(cluster, role string) These {
 	const configMap, key = "nfs", "nfsmount.conf"
 
@@ -58,7 +58,7 @@ func References(cluster, role string) These {
 	return append(These(patch.Objects()), storage, settings)
 }
 
-// Sysctl is the document that sets one.
+// Sysctl returns a document that sets one sysctl.
 func Sysctl(name, value string) machineconfigv1alpha1.Document {
 	return machineconfigv1alpha1.Document{Kind: "SysctlConfig", SysctlConfig: &machineconfigv1alpha1.SysctlConfig{Params: map[string]string{name: value}}}
 }

@@ -8,8 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// World is a whole cluster on simulated machines, with control-plane Machines that are made by hand: cp1, cp2 and so on, and a
-// MachineDeployment "workers".
+// World builds a simulated cluster with standalone control-plane Machines (cp1, cp2, ...) and a MachineDeployment "workers".
 type World struct {
 	// Name of the Cluster.
 	Name string
@@ -17,14 +16,14 @@ type World struct {
 	// ControlPlanes and Workers count the machines.
 	ControlPlanes, Workers int32
 
-	// Light has a model of etcd and no Kubernetes.
+	// Light selects machines with an etcd model and no Kubernetes.
 	Light bool
 }
 
-// Small is the world of three control-plane machines and two workers.
+// Small returns a World with three control-plane machines and two workers.
 func Small(name string) World { return World{Name: name, ControlPlanes: 3, Workers: 2} }
 
-// Objects are the Cluster and its machines.
+// Objects returns the Cluster and its machines.
 func (w World) Objects() []client.Object {
 	cluster := Cluster(w.Name)
 	if w.Light {

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package clusterctl runs Cluster API's real clusterctl on a management cluster of the test world, with a repository that has the
-// providers of this checkout, as a release would have them, and those of Cluster API's own release: its core provider and CAPD.
-// The harness runs what clusterctl installs.
+// Package clusterctl runs the real clusterctl against a test management cluster. Its repository holds this checkout's
+// providers, packaged as for a release, and Cluster API's core provider and CAPD. The harness runs the installed managers.
 //
 // It is not pure, and only packages under test/ may import it.
 package clusterctl

@@ -16,23 +16,23 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// What the earlier version has, and the later one has not.
+// Settings that exist only in the earlier version.
 const (
 	// earlierRole is the name of a Role in the provider's namespace.
 	earlierRole = "earlier-role"
 
-	// earlierArgument is one of the manager.
+	// earlierArgument is a manager flag.
 	earlierArgument = "--sync-period=11m"
 )
 
-// laterFields are the fields of specs that the earlier version does not know, by the provider's name and by definition.
+// laterFields lists the spec fields missing from the earlier version, by provider and CRD.
 var laterFields = map[string]map[string]string{
 	"bootstrap-ichor":     {"talosconfigpatches.bootstrap.ichor.maesh.dev": "priority"},
 	"control-plane-ichor": {"taloscontrolplanes.controlplane.ichor.maesh.dev": "remediation"},
 }
 
-// makeEarlier turns the components of a provider in a repository into those of an earlier version, so that an upgrade has something to do:
-// a definition lacks a field, the manager has an argument that it has no more, and there is an object that goes.
+// makeEarlier edits a provider's components to simulate an earlier version for upgrade tests. It removes a CRD field, and
+// adds a manager flag and an object that the upgrade must remove.
 func makeEarlier(repository, label, file string) error {
 	path := filepath.Join(repository, label, EarlierVersion, file)
 
@@ -92,7 +92,7 @@ func makeEarlier(repository, label, file string) error {
 	return os.WriteFile(path, made.Bytes(), 0o644)
 }
 
-// makeAllEarlier does so for each of Ichor's providers that a release has.
+// makeAllEarlier calls makeEarlier for each released provider.
 func makeAllEarlier(repository string, providers []release.Provider) error {
 	for _, provider := range providers {
 		if provider.RepositoryOnly {
@@ -130,7 +130,7 @@ func addArgument(deployment *unstructured.Unstructured) error {
 	return unstructured.SetNestedSlice(deployment.Object, containers, "spec", "template", "spec", "containers")
 }
 
-// dropField takes a field out of the spec of a definition's only version.
+// dropField removes a spec field from a single-version CRD.
 func dropField(definition *unstructured.Unstructured, field string) error {
 	versions, _, err := unstructured.NestedSlice(definition.Object, "spec", "versions")
 	if err != nil {
@@ -152,7 +152,7 @@ func dropField(definition *unstructured.Unstructured, field string) error {
 	return unstructured.SetNestedSlice(definition.Object, versions, "spec", "versions")
 }
 
-// hasField says whether the spec of a definition has a field.
+// hasField reports whether a CRD's spec has the field.
 func hasField(definition *apiextensionsv1.CustomResourceDefinition, field string) bool {
 	_, found := definition.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"].Properties[field]
 

@@ -17,11 +17,11 @@ import (
 // capdDebugPort is the port of CAPD's debug server, which no flag changes.
 const capdDebugPort = 19000
 
-// provider is one of Cluster API's own release.
+// provider is an upstream Cluster API provider.
 type provider struct {
 	label, name, kind string
 
-	// components is the tool that is the release file, and tool the manager.
+	// components and tool name the release file and the manager binary in package tools.
 	components, tool string
 
 	// imageName is the last path element of the manager's image.

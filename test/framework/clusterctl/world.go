@@ -21,17 +21,17 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// Versions of Ichor that the repository may have. Version is this checkout; the earlier one differs as makeEarlier says. Each manager says
-// which version it is.
+// Ichor versions in the repository. Version is this checkout, and makeEarlier describes how the earlier one differs. Each
+// manager reports its version.
 const (
 	EarlierVersion = "v0.1.0"
 	Version        = "v0.1.1"
 )
 
-// registry is where the images would be.
+// registry is a placeholder image registry.
 const registry = "registry.example.com/ichor"
 
-// Options say what there is to install besides Cluster API's core provider and Ichor's.
+// Options selects what is installable in addition to the core provider and Ichor.
 type Options struct {
 	// CAPD adds Cluster API's infrastructure provider for tests, as infrastructure provider docker.
 	CAPD bool
@@ -46,11 +46,11 @@ type Options struct {
 	FastRetry bool
 }
 
-// World is a management cluster, empty at first, with a clusterctl.
+// World is an initially empty management cluster with a clusterctl repository.
 type World struct {
 	*harness.ManagementCluster
 
-	// Config is clusterctl's configuration, with the repository of the world.
+	// Config is the path of the clusterctl configuration for the repository.
 	Config string
 
 	dir string
@@ -102,7 +102,7 @@ func (w *World) start(ctx context.Context, options Options) error {
 	return err
 }
 
-// Stop ends everything and removes what was written.
+// Stop stops the cluster and deletes its files.
 func (w *World) Stop() error {
 	var err error
 	if w.ManagementCluster != nil {
@@ -155,7 +155,7 @@ func (w *World) addIchor(ctx context.Context, options Options) ([]release.Entry,
 	return release.ReadConfig(filepath.Join(w.Repository(), release.ConfigFile))
 }
 
-// images are what the harness runs of what can be installed.
+// images maps each installable image to the binary that the harness runs for it.
 func (w *World) images(ctx context.Context, providers []provider, options Options) (map[string]pods.Image, error) {
 	images := map[string]pods.Image{}
 
@@ -197,8 +197,7 @@ func (w *World) images(ctx context.Context, providers []provider, options Option
 	return images, nil
 }
 
-// Run runs clusterctl with the world's configuration and management cluster, and returns what it prints. The error has what it
-// says besides.
+// Run runs clusterctl against the management cluster and returns its stdout. An error includes stderr.
 func (w *World) Run(ctx context.Context, arguments ...string) (string, error) {
 	flags := []string{"--config", w.Config}
 	if arguments[0] != "generate" {
@@ -208,7 +207,7 @@ func (w *World) Run(ctx context.Context, arguments ...string) (string, error) {
 	return w.run(ctx, arguments, flags)
 }
 
-// Generate runs `clusterctl generate`, which looks into the management cluster for clusters alone.
+// Generate runs `clusterctl generate` with the management cluster's kubeconfig, which only `generate cluster` uses.
 func (w *World) Generate(ctx context.Context, arguments ...string) (string, error) {
 	return w.run(ctx, append([]string{"generate"}, arguments...), []string{"--config", w.Config, "--kubeconfig", w.KubeconfigPath()})
 }
@@ -219,7 +218,8 @@ func (w *World) run(ctx context.Context, arguments, flags []string) (string, err
 		return "", err
 	}
 
-	// What the caller has set for the providers, no object held to one reconcile a second, and cluster classes.
+	// Pass on the caller's provider variables, disable the limit of one reconcile per object per second, and enable
+	// ClusterClasses.
 	command.Env = slices.Concat(os.Environ(), command.Env, []string{"EXP_RECONCILER_RATE_LIMITING=false", "CLUSTER_TOPOLOGY=true"})
 
 	var output, messages bytes.Buffer

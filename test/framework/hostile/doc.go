@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package hostile makes TalosConfigPatches as somebody would who wants to keep the manager or the API server busy. The tests of admission
-// and the benchmarks share them. It is pure, and only packages under test/ may import it.
+// Package hostile generates TalosConfigPatches that are as expensive as possible for the manager or API server, for
+// admission tests and benchmarks. It is pure, and only packages under test/ may import it.
 package hostile

@@ -9,14 +9,13 @@ import (
 	"strings"
 )
 
-// The webhooks look at specs of so many bytes and values.
+// The webhooks' limits on a spec's size in bytes and its number of values.
 const (
 	Largest    = 1 << 20
 	ManyValues = 20_000
 )
 
-// Specs are specs of TalosConfigPatches that are made to be slow, as large as they can be or as their lists may be long, by what they are made
-// of.
+// Specs returns worst-case TalosConfigPatch specs at the size or list length limits, keyed by description.
 func Specs() map[string]string {
 	specs := numerous()
 	maps.Copy(specs, expressions())
@@ -25,7 +24,7 @@ func Specs() map[string]string {
 	return specs
 }
 
-// numerous are specs of many parts.
+// numerous returns specs with many elements.
 func numerous() map[string]string {
 	return map[string]string{
 		"10,000 keys": documents(1, func(int) string {
@@ -55,7 +54,7 @@ func numerous() map[string]string {
 	}
 }
 
-// expressions are specs whose CEL and regular expressions are made to be slow.
+// expressions returns specs with expensive CEL and regular expressions.
 func expressions() map[string]string {
 	return map[string]string{
 		"128 expressions": documents(128, func(i int) string {
@@ -74,7 +73,7 @@ func expressions() map[string]string {
 	}
 }
 
-// texts are specs with contents of files in which much can be looked for.
+// texts returns specs whose file contents are expensive to scan.
 func texts() map[string]string {
 	return map[string]string{
 		"a long text":          documents(1, func(int) string { return file(fill("a", Largest-1000)) }),
@@ -109,7 +108,7 @@ func documents(n int, document func(int) string) string {
 	return `{"layer":"Cluster","clusterName":"a","documents":[` + strings.Join(all, ",") + `]}`
 }
 
-// volumes have an expression for the disk selector each.
+// volumes returns a spec of 128 volumes that use expression as their disk selector.
 func volumes(expression string) string {
 	encoded, _ := json.Marshal(expression) //nolint:errchkjson // it is a text
 

@@ -26,7 +26,7 @@ type Provider struct {
 	// Directory of its manifests in the repository.
 	Directory string
 
-	// Namespace and Account are of its manager's ServiceAccount, as the manifests bind it.
+	// Namespace and Account identify the manager's ServiceAccount in the manifests.
 	Namespace, Account string
 
 	newManager constructor
@@ -42,15 +42,15 @@ var (
 	}
 )
 
-// User is the name by which the API server knows the manager.
+// User returns the manager's Kubernetes username.
 func (p Provider) User() string { return "system:serviceaccount:" + p.Namespace + ":" + p.Account }
 
-// Groups are those of the manager.
+// Groups returns the manager's Kubernetes groups.
 func (p Provider) Groups() []string {
 	return []string{"system:serviceaccounts", "system:serviceaccounts:" + p.Namespace}
 }
 
-// Read builds the installation of the provider from the repository whose root is given.
+// Read builds the provider's components from the repository at root.
 func (p Provider) Read(ctx context.Context, root string) (Components, error) {
 	components, err := Read(ctx, root, p.Directory)
 	components.provider = p
@@ -58,7 +58,7 @@ func (p Provider) Read(ctx context.Context, root string) (Components, error) {
 	return components, err
 }
 
-// Components are what a provider installs, sorted by when they are needed.
+// Components holds a provider's manifests, grouped by when they are needed.
 type Components struct {
 	// CRDs must be served before a manager starts: give them to harness.Options.
 	CRDs []*apiextensionsv1.CustomResourceDefinition
@@ -67,13 +67,13 @@ type Components struct {
 	// harness.Options as a manifest.
 	AggregatedRole string
 
-	// Others are namespace, roles, webhooks and the like, without what only cert-manager knows.
+	// Others holds the namespace, RBAC, webhook and other objects, excluding cert-manager resources.
 	Others []*unstructured.Unstructured
 
 	provider Provider
 }
 
-// Read builds the installation of a provider from its directory of manifests, in the repository whose root is given.
+// Read builds a provider's components from its manifest directory under root.
 func Read(ctx context.Context, root, directory string) (Components, error) {
 	objects, err := Build(ctx, root, directory+"/default")
 	if err != nil {
@@ -99,7 +99,7 @@ func Read(ctx context.Context, root, directory string) (Components, error) {
 	return components, nil
 }
 
-// Build has kustomize build a directory of the repository whose root is given.
+// Build runs kustomize build on a path under root.
 func Build(ctx context.Context, root, path string) ([]*unstructured.Unstructured, error) {
 	manifests, err := release.Kustomize(ctx, root, path)
 	if err != nil {
@@ -114,7 +114,7 @@ func Build(ctx context.Context, root, path string) ([]*unstructured.Unstructured
 	return objects, nil
 }
 
-// Definitions are those of the components and of Cluster API, for a management cluster without Cluster API's core manager.
+// Definitions returns the provider's and Cluster API's CRDs, for a management cluster without the core manager.
 func (c Components) Definitions(ctx context.Context) ([]*apiextensionsv1.CustomResourceDefinition, error) {
 	crds, err := harness.CAPICRDs(ctx)
 	if err != nil {
@@ -128,7 +128,7 @@ func (c Components) Definitions(ctx context.Context) ([]*apiextensionsv1.CustomR
 	return crds, nil
 }
 
-// Rights are those of the objects that give a manager its rights, and the accounts and namespaces that they are given to and in.
+// Rights returns only the RBAC objects, ServiceAccounts and Namespaces.
 func Rights(objects []*unstructured.Unstructured) []*unstructured.Unstructured {
 	return slices.DeleteFunc(slices.Clone(objects), func(object *unstructured.Unstructured) bool {
 		kind := object.GroupVersionKind()
@@ -137,7 +137,7 @@ func Rights(objects []*unstructured.Unstructured) []*unstructured.Unstructured {
 	})
 }
 
-// Webhooks are the configurations that have the API server ask the manager.
+// Webhooks returns the admission webhook configurations.
 func (c Components) Webhooks() []*unstructured.Unstructured {
 	var found []*unstructured.Unstructured
 
@@ -150,8 +150,7 @@ func (c Components) Webhooks() []*unstructured.Unstructured {
 	return found
 }
 
-// LabelCRDs gives every definition in a management cluster the label by which `clusterctl move` finds the kinds that it
-// moves. clusterctl sets it on the definitions of each provider that it installs.
+// LabelCRDs labels every CRD so that `clusterctl move` discovers it, as clusterctl does when it installs a provider.
 func LabelCRDs(ctx context.Context, c client.Client) error {
 	crds := &apiextensionsv1.CustomResourceDefinitionList{}
 	if err := c.List(ctx, crds); err != nil {

@@ -21,21 +21,22 @@ import (
 )
 
 const (
-	// observer is who asks.
+	// observer is the ServiceAccount that reads diagnostics.
 	observer = "ichor-observer"
 
-	// tokenLife is longer than anything that is measured.
+	// tokenLife exceeds the duration of any measurement.
 	tokenLife = 6 * time.Hour
 )
 
-// Diagnostics reads the protected endpoint of managers that run as processes of their own: their metrics and their profiles, of
-// which an unprotected endpoint has none.
+// Diagnostics reads metrics and profiles from the secure endpoint of manager processes. An insecure endpoint serves no
+// profiles.
 type Diagnostics struct {
 	client *http.Client
 	token  string
 }
 
-// NewDiagnostics makes a ServiceAccount that may read them all. The manager must have its rights, which it needs to know who asks.
+// NewDiagnostics creates a ServiceAccount that can read metrics and profiles. The manager's RBAC permissions must be
+// installed, because it needs them to authenticate requests.
 func NewDiagnostics(ctx context.Context, c client.Client) (*Diagnostics, error) {
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: Bootstrap.Namespace, Name: observer}}
 
@@ -61,7 +62,7 @@ func NewDiagnostics(ctx context.Context, c client.Client) (*Diagnostics, error) 
 	}
 
 	return &Diagnostics{
-		// The manager makes a certificate of its own when it starts.
+		// The manager generates a self-signed certificate at startup.
 		client: &http.Client{Transport: &http.Transport{
 			DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}, //nolint:gosec // see above
 		}},
@@ -69,7 +70,7 @@ func NewDiagnostics(ctx context.Context, c client.Client) (*Diagnostics, error) 
 	}, nil
 }
 
-// Get reads a path. An answer other than 200 is an error.
+// Get reads a path. Any status other than 200 is an error.
 func (d *Diagnostics) Get(ctx context.Context, manager *harness.Provider, path string) (content []byte, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+manager.DiagnosticsAddress+path, nil)
 	if err != nil {

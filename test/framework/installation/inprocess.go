@@ -25,19 +25,19 @@ import (
 const (
 	// syncTimeout bounds the wait for the manager's cache and webhooks.
 	syncTimeout = time.Minute
-	// webhookInterval is how often the webhooks are asked.
+	// webhookInterval is the poll interval for webhook readiness.
 	webhookInterval = 20 * time.Millisecond
 )
 
-// constructor makes a manager of a provider with the options that every manager has.
+// constructor creates a provider's manager from the common options.
 type constructor func(ctx context.Context, config *rest.Config, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error)
 
 func newBootstrapManager(ctx context.Context, config *rest.Config, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error) {
 	options := bootstrapsetup.NewOptions()
 	set(&options.Options)
-	// An RSA key takes the race detector ten seconds. Managers that are processes of their own make one.
+	// Generating an RSA key takes ten seconds under the race detector. Managers in separate processes still use RSA.
 	options.Bundle = []secrets.Option{secrets.WithECDSAServiceAccountKey()}
-	// What it reports late, and again and again, is to come before a scenario calls the state steady.
+	// Delayed status writes, including repeated ones, must occur before a scenario declares a steady state.
 	options.Settle = time.Second
 
 	return bootstrapsetup.NewManager(ctx, config, options, change)
@@ -46,8 +46,8 @@ func newBootstrapManager(ctx context.Context, config *rest.Config, set func(*lau
 func newControlPlaneManager(ctx context.Context, config *rest.Config, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error) {
 	options := controlplanesetup.NewOptions()
 	set(&options.Options)
-	// Simulated machines are faster than real ones. When all is well they are looked at as often, so that what a look writes in vain is
-	// written again before a scenario calls the state steady.
+	// Simulated machines are faster than real ones. Probe healthy nodes just as often, so that redundant writes recur before
+	// a scenario declares a steady state.
 	options.PollInterval, options.HealthInterval = time.Second, time.Second
 	options.ClusterCacheRetryInterval = time.Second
 
@@ -56,9 +56,8 @@ func newControlPlaneManager(ctx context.Context, config *rest.Config, set func(*
 	return controlplanesetup.NewManager(ctx, config, options, change)
 }
 
-// Start installs the components into the management cluster, starts a manager in this process, and waits until it works.
-// Every request of the manager goes through wrap, if there is one. The function that is returned stops the manager, which otherwise
-// outlives ctx.
+// Start installs the components, starts an in-process manager and waits until it is ready. A non-nil wrap wraps the
+// manager's transport. The manager outlives ctx and runs until the returned function is called.
 func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluster, wrap func(http.RoundTripper) http.RoundTripper) (func() error, error) {
 	webhooks, err := c.install(ctx, cluster)
 	if err != nil {
@@ -77,7 +76,7 @@ func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluste
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
 	mgr, err := c.provider.newManager(ctx, config, func(o *launch.Options) { quiet(o, webhooks) }, func(o *ctrl.Options) {
-		// Managers of several management clusters in one process have controllers of one name.
+		// Controller names repeat when one process runs managers for several management clusters.
 		o.Controller.SkipNameValidation = new(true)
 	})
 	if err != nil {
@@ -112,8 +111,7 @@ func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluste
 	return stop, nil
 }
 
-// StartProcess installs the components into the management cluster, starts a program that harness.BuildProvider has built as a process of
-// its own, and waits until it is ready.
+// StartProcess installs the components, runs a binary from harness.BuildProvider and waits until it is ready.
 func (c Components) StartProcess(ctx context.Context, cluster *harness.ManagementCluster, program string, args ...string) (*harness.Provider, error) {
 	webhooks, err := c.install(ctx, cluster)
 	if err != nil {
@@ -130,7 +128,7 @@ func (c Components) StartProcess(ctx context.Context, cluster *harness.Managemen
 	})
 }
 
-// install applies the components, with webhooks that lead to this machine.
+// install applies the components, with the webhooks pointing to the local host.
 func (c Components) install(ctx context.Context, cluster *harness.ManagementCluster) (harness.WebhookServer, error) {
 	webhooks, err := cluster.NewWebhookServer(c.provider.Account)
 	if err != nil {
@@ -153,7 +151,7 @@ func (c Components) install(ctx context.Context, cluster *harness.ManagementClus
 	return webhooks, c.waitForRights(ctx, cluster)
 }
 
-// waitForRights waits until the roles that are gathered from others have their rules: nothing that a manager does is to be forbidden.
+// waitForRights waits until the aggregated ClusterRoles are populated, so that no manager request is forbidden.
 func (c Components) waitForRights(ctx context.Context, cluster *harness.ManagementCluster) error {
 	for _, object := range c.Others {
 		if _, gathers, err := unstructured.NestedMap(object.Object, "aggregationRule"); err != nil || !gathers {
@@ -168,7 +166,7 @@ func (c Components) waitForRights(ctx context.Context, cluster *harness.Manageme
 	return nil
 }
 
-// quiet is for a manager in this process: it serves webhooks and nothing else.
+// quiet configures an in-process manager to serve only webhooks.
 func quiet(o *launch.Options, webhooks harness.WebhookServer) {
 	o.KubeAPIQPS = -1
 	o.HealthAddress = "0"

@@ -9,11 +9,12 @@ import (
 	"strings"
 )
 
-// bootstrapCall is a call in a transcript, with the node.
+// bootstrapCall matches a Bootstrap call in a transcript and captures the node.
 var bootstrapCall = regexp.MustCompile(`^(\S+): Bootstrap\b.* by \S+: \w+$`)
 
-// checkBootstrap counts what calls have had an effect: one may. A node that goes down forgets what it has answered, and may be called again. All
-// calls are of one node: one on another would make a second cluster, whether it got through or not.
+// checkBootstrap verifies that at most one Bootstrap call took effect. Repeated calls are allowed, because a node that goes
+// down can lose one. All calls, even failed ones, must target the same node, because a call to another could create a second
+// cluster.
 func (w *Watch) checkBootstrap() {
 	made, called := w.options.Bootstraps(), map[string]bool{}
 

@@ -17,28 +17,29 @@ import (
 )
 
 const (
-	// election is how long a node that runs may be unhealthy before it counts as disturbed. Whoever loses the leader of etcd waits for the
-	// election of another, and so do the API servers of all; Kubernetes leaves a kubelet twice that time to report.
+	// election is how long a running node may be unhealthy before it counts as disrupted. Losing the etcd leader stalls all
+	// members and API servers until the next election. Kubernetes gives a kubelet twice this long to report.
 	election = 20 * time.Second
 
-	// departure is how long a node counts as disturbed that is told to leave etcd, whatever it shows: two that are told at the same time are both
-	// well at that moment.
+	// departure is how long a node counts as disrupted after a request to leave etcd, regardless of its state. Two nodes
+	// that receive the request simultaneously would otherwise both appear healthy.
 	departure = time.Second
 )
 
-// machine is what is remembered of a node that has been ready.
+// machine tracks a node that has been ready.
 type machine struct {
 	lastReady, leaves time.Time
 }
 
-// planes are the control-plane machines: how many have been well at the same time, as far as the spec still wants them, and when it was asked.
+// planes holds the peak number of healthy control-plane machines, capped at the desired replicas, and when the spec was last
+// read.
 type planes struct {
 	standing int
 	asked    time.Time
 }
 
-// sampleDisturbances counts the nodes that have been ready and are not, those included whose member has left etcd. A machine that is destroyed is
-// none any more; in a control plane its place counts until another is ready.
+// sampleDisturbances counts the nodes that are no longer ready or have left etcd. Destroyed machines are not counted, but a
+// control-plane vacancy counts until a replacement is ready.
 func (w *Watch) sampleDisturbances(ctx context.Context) {
 	nodes := w.options.Nodes()
 
@@ -47,8 +48,8 @@ func (w *Watch) sampleDisturbances(ctx context.Context) {
 	w.planes.standing = max(w.planes.standing, len(well))
 
 	if len(disturbed) > w.allowed || w.planes.standing-len(well) > w.allowed {
-		// The nodes are looked at one after the other, and the first may have come back before the next went. Those that are disturbed
-		// the second time too were so at once.
+		// Nodes are sampled sequentially, so one may recover before the next goes down. Only those disrupted in both passes
+		// overlapped.
 		still, back := w.look(nodes)
 		maps.DeleteFunc(disturbed, func(node *talossim.Node, _ string) bool { return still[node] == "" })
 		maps.Copy(well, back)
@@ -70,7 +71,7 @@ func (w *Watch) sampleDisturbances(ctx context.Context) {
 	}
 }
 
-// look returns the nodes that are disturbed, with what is said of them, and those of the control plane that are not. The caller holds the lock.
+// look returns the disrupted nodes with their reasons, and the healthy control-plane nodes. The caller holds the lock.
 func (w *Watch) look(nodes []*talossim.Node) (disturbed map[*talossim.Node]string, well map[*talossim.Node]bool) {
 	disturbed, well = map[*talossim.Node]string{}, map[*talossim.Node]bool{}
 
@@ -97,7 +98,7 @@ func (w *Watch) look(nodes []*talossim.Node) (disturbed map[*talossim.Node]strin
 	return disturbed, well
 }
 
-// trouble is what disturbs a node that has been ready, or empty.
+// trouble returns why a previously ready node is disrupted, or an empty string.
 func (m *machine) trouble(node *talossim.Node, state talossim.NodeState) string {
 	if state == talossim.NodeReady {
 		m.lastReady = time.Now()
@@ -113,15 +114,15 @@ func (m *machine) trouble(node *talossim.Node, state talossim.NodeState) string 
 	}
 }
 
-// judgeMissing asks how many machines the control plane is to have: those that it is to lose are not missed. Without a TalosControlPlane, or with
-// one that is being deleted, none is.
+// judgeMissing compares the healthy machines with the desired replicas, so that a scale-down is not a disruption. No machine
+// counts as missing if the TalosControlPlane is absent or being deleted.
 func (w *Watch) judgeMissing(ctx context.Context, well int) {
 	wanted := 0
 
 	if w.options.Client != nil {
 		list := &controlplanev1.TalosControlPlaneList{}
 		if err := w.options.Client.List(ctx, list, client.InNamespace(w.options.Namespace)); err != nil {
-			return // it is asked again
+			return // retried at the next sample
 		}
 
 		for i := range list.Items {
@@ -143,7 +144,7 @@ func (w *Watch) judgeMissing(ctx context.Context, well int) {
 	}
 }
 
-// leaves notes that a machine is told to leave etcd, and looks at once who else is disturbed.
+// leaves records a request for a machine to leave etcd and immediately samples disruptions.
 func (w *Watch) leaves(ctx context.Context, name string) {
 	w.mu.Lock()
 
@@ -157,7 +158,7 @@ func (w *Watch) leaves(ctx context.Context, name string) {
 	w.sampleDisturbances(ctx)
 }
 
-// Most is how many nodes have been disturbed at once so far.
+// Most returns the peak number of simultaneously disrupted nodes.
 func (w *Watch) Most() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()

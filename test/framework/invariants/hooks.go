@@ -14,10 +14,10 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// controlPlaneKind owns the Machines that this is about.
+// controlPlaneKind is the owner kind of the Machines that need the hook.
 const controlPlaneKind = "TalosControlPlane"
 
-// followMachines sees each Machine as it was created: a watch tells every change, which reading now and then would not.
+// followMachines uses a watch to see each Machine as it was created, which polling could miss.
 func (w *Watch) followMachines(ctx context.Context) {
 	for ctx.Err() == nil {
 		machines, err := w.options.Client.Watch(ctx, &clusterv1.MachineList{}, client.InNamespace(w.options.Namespace))
@@ -30,7 +30,7 @@ func (w *Watch) followMachines(ctx context.Context) {
 			}
 		}
 
-		// The API server ends a watch after a while, and one that could not begin is tried again.
+		// Retry after the watch expires or fails to start.
 		select {
 		case <-ctx.Done():
 		case <-time.After(samplePeriod):
@@ -49,7 +49,7 @@ func (w *Watch) seeMachines(events watch.Interface) {
 	}
 }
 
-// seeBirth judges a Machine that is seen for the first time.
+// seeBirth checks a newly observed Machine.
 func (w *Watch) seeBirth(machine *clusterv1.Machine) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// sampleMembers notes which member is whose, since one that is removed may be that of a machine which is gone, and begins to look at
-// the calls of nodes that are new.
+// sampleMembers maps member IDs to nodes, because a member may be removed after its machine is gone. It also starts
+// observing the calls to new nodes.
 func (w *Watch) sampleMembers() {
 	for _, node := range w.options.Nodes() {
 		member := node.EtcdMemberID()
@@ -38,8 +38,8 @@ func (w *Watch) sampleMembers() {
 	}
 }
 
-// seeCall judges a call that takes a member out of etcd. The node waits meanwhile, so that the Machine is seen as it is at that moment. The
-// node carries the call out also when its caller is gone, as a manager is that was killed: the look must not end with it.
+// seeCall checks a call that removes an etcd member. It blocks the node, so it sees the Machine as of the call. It ignores
+// cancellation, because the node completes the call even if the manager is killed.
 func (w *Watch) seeCall(ctx context.Context, node *talossim.Node, method string, request any) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
 	defer cancel()
@@ -64,7 +64,7 @@ func (w *Watch) seeCall(ctx context.Context, node *talossim.Node, method string,
 	}
 
 	if name == "" {
-		return // a member that no machine has ever had, as far as anybody knows
+		return // never observed on any machine
 	}
 
 	w.leaves(ctx, name)
@@ -80,7 +80,7 @@ func (w *Watch) seeCall(ctx context.Context, node *talossim.Node, method string,
 	defer w.mu.Unlock()
 
 	switch reason := conditions.GetReason(machine, clusterv1.MachineDeletingCondition); {
-	case apierrors.IsNotFound(err): // its member is left over
+	case apierrors.IsNotFound(err): // orphaned member
 	case err != nil:
 		w.fault(Leaves, "Machine %s: %s", name, err)
 	case machine.DeletionTimestamp.IsZero() && neverStarted: // its node never needed it
@@ -93,8 +93,8 @@ func (w *Watch) seeCall(ctx context.Context, node *talossim.Node, method string,
 	}
 }
 
-// hasNeverStarted tells whether etcd's list has a member without a name: it was added, and has never started. To take it out takes nothing away
-// from a Machine that stays, whose node joins again.
+// hasNeverStarted reports whether a member has no name, which means that it was added but never started. Removing it is
+// harmless, because its node joins again.
 func hasNeverStarted(ctx context.Context, nodes []*talossim.Node, id uint64) bool {
 	view, _ := askEtcd(ctx, nodes)
 
@@ -103,7 +103,7 @@ func hasNeverStarted(ctx context.Context, nodes []*talossim.Node, id uint64) boo
 	})
 }
 
-// Left tells whether the etcd member of a Machine was taken out after the Machine was drained.
+// Left reports whether a Machine's etcd member was removed after the Machine was drained.
 func (w *Watch) Left(machine string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

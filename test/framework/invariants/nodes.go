@@ -12,11 +12,11 @@ import (
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 )
 
-// ownAgent is in the user agents of Ichor's managers, and in nobody else's. To a workload cluster they name their program first, which in a
-// test is the test's. The user tells nothing: Cluster API's managers come with the same kubeconfig.
+// ownAgent appears only in the user agents of Ichor's managers. For workload clusters it follows the binary name, which may
+// be the test's. The username cannot identify Ichor, because Cluster API uses the same kubeconfig.
 const ownAgent = "ichor-"
 
-// checkNodes reads what the API servers of the cluster have noted: a Node is deleted by Cluster API, after its machine is gone.
+// checkNodes checks the workload cluster's audit logs for Node deletions, which Ichor must leave to Cluster API.
 func (w *Watch) checkNodes() error {
 	if w.options.AuditLogs == nil {
 		return nil
@@ -30,7 +30,7 @@ func (w *Watch) checkNodes() error {
 	for _, log := range logs {
 		content, err := os.ReadFile(log)
 		if os.IsNotExist(err) {
-			continue // the cluster has just gone
+			continue // the cluster was just deleted
 		}
 
 		if err != nil {
@@ -45,10 +45,10 @@ func (w *Watch) checkNodes() error {
 	return nil
 }
 
-// nodesDeleted is in each line about a Node that was deleted, and in few others.
+// nodesDeleted is a cheap prefilter for audit lines about Node deletions.
 var nodesDeleted = []byte(`"verb":"delete`)
 
-// readDeletions reads an audit log. What follows the last newline is still being written.
+// readDeletions parses an audit log, ignoring an incomplete last line.
 func (w *Watch) readDeletions(content []byte) error {
 	for line := range bytes.Lines(content[:bytes.LastIndexByte(content, '\n')+1]) {
 		if !bytes.Contains(line, nodesDeleted) || !bytes.Contains(line, []byte(`"resource":"nodes"`)) {
@@ -74,7 +74,7 @@ func (w *Watch) readDeletions(content []byte) error {
 	return nil
 }
 
-// NodeDeletedBy is the user agent of who has deleted a Node, as far as the last Check has seen; empty if nobody has.
+// NodeDeletedBy returns the user agent that deleted a Node, as of the last Check, or an empty string.
 func (w *Watch) NodeDeletedBy(node string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -16,27 +16,28 @@ import (
 )
 
 const (
-	// askPeriod is how often etcd is asked who has a vote while all is well.
+	// askPeriod is how often the voting members are refreshed while etcd is healthy.
 	askPeriod = 2 * time.Second
 
-	// askTimeout bounds one question.
+	// askTimeout bounds one query.
 	askTimeout = 10 * time.Second
 
-	// agreeTimeout bounds the time that members may take to agree and to elect a leader, after whatever a step has done.
+	// agreeTimeout bounds the time for members to converge and elect a leader after a step.
 	agreeTimeout = 30 * time.Second
 
-	// redundant is the number of votes from which on a quorum can be kept while a node is disturbed.
+	// redundant is the minimum number of voters that tolerates one disrupted node.
 	redundant = 3
 )
 
-// quorum is what is known of the members with a vote, by ID, with their names.
+// quorum caches the names of the voting members by ID.
 type quorum struct {
 	voters map[uint64]string
 	asked  time.Time
 }
 
-// sampleQuorum compares who runs with who has a vote. Before it says that too few run, it asks anew who has a vote: a member that
-// has left may stop. With fewer than three votes there is nothing to spare, and Check alone looks whether etcd works again.
+// sampleQuorum checks that a majority of voters is running. It refreshes the voters before reporting a violation, because a
+// member that has left may stop. Fewer than three voters tolerate no failure, so only Check verifies that such a cluster
+// recovers.
 func (w *Watch) sampleQuorum(ctx context.Context) {
 	w.mu.Lock()
 	known := w.quorum
@@ -72,7 +73,7 @@ func (w *Watch) sampleQuorum(ctx context.Context) {
 	w.fault(Quorum, "of %d members with a vote too few run: %s do not", len(w.quorum.voters), lost)
 }
 
-// missing names the members that do not run if they are so many that no quorum is left.
+// missing names the stopped members if quorum is lost.
 func missing(voters map[uint64]string, nodes []*talossim.Node) string {
 	if len(voters) < redundant {
 		return ""
@@ -80,7 +81,7 @@ func missing(voters map[uint64]string, nodes []*talossim.Node) string {
 
 	absent := maps.Clone(voters)
 
-	// Twice, because they are looked at one after the other: who runs neither time was away at the same time as the others.
+	// Nodes are sampled sequentially, so use two passes. Members that are down in both were down simultaneously.
 	for _, node := range slices.Concat(nodes, nodes) {
 		if node.EtcdRuns() {
 			delete(absent, node.EtcdMemberID())
@@ -94,7 +95,7 @@ func missing(voters map[uint64]string, nodes []*talossim.Node) string {
 	return strings.Join(slices.Sorted(maps.Values(absent)), ", ")
 }
 
-// askVoters asks the members that run until one tells who has a vote.
+// askVoters queries the running members for the list of voters.
 func askVoters(ctx context.Context, nodes []*talossim.Node) (map[uint64]string, bool) {
 	view, answered := askEtcd(ctx, nodes)
 	if !answered {
@@ -104,7 +105,7 @@ func askVoters(ctx context.Context, nodes []*talossim.Node) (map[uint64]string, 
 	return votersOf(view), true
 }
 
-// askEtcd asks the members that run until one with a vote answers.
+// askEtcd queries the running members until a voter responds.
 func askEtcd(ctx context.Context, nodes []*talossim.Node) (talossim.EtcdView, bool) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -134,8 +135,8 @@ func votersOf(view talossim.EtcdView) map[uint64]string {
 	return voters
 }
 
-// checkAgreement waits until all members that run follow one leader and know of the same members. What differs for long is two
-// clusters, or none that works.
+// checkAgreement waits until all running members agree on the leader and membership. Lasting disagreement means a split or
+// broken cluster.
 func (w *Watch) checkAgreement(ctx context.Context) error {
 	last := ""
 
@@ -145,7 +146,7 @@ func (w *Watch) checkAgreement(ctx context.Context) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 
-		// What is known to be lost does not come back while one waits.
+		// Stop waiting if quorum loss has already been recorded.
 		lost := slices.ContainsFunc(w.faults, func(fault *Fault) bool { return fault.Invariant == Quorum })
 
 		return last == "" || lost || w.paused[Quorum] > 0, nil
@@ -166,7 +167,7 @@ func (w *Watch) checkAgreement(ctx context.Context) error {
 	return nil
 }
 
-// disagreement says what keeps the members that run from being one cluster; empty if they are, or if there are none.
+// disagreement explains why the running members do not form one cluster. It is empty if they do, or if none is running.
 func disagreement(ctx context.Context, nodes []*talossim.Node) string {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

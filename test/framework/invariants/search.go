@@ -22,8 +22,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Search looks for every secret in everything that is none: all objects of all kinds but Secrets, conditions and events among them,
-// and all logs. Its methods may be called from several goroutines.
+// Search scans logs and all objects other than Secrets, including conditions and events, for secret values. It is safe for
+// concurrent use.
 type Search struct {
 	client client.Client
 	kinds  []kind
@@ -33,14 +33,14 @@ type Search struct {
 	written Texts
 }
 
-// kind is one that can be listed.
+// kind is a listable API kind.
 type kind struct {
 	schema.GroupVersionKind
 
 	namespaced bool
 }
 
-// NewSearch makes a search of a management cluster, with an administrator's access, and of the logs whose paths match the patterns.
+// NewSearch returns a Search of a management cluster and the log files that match the patterns. It needs admin access.
 func NewSearch(config *rest.Config, c client.Client, logs ...string) (*Search, error) {
 	d, err := discovery.NewDiscoveryClientForConfig(config)
 	if err != nil {
@@ -70,7 +70,7 @@ func NewSearch(config *rest.Config, c client.Client, logs ...string) (*Search, e
 	return s, nil
 }
 
-// Wrote tells of a value that was written into a Secret and may be replaced before the search.
+// Wrote registers a Secret value that may be overwritten before the search runs.
 func (s *Search) Wrote(value, origin string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +78,7 @@ func (s *Search) Wrote(value, origin string) {
 	s.written.Add(value, origin)
 }
 
-// Texts are what is looked for: the values of all Secrets that there are, and of those that there were at an earlier search.
+// Texts returns the values to search for, from current Secrets and those seen by earlier searches.
 func (s *Search) Texts(ctx context.Context) (Texts, error) {
 	list := &corev1.SecretList{}
 	if err := s.client.List(ctx, list); err != nil {
@@ -97,8 +97,8 @@ func (s *Search) Texts(ctx context.Context) (Texts, error) {
 	return maps.Clone(s.written), nil
 }
 
-// Leaks names the secrets that are where none may be, and where that is: in an object of a namespace, empty for all objects, or in a
-// log. Their values are told nowhere.
+// Leaks reports the origin and location of each leaked secret, never its value. It searches the logs and the objects in
+// namespace, or all objects if namespace is empty.
 func (s *Search) Leaks(ctx context.Context, namespace string) ([]string, error) {
 	texts, err := s.Texts(ctx)
 	if err != nil {
@@ -159,7 +159,7 @@ func (s *Search) readObjects(ctx context.Context, of kind, namespace string, pla
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(of.GroupVersionKind)
 
-	// A kind may have gone since it was discovered.
+	// The kind may have been removed since discovery.
 	if err := s.client.List(ctx, list, client.InNamespace(namespace)); err != nil {
 		if meta.IsNoMatchError(err) {
 			return nil
@@ -180,7 +180,7 @@ func (s *Search) readObjects(ctx context.Context, of kind, namespace string, pla
 	return nil
 }
 
-// leaksIn names the secrets that are in a place, in the order of the places.
+// leaksIn reports the secrets found in places, sorted by place.
 func leaksIn(places map[string]string, texts Texts) []string {
 	var leaks []string
 

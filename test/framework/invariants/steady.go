@@ -15,39 +15,39 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// RequestLog tells the requests of a user since it was asked last, as harness.RequestReader does.
+// RequestLog returns a user's requests since the previous call. harness.RequestReader implements it.
 type RequestLog interface {
 	Next() ([]harness.Request, error)
 }
 
-// Quiet says when nothing is to do any more.
+// Quiet defines the steady state that Steady waits for.
 type Quiet struct {
 	// Namespace in which nothing may be written.
 	Namespace string
 
-	// Requests are those of the managers, by name.
+	// Requests holds each manager's request log, by name.
 	Requests map[string]RequestLog
 
-	// Transcript is what happened to the machines: what is told to them counts as a write. Nil: there are none.
+	// Transcript returns the machines' transcript, whose new entries count as writes. It is nil if there are no machines.
 	Transcript func() string
 
-	// For is how long nothing may be written, and Within when that has come about at the latest.
+	// For is the required period without writes, and Within is the timeout.
 	For, Within time.Duration
 }
 
-// writes are the verbs that change something.
+// writes lists the mutating verbs.
 var writes = []string{"create", "update", "patch", "delete", "deletecollection"}
 
-// accounts of what happens, not of what there is: a lease is renewed, and an event tells what was done.
+// accounts lists the resources whose writes are ignored, because they record activity rather than state.
 var accounts = []string{"events", "leases"}
 
-// IsWrite tells whether a request changes something, or would.
+// IsWrite reports whether a request attempts to modify anything but an Event or Lease.
 func IsWrite(request harness.Request) bool {
 	return slices.Contains(writes, request.Verb) && !slices.Contains(accounts, request.Resource)
 }
 
-// Steady waits until nothing is written for a while, and says what is still being written if that does not come about. A manager
-// that writes what is there already, again and again, never gets there.
+// Steady waits until nothing has been written for q.For. On timeout, the error lists the continuing writes. It detects a
+// manager that keeps rewriting unchanged state.
 func Steady(ctx context.Context, q Quiet) error {
 	var (
 		busy       []string
@@ -88,7 +88,7 @@ func Steady(ctx context.Context, q Quiet) error {
 	return err
 }
 
-// next are the writes since the last look.
+// next returns the writes since the previous call.
 func (q Quiet) next() ([]string, error) {
 	var written []string
 

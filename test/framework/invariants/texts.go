@@ -16,13 +16,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// shortest is the length from which on a value is looked for; a shorter one is in any text by chance.
+// shortest is the minimum length of a value to search for. Shorter values would match by chance.
 const shortest = 12
 
-// Texts are texts that must be nowhere but in Secrets, and whose they are.
+// Texts maps strings that must appear only in Secrets to their origins.
 type Texts map[string]string
 
-// Add adds a value as it is, encoded, and line by line: a log has no line breaks in a value.
+// Add adds a value, its base64 encoding and its individual lines, because logs escape line breaks.
 func (t Texts) Add(value, origin string) {
 	value = strings.TrimSpace(value)
 	if len(value) < shortest {
@@ -30,7 +30,7 @@ func (t Texts) Add(value, origin string) {
 	}
 
 	t[value] = origin
-	// Of an encoded text, three bytes at a time are the same whatever follows.
+	// Encode only whole three-byte groups, whose base64 does not depend on what follows.
 	t[base64.StdEncoding.EncodeToString([]byte(value[:len(value)/3*3]))] = origin
 
 	if lines := strings.Split(value, "\n"); len(lines) > 1 {
@@ -42,14 +42,14 @@ func (t Texts) Add(value, origin string) {
 	}
 }
 
-// public are the keys below which a document of secrets has nothing secret.
+// public lists the keys with non-secret values.
 var public = []string{
 	"crt", "ca", "id", "context", "endpoints", "nodes", "certificate-authority-data", "client-certificate-data",
 	"server", "name", "cluster", "current-context", "kind", "apiVersion", "roles",
 }
 
-// addLeaves adds the texts in a document but for what is public in it. A name is public where it stands for itself alone: the
-// secrets bundle has a part of the name cluster, too.
+// addLeaves adds a document's strings, except under public keys. A key that holds a map is never public, because the secrets
+// bundle also has a section named "cluster".
 func (t Texts) addLeaves(node any, path string) {
 	switch node := node.(type) {
 	case map[string]any:
@@ -69,11 +69,11 @@ func (t Texts) addLeaves(node any, path string) {
 	}
 }
 
-// certificates are keys of Secrets whose values anybody may read.
+// certificates lists the Secret keys with public values.
 var certificates = []string{corev1.TLSCertKey, corev1.ServiceAccountRootCAKey, "ca.crt"}
 
-// AddSecret adds the values of a Secret that are secret. A machine's config is not added: its secrets are those of the bundle and
-// of what was put into it, which are in Secrets of their own.
+// AddSecret adds a Secret's sensitive values. It skips machine configs, whose secrets come from the bundle and other
+// Secrets.
 func (t Texts) AddSecret(object *corev1.Secret) error {
 	for key, value := range object.Data {
 		origin := object.Namespace + "/" + object.Name + " " + key
@@ -97,12 +97,12 @@ func (t Texts) AddSecret(object *corev1.Secret) error {
 	return nil
 }
 
-// Origins are those of all texts, each once.
+// Origins returns the sorted, distinct origins.
 func (t Texts) Origins() []string {
 	return slices.Compact(slices.Sorted(maps.Values(t)))
 }
 
-// finder finds texts in one pass over a content, however many they are: by their beginnings.
+// finder indexes strings by prefix to find all of them in one pass.
 type finder map[string][]string
 
 func (t Texts) finder() finder {
@@ -114,7 +114,7 @@ func (t Texts) finder() finder {
 	return f
 }
 
-// find returns the texts that a content has, each once.
+// find returns the distinct strings that occur in content.
 func (f finder) find(content string) []string {
 	var found []string
 

@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Reconciled waits until Cluster API's topology controller has dealt with a Cluster as it is.
+// Reconciled waits until the topology controller has reconciled the Cluster's current spec.
 func Reconciled(ctx context.Context, c client.Client, cluster client.ObjectKey, within time.Duration) error {
 	var last string
 
@@ -40,10 +40,10 @@ func Reconciled(ctx context.Context, c client.Client, cluster client.ObjectKey, 
 	return nil
 }
 
-// LookAgain has the topology controller look several times at a topology that has not changed, and waits each time until it has. Whoever calls it
-// compares what there is before and after.
+// LookAgain triggers several reconciles of an unchanged topology and waits for each. The caller compares the state before
+// and after.
 func LookAgain(ctx context.Context, c client.Client, cluster client.ObjectKey, times int, within time.Duration) error {
-	// The conditions that the rounds ask for do not exist. In the end none is asked for.
+	// Each round sets an availability gate for a nonexistent condition. The last round removes it.
 	for round := range times + 1 {
 		var gates []clusterv1.ClusterAvailabilityGate
 		if round < times {

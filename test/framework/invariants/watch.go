@@ -15,38 +15,40 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// Invariant names what is watched.
+// Invariant names a checked property.
 type Invariant string
 
 // The invariants.
 const (
-	// Quorum of etcd: of the members with a vote, more than half run, and they agree on who they are.
+	// Quorum requires that a majority of etcd voters is running and agrees on the membership.
 	Quorum Invariant = "quorum"
 
-	// Disturbances: no more nodes that have been ready are not, or are gone from a control plane without another in their place, than are
-	// allowed. See election.
+	// Disturbances limits the nodes that are no longer ready, or were removed from a control plane without a replacement.
+	// See election for the grace period.
 	Disturbances Invariant = "disturbances"
 
-	// Bootstrap of etcd has an effect once, and is called on one node alone.
+	// Bootstrap requires that the etcd bootstrap takes effect once and is called on only one node.
 	Bootstrap Invariant = "bootstrap"
 
-	// Hooks: a Machine of a control plane has the hook that keeps its infrastructure, from birth.
+	// Hooks requires that control-plane Machines are created with the pre-terminate hook.
 	Hooks Invariant = "hooks"
 
-	// Leaves: an etcd member whose Machine there is leaves when that is being deleted and has been drained, and not before.
+	// Leaves requires that an existing Machine's member leaves etcd only once the Machine is being deleted and has been
+	// drained.
 	Leaves Invariant = "leaves"
 
-	// Nodes of the cluster are not deleted by Ichor: Cluster API does so when the machine is gone, and could not drain it otherwise.
+	// Nodes requires that Ichor deletes no Node, which would prevent the drain. Cluster API deletes it after the machine is
+	// gone.
 	Nodes Invariant = "nodes"
 
-	// Secrets are in Secrets alone.
+	// Secrets requires that secret values appear only in Secrets.
 	Secrets Invariant = "secrets"
 )
 
-// samplePeriod is how often the machines are looked at. A reboot of a simulated machine takes longer.
+// samplePeriod is the sampling interval, which is shorter than a simulated reboot.
 const samplePeriod = 100 * time.Millisecond
 
-// Fault is an invariant that does not hold, or has not held.
+// Fault is a violation of an invariant.
 type Fault struct { //nolint:errname // A fault of the cluster, which is told as an error.
 	Invariant Invariant
 	Text      string
@@ -54,34 +56,34 @@ type Fault struct { //nolint:errname // A fault of the cluster, which is told as
 
 func (f *Fault) Error() string { return fmt.Sprintf("invariant %s: %s", f.Invariant, f.Text) }
 
-// Options say what is watched.
+// Options configures a Watch.
 type Options struct {
-	// Client is an administrator's for the management cluster. Nil: there is none, and Hooks, Leaves and Secrets are not looked at.
+	// Client is an admin client for the management cluster. Nil disables Hooks, Leaves and Secrets.
 	Client client.WithWatch
 
-	// Namespace is that of the cluster's objects.
+	// Namespace contains the cluster's objects.
 	Namespace string
 
-	// Nodes are the cluster's simulated machines that there are.
+	// Nodes returns the cluster's current simulated machines.
 	Nodes func() []*talossim.Node
 
-	// Transcript is what happened to them, as talossim tells it.
+	// Transcript returns their talossim transcript.
 	Transcript func() string
 
-	// Bootstraps is how many etcd clusters they have made, those that are gone included.
+	// Bootstraps returns the number of etcd clusters ever created.
 	Bootstraps func() int
 
-	// AuditLogs are the files in which the cluster's own API servers note their requests. Nil: Nodes is not looked at.
+	// AuditLogs returns the paths of the workload cluster's audit logs. Nil disables the Nodes invariant.
 	AuditLogs func() ([]string, error)
 
-	// Disturbances are how many nodes may be disturbed at once. Zero: one.
+	// Disturbances is the number of nodes that may be disrupted at once. Zero means one.
 	Disturbances int
 
-	// Search finds secrets. Nil: Secrets is not looked at.
+	// Search finds leaked secrets. Nil disables the Secrets invariant.
 	Search *Search
 }
 
-// Watch watches one cluster. Its methods may be called from several goroutines.
+// Watch checks the invariants of one cluster. It is safe for concurrent use.
 type Watch struct {
 	options Options
 	cancel  context.CancelFunc
@@ -102,7 +104,7 @@ type Watch struct {
 	deleted  map[string]string
 }
 
-// Start begins to watch. Stop it.
+// Start starts a Watch. The caller must call Stop.
 func Start(ctx context.Context, options Options) *Watch {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	w := &Watch{
@@ -120,13 +122,13 @@ func Start(ctx context.Context, options Options) *Watch {
 	return w
 }
 
-// Stop ends the watch. What has been found before is still there to be asked for.
+// Stop ends the watch. Recorded violations remain available.
 func (w *Watch) Stop() {
 	w.cancel()
 	w.ended.Wait()
 }
 
-// Allow sets how many nodes may be disturbed at once from now on, those that the scenario itself disturbs included.
+// Allow sets how many nodes may be disrupted at once, including by the scenario itself.
 func (w *Watch) Allow(disturbances int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -134,7 +136,7 @@ func (w *Watch) Allow(disturbances int) {
 	w.allowed = disturbances
 }
 
-// Pause leaves an invariant alone until the function that is returned is called: a scenario that breaks it itself says so.
+// Pause disables an invariant until resume is called. Use it when a scenario violates the invariant deliberately.
 func (w *Watch) Pause(invariant Invariant) (resume func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -149,7 +151,7 @@ func (w *Watch) Pause(invariant Invariant) (resume func()) {
 	})
 }
 
-// Check looks at everything, and returns what does not hold now or has not held since the watch began.
+// Check evaluates all invariants and returns every violation since the watch started.
 func (w *Watch) Check(ctx context.Context) error {
 	w.sample(ctx)
 	w.checkBootstrap()
@@ -177,7 +179,7 @@ func (w *Watch) Check(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// fault notes what does not hold, once. The caller holds the lock.
+// fault records a violation unless it is a duplicate or the invariant is paused. The caller holds the lock.
 func (w *Watch) fault(invariant Invariant, format string, args ...any) {
 	fault := &Fault{Invariant: invariant, Text: fmt.Sprintf(format, args...)}
 	known := slices.ContainsFunc(w.faults, func(other *Fault) bool { return *other == *fault })

@@ -18,23 +18,22 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// Ports are taken below the range from which systems take the ports of outgoing connections: such a connection could
-// otherwise get a port between our look and the program's bind. They are between the ports that others want of all ports: those of
-// Kubernetes' components, such as 10257, and the one on which the upstream provider for Docker debugs, 19000.
+// The range is below the ephemeral ports, so an outgoing connection cannot take a port between the check and the bind. It
+// also avoids the fixed ports of Kubernetes components, such as 10257, and CAPD's debug port 19000.
 const (
 	firstPort = 11000
 	lastPort  = 18999
 )
 
 const (
-	// tries bounds a search: of the thousands of ports, and the millions of addresses, few are taken.
+	// tries bounds the random search. Collisions are rare among thousands of ports and millions of addresses.
 	tries = 200
 
-	// waitInterval is how often a wait for what another has looks again.
+	// waitInterval is the poll interval of WaitForPort.
 	waitInterval = 50 * time.Millisecond
 )
 
-// Reservations are what one world has reserved. The zero value has nothing. Its methods may be called from several goroutines.
+// Reservations holds one test environment's ports and addresses. The zero value is empty. It is safe for concurrent use.
 type Reservations struct {
 	mu    sync.Mutex
 	locks map[string]*os.File
@@ -61,7 +60,7 @@ func (r *Reservations) Port() (int, error) {
 // Address reserves an address on which these ports are free.
 func (r *Reservations) Address(ports ...int) (string, error) {
 	for range tries {
-		// 127.0.y.z is left to everybody else, and 127.200.y.z to package pods.
+		// Avoid 127.0.y.z, which other software uses, and 127.200.y.z, which package pods uses.
 		first := byte(1 + rand.IntN(199))
 		address := net.IPv4(127, first, byte(rand.IntN(256)), byte(1+rand.IntN(254))).String()
 
@@ -78,7 +77,7 @@ func (r *Reservations) Address(ports ...int) (string, error) {
 	return "", fmt.Errorf("reserve an address: on none of %d tried in 127.0.0.0/8 are the ports %v free: a program that listens on all addresses takes them from all", tries, ports)
 }
 
-// Hold reserves a certain address. It is an error if another has it, in this process or elsewhere.
+// Hold reserves a specific address. It fails if any process, including this one, has already reserved it.
 func (r *Reservations) Hold(address string) error {
 	held, err := r.hold(address, func() bool { return true })
 	if err == nil && !held {
@@ -92,7 +91,7 @@ func (r *Reservations) Hold(address string) error {
 	return nil
 }
 
-// Free gives an address back. One that is not held is left alone.
+// Free releases an address. It does nothing if the address is not held.
 func (r *Reservations) Free(address string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -107,7 +106,7 @@ func (r *Reservations) Free(address string) error {
 	return unlock(lock)
 }
 
-// Release gives everything back.
+// Release releases all reservations.
 func (r *Reservations) Release() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -122,7 +121,7 @@ func (r *Reservations) Release() error {
 	return errors.Join(errs...)
 }
 
-// hold reserves a name; false means that another has it, or that it is of no use.
+// hold reserves a name. It returns false if the name is taken or unusable.
 func (r *Reservations) hold(name string, usable func() bool) (bool, error) {
 	lock, err := tryLock(name)
 	if lock == nil {
@@ -145,7 +144,7 @@ func (r *Reservations) hold(name string, usable func() bool) (bool, error) {
 	return true, nil
 }
 
-// WaitForPort waits until a certain port is free and nobody else has reserved it, and reserves it until release is called.
+// WaitForPort waits until a port is free and unreserved, and reserves it until release is called.
 func WaitForPort(ctx context.Context, port int) (release func() error, err error) {
 	r := &Reservations{}
 
@@ -161,7 +160,7 @@ func WaitForPort(ctx context.Context, port int) (release func() error, err error
 
 func portName(port int) string { return "port-" + strconv.Itoa(port) }
 
-// tryLock locks the file that stands for a name; nil means that another has it.
+// tryLock locks the file for a name. It returns nil if the lock is already held.
 func tryLock(name string) (*os.File, error) {
 	dir := filepath.Join(os.TempDir(), fmt.Sprintf("ichor-test-loopback-%d", os.Getuid()))
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -180,7 +179,7 @@ func tryLock(name string) (*os.File, error) {
 	return lock, nil
 }
 
-// current tells whether a file is still the one of its name: whoever had it before may have removed it after it was opened.
+// current reports whether the file's path still refers to it. The previous holder may have deleted it after it was opened.
 func current(file *os.File) bool {
 	opened, err := file.Stat()
 	if err != nil {
@@ -192,12 +191,12 @@ func current(file *os.File) bool {
 	return err == nil && os.SameFile(opened, named)
 }
 
-// unlock removes the file and lets it go.
+// unlock deletes the file and releases its lock.
 func unlock(lock *os.File) error {
 	return errors.Join(os.Remove(lock.Name()), lock.Close())
 }
 
-// canListen tells whether ports are free on an address; an empty one stands for all.
+// canListen reports whether the ports are free on an address, or on all addresses if it is empty.
 func canListen(address string, ports ...int) bool {
 	for _, port := range ports {
 		listener, err := net.Listen("tcp", net.JoinHostPort(address, strconv.Itoa(port)))

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package process runs the components of the test world: each a child process with its output in a file, which ends with
-// this process, however this one ends on Linux.
+// Package process runs test components as child processes that log to files. On Linux, they exit even if the parent is
+// killed.
 //
-// It is not pure, and only packages under test/ and programs that start the test world may import it.
+// It is not pure. Only packages under test/ and commands that start the test environment may import it.
 package process

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Program is what is needed to run one component.
+// Program describes how to run a component.
 type Program struct {
 	// Name is also the name of the log file, without .log.
 	Name string
@@ -23,14 +23,14 @@ type Program struct {
 	Args []string
 	// Env is added to a minimal environment.
 	Env []string
-	// Grace is how long the program may take to end when it is asked to.
+	// Grace is the time between SIGTERM and SIGKILL.
 	Grace time.Duration
 
-	// Ready is asked again and again until it returns nil.
+	// Ready is polled until it returns nil.
 	Ready func(context.Context) error
 }
 
-// Process is a program that runs.
+// Process is a running Program.
 type Process struct {
 	Program
 
@@ -49,15 +49,15 @@ const (
 	logTail       = 20
 )
 
-// Start runs a program, with its output in a file of logDir, and waits until it is ready, ends or ctx is done. A program
-// that did not become ready is stopped, and the error holds the end of its log.
+// Start runs a program with its log in logDir, and waits until it is ready, it exits or ctx is done. If it does not become
+// ready, Start stops it and returns an error with the end of its log.
 func Start(ctx context.Context, logDir string, p Program) (*Process, error) {
 	proc := &Process{Program: p, logFile: filepath.Join(logDir, p.Name+".log"), done: make(chan struct{})}
 	if err := proc.run(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", p.Name, err)
 	}
 	if err := proc.waitReady(ctx); err != nil {
-		// What Stop could add, that the program ended by itself, is in err already.
+		// Stop could only report an early exit, which err already covers.
 		_ = proc.Stop()
 		return nil, fmt.Errorf("start %s: %w\n%s", p.Name, err, proc.Tail(logTail))
 	}
@@ -109,7 +109,7 @@ func (p *Process) waitReady(ctx context.Context) error {
 	}
 }
 
-// Stop ends the process and returns an error if it had ended by itself before.
+// Stop terminates the process. It returns an error if the process had already exited unexpectedly.
 func (p *Process) Stop() error {
 	if p.stopping {
 		<-p.done
@@ -121,7 +121,7 @@ func (p *Process) Stop() error {
 		return fmt.Errorf("%s ended by itself: %s, see %s", p.Name, p.describeExit(), p.logFile)
 	default:
 	}
-	// Only an error about a process that is gone is possible here, and then done is closed presently.
+	// Signal fails only if the process has exited, in which case done closes shortly.
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
 	timer := time.NewTimer(p.Grace)
 	defer timer.Stop()
@@ -134,7 +134,7 @@ func (p *Process) Stop() error {
 	return nil
 }
 
-// Kill ends the process as the death of its machine does, and waits until it is gone.
+// Kill sends SIGKILL to simulate a crash, and waits for the process to exit.
 func (p *Process) Kill() error {
 	p.stopping = true
 	if err := p.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
@@ -144,7 +144,7 @@ func (p *Process) Kill() error {
 	return nil
 }
 
-// Exit is how a process ended that Stop or Kill has returned for.
+// Exit returns the process's exit error. Call it after Stop or Kill.
 func (p *Process) Exit() error {
 	<-p.done
 	return p.exit
@@ -153,7 +153,7 @@ func (p *Process) Exit() error {
 // Done is closed when the process is gone.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Ended tells whether the process is gone.
+// Ended reports whether the process has exited.
 func (p *Process) Ended() bool {
 	select {
 	case <-p.done:
@@ -163,16 +163,16 @@ func (p *Process) Ended() bool {
 	}
 }
 
-// PID is the process's number.
+// PID returns the process ID.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Signal sends a signal to the process, for instance syscall.SIGSTOP to have it hang.
+// Signal sends a signal to the process, such as SIGSTOP to simulate a hang.
 func (p *Process) Signal(signal syscall.Signal) error { return p.cmd.Process.Signal(signal) }
 
-// LogFile is where the process's output goes.
+// LogFile returns the path of the process's log.
 func (p *Process) LogFile() string { return p.logFile }
 
-// describeExit may be called when done is closed.
+// describeExit must be called only after done is closed.
 func (p *Process) describeExit() string {
 	if p.exit != nil {
 		return p.exit.Error()

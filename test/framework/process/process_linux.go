@@ -4,8 +4,8 @@ package process
 
 import "syscall"
 
-// processAttributes put a component in a process group of its own, so that an interrupt at the terminal reaches us
-// alone and we stop the components in order, and have the kernel end it when we are killed.
+// processAttributes puts the child in its own process group, so that Ctrl-C reaches only the parent, which stops components
+// in order. The kernel kills the child if the parent dies.
 func processAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -6,8 +6,8 @@ package process
 
 import "syscall"
 
-// processAttributes put a component in a process group of its own, so that an interrupt at the terminal reaches us
-// alone and we stop the components in order. Only Linux also ends it when we are killed.
+// processAttributes puts the child in its own process group, so that Ctrl-C reaches only the parent, which stops components
+// in order. Unlike on Linux, the child survives if the parent is killed.
 func processAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true}
 }

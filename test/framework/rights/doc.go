@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package rights compares what the roles of an installation allow a manager with what the API server was asked by it: a right that is
-// missing, and one that has no use.
+// Package rights compares a manager's RBAC permissions with its API requests to find missing and unused permissions.
 //
 // It is not pure, and only packages under test/ may import it.
 package rights

@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// Right is one verb on one resource or one URL that is no resource's. An empty namespace is every namespace, and an empty name every name.
+// Right permits one verb on a resource or non-resource URL. An empty Namespace or Name matches all.
 type Right struct{ Namespace, Group, Resource, Name, URL, Verb string }
 
 func (r Right) String() string {
@@ -37,26 +37,26 @@ func (r Right) String() string {
 	return fmt.Sprintf("%s %s in %s", r.Verb, what, where)
 }
 
-// needed are the verbs that a request shows the need of.
+// needed returns the verbs that a request justifies.
 func needed(request harness.Request) []string {
 	verbs := []string{request.Verb}
 
 	switch uri, err := url.ParseRequestURI(request.URI); {
 	case request.Verb == "patch" && request.Code == http.StatusCreated:
-		// An apply that makes an object needs the right to create it, too.
+		// An apply that creates an object also needs create.
 		verbs = append(verbs, "create")
 	case request.Verb == "watch" && err == nil && uri.Query().Get("sendInitialEvents") == "true":
-		// It streams what a list would have. Where an API server does not do that, who watches lists.
+		// A streaming list falls back to list on API servers that do not support it.
 		verbs = append(verbs, "list")
 	case request.Verb == "create" && request.Group == eventsv1.GroupName && request.Resource == "events":
-		// An event that comes again is patched, to count. Whether one does while somebody looks is a matter of time.
+		// Repeated events are patched to update their count. Whether that happens during a test depends on timing.
 		verbs = append(verbs, "patch")
 	}
 
 	return verbs
 }
 
-// grants says whether a request has needed the right.
+// grants reports whether a request needed this permission.
 func (r Right) grants(request harness.Request) bool {
 	if request.Forbidden() || !slices.Contains(needed(request), r.Verb) {
 		return false
@@ -77,7 +77,8 @@ func (r Right) grants(request harness.Request) bool {
 		r.Group == request.Group && r.Resource == resource
 }
 
-// Granted lists every right that the components give to the ServiceAccount, and what is wrong with the way they do.
+// Granted lists the permissions that the components grant to the ServiceAccount, and any problems with the roles and
+// bindings.
 func Granted(components []*unstructured.Unstructured, account string) (rights []Right, faults []string) {
 	roles := map[string][]rbacv1.PolicyRule{}
 
@@ -164,7 +165,7 @@ func wildcards(role string, rules []rbacv1.PolicyRule) []string {
 	return faults
 }
 
-// Compare says which rights the requests lacked, and which they had no use for.
+// Compare reports missing and unused permissions.
 func Compare(rights []Right, requests []harness.Request) (faults []string) {
 	for _, request := range requests {
 		if request.Forbidden() {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package scale makes worlds of many Machines for the benchmarks and for the tests that are about numbers: a management cluster
-// with the definitions of Cluster API and Ichor and without Cluster API's core manager, fleets of Machines whose TalosConfigs
-// are theirs from the start, and the bootstrap provider's manager as a process of its own that is measured from outside: its
-// requests at the API server, its memory at the kernel, its reconciles at its metrics.
+// Package scale builds environments with many Machines for benchmarks and scale tests. The management cluster has the
+// Cluster API and Ichor CRDs but no core manager, so TalosConfigs are created with their owner already set. The bootstrap
+// manager runs as a separate process and is measured through the audit log, /proc and its metrics.
 //
 // It is not pure, and only packages under test/ may import it.
 package scale

@@ -26,7 +26,7 @@ const (
 	configContract    = "v1.14"
 )
 
-// patches are what an ordinary cluster has.
+// patches represents a typical cluster.
 var patches = []string{
 	"{kind: SysctlConfig, sysctlConfig: {params: {vm.max_map_count: '262144', net.core.somaxconn: '65535'}}}",
 	"{kind: TimeSyncConfig, timeSyncConfig: {ntp: {servers: [ntp1.example.com, ntp2.example.com]}}}",
@@ -35,7 +35,7 @@ var patches = []string{
 	"{kind: RegistryMirrorConfig, registryMirrorConfig: {name: ghcr.io, endpoints: [{url: 'https://mirror.example.com/v2/ghcr.io', overridePath: true}]}}",
 }
 
-// Fleet is one cluster in a namespace of its own, and what its machines are rendered from.
+// Fleet is a cluster and its render inputs, in a dedicated namespace.
 type Fleet struct {
 	Namespace     string
 	Cluster       *clusterv1.Cluster
@@ -44,7 +44,7 @@ type Fleet struct {
 	Bundle        *secrets.Bundle
 }
 
-// sharedBundle is the secrets of all fleets that have some from the start: making them is measured nowhere.
+// sharedBundle is generated once for all fleets, because bundle generation is not measured.
 var sharedBundle = sync.OnceValues(func() (*secrets.Bundle, error) {
 	contract, err := version.ParseContract(configContract)
 	if err != nil {
@@ -54,8 +54,7 @@ var sharedBundle = sync.OnceValues(func() (*secrets.Bundle, error) {
 	return secrets.New(machinerysecrets.NewClock(), contract, secrets.WithECDSAServiceAccountKey())
 })
 
-// NewFleet creates a cluster whose infrastructure is there, with everything that its machines are rendered from: its settings, five
-// patches and its secrets.
+// NewFleet creates a provisioned Cluster with a TalosClusterConfig, five patches and a secrets bundle.
 func (w *World) NewFleet(ctx context.Context, namespace string) (*Fleet, error) {
 	bundle, err := sharedBundle()
 	if err != nil {
@@ -105,7 +104,7 @@ func (w *World) NewFleet(ctx context.Context, namespace string) (*Fleet, error) 
 	return f, w.Admin.Create(ctx, secret)
 }
 
-// NewCluster creates a Cluster whose infrastructure is there.
+// NewCluster creates a Cluster and marks its infrastructure as provisioned.
 func (w *World) NewCluster(ctx context.Context, namespace, name string) (*clusterv1.Cluster, error) {
 	cluster := &clusterv1.Cluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
@@ -129,7 +128,7 @@ func (w *World) NewCluster(ctx context.Context, namespace, name string) (*cluste
 	return cluster, w.Admin.Status().Patch(ctx, cluster, client.MergeFrom(before))
 }
 
-// ClusterConfig says which Talos the machines of a cluster boot.
+// ClusterConfig returns a TalosClusterConfig that sets the Talos version.
 func ClusterConfig(namespace, cluster string) *bootstrapv1.TalosClusterConfig {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: cluster}}
 	config.Spec.ClusterName = cluster
@@ -138,11 +137,11 @@ func ClusterConfig(namespace, cluster string) *bootstrapv1.TalosClusterConfig {
 	return config
 }
 
-// MachineName is that of a fleet's machine.
+// MachineName returns the name of a fleet's ith machine.
 func MachineName(i int) string { return "m-" + strconv.Itoa(100_000 + i)[1:] }
 
-// AddMachines creates Machines with their TalosConfigs, which are theirs from the start, as Cluster API leaves them. A manager
-// that has them in its cache has nothing to wait for.
+// AddMachines creates Machines and their TalosConfigs with the owner references that Cluster API would set, so a manager can
+// render them immediately.
 func (w *World) AddMachines(ctx context.Context, f *Fleet, n int) error {
 	return Each(ctx, n, Workers, func(ctx context.Context, i int) error {
 		return w.AddMachine(ctx, f.Namespace, f.Cluster.Name, MachineName(i), false)

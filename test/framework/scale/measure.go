@@ -20,16 +20,16 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// Memory is what the kernel says of a process, in bytes.
+// Memory is a process's memory usage in bytes, as reported by the kernel.
 type Memory struct {
-	// Resident is what it occupies now, and Peak the most so far.
+	// Resident is the current RSS, and Peak is its high-water mark.
 	Resident, Peak uint64
 
-	// Program is what of Resident are pages of the program's file, which the kernel may take back at any time.
+	// Program is the part of Resident backed by the executable, which the kernel can reclaim at any time.
 	Program uint64
 }
 
-// Own is what of Resident the process has written itself.
+// Own returns the resident memory that is not file-backed.
 func (m Memory) Own() uint64 { return m.Resident - m.Program }
 
 // MemoryOf reads the memory of a process. It needs Linux.
@@ -63,14 +63,14 @@ func kilobytes(status []byte, name string) (uint64, error) {
 	return 0, fmt.Errorf("no %s", name)
 }
 
-// ProcessorTime is how long the processors have worked for a process. It needs Linux.
+// ProcessorTime returns a process's CPU time. It needs Linux.
 func ProcessorTime(pid int) (time.Duration, error) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0, err
 	}
 
-	// The name in parentheses may have spaces; the time for the program and that for the kernel are the 12th and 13th fields behind it.
+	// The parenthesized command name may contain spaces. utime and stime are the 12th and 13th fields after it.
 	_, rest, _ := strings.Cut(string(stat), ") ")
 
 	fields := strings.Fields(rest)
@@ -93,36 +93,34 @@ func ProcessorTime(pid int) (time.Duration, error) {
 }
 
 const (
-	// kernelTime is the position of the field behind the name.
+	// kernelTime is the index of stime, counted after the command name.
 	kernelTime = 12
 
-	// tick is the unit of these fields, the same for all programs on Linux.
+	// tick is the unit of utime and stime, which is fixed on Linux.
 	tick = 10 * time.Millisecond
 )
 
-// SettledMemory has a manager collect its garbage and waits until it has given back to the kernel what it does not need, and has not given
-// back more for so long.
+// SettledMemory forces garbage collections in a manager and returns its memory once it has stopped shrinking for settling.
 func (w *World) SettledMemory(ctx context.Context, manager *harness.Provider, settling time.Duration) (Memory, error) {
 	return Settled(ctx, manager.PID(), settling, func() error { return w.CollectGarbage(ctx, manager) })
 }
 
-// CollectGarbage has a manager collect its garbage. The profile that it gives is not of interest: its parameter is the only way to a
-// collection from outside.
+// CollectGarbage forces a garbage collection in a manager. Requesting a heap profile is the only way to do that externally.
 func (w *World) CollectGarbage(ctx context.Context, manager *harness.Provider) error {
 	_, err := w.HeapProfile(ctx, manager)
 
 	return err
 }
 
-// HeapProfile is what lives in a manager's heap, for go tool pprof.
+// HeapProfile returns a manager's heap profile in pprof format.
 func (w *World) HeapProfile(ctx context.Context, manager *harness.Provider) ([]byte, error) {
 	return w.diagnostics.Get(ctx, manager, CollectPath)
 }
 
-// CollectPath is the profile of a Go program's heap, after a collection.
+// CollectPath runs a garbage collection and serves the heap profile.
 const CollectPath = "/debug/pprof/heap?gc=1"
 
-// SettledServerMemory is SettledMemory of the API server.
+// SettledServerMemory is like SettledMemory, but for the API server.
 func (w *World) SettledServerMemory(ctx context.Context, settling time.Duration) (Memory, error) {
 	pid, err := w.PID(tools.KubeAPIServer)
 	if err != nil {
@@ -132,7 +130,7 @@ func (w *World) SettledServerMemory(ctx context.Context, settling time.Duration)
 	return Settled(ctx, pid, settling, func() error { return w.CollectServerGarbage(ctx) })
 }
 
-// CollectServerGarbage has the API server collect its garbage.
+// CollectServerGarbage forces a garbage collection in the API server.
 func (w *World) CollectServerGarbage(ctx context.Context) error {
 	httpClient, err := rest.HTTPClientFor(w.Config())
 	if err != nil {
@@ -144,7 +142,7 @@ func (w *World) CollectServerGarbage(ctx context.Context) error {
 	return err
 }
 
-// Settled is the least memory of a process that collects its garbage again and again, when it has not become less for so long.
+// Settled calls collect repeatedly and returns the process's lowest memory once it has stopped shrinking for settling.
 func Settled(ctx context.Context, pid int, settling time.Duration, collect func() error) (Memory, error) {
 	var (
 		least Memory
@@ -161,7 +159,7 @@ func Settled(ctx context.Context, pid int, settling time.Duration, collect func(
 			return Memory{}, err
 		}
 
-		// A hundredth is noise.
+		// Ignore changes below 1%.
 		if least.Resident == 0 || now.Resident < least.Resident-least.Resident/100 {
 			least, since = now, time.Now()
 		}
@@ -176,7 +174,7 @@ func Settled(ctx context.Context, pid int, settling time.Duration, collect func(
 	}
 }
 
-// collectPause is so long that the profiles, which come with each collection, do not make the process look busy.
+// collectPause spaces out collections, so that profiling does not make the process appear busy.
 const collectPause = 3 * time.Second
 
 // Reconciles returns how many reconciles of each controller have ended, from the manager's metrics.

@@ -8,10 +8,10 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Workers is how many requests are under way at once, and how many TalosConfigs a manager reconciles at once.
+// Workers is the number of concurrent requests. It matches the manager's TalosConfig concurrency.
 const Workers = 100
 
-// Each calls do for 0 to n-1, with so many calls under way at once, and returns the first error.
+// Each calls do for 0 to n-1 with at most workers concurrent calls, and returns the first error.
 func Each(ctx context.Context, n, workers int, do func(context.Context, int) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(workers)

@@ -11,18 +11,17 @@ import (
 	"time"
 )
 
-// peakInterval is how often a process is looked at: collections of garbage are further apart.
+// peakInterval is the sampling interval, which is shorter than the time between garbage collections.
 const peakInterval = 2 * time.Millisecond
 
-// OwnMemory is what a process has written into its memory, in bytes: what is resident without pages of files, which come and go as the kernel
-// likes. It needs Linux.
+// OwnMemory returns a process's resident bytes, excluding file-backed pages, which the kernel can reclaim. It needs Linux.
 func OwnMemory(pid int) (uint64, error) {
 	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	if err != nil {
 		return 0, err
 	}
 
-	// Size, resident, pages of files, and others.
+	// statm starts with the total, resident and file-backed page counts.
 	const resident, ofFiles = 1, 2
 
 	fields := strings.Fields(string(content))
@@ -40,7 +39,7 @@ func OwnMemory(pid int) (uint64, error) {
 	return (all - files) * uint64(os.Getpagesize()), nil
 }
 
-// Peak is the most that a process has of its own while it is watched.
+// Peak tracks the maximum OwnMemory of a process.
 type Peak struct {
 	end, done chan struct{}
 	most      uint64
@@ -78,7 +77,7 @@ func WatchPeak(pid int) *Peak {
 	return p
 }
 
-// End ends the watch, and returns the most.
+// End stops sampling and returns the peak.
 func (p *Peak) End() (uint64, error) {
 	close(p.end)
 	<-p.done

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// machineConditions are those of a Machine that runs, as Cluster API's core manager writes them.
+// machineConditions are the conditions that Cluster API sets on a running Machine.
 var machineConditions = map[string]string{
 	clusterv1.AvailableCondition:            clusterv1.AvailableReason,
 	clusterv1.MachineReadyCondition:         clusterv1.MachineReadyReason,
@@ -24,8 +24,8 @@ var machineConditions = map[string]string{
 	clusterv1.MachineDeletingCondition:      clusterv1.MachineNotDeletingReason,
 }
 
-// RunMachines gives a fleet's Machines a status of the size that a running Machine's has, but for its Node: a machine that has joined
-// is not rendered.
+// RunMachines gives a fleet's Machines a realistically sized status. It omits nodeRef, because joined machines are not
+// rendered.
 func (w *World) RunMachines(ctx context.Context, f *Fleet, n int) error {
 	return Each(ctx, n, Workers, func(ctx context.Context, i int) error {
 		machine := &clusterv1.Machine{}

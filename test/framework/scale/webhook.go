@@ -19,10 +19,10 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// webhookPath is where a manager looks at TalosConfigPatches.
+// webhookPath is the validating webhook for TalosConfigPatches.
 const webhookPath = "/validate-bootstrap-ichor-maesh-dev-v1alpha1-talosconfigpatch"
 
-// Review is a question that an API server puts to the webhook: whether the patch, given as JSON, may be created.
+// Review returns an AdmissionReview for creating the given JSON-encoded TalosConfigPatch.
 func Review(namespace, name string, patch []byte) []byte {
 	group, apiVersion := bootstrapv1.GroupVersion.Group, bootstrapv1.GroupVersion.Version
 
@@ -39,12 +39,12 @@ func Review(namespace, name string, patch []byte) []byte {
 	return review
 }
 
-// WebhookClient is one that the manager's webhook server is known to.
+// WebhookClient returns a client that trusts the manager's webhook certificate.
 func (w *World) WebhookClient() (*http.Client, error) {
 	return rest.HTTPClientFor(&rest.Config{TLSClientConfig: rest.TLSClientConfig{CAData: w.Config().CAData}})
 }
 
-// Ask asks the manager that StartManager has started, without an API server between, and returns whether it allows the patch.
+// Ask sends a review directly to the manager started by StartManager, and reports whether the patch is allowed.
 func (w *World) Ask(ctx context.Context, client *http.Client, review []byte) (allowed bool, err error) {
 	url := fmt.Sprintf("https://127.0.0.1:%d%s", w.webhooks.Port, webhookPath)
 

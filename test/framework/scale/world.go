@@ -27,14 +27,14 @@ const (
 	diagnosticsTimeout = time.Minute
 )
 
-// BareUser is who writes what a manager is compared with.
+// BareUser is the username of the baseline loop that a manager is compared with.
 const BareUser = "bare-loop"
 
 // World is a management cluster for many Machines.
 type World struct {
 	*harness.ManagementCluster
 
-	// Admin reads live and may do everything.
+	// Admin is an uncached client with full access.
 	Admin client.Client
 
 	program     string
@@ -44,9 +44,9 @@ type World struct {
 	diagnostics *installation.Diagnostics
 }
 
-// Options say what a world has besides an API server.
+// Options configures a World.
 type Options struct {
-	// Audit has the API server note all requests.
+	// Audit enables API server audit logging.
 	Audit bool
 
 	// GarbageCollector starts the controller manager.
@@ -111,7 +111,7 @@ func (w *World) start(ctx context.Context, root string, options Options) error {
 	return err
 }
 
-// Stop ends everything and removes what it has written.
+// Stop stops the cluster and deletes its files.
 func (w *World) Stop() error {
 	var err error
 	if w.ManagementCluster != nil {
@@ -121,8 +121,7 @@ func (w *World) Stop() error {
 	return err
 }
 
-// StartManager starts a manager that serves the world's webhooks, and waits until it is ready and tells of itself. Its requests are limited by the API
-// server alone unless the flags say otherwise.
+// StartManager starts a manager that serves the World's webhooks, and waits until it is ready and serves metrics.
 func (w *World) StartManager(ctx context.Context, name string, flags ...string) (*harness.Provider, error) {
 	manager, err := w.StartProvider(ctx, w.ManagerOptions(name, w.webhooks, flags...))
 	if err != nil {
@@ -144,7 +143,7 @@ func (w *World) StartManager(ctx context.Context, name string, flags ...string) 
 	return manager, nil
 }
 
-// ManagerOptions are those of a manager with webhooks of its own.
+// ManagerOptions returns the options for a manager with the given webhook server.
 func (w *World) ManagerOptions(name string, webhooks harness.WebhookServer, flags ...string) harness.ProviderOptions {
 	return harness.ProviderOptions{
 		Name: name, Program: w.program, Kubeconfig: w.kubeconfig, Webhooks: webhooks,
@@ -152,7 +151,7 @@ func (w *World) ManagerOptions(name string, webhooks harness.WebhookServer, flag
 	}
 }
 
-// InstallWebhooks has the API server ask the manager that StartManager has started.
+// InstallWebhooks registers the webhooks of the manager started by StartManager.
 func (w *World) InstallWebhooks(ctx context.Context) error {
 	configurations := w.components.Webhooks()
 	if err := w.PointWebhooks(w.webhooks, configurations...); err != nil {

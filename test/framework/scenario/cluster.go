@@ -35,14 +35,14 @@ func (s *Scenario) Bootstrap(machines []clusterv1.Machine) {
 	s.Expect(c.Close()).To(Succeed())
 }
 
-// WriteKubeconfig writes the Secret by which Cluster API's core manager reaches the cluster, for one without a control-plane
-// provider, once its endpoint and its authority are known.
+// WriteKubeconfig creates the kubeconfig Secret that Cluster API needs for a cluster without a control-plane provider. It
+// waits for the endpoint and CA.
 func (s *Scenario) WriteKubeconfig() {
 	s.t.Helper()
 	s.Eventually(func() error { return stage.CreateKubeconfig(s.Ctx, s.Client, s.Key(Cluster)) }).Should(Succeed())
 }
 
-// Voters waits until etcd has so many voting members, as each control-plane node has it.
+// Voters waits until every control-plane node reports count voting etcd members.
 func (s *Scenario) Voters(machines []clusterv1.Machine, count int) {
 	s.t.Helper()
 	s.Eventually(func(g Gomega) {
@@ -52,7 +52,7 @@ func (s *Scenario) Voters(machines []clusterv1.Machine, count int) {
 	}).Should(Succeed())
 }
 
-// VotersOf is how many voting members etcd has, as a control-plane node has it.
+// VotersOf returns the number of voting etcd members that a control-plane node reports.
 func (s *Scenario) VotersOf(g Gomega, machine clusterv1.Machine) int {
 	c, err := stage.Talos(s.Ctx, s.Client, s.Key(Cluster), Address(machine))
 	g.Expect(err).NotTo(HaveOccurred())
@@ -72,8 +72,7 @@ func (s *Scenario) VotersOf(g Gomega, machine clusterv1.Machine) int {
 	return voters
 }
 
-// NodesAreReady waits until kubectl, with the cluster's kubeconfig, shows so many Nodes, all of them ready but those that are named, which must
-// not be.
+// NodesAreReady waits until kubectl lists count Nodes. The named Nodes must be unready and all others ready.
 func (s *Scenario) NodesAreReady(count int, but ...string) {
 	s.t.Helper()
 
@@ -89,7 +88,7 @@ func (s *Scenario) NodesAreReady(count int, but ...string) {
 	s.Eventually(func(g Gomega) {
 		var output, faults bytes.Buffer
 
-		// No table: the Kubernetes of machines in memory makes none.
+		// The in-memory Kubernetes API does not support table output.
 		command := exec.CommandContext(s.Ctx, kubectl, "--kubeconfig", file, "get", "nodes", "--output", "json")
 		command.Stdout, command.Stderr = &output, &faults
 		g.Expect(command.Run()).To(Succeed(), faults.String())
@@ -126,7 +125,7 @@ func (s *Scenario) DeleteCluster() {
 	s.t.Helper()
 	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed())
 
-	// Its machines go in any order.
+	// The machines are deleted in any order.
 	defer s.Watch.Pause(invariants.Quorum)()
 	defer s.Watch.Pause(invariants.Disturbances)()
 

@@ -20,10 +20,10 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// forbearance bounds waits for what a manager itself says late: a condition turns five minutes after a node was last heard of.
+// forbearance is the timeout for delayed status: a condition changes five minutes after a node last responded.
 const forbearance = 8 * time.Minute
 
-// ControlPlane is the TalosControlPlane of the namespace, which has one, as it is now.
+// ControlPlane fetches the namespace's only TalosControlPlane.
 func (s *Scenario) ControlPlane() *controlplanev1.TalosControlPlane {
 	list := &controlplanev1.TalosControlPlaneList{}
 	s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
@@ -45,8 +45,9 @@ func (s *Scenario) ControlPlaneMachines() []clusterv1.Machine {
 	return machines
 }
 
-// Settled waits until the TalosControlPlane has so many machines, all ready and as the spec wants them, says so in each of its conditions, and
-// has nothing left to do. It returns the Machines, the oldest first. Light machines have no Kubernetes: a control plane never settles on them.
+// Settled waits until the TalosControlPlane has the given number of ready, up-to-date Machines, its conditions agree and no
+// action is pending. It returns the Machines, oldest first. A control plane never settles on light machines, which have no
+// Kubernetes.
 func (s *Scenario) Settled(replicas int) []clusterv1.Machine {
 	s.Eventually(func(g Gomega) {
 		list := &controlplanev1.TalosControlPlaneList{}
@@ -93,8 +94,8 @@ type Speaker interface {
 	conditions.Getter
 }
 
-// Says waits until a condition of an object has this status, and each of the words in its message. It waits for longer than anything else, so
-// that it sees what a control plane says of a node only after it has not heard of it for five minutes.
+// Says waits until a condition has the given status and its message contains all the words. Its timeout covers the
+// five-minute grace period for unreachable nodes.
 func (s *Scenario) Says(object Speaker, name, condition string, status metav1.ConditionStatus, words ...string) {
 	s.Eventually(func(g Gomega) {
 		g.Expect(s.Client.Get(s.Ctx, s.Key(name), object)).To(Succeed())
@@ -109,8 +110,8 @@ func (s *Scenario) Says(object Speaker, name, condition string, status metav1.Co
 	}).WithTimeout(forbearance).Should(Succeed())
 }
 
-// Plans waits until the plan of the TalosControlPlane has this reason, and each of the words in its message. It waits for as long as Says: of a
-// node that does not answer, the plan speaks after five minutes.
+// Plans waits until the TalosControlPlane's plan has the given reason and its message contains all the words. Its timeout
+// covers the five-minute grace period for unreachable nodes.
 func (s *Scenario) Plans(reason string, words ...string) {
 	s.Eventually(func(g Gomega) {
 		plan := s.ControlPlane().Status.Plan
@@ -122,7 +123,7 @@ func (s *Scenario) Plans(reason string, words ...string) {
 	}).WithTimeout(forbearance).Should(Succeed())
 }
 
-// Power sets the power of a machine, by its Machine's name or its SimMachine's, and waits until the infrastructure provider says so.
+// Power sets the power state of the named Machine or SimMachine, and waits until the infrastructure provider reports it.
 func (s *Scenario) Power(name string, state infrav1.Power) {
 	machine, reason := &infrav1.SimMachine{}, infrav1.RunningReason
 	if state == infrav1.PowerOff {

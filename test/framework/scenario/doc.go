@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package scenario plays whole clusters, from the objects that a user writes to Nodes that are ready, on the stage of package stage.
-// A Suite is the stage that the tests of a package share, a Scenario is one test on it, in a namespace of its own: what it does is
-// told in steps, and after each of them the invariants of package invariants are looked at. The tests in this package are about
-// Ichor's bootstrap provider and about the simulated infrastructure; those of other packages write their own on it.
+// Package scenario runs end-to-end tests, from user-written objects to ready Nodes, in the environment of package stage. A
+// package's tests share a Suite. Each Scenario runs in its own namespace and checks the invariants after every step. This
+// package's tests cover the bootstrap provider and the simulated infrastructure. Other packages define their own scenarios.
 //
 // It is not pure, and only tests may import it.
 package scenario

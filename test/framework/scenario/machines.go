@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// Machines are the Machines of the namespace, once there are so many and all have an address.
+// Machines waits until the namespace has count Machines, each with an address, and returns them.
 func (s *Scenario) Machines(count int) []clusterv1.Machine {
 	s.t.Helper()
 
@@ -38,7 +38,7 @@ func (s *Scenario) Machines(count int) []clusterv1.Machine {
 	return list.Items
 }
 
-// plans are what the TalosControlPlanes of the namespace say that they do next, or wait for.
+// plans formats the plans of the namespace's TalosControlPlanes for failure messages.
 func (s *Scenario) plans() string {
 	list := &controlplanev1.TalosControlPlaneList{}
 	if err := s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace)); err != nil {
@@ -53,12 +53,12 @@ func (s *Scenario) plans() string {
 	return text.String()
 }
 
-// ControlPlanes are those of the Machines that have Cluster API's label for them.
+// ControlPlanes returns the Machines that have the control-plane label.
 func ControlPlanes(machines []clusterv1.Machine) []clusterv1.Machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(machine clusterv1.Machine) bool { return !util.IsControlPlaneMachine(&machine) })
 }
 
-// Node is the simulated node of a Machine or SimMachine of that name, whose machine must be there.
+// Node returns the simulated node of the named Machine or SimMachine. The node must exist.
 func (s *Scenario) Node(name string) *talossim.Node {
 	s.t.Helper()
 
@@ -76,7 +76,7 @@ func (s *Scenario) SimMachine(g Gomega, name string) *infrav1.SimMachine {
 	return object
 }
 
-// Ready waits until Ready of a SimMachine has a reason, and the machine is provisioned: a machine that says so is there.
+// Ready waits until a SimMachine is provisioned, so that its node exists, and its Ready condition has the given reason.
 func (s *Scenario) Ready(name, reason string) *infrav1.SimMachine {
 	s.t.Helper()
 
@@ -87,7 +87,7 @@ func (s *Scenario) Ready(name, reason string) *infrav1.SimMachine {
 		condition := conditions.Get(object, infrav1.ReadyCondition)
 		g.Expect(condition).NotTo(BeNil())
 		g.Expect(condition.Reason).To(Equal(reason), condition.Message)
-		// Cluster API's patches write conditions first.
+		// Cluster API's patch helper writes conditions before other fields.
 		g.Expect(ptr.Deref(object.Status.Initialization.Provisioned, false)).To(BeTrue())
 		g.Expect(object.Spec.ProviderID).NotTo(BeEmpty())
 	}).Should(Succeed())
@@ -112,7 +112,7 @@ func (s *Scenario) ExactConfigs(machines []clusterv1.Machine) {
 	}
 }
 
-// Address is a Machine's own. One that it shares with others is reported before it.
+// Address returns a Machine's own address. That is its last internal IP, because shared addresses are listed first.
 func Address(machine clusterv1.Machine) string {
 	own := ""
 
@@ -125,7 +125,7 @@ func Address(machine clusterv1.Machine) string {
 	return own
 }
 
-// Describe tells an object's conditions, a line for each, if it has some.
+// Describe formats an object's conditions, one per line.
 func Describe(object client.Object) string {
 	getter, ok := object.(conditions.Getter)
 	if !ok {

@@ -20,30 +20,30 @@ import (
 )
 
 const (
-	// Cluster is the name of the Cluster that a scenario is about.
+	// Cluster is the name of the Cluster under test.
 	Cluster = "c"
 
-	// patience bounds every wait for something that must happen.
+	// patience is the default timeout for waits.
 	patience = 4 * time.Minute
 	interval = 100 * time.Millisecond
 
-	// quiet is how long nothing may be written before a state is steady. A manager that repeats a write does so at once, as its limit allows, or
-	// with each look at the nodes: once a second, as package installation sets it.
+	// quiet is the write-free period that counts as steady state. A redundant write recurs either immediately, subject to
+	// rate limits, or with each node probe, which package installation sets to once a second.
 	quiet = 3 * time.Second
 )
 
-// Scenario is one test on a suite's stage, in a namespace of its own.
+// Scenario is one test in a Suite, with a dedicated namespace.
 type Scenario struct {
 	*WithT
 	*Suite
 
-	// Ctx is the test's.
+	// Ctx is the test's context.
 	Ctx context.Context //nolint:containedctx // A scenario is a test's, and so is its context.
 
-	// Namespace of everything.
+	// Namespace contains the scenario's objects.
 	Namespace string
 
-	// Watch looks at the scenario's Cluster.
+	// Watch checks the invariants of the scenario's Cluster.
 	Watch *invariants.Watch
 
 	t *testing.T
@@ -51,11 +51,11 @@ type Scenario struct {
 	mu    sync.Mutex
 	world *talossim.World
 	steps []step
-	// place is where in the scenario the test is: what fails says so.
+	// place describes the current step in failure messages.
 	place string
 }
 
-// New begins a scenario. Its waits are bounded, and it is watched until the test ends.
+// New starts a scenario with default timeouts. Its invariants are checked until the test ends.
 func (s *Suite) New(t *testing.T) *Scenario {
 	t.Helper()
 
@@ -75,7 +75,7 @@ func (s *Suite) New(t *testing.T) *Scenario {
 	return c
 }
 
-// For is the scenario for another test: a part of the one that it is for, which then fails by itself.
+// For returns a copy of the scenario that reports failures to the subtest t.
 func (s *Scenario) For(t *testing.T) *Scenario {
 	t.Helper()
 
@@ -85,7 +85,7 @@ func (s *Scenario) For(t *testing.T) *Scenario {
 	return part
 }
 
-// At is the scenario in another management cluster, whose machines are the same.
+// At returns a copy of the scenario for another management cluster that shares the same machines.
 func (s *Scenario) At(other *stage.Stage) *Scenario {
 	there := s.For(s.t)
 	there.Suite = &Suite{Stage: other, Managers: s.Managers}
@@ -93,12 +93,13 @@ func (s *Scenario) At(other *stage.Stage) *Scenario {
 	return there
 }
 
-// Key is the name of an object of the scenario.
+// Key returns the key of an object in the scenario's namespace.
 func (s *Scenario) Key(name string) client.ObjectKey {
 	return client.ObjectKey{Namespace: s.Namespace, Name: name}
 }
 
-// World is the network of the Cluster's machines, or nil before there are some. It is there to be looked at when they are gone.
+// World returns the simulation of the Cluster's machines, or nil before any exist. It remains available after they are
+// deleted.
 func (s *Scenario) World() *talossim.World {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,7 +127,7 @@ func (s *Scenario) auditLogs() ([]string, error) {
 	return nil, nil
 }
 
-// Bootstraps is how many etcd clusters the machines of the Cluster have made.
+// Bootstraps returns the number of etcd clusters that the Cluster's machines have created.
 func (s *Scenario) Bootstraps() int {
 	if world := s.World(); world != nil {
 		return world.Bootstraps()
@@ -173,7 +174,7 @@ func (s *Scenario) Delete(object client.Object, name string) {
 	s.Gone(object, name)
 }
 
-// Gone waits until an object is not there.
+// Gone waits until an object no longer exists.
 func (s *Scenario) Gone(object client.Object, name string) {
 	s.t.Helper()
 	s.Eventually(func(g Gomega) {

@@ -17,17 +17,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
 
-// update writes golden transcripts anew.
+// update regenerates the golden transcripts.
 var update = flag.Bool("update", false, "write the golden files of scenarios anew")
 
-// step is what a scenario has done, and what happened to the machines meanwhile.
+// step is a completed step and its transcript lines.
 type step struct {
 	name  string
 	lines []string
 }
 
-// Step does a part of the scenario, and looks at the invariants after it. It must wait for what it sets off: what happens later is
-// told of the next one.
+// Step runs do and then checks the invariants. do must wait for its effects, or they are attributed to the next step.
 func (s *Scenario) Step(name string, do func()) {
 	s.t.Helper()
 
@@ -41,7 +40,7 @@ func (s *Scenario) Step(name string, do func()) {
 	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed(), "after the step %q", name)
 }
 
-// within does something that belongs to a step. What comes between it and the next one is told of as after it.
+// within runs do and labels failures as occurring in the step or, once do returns, after it.
 func (s *Scenario) within(name string, do func()) {
 	s.place = fmt.Sprintf("in the step %q", name)
 
@@ -50,13 +49,13 @@ func (s *Scenario) within(name string, do func()) {
 	s.place = fmt.Sprintf("after the step %q", name)
 }
 
-// failer is what Gomega needs of a test.
+// failer is the subset of testing.T that Gomega needs.
 type failer interface {
 	Helper()
 	Fatalf(format string, args ...any)
 }
 
-// witness fails a test, and says where in the scenario it is. Gomega itself says what a wait saw last.
+// witness adds the current step to Gomega's failure messages.
 type witness struct {
 	failer
 
@@ -75,7 +74,7 @@ func (w witness) Fatalf(format string, args ...any) {
 	w.failer.Fatalf("%s:%s", w.scenario.place, fmt.Sprintf(format, args...))
 }
 
-// telling makes the expectations of a test those of the scenario: their waits are bounded, and what fails names its step.
+// telling returns a Gomega instance that uses the scenario's timeouts and names the step on failure.
 func (s *Scenario) telling(to failer) *WithT {
 	g := NewWithT(witness{failer: to, scenario: s})
 	g.SetDefaultEventuallyTimeout(patience)
@@ -84,7 +83,7 @@ func (s *Scenario) telling(to failer) *WithT {
 	return g
 }
 
-// Steady waits until no manager writes anything in the namespace any more, and nothing is asked of the machines.
+// Steady waits until the managers stop writing to the namespace and acting on the machines.
 func (s *Scenario) Steady() {
 	s.t.Helper()
 
@@ -104,7 +103,7 @@ func (s *Scenario) Steady() {
 	})).To(Succeed())
 }
 
-// Golden compares what the steps were, and what was asked of the machines in each, with a file in testdata.
+// Golden compares the steps and their transcripts with a file in testdata.
 func (s *Scenario) Golden(name string) {
 	s.t.Helper()
 
@@ -120,8 +119,8 @@ func (s *Scenario) Golden(name string) {
 	s.Expect(cmp.Diff(string(want), got)).To(BeEmpty(), "%s; write it anew with -update", path)
 }
 
-// tell is the golden text: the steps, and of each the lines of the transcript, machine by machine. Machines act at the same time, so
-// that only the order of one machine's lines tells something.
+// tell renders each step's transcript, grouped by machine. Machines run concurrently, so only the order per machine is
+// meaningful.
 func (s *Scenario) tell() string {
 	names := newAliases()
 
@@ -157,11 +156,10 @@ func (s *Scenario) tell() string {
 	return text.String()
 }
 
-// generated is a name that ends in what Kubernetes makes up: once for a Machine of a control plane, twice for one of a
-// MachineDeployment.
+// generated matches a name with random suffixes: one for a control-plane Machine, two for a MachineDeployment's.
 var generated = regexp.MustCompile(`^(.+?)(?:-[bcdfghjklmnpqrstvwxz2456789]{5}){1,2}$`)
 
-// aliases are names that are the same each time: the part of a generated name that is not made up, and a number.
+// aliases maps generated names to stable ones, made of the fixed prefix and a number.
 type aliases struct {
 	known  map[string]string
 	counts map[string]int
@@ -185,7 +183,7 @@ func (a *aliases) of(name string) string {
 	return alias
 }
 
-// replace puts aliases for all names that are known.
+// replace substitutes aliases for all known names.
 func (a *aliases) replace(line string) string {
 	for name, alias := range a.known {
 		if name != alias {

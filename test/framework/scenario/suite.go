@@ -25,17 +25,17 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// OnlyLong skips a test that takes longer, unless it is asked for with -long.
+// OnlyLong skips the test unless -long is set.
 func OnlyLong(t *testing.T) {
 	t.Helper()
 	tier.OnlyLong(t)
 }
 
-// Suite is the stage of all scenarios of a package.
+// Suite is the test environment shared by a package's scenarios.
 type Suite struct {
 	*stage.Stage
 
-	// Managers are those that must not write when there is nothing to do: a name, and the user that each is.
+	// Managers maps the name of each manager that Steady checks to its username.
 	Managers map[string]string
 
 	watching client.WithWatch
@@ -43,9 +43,8 @@ type Suite struct {
 	logs     string
 }
 
-// Main runs the tests of a package with a stage of their own, which they find in suite, and ends the process: call it in TestMain.
-// What the managers log is kept in a file, which is named if a test fails. In the end, no secret may be anywhere but in Secrets, and
-// no manager may have lacked a right.
+// Main starts a test environment, stores it in suite, runs the tests and exits. Call it from TestMain. If a test fails, it
+// prints the path of the managers' log. The run also fails if a secret leaked or a manager lacked an RBAC permission.
 func Main(m *testing.M, suite **Suite, options stage.Options) {
 	code, err := run(m, suite, options)
 	if err != nil {
@@ -83,7 +82,7 @@ func run(m *testing.M, suite **Suite, options stage.Options) (code int, err erro
 	ctrl.SetLogger(logger)
 	klog.SetLogger(logger)
 
-	// For Steady.
+	// Steady needs the audit log.
 	options.Audit = true
 
 	if s.Stage, err = stage.Start(context.Background(), options); err != nil {
@@ -120,7 +119,7 @@ func (s *Suite) watch() (err error) {
 	return err
 }
 
-// end looks at what all scenarios have left.
+// end checks for leaked secrets and forbidden requests after all scenarios.
 func (s *Suite) end() error {
 	leaks, err := s.search.Leaks(context.Background(), "")
 	if err != nil {

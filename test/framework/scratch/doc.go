@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package scratch makes the temporary directories of the test world. Who makes one removes it in the end; what a process leaves that panicked or
-// was killed is removed by the next one that makes a directory. Its logs stay for a day, to be read.
+// Package scratch creates temporary directories for tests. Callers remove their own. If a process panics or is killed, the
+// next one to create a directory cleans up after it, keeping logs for a day.
 //
 // It is not pure, and only packages under test/ may import it.
 package scratch

@@ -18,7 +18,7 @@ const (
 	// prefix begins the name of each directory.
 	prefix = "ichor-run-"
 
-	// logExtension and logLife say what stays of a process that did not end in order, and for how long after it was written.
+	// Files with logExtension in an abandoned directory are kept for logLife after their last write.
 	logExtension = ".log"
 	logLife      = 24 * time.Hour
 )
@@ -27,11 +27,11 @@ var (
 	sweepOnce sync.Once
 
 	mu sync.Mutex
-	// locks are those of this process's directories. The kernel drops them when it ends, however it does.
+	// locks holds the locks on this process's directories. The kernel releases them even if the process is killed.
 	locks = map[string]*os.File{}
 )
 
-// Dir makes a directory, whose name tells what it is for. Remove it.
+// Dir creates a directory named after purpose. The caller must call Remove.
 func Dir(purpose string) (string, error) {
 	sweepOnce.Do(sweep)
 
@@ -43,7 +43,7 @@ func Dir(purpose string) (string, error) {
 
 		lock, err := lockDir(dir, 0)
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // another process took it for one that was left, before it was locked
+			continue // another process swept it before it was locked
 		}
 
 		if err != nil {
@@ -59,7 +59,7 @@ func Dir(purpose string) (string, error) {
 	}
 }
 
-// Remove removes a directory that Dir has made, with all that is in it. An empty name is none.
+// Remove recursively deletes a directory created by Dir. It does nothing if dir is "".
 func Remove(dir string) error {
 	if dir == "" {
 		return nil
@@ -79,7 +79,7 @@ func Remove(dir string) error {
 	return err
 }
 
-// lockDir locks a directory that is there, and still is when it is locked.
+// lockDir locks a directory and verifies that it still exists.
 func lockDir(dir string, how int) (*os.File, error) {
 	lock, err := os.Open(dir)
 	if err != nil {
@@ -97,7 +97,8 @@ func lockDir(dir string, how int) (*os.File, error) {
 	return lock, nil
 }
 
-// sweep removes what processes have left that are gone. What cannot be removed is another user's, or the next one's to remove.
+// sweep removes abandoned directories. It ignores errors: the directory either belongs to another user or is retried by the
+// next sweep.
 func sweep() {
 	left, err := filepath.Glob(filepath.Join(os.TempDir(), prefix+"*"))
 	if err != nil {
@@ -107,7 +108,7 @@ func sweep() {
 	for _, dir := range left {
 		lock, err := lockDir(dir, syscall.LOCK_NB)
 		if err != nil {
-			continue // its process lives
+			continue // still in use
 		}
 
 		if !keepLogs(dir) {
@@ -118,7 +119,7 @@ func sweep() {
 	}
 }
 
-// keepLogs removes everything from a directory but logs that are young, and tells whether there are any.
+// keepLogs deletes all files in dir except recent logs, and reports whether any remain.
 func keepLogs(dir string) (kept bool) {
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {

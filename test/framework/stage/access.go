@@ -22,8 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// Talos is Talos' own client for the node at an address, with the talosconfig that Ichor keeps for the cluster's administrator.
-// Close it.
+// Talos returns a Talos client for the node at address, using the cluster's admin talosconfig. The caller must close it.
 func Talos(ctx context.Context, c client.Client, cluster client.ObjectKey, address string) (*talosclient.Client, error) {
 	secret := &corev1.Secret{}
 	if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.TalosconfigName(cluster.Name)}, secret); err != nil {
@@ -39,9 +38,9 @@ func Talos(ctx context.Context, c client.Client, cluster client.ObjectKey, addre
 		talosclient.WithGRPCDialOptions(talossim.QuickReconnect()))
 }
 
-// CreateKubeconfig creates the Secret CLUSTER-kubeconfig with a client certificate that is signed by the authority in CLUSTER-ca, for
-// a cluster without a control-plane provider, whose part that would be. Cluster API's core manager reaches the cluster with it. It
-// would make one itself, half a minute after it has missed the authority.
+// CreateKubeconfig creates the Secret CLUSTER-kubeconfig, signed by the CA in CLUSTER-ca, for a cluster without a
+// control-plane provider. Cluster API needs it to reach the cluster and would create it too, but retries only 30 seconds
+// after finding no CA.
 func CreateKubeconfig(ctx context.Context, c client.Client, key client.ObjectKey) error {
 	cluster := &clusterv1.Cluster{}
 	if err := c.Get(ctx, key, cluster); err != nil {
@@ -59,7 +58,7 @@ func CreateKubeconfig(ctx context.Context, c client.Client, key client.ObjectKey
 	return client.IgnoreAlreadyExists(kubeconfig.CreateSecretWithOwner(ctx, c, key, address, owner))
 }
 
-// KubernetesConfig is an administrator's access to a workload cluster, with its CLUSTER-kubeconfig.
+// KubernetesConfig returns a workload cluster's admin REST config from CLUSTER-kubeconfig.
 func KubernetesConfig(ctx context.Context, c client.Client, cluster client.ObjectKey) (*rest.Config, error) {
 	content, err := kubeconfig.FromSecret(ctx, c, cluster)
 	if err != nil {
@@ -76,7 +75,7 @@ func KubernetesConfig(ctx context.Context, c client.Client, cluster client.Objec
 	return config, nil
 }
 
-// Kubernetes is an administrator's client for a workload cluster, with its CLUSTER-kubeconfig.
+// Kubernetes returns a workload cluster's admin client from CLUSTER-kubeconfig.
 func Kubernetes(ctx context.Context, c client.Client, cluster client.ObjectKey) (client.Client, error) {
 	config, err := KubernetesConfig(ctx, c, cluster)
 	if err != nil {

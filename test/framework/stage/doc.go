@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package stage is where scenarios play: a management cluster with Cluster API's core manager, Ichor, and the infrastructure
-// provider sim, all with the rights of their installations; and what a user of such a cluster has at hand: Talos' client,
-// kubectl's configuration, the simulated machines.
+// Package stage provides the test environment for scenarios: a management cluster that runs Cluster API's core manager,
+// Ichor and the sim infrastructure provider with their real RBAC permissions. It also gives access to Talos clients,
+// kubeconfigs and the simulated machines.
 //
 // It is not pure, and only packages under test/ may import it.
 package stage

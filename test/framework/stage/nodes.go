@@ -15,18 +15,17 @@ import (
 )
 
 const (
-	// lookedAnnotation counts how often somebody has had Cluster API look at a Machine.
+	// lookedAnnotation counts the forced reconciles of a Machine.
 	lookedAnnotation = "test.ichor.maesh.dev/looked"
 
 	lookPeriod = time.Second
 )
 
-// WaitForNodeRefs waits until all Machines of a cluster have their Nodes, which are there already or about to come.
+// WaitForNodeRefs waits until all Machines of a cluster have a nodeRef. The Nodes must exist or be about to register.
 //
-// In a cluster without a control-plane provider it takes the part of one: Cluster API's core manager watches Nodes only once the
-// control plane is initialized, and takes it for that when one of its Machines has its Node. A Machine that it has looked at when
-// the API server answered and the Node had not come yet would wait for its next resync, ten minutes later. So it is shown the
-// Machine again.
+// It forces reconciles for clusters without a control-plane provider. There, Cluster API watches Nodes only once a
+// control-plane Machine has a nodeRef. A Machine reconciled after the API server came up but before its Node registered
+// would otherwise wait ten minutes for the next resync.
 func WaitForNodeRefs(ctx context.Context, c client.Client, cluster client.ObjectKey, timeout time.Duration) error {
 	missing := ""
 
@@ -62,10 +61,10 @@ func WaitForNodeRefs(ctx context.Context, c client.Client, cluster client.Object
 	return nil
 }
 
-// showAgain changes something in a Machine that nobody reads.
+// showAgain triggers a reconcile by incrementing an annotation on the Machine.
 func showAgain(ctx context.Context, c client.Client, machine *clusterv1.Machine) error {
 	before := machine.DeepCopy()
-	// Without one it is zero.
+	// A missing annotation counts as zero.
 	count, _ := strconv.Atoi(machine.Annotations[lookedAnnotation])
 
 	if machine.Annotations == nil {

@@ -10,15 +10,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/rights"
 )
 
-// infrastructureRights are those on infrastructure kinds that docs/control-plane.md asks a provider to give.
+// infrastructureRights lists the permissions that docs/control-plane.md requires infrastructure providers to grant.
 var infrastructureRights = map[string][]string{
 	"simmachines":         {"create", "delete", "list", "patch", "watch"},
 	"simmachinetemplates": {"get", "list", "patch", "watch"},
 }
 
-// UnfitRights are the rights that the control-plane manager has lacked on a stage with Audit, and those that it has had no use for. What it
-// needs to elect a leader, and to know who reads its metrics, is not among them: it does neither here. Nor is the update of finalizers, which
-// nobody asks for by itself: API servers that enforce permissions of owner references want it of who makes an owner that blocks.
+// UnfitRights returns the control-plane manager's missing and unused RBAC permissions. It requires Options.Audit. It ignores
+// permissions for leader election and metrics authentication, which are not exercised here. It also ignores finalizer
+// updates, which are never requested directly but are needed to set blockOwnerDeletion under
+// OwnerReferencesPermissionEnforcement.
 func (s *Stage) UnfitRights() ([]string, error) {
 	requests, err := s.Requests(installation.ControlPlane.User())
 	if err != nil {

@@ -23,37 +23,37 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// Options say what a stage has. The zero value is right for most scenarios: each SimCluster says how real its machines are.
+// Options configures a Stage. The zero value suits most scenarios, because each SimCluster selects its own fidelity.
 type Options struct {
 	// Machines are the settings of the infrastructure provider.
 	Machines machines.Options
 
-	// Farm has machines of another stage, from which clusters are moved here. That stage closes it. Nil: the stage has its own.
+	// Farm shares another Stage's machines, for moving its clusters here. That Stage closes the Farm. Nil creates a new one.
 	Farm *machines.Farm
 
 	// CAPIFeatureGates are set on Cluster API's core manager.
 	CAPIFeatureGates map[string]bool
 
-	// Audit has the API server note every request, for UnfitRights and for the invariant that nothing is written in vain.
+	// Audit enables API server audit logging, which UnfitRights and the steady-state check need.
 	Audit bool
 
-	// ControlPlaneProgram is the control-plane manager, as harness.BuildProvider has built it: it runs as a process of its own, with these
-	// arguments. Empty: it runs in this process.
+	// ControlPlaneProgram is a control-plane manager binary from harness.BuildProvider, run with ControlPlaneArgs. If it is
+	// empty, the manager runs in-process.
 	ControlPlaneProgram string
 	ControlPlaneArgs    []string
 }
 
-// Stage is a management cluster in which everything runs. Stop it.
+// Stage is a management cluster with all providers running. The caller must call Stop.
 type Stage struct {
 	*harness.ManagementCluster
 
-	// Client is an administrator's, for the kinds of Cluster API, Ichor and sim.
+	// Client is an admin client for the Cluster API, Ichor and sim kinds.
 	Client client.Client
 
-	// Farm has the simulated machines of all clusters. They outlive the infrastructure provider, as a platform's do.
+	// Farm holds the simulated machines of all clusters. Like real machines, they outlive the infrastructure provider.
 	Farm *machines.Farm
 
-	// ControlPlane is the process of the control-plane manager, nil if it runs in this one.
+	// ControlPlane is the control-plane manager's process, or nil if it runs in-process.
 	ControlPlane *harness.Provider
 
 	options          Options
@@ -136,8 +136,8 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 	return s, s.startProvider(ctx)
 }
 
-// StartControlPlane starts the manager of the control-plane provider as the stage's options have it, where StopControlPlane has ended one.
-// Every request of a manager in this process goes through wrap, if there is one.
+// StartControlPlane starts the control-plane manager again after StopControlPlane. A non-nil wrap wraps the transport of an
+// in-process manager.
 func (s *Stage) StartControlPlane(ctx context.Context, wrap func(http.RoundTripper) http.RoundTripper) (err error) {
 	if s.options.ControlPlaneProgram == "" {
 		s.stopControlPlane, err = s.controlPlane.Start(ctx, s.ManagementCluster, wrap)
@@ -157,7 +157,7 @@ func (s *Stage) StartControlPlane(ctx context.Context, wrap func(http.RoundTripp
 	return err
 }
 
-// StopControlPlane ends that manager, if there is one.
+// StopControlPlane stops the control-plane manager if it is running.
 func (s *Stage) StopControlPlane() error {
 	stop := s.stopControlPlane
 	s.stopControlPlane, s.ControlPlane = nil, nil
@@ -175,8 +175,8 @@ func (s *Stage) startProvider(ctx context.Context) (err error) {
 	return err
 }
 
-// RestartInfrastructure ends the infrastructure provider and starts it again. Its machines go on meanwhile. After an error there is
-// none, and the function may be called again.
+// RestartInfrastructure restarts the infrastructure provider while its machines keep running. After an error the provider is
+// stopped, and the call can be retried.
 func (s *Stage) RestartInfrastructure(ctx context.Context) error {
 	if provider := s.provider; provider != nil {
 		s.provider = nil
@@ -189,7 +189,7 @@ func (s *Stage) RestartInfrastructure(ctx context.Context) error {
 	return s.startProvider(ctx)
 }
 
-// Stop ends everything, the last first.
+// Stop stops all components in reverse order.
 func (s *Stage) Stop() error {
 	var errs []error
 	if s.provider != nil {
