@@ -142,3 +142,15 @@ func TestBootstrapAwaitsTheNode(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestWaitDoesNotHideAFailedStatusWrite(t *testing.T) {
+	wait, failure := &notYetError{talos.ErrNotReady}, errors.New("write status")
+
+	if err := stepError(wait, failure); !errors.Is(err, failure) || errors.Is(err, wait) {
+		t.Errorf("got %v, want only the failure", err)
+	}
+
+	if err := stepError(wait, nil); !errors.Is(err, wait) {
+		t.Errorf("got %v, want the wait", err)
+	}
+}

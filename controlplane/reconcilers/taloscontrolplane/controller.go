@@ -190,7 +190,16 @@ func (r *Reconciler) step(ctx context.Context, cluster *clusterv1.Cluster, tcp *
 		return ctrl.Result{RequeueAfter: conflictDelay}, err
 	}
 
-	return result, errors.Join(fault, err)
+	return result, stepError(fault, err)
+}
+
+// stepError combines the errors of an action and of the status write. A waiting action must not hide a failed write.
+func stepError(action, report error) error {
+	if _, waiting := errors.AsType[*notYetError](action); waiting && report != nil {
+		return report
+	}
+
+	return errors.Join(action, report)
 }
 
 // decide calls the planner. An action based on cached node state is planned again after a fresh probe.
