@@ -12,14 +12,14 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// TestBinary builds the program and runs it. It is built with the flags of the tests, so that little is compiled anew.
+// TestBinary builds the CLI and runs it.
 func TestBinary(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
 	binary := filepath.Join(t.TempDir(), "kubectl-ichor")
 
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-X main.version=v1.2.3", "-o", binary, ".")
+	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w -X main.version=v1.2.3", "-o", binary, ".")
 	output, err := build.CombinedOutput()
 	g.Expect(err).NotTo(HaveOccurred(), string(output))
 
