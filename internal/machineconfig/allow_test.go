@@ -59,6 +59,18 @@ func TestAllowCannotOverrideTalosOrSecrets(t *testing.T) {
 	}
 }
 
+func TestAllowingComponentFlagsDoesNotEndangerEtcd(t *testing.T) {
+	t.Parallel()
+
+	for _, flag := range []string{"force-new-cluster", "force-new-cluster=true", "initial-cluster", "initial-cluster-state", "unsafe-no-fsync=true"} {
+		in := input(t, "v1.13", true)
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", "component-flag", legacySpec("cluster: {etcd: {extraArgs: {"+flag+": ['true']}}}"))}
+
+		_, err := machineconfig.Render(in)
+		NewWithT(t).Expect(err).To(MatchError(ContainSubstring("[rule: data-loss]")), flag)
+	}
+}
+
 func TestNewErrorIsAWarningOnStoredObjects(t *testing.T) {
 	t.Parallel()
 	g, in := NewWithT(t), input(t, "v1.13", false)

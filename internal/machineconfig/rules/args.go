@@ -64,12 +64,17 @@ var secretFlag = regexp.MustCompile(`(cert|key|ca)-?file$|-(key|certificate|cert
 // tunableFlags are kubelet flags that override a Talos default without stopping the node.
 var tunableFlags = []string{"hostname-override", "pod-manifest-path", "resolv-conf", "rotate-certificates"}
 
+// membershipFlags decide which cluster an etcd member starts or joins.
+var membershipFlags = []string{"force-new-cluster", "initial-cluster", "initial-cluster-state"}
+
 func managedFlagError(flag string, inContainer bool) error {
 	switch {
 	case slices.Contains(tunableFlags, flag), flag == kernelDefaultsFlag && !inContainer:
 		return as(RiskyFlag, errors.New("overrides a value that Talos manages: remove it unless the override is intended"))
 	case secretFlag.MatchString(flag):
 		return as(ClusterSecret, errOwnFlag)
+	case slices.Contains(membershipFlags, flag):
+		return as(DataLoss, errors.New("is managed by Talos, and changing it can split etcd into separate clusters: remove it"))
 	default:
 		return errOwnFlag
 	}
@@ -77,11 +82,14 @@ func managedFlagError(flag string, inContainer bool) error {
 
 // misspelledRule keeps an override of ComponentFlag from admitting a protected flag in another spelling.
 func (a arguments) misspelledRule(flag string) ID {
-	if name := canonicalFlag(flag); slices.Contains(a.own, name) && secretFlag.MatchString(name) {
+	switch name := canonicalFlag(flag); {
+	case slices.Contains(a.own, name) && secretFlag.MatchString(name):
 		return ClusterSecret
+	case slices.Contains(membershipFlags, name), name == noFsyncFlag, name == quorumCheckFlag:
+		return DataLoss
+	default:
+		return ComponentFlag
 	}
-
-	return ComponentFlag
 }
 
 func canonicalFlag(flag string) string {

@@ -13,6 +13,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
+const (
+	noFsyncFlag     = "unsafe-no-fsync"
+	quorumCheckFlag = "strict-reconfig-check"
+)
+
 var errAdvertised = errors.New("would make every etcd member with this patch advertise the same address, so they could not reach each other: " +
 	"choose among each machine's own addresses with cluster.etcd.advertisedSubnets")
 
@@ -26,11 +31,11 @@ func endangersEtcd(flag string, values []string) error {
 	}
 
 	switch flag {
-	case "unsafe-no-fsync":
+	case noFsyncFlag:
 		if !is("false") {
 			return as(DataLoss, errors.New("can lose committed etcd writes, and with them the cluster, when a machine stops: remove it"))
 		}
-	case "strict-reconfig-check":
+	case quorumCheckFlag:
 		if !is("true") {
 			return as(DataLoss, errors.New("allows membership changes that break etcd quorum: remove it"))
 		}
