@@ -11,13 +11,14 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // Find returns the input location of a patch field, such as "spec.documents[2].wireguardConfig.privateKeySecretRef". It
 // returns false if the field does not come from an input document.
 func (r *Result) Find(path string) (Place, bool) {
-	tokens := pathTokens(path)
+	tokens := yamlsyntax.PathTokens(path)
 	if len(tokens) < 3 || tokens[0] != "spec" {
 		return Place{}, false
 	}
@@ -96,29 +97,4 @@ func (r *Result) OldForms(contract version.Contract) []Fault {
 	}
 
 	return old
-}
-
-// pathTokens splits a path such as "spec.documents[0].config.machine.sysctls[net.core.somaxconn]". Bracketed keys may
-// contain dots.
-func pathTokens(path string) []string {
-	var tokens []string
-
-	for path != "" {
-		if path[0] == '[' {
-			key, rest, _ := strings.Cut(path[1:], "]")
-			tokens, path = append(tokens, key), strings.TrimPrefix(rest, ".")
-
-			continue
-		}
-
-		end := strings.IndexAny(path, ".[")
-		if end < 0 {
-			return append(tokens, path)
-		}
-
-		tokens = append(tokens, path[:end])
-		path = strings.TrimPrefix(path[end:], ".")
-	}
-
-	return tokens
 }

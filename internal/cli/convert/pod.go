@@ -15,6 +15,7 @@ import (
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/text/suggest"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // aboutField describes an invalid reference in terms of the field that the user wrote, not the key that its value moved to.
@@ -40,7 +41,7 @@ func aboutField(fault machineconfigv1alpha1.ReferenceFault) string {
 // podField suggests the Pod field for a misspelled path such as "spec.hostnetwork".
 func podField(path string) string {
 	t := reflect.TypeFor[corev1.Pod]()
-	tokens := pathTokens(path)
+	tokens := yamlsyntax.PathTokens(path)
 
 	for i, token := range tokens {
 		for t = target(t); t.Kind() == reflect.Slice || t.Kind() == reflect.Map; t = target(t) {

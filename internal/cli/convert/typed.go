@@ -19,6 +19,7 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // typed converts a decoded Talos document to its API type. It sets exactly the fields present in the file, including
@@ -350,7 +351,7 @@ func (w *walker) compare(made *machineconfigv1alpha1.Document) {
 	data, err := talosJSON(made, w.secret)
 	if unusable, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err); ok {
 		for _, each := range unusable.Faults {
-			pointer := plainPointer(pathTokens(each.Reference.Path))
+			pointer := plainPointer(yamlsyntax.PathTokens(each.Reference.Path))
 			w.s.fault(pointer, w.s.at(pointer).Line, aboutField(each))
 		}
 

@@ -5,9 +5,10 @@ package manifest
 import (
 	"fmt"
 	"strconv"
-	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // Location is a position in the input.
@@ -36,7 +37,7 @@ func (l Location) String() string {
 func lineOf(node *yaml.Node, path string) int {
 	line := node.Line
 
-	for _, token := range fieldTokens(path) {
+	for _, token := range yamlsyntax.PathTokens(path) {
 		if node.Kind == yaml.AliasNode {
 			node = node.Alias
 		}
@@ -86,28 +87,4 @@ func keyed(list *yaml.Node, key string) (*yaml.Node, int) {
 	}
 
 	return nil, 0
-}
-
-// fieldTokens splits a path such as "spec.sysctls[net.core.somaxconn]". Bracketed keys may contain dots.
-func fieldTokens(path string) []string {
-	var tokens []string
-
-	for path != "" {
-		if path[0] == '[' {
-			key, rest, _ := strings.Cut(path[1:], "]")
-			tokens, path = append(tokens, key), strings.TrimPrefix(rest, ".")
-
-			continue
-		}
-
-		end := strings.IndexAny(path, ".[")
-		if end < 0 {
-			return append(tokens, path)
-		}
-
-		tokens = append(tokens, path[:end])
-		path = strings.TrimPrefix(path[end:], ".")
-	}
-
-	return tokens
 }

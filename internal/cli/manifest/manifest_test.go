@@ -61,25 +61,6 @@ func TestSplit(t *testing.T) {
 	}
 }
 
-func TestFieldTokens(t *testing.T) {
-	t.Parallel()
-
-	for in, want := range map[string][]string{
-		"":                                      nil,
-		"spec":                                  {"spec"},
-		"spec.documents[0].kind":                {"spec", "documents", "0", "kind"},
-		"spec.sysctls[net.core.somaxconn]":      {"spec", "sysctls", "net.core.somaxconn"},
-		"spec.a[0][1]":                          {"spec", "a", "0", "1"},
-		"metadata.labels[example.com/a].b":      {"metadata", "labels", "example.com/a", "b"},
-		"spec.talos.pools[gpu].machineSelector": {"spec", "talos", "pools", "gpu", "machineSelector"},
-	} {
-		t.Run(in, func(t *testing.T) {
-			t.Parallel()
-			NewWithT(t).Expect(fieldTokens(in)).To(Equal(want))
-		})
-	}
-}
-
 func load(t *testing.T, content string) (*Set, error) {
 	t.Helper()
 
