@@ -253,13 +253,13 @@ func memberMayLeave(p *planner, m *Machine) *Decision {
 
 	for _, member := range members {
 		if verdict := p.etcd.MayRemove(member.ID); !verdict.OK {
-			return blockedByEtcd(verdict, "Machine "+m.Name+" stays")
+			return blockedByEtcd(verdict, "Cannot delete Machine "+m.Name)
 		}
 	}
 
 	if len(members) == 0 {
 		if verdict := p.etcd.HasQuorum(); !verdict.OK {
-			return blockedByEtcd(verdict, "Machine "+m.Name+" stays")
+			return blockedByEtcd(verdict, "Cannot delete Machine "+m.Name)
 		}
 	}
 

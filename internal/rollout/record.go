@@ -86,11 +86,11 @@ func (r RemediationRecord) Marshal() string { return marshal(r) }
 func ParseRemediationRecord(value string) (*RemediationRecord, error) {
 	r := &RemediationRecord{}
 	if err := json.Unmarshal([]byte(value), r); err != nil {
-		return nil, fmt.Errorf("read the record of a remediation: %w", err)
+		return nil, fmt.Errorf("parse remediation record: %w", err)
 	}
 
 	if r.Machine == "" {
-		return nil, errors.New("read the record of a remediation: it names no machine")
+		return nil, errors.New("parse remediation record: it names no machine")
 	}
 
 	return r, nil

@@ -31,10 +31,6 @@ const (
 	// status, it survives a move.
 	ConfigContractAnnotation = bootstrapv1.ConfigContractAnnotation
 
-	// BootstrapCalledAnnotation names, on the bundle Secret, the Machine on which etcd's bootstrap was called. It is written before the
-	// call: a cluster is bootstrapped once in its life, and this outlives the objects' status.
-	BootstrapCalledAnnotation = "controlplane.ichor.maesh.dev/bootstrap-called"
-
 	// RotateAnnotation on the talosconfig Secret asks for a new client certificate.
 	RotateAnnotation = bootstrapv1.RotateAnnotation
 

@@ -146,7 +146,7 @@ func Serves(ctx context.Context, server string, authorityPEM []byte) error {
 
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/readyz", nil)
 	if err != nil {
-		return fmt.Errorf("ask %s: %w", server, err)
+		return fmt.Errorf("probe %s: %w", server, err)
 	}
 
 	response, err := transport.RoundTrip(request)
@@ -163,7 +163,7 @@ func Serves(ctx context.Context, server string, authorityPEM []byte) error {
 		err = errors.New("no certificate was presented")
 	}
 
-	return fmt.Errorf("ask %s: %w", server, err)
+	return fmt.Errorf("probe %s: %w", server, err)
 }
 
 // vouchedFor verifies that one of the CAs issued the server's certificate. It ignores the validity period: clocks may be

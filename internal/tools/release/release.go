@@ -140,7 +140,7 @@ type file struct {
 // files returns the metadata, the selected providers' components and the cluster templates, sorted by name.
 func (o Options) files(ctx context.Context, wanted func(Provider) bool) ([]file, error) {
 	if o.Registry == "" {
-		return nil, errors.New("no registry: say where the managers' images are, for instance registry.example.com/ichor")
+		return nil, errors.New("no registry: specify the registry of the manager images, such as registry.example.com/ichor")
 	}
 
 	metadata, err := os.ReadFile(filepath.Join(o.Root, MetadataFile))
@@ -211,7 +211,7 @@ func checkVersion(version string, metadata []byte) error {
 	parsed, err := semver.Parse(number)
 
 	if !ok || err != nil {
-		return fmt.Errorf("version %q: clusterctl takes semantic versions with a v in front, for instance v0.1.0", version)
+		return fmt.Errorf("version %q: clusterctl requires a semantic version with a v prefix, such as v0.1.0", version)
 	}
 
 	known := &clusterctlv1.Metadata{}

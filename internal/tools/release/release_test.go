@@ -25,9 +25,9 @@ func TestVersion(t *testing.T) {
 	tests := map[string]struct{ version, want string }{
 		"release":        {"v0.1.0", ""},
 		"pre-release":    {"v0.1.1-rc.1", ""},
-		"without a v":    {"0.1.0", `version "0.1.0": clusterctl takes semantic versions with a v in front, for instance v0.1.0`},
-		"a commit":       {"dbc0e4d", `version "dbc0e4d": clusterctl takes semantic versions with a v in front, for instance v0.1.0`},
-		"none":           {"", `version "": clusterctl takes semantic versions with a v in front, for instance v0.1.0`},
+		"without a v":    {"0.1.0", `version "0.1.0": clusterctl requires a semantic version with a v prefix, such as v0.1.0`},
+		"a commit":       {"dbc0e4d", `version "dbc0e4d": clusterctl requires a semantic version with a v prefix, such as v0.1.0`},
+		"none":           {"", `version "": clusterctl requires a semantic version with a v prefix, such as v0.1.0`},
 		"unknown series": {"v7.3.0", "version v7.3.0: metadata.yaml has no releaseSeries with major 7 and minor 3: add it"},
 	}
 

@@ -18,7 +18,7 @@ import (
 )
 
 // update regenerates the golden transcripts.
-var update = flag.Bool("update", false, "write the golden files of scenarios anew")
+var update = flag.Bool("update", false, "regenerate the golden files of scenarios")
 
 // step is a completed step and its transcript lines.
 type step struct {
