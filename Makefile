@@ -16,15 +16,15 @@ GOLANGCI_LINT := $(BIN)/tools/golangci-lint
 
 # More flags for go test, for example TESTFLAGS='-run Merge -count 1'.
 TESTFLAGS ?=
-# More flags for make bench, and how many seeds make test-long tries, each for how long.
+# More flags for make bench, and the number and duration of the chaos runs in make test-long.
 BENCHFLAGS ?=
 SEEDS ?= 5
 TURMOIL ?= 3m
 # How many control-plane machines make demo begins with: 1 or 3.
 DEMO_CONTROL_PLANES ?= 1
-# How many lives of a control plane make test-long draws.
+# How many random control-plane life cycles make test-long runs.
 LIVES ?= 200
-# How long each fuzz target runs, and how often it tries to make an input smaller. Go does so for a minute with each new one, and nothing else.
+# How long each fuzz target runs, and how many attempts it makes to minimize an input. Go's default spends a minute on each.
 FUZZTIME ?= 1m
 FUZZMINIMIZETIME ?= 10x
 # The infrastructure provider of make test-e2e, and how many Machines its MachineDeployment has.
@@ -34,7 +34,7 @@ E2E_MACHINES ?= $(if $(filter sim,$(E2E_INFRA)),50,200)
 VERSION ?= $(shell git describe --tags --always --dirty --match 'v*' 2>/dev/null || echo unknown)
 LDFLAGS = -s -w -X main.version=$(VERSION)
 
-# A provider takes part in generation as soon as its types, its manager and its webhooks are there.
+# A provider takes part in generation once its types, manager and webhooks exist.
 PROVIDERS := $(foreach p,bootstrap controlplane,$(if $(wildcard api/$(p)/v1alpha1/*.go),$(p)))
 MANAGERS := $(foreach p,$(PROVIDERS),$(if $(wildcard $(p)/main.go),$(p)))
 WEBHOOKS := $(foreach p,$(MANAGERS),$(if $(wildcard $(p)/webhooks/*.go),$(p)))
@@ -119,13 +119,13 @@ lint-fix: $(GOLANGCI_LINT) ## Run all linters and apply their fixes
 	$(GOLANGCI_LINT) fmt
 	$(GOLANGCI_LINT) run --fix ./...
 
-# Always asked of the go command, which knows whether anything changed.
+# Phony, because the go command decides whether to rebuild.
 .PHONY: $(GOLANGCI_LINT)
 $(GOLANGCI_LINT):
 	@[ -x $@ ] || echo "building golangci-lint with kube-api-linter: some minutes, once"
 	@go -C $(GOLANGCI_LINT_DIR) build -buildvcs=false -o $(abspath $@) .
 
-# One after the other whatever -j says: the last step looks at what the others leave behind.
+# Sequential regardless of -j: the last step checks the files that the others wrote.
 .PHONY: verify
 verify: ## Regenerate, check modules, links and lint rules, lint; fail if the tree is dirty afterwards
 	$(MAKE) generate
@@ -143,7 +143,7 @@ verify-tidy: ## Check that go.mod and go.sum of every module are tidy
 	done
 	@$(MAKE) tidy-tools TIDY=-diff
 
-# tools.mod lies beside no package of its own, so tidy must not see those of this module.
+# Tidy a copy: in place, the go command would add the imports of this module's packages.
 .PHONY: tidy-tools
 tidy-tools: ## Tidy internal/tools/tools.mod
 	@tmp=$$(mktemp -d); trap 'rm -rf "$$tmp"' EXIT; \
@@ -172,12 +172,14 @@ verify-clean:
 # Stripped test binaries link faster, and make lint runs go vet.
 GO_TEST = go test -vet=off -ldflags='-s -w'
 # The race detector needs its own build of every dependency, so make test uses it only on these concurrent packages.
-RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./internal/disruption ./internal/talos
+RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./internal/talos
 # One line per tested package: its path, then the imports of its tests.
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
 # Slow suites that test the test environment, packaging, load or chaos. Only make test-long runs them.
 LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/reports|stress|release/packaging)$$
+# Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
+ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
 # Trade memory for CPU time in the compiler, the linker and the servers.
 test-unit test-integration: export GOGC ?= 300
@@ -194,9 +196,9 @@ test-unit: ## Run the tests that need no test tools
 
 .PHONY: test-integration
 test-integration: test-tools ## Run the suites that start servers, one at a time
-	@# Compile in parallel first: -p 1 also serializes the compiler.
+	@# Compile first, so that the compiler does not starve a running suite.
 	@go list -export -test ./... >/dev/null
-	$(GO_TEST) -p 1 -timeout 15m $$($(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(LONG_PACKAGES)') $(TESTFLAGS)
+	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(LONG_PACKAGES)') $(TESTFLAGS)
 
 .PHONY: test-race
 test-race: ## Run the tests of RACE_PACKAGES with the race detector

@@ -27,6 +27,10 @@ import (
 func buildModel(t *testing.T) *model.API {
 	t.Helper()
 
+	if cachedModel != nil {
+		return cachedModel
+	}
+
 	catalog, err := load.Load(t.Context(), tables.Machinery(moduleDir(t)))
 	if err != nil {
 		t.Fatalf("load: %v", err)
@@ -40,6 +44,8 @@ func buildModel(t *testing.T) *model.API {
 		t.Fatalf("model: %v", err)
 	}
 
+	cachedModel = api
+
 	return api
 }
 
@@ -47,13 +53,25 @@ func buildModel(t *testing.T) *model.API {
 func firstVersions(t *testing.T) *history.Table {
 	t.Helper()
 
+	if cachedVersions != nil {
+		return cachedVersions
+	}
+
 	table, err := history.Make(t.Context(), tables.Releases(moduleDir(t)), tables.FormChanges())
 	if err != nil {
 		t.Fatalf("history: %v", err)
 	}
 
+	cachedVersions = table
+
 	return table
 }
+
+// Loading machinery's source takes seconds, so the tests share the results. They run serially and must not modify them.
+var (
+	cachedModel    *model.API
+	cachedVersions *history.Table
+)
 
 // filler sets every field of a document. The turn chooses among the permitted values, so that all of them are used.
 type filler struct {

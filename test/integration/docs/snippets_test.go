@@ -4,8 +4,10 @@ package docs_test
 
 import (
 	"fmt"
+	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"maps"
 	"os"
 	"path/filepath"
@@ -121,51 +123,79 @@ var brokenSnippets = map[string]struct{ snippet, want string }{
 	"syntax.md":   {"x := := 1\n", ":10:"},
 }
 
-// compileSnippets returns what the compiler says of snippets, which are named by where they are: PAGE:LINE.
+// compileSnippets type-checks each snippet as its own package and returns the errors. The keys have the form PAGE:LINE.
 func compileSnippets(t *testing.T, snippets map[string]string) []string {
 	t.Helper()
 
-	directory, err := filepath.Abs(".")
+	fset := token.NewFileSet()
+
+	given, err := parser.ParseFile(fset, "given.go", "package snippet\n"+snippetGiven, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	// The files are nowhere but in this map. One package for each snippet, since each declares what it likes.
-	overlay, patterns := map[string][]byte{}, []string{}
+	var (
+		faults []string
+		files  []*ast.File
+	)
 
-	for i, at := range slices.Sorted(maps.Keys(snippets)) {
-		path := filepath.Join(directory, fmt.Sprintf("snippet%d", i))
-		given, file := filepath.Join(path, "given.go"), filepath.Join(path, "snippet.go")
-		overlay[given] = []byte("package snippet\n" + snippetGiven)
-		overlay[file] = []byte(snippetFile(at, snippets[at]))
-		patterns = append(patterns, path)
-	}
-
-	loaded, err := packages.Load(&packages.Config{
-		Mode: packages.NeedName | packages.NeedFiles | packages.NeedCompiledGoFiles | packages.NeedImports | packages.NeedTypes |
-			packages.NeedTypesSizes | packages.NeedSyntax | packages.NeedTypesInfo,
-		Dir: directory, Overlay: overlay, BuildFlags: raceFlag(),
-	}, patterns...)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	if len(loaded) != len(snippets) {
-		t.Fatalf("%d snippets are %d packages", len(snippets), len(loaded))
-	}
-
-	var faults []string
-
-	for _, p := range loaded {
-		for _, fault := range p.Errors {
-			// A snippet shows what it declares, and need not use it.
-			if !strings.Contains(fault.Msg, "declared and not used") {
-				faults = append(faults, fault.Error())
-			}
+	for at, snippet := range snippets {
+		if file, err := parser.ParseFile(fset, "snippet.go", snippetFile(at, snippet), 0); err != nil {
+			faults = append(faults, err.Error())
+		} else {
+			files = append(files, file)
 		}
 	}
 
+	checker := types.Config{Importer: loadImports(t, fset, append(files, given)), Error: func(err error) {
+		// A snippet need not use what it declares.
+		if !strings.Contains(err.Error(), "declared and not used") {
+			faults = append(faults, err.Error())
+		}
+	}}
+
+	for _, file := range files {
+		_, _ = checker.Check("snippet", fset, []*ast.File{given, file}, nil)
+	}
+
 	return faults
+}
+
+// importer holds packages by import path.
+type importer map[string]*types.Package
+
+func (i importer) Import(path string) (*types.Package, error) { return i[path], nil }
+
+// loadImports loads the files' imports from export data. An overlay would type-check all their dependencies from source instead.
+func loadImports(t *testing.T, fset *token.FileSet, files []*ast.File) importer {
+	t.Helper()
+
+	var paths []string
+
+	for _, file := range files {
+		for _, spec := range file.Imports {
+			paths = append(paths, strings.Trim(spec.Path.Value, `"`))
+		}
+	}
+
+	loaded, err := packages.Load(&packages.Config{
+		Mode: packages.NeedName | packages.NeedImports | packages.NeedTypes, Fset: fset, BuildFlags: raceFlag(),
+	}, paths...)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	imports := importer{}
+
+	for _, p := range loaded {
+		if len(p.Errors) > 0 {
+			t.Fatal(p.Errors)
+		}
+
+		imports[p.PkgPath] = p.Types
+	}
+
+	return imports
 }
 
 // snippetFile is the source of a snippet: its declarations as they are, its statements in a function, with the imports that it needs.
