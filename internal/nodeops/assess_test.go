@@ -43,7 +43,7 @@ func upToDate(bundle *secrets.Bundle) *nodeops.Subject {
 }
 
 func TestAssess(t *testing.T) {
-	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13))
+	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
 	own := strings.Repeat("a", 64)
 
 	raise := func(s *nodeops.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }

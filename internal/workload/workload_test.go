@@ -41,6 +41,8 @@ func (c clients) GetUncachedClient(context.Context, client.ObjectKey) (client.Cl
 
 // The Nodes and the API server are real; it plays management and workload cluster at once.
 func TestWorkload(t *testing.T) {
+	t.Parallel()
+
 	mc := harness.ForTest(t, harness.Options{})
 
 	t.Run("Nodes", func(t *testing.T) { nodes(t, mc.Client()) })

@@ -143,7 +143,12 @@ func (w *world) changeStatus(object client.Object, name string, change func()) {
 	}).Should(Succeed())
 }
 
+// The infrastructure cluster comes first: Cluster API waits 30 seconds if it does not find it.
 const clusterYAML = `
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: GenericInfrastructureCluster
+metadata: {name: c}
+---
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata: {name: c, labels: {site: lab}}
@@ -154,10 +159,6 @@ spec:
     serviceDomain: cluster.local
   controlPlaneEndpoint: {host: c.example.com, port: 6443}
   infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericInfrastructureCluster, name: c}
----
-apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
-kind: GenericInfrastructureCluster
-metadata: {name: c}
 `
 
 // cluster creates the Cluster, whose infrastructure is there.

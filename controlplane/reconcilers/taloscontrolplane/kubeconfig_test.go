@@ -64,6 +64,8 @@ func authorityAt(t *testing.T, cluster *clusterv1.Cluster, then time.Time) *core
 // A kubeconfig that has just been made is not made again, however old its authority is: Cluster API's client certificates are valid from when
 // that is.
 func TestNewIsNotStale(t *testing.T) {
+	t.Parallel()
+
 	const year = 365 * 24 * time.Hour
 
 	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "prod"}}

@@ -186,6 +186,8 @@ func (d *dying) through(c client.WithWatch) client.WithWatch {
 
 // What was begun and not ended goes, and nothing else.
 func TestSweep(t *testing.T) {
+	t.Parallel()
+
 	w := newSweepWorld(t)
 
 	t.Run("a manager that died", func(t *testing.T) { w.in(t).afterDeath() })

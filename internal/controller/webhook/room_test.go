@@ -103,6 +103,7 @@ func TestRoomIsNotKeptBySilence(t *testing.T) {
 		"HTTP/2":   func(server *httptest.Server) { server.EnableHTTP2 = true; server.StartTLS() },
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			g := NewWithT(t)
 
 			room := NewRoom()

@@ -25,7 +25,7 @@ import (
 // manager reports its version.
 const (
 	EarlierVersion = "v0.1.0"
-	Version        = "v0.1.1"
+	Version        = harness.ProviderVersion
 )
 
 // registry is a placeholder image registry.

@@ -35,8 +35,9 @@ const (
 	serviceAccountKeyFile       = "service-account.key"
 	serviceAccountPublicKeyFile = "service-account.pub"
 
-	// componentGrace is how long a component may take to end when asked to. Nothing of its state is needed afterwards.
-	componentGrace = 5 * time.Second
+	// componentGrace is the time between SIGTERM and SIGKILL. The state is discarded, and the API server would otherwise spend
+	// seconds draining watches.
+	componentGrace = 200 * time.Millisecond
 )
 
 // managementControllers are those that mean something where there is no node and no image. The workload controllers

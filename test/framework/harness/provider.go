@@ -23,6 +23,9 @@ const providerGrace = 10 * time.Second
 // providerTimeout bounds the start of a manager on a busy machine.
 const providerTimeout = 2 * time.Minute
 
+// ProviderVersion is the version that managers built from this checkout report.
+const ProviderVersion = "v0.1.1"
+
 // BuildProvider builds the manager in a directory of the checkout, such as "bootstrap", and returns its path. The path is the same for all
 // suites, so the go command links the manager again only when its source has changed.
 func BuildProvider(ctx context.Context, provider string) (string, error) {
@@ -30,16 +33,13 @@ func BuildProvider(ctx context.Context, provider string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return BuildProviderVersion(ctx, root, provider, "")
+	return BuildProviderVersion(ctx, root, provider, ProviderVersion)
 }
 
-// BuildProviderVersion is BuildProvider for the checkout in root, with a version stamped in.
+// BuildProviderVersion is BuildProvider for the checkout in root, with the given version.
 func BuildProviderVersion(ctx context.Context, root, provider, version string) (string, error) {
 	path := filepath.Join(root, "bin", "test-managers", version, "ichor-"+filepath.Base(provider)+"-manager")
-	flags := "-s -w"
-	if version != "" {
-		flags += " -X main.version=" + version
-	}
+	flags := "-s -w -X main.version=" + version
 	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", path, "./"+provider)
 	build.Dir = root
 	if output, err := build.CombinedOutput(); err != nil {

@@ -48,6 +48,11 @@ func TestHostilePatches(t *testing.T) {
 					faults = len(validation.TalosConfigPatch(patch).Faults)
 				})
 				shortest, memory = min(shortest, elapsed), min(memory, used)
+
+				// Other goroutines can only add to the figure, so one run below the limit is enough.
+				if memory < maxMemory {
+					break
+				}
 			}
 
 			answered(g, admin.Create(t.Context(), object("TalosConfigPatch", "hostile", spec), client.DryRunAll))

@@ -59,6 +59,11 @@ func run(m *testing.M) (code int, err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 
+	// The tests mostly wait for Cluster API.
+	if err := harness.Parallel(6); err != nil {
+		return 1, err
+	}
+
 	logger := harness.NewLogger(logs)
 	ctrl.SetLogger(logger)
 	klog.SetLogger(logger)

@@ -110,13 +110,17 @@ func TestProviderCRDs(t *testing.T) {
 		t.Skip("set ICHOR_PROVIDER_CRDS to a directory with the CRDs in metal3/, proxmox/ and vsphere/")
 	}
 
+	cluster := harness.ForTest(t, harness.Options{})
+
+	for _, provider := range []string{"metal3", "proxmox", "vsphere"} {
+		crds, err := harness.ReadCRDs(filepath.Join(dir, provider))
+		NewWithT(t).Expect(err).NotTo(HaveOccurred())
+		NewWithT(t).Expect(cluster.InstallCRDs(t.Context(), crds...)).To(Succeed())
+	}
+
 	for _, provider := range []string{"metal3", "proxmox", "vsphere"} {
 		t.Run(provider, func(t *testing.T) {
-			s := newScenario(t)
-			crds, err := harness.ReadCRDs(filepath.Join(dir, provider))
-			s.Expect(err).NotTo(HaveOccurred())
-
-			server := harness.ForTest(t, harness.Options{CRDs: crds}).Client()
+			s, server := newScenario(t), cluster.Client()
 			file := "cluster-template-" + provider + ".yaml"
 			variables := maps.Clone(templateVariables[file])
 			variables[endpointHost] = "192.0.2.2"

@@ -31,6 +31,8 @@ import (
 const namespace = "storage"
 
 func TestSimulatedCRDs(t *testing.T) {
+	t.Parallel()
+
 	g, cluster := NewWithT(t), harness.ForTest(t, harness.Options{})
 	crds, err := longhornsim.CRDs()
 	g.Expect(err).NotTo(HaveOccurred())
@@ -40,6 +42,8 @@ func TestSimulatedCRDs(t *testing.T) {
 }
 
 func TestRealCRDs(t *testing.T) {
+	t.Parallel()
+
 	dir := os.Getenv("ICHOR_LONGHORN_CRDS")
 	if dir == "" {
 		t.Skip("set ICHOR_LONGHORN_CRDS to a directory with Longhorn's CRDs")

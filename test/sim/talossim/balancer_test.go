@@ -111,6 +111,8 @@ func answering(g Gomega, url string, c *http.Client) map[string]bool {
 
 // A server that takes connections and is not ready gets none, while another is ready; and one again when it is.
 func TestBalancerLeavesOutWhatIsNotReady(t *testing.T) {
+	t.Parallel()
+
 	g := NewWithT(t)
 	g.SetDefaultEventuallyTimeout(20 * time.Second)
 	servers, port := newAPIServers(t, 3)
@@ -139,6 +141,8 @@ func TestBalancerLeavesOutWhatIsNotReady(t *testing.T) {
 
 // A caller that waits for a server which no longer serves learns so, before its own patience ends.
 func TestBalancerCutsConnections(t *testing.T) {
+	t.Parallel()
+
 	g := NewWithT(t)
 	servers, port := newAPIServers(t, 1)
 	url, c := balanced(t, servers, port)

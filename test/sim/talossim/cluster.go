@@ -42,7 +42,8 @@ func NewCluster(name, endpoint, contract, kubernetes string) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster %s: %w", name, err)
 	}
-	bundle, err := secrets.NewBundle(secrets.NewClock(), parsed.Machinery())
+	// The default RSA key takes seconds to generate.
+	bundle, err := secrets.NewBundle(secrets.NewClock(), parsed.Machinery(), secrets.WithECDSAServiceAccountKey())
 	if err != nil {
 		return nil, fmt.Errorf("cluster %s: secrets: %w", name, err)
 	}
