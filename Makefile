@@ -183,6 +183,8 @@ ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/t
 
 # Trade memory for CPU time in the compiler, the linker and the servers.
 test-unit test-integration: export GOGC ?= 300
+# kubectl's libraries import kustomize, whose Go plugin support forces a slower external link.
+test-unit test-integration: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
 
 .PHONY: test
 test: ## Run the unit, integration and race tests
