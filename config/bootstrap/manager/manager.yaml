@@ -26,9 +26,9 @@ spec:
         - "--diagnostics-address=${CAPI_DIAGNOSTICS_ADDRESS:=:8443}"
         - "--insecure-diagnostics=${CAPI_INSECURE_DIAGNOSTICS:=false}"
         env:
-        # About 80% of the memory limit below. Change the two together.
+        # A soft limit, sized for 10,000 TalosConfigs. See docs/performance.md for larger fleets.
         - name: GOMEMLIMIT
-          value: 400MiB
+          value: 200MiB
         ports:
         - containerPort: 9440
           name: healthz

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -135,6 +136,30 @@ func Rights(objects []*unstructured.Unstructured) []*unstructured.Unstructured {
 
 		return kind.Group != rbacv1.GroupName && kind.Kind != "Namespace" && kind.Kind != "ServiceAccount"
 	})
+}
+
+// Env returns the literal environment variables of the manager's container, such as GOMEMLIMIT.
+func (c Components) Env() ([]string, error) {
+	var env []string
+
+	for _, object := range c.Others {
+		if object.GetKind() != "Deployment" {
+			continue
+		}
+
+		deployment := &appsv1.Deployment{}
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, deployment); err != nil {
+			return nil, fmt.Errorf("decode Deployment %s: %w", object.GetName(), err)
+		}
+
+		for _, variable := range deployment.Spec.Template.Spec.Containers[0].Env {
+			if variable.ValueFrom == nil {
+				env = append(env, variable.Name+"="+variable.Value)
+			}
+		}
+	}
+
+	return env, nil
 }
 
 // Webhooks returns the admission webhook configurations.

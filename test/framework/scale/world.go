@@ -20,9 +20,6 @@ import (
 const (
 	pollInterval = 100 * time.Millisecond
 
-	// memoryLimit matches config/bootstrap/manager/manager.yaml.
-	memoryLimit = "GOMEMLIMIT=400MiB"
-
 	// diagnosticsTimeout bounds the start of an endpoint on a busy machine.
 	diagnosticsTimeout = time.Minute
 )
@@ -38,6 +35,7 @@ type World struct {
 	Admin client.Client
 
 	program     string
+	env         []string
 	kubeconfig  string
 	components  installation.Components
 	webhooks    harness.WebhookServer
@@ -75,6 +73,10 @@ func (w *World) start(ctx context.Context, root string, options Options) error {
 	}
 
 	if w.components, err = installation.Bootstrap.Read(ctx, root); err != nil {
+		return err
+	}
+
+	if w.env, err = w.components.Env(); err != nil {
 		return err
 	}
 
@@ -147,7 +149,7 @@ func (w *World) StartManager(ctx context.Context, name string, flags ...string) 
 func (w *World) ManagerOptions(name string, webhooks harness.WebhookServer, flags ...string) harness.ProviderOptions {
 	return harness.ProviderOptions{
 		Name: name, Program: w.program, Kubeconfig: w.kubeconfig, Webhooks: webhooks,
-		Args: flags, Env: []string{memoryLimit},
+		Args: flags, Env: w.env,
 	}
 }
 
