@@ -29,6 +29,7 @@ const refuse = "test.ichor.maesh.dev/no-machines"
 // deletion. None is lacking, and none is of no use. What other scenarios do counts, too; alone, this one is enough.
 func TestRights(t *testing.T) {
 	s := newScenario(t)
+	t.Parallel()
 
 	s.refuseMachines(true)
 	// Who says the config contract has patches looked at when the control plane is created.
