@@ -74,15 +74,15 @@ func FirstSupported(kind, pointer string) (Contract, bool) {
 
 // contains reports whether pointer is at or below field, in which "*" matches one segment.
 func contains(field, pointer string) bool {
-	want, have := strings.Split(field, "/"), strings.Split(pointer, "/")
-	if len(have) < len(want) {
-		return false
-	}
+	more := true
 
-	for i, segment := range want {
-		if segment != "*" && segment != have[i] {
+	for want := range strings.SplitSeq(field, "/") {
+		have, rest, found := strings.Cut(pointer, "/")
+		if !more || want != "*" && want != have {
 			return false
 		}
+
+		pointer, more = rest, found
 	}
 
 	return true

@@ -55,6 +55,11 @@ func (d *document) reachedPart() config.Document {
 	changed.MachineConfig = changedFields(now.MachineConfig, before.MachineConfig)
 	changed.ClusterConfig = changedFields(now.ClusterConfig, before.ClusterConfig)
 
+	// Even an empty section costs a pass over all its fields to encode and decode.
+	if changed.ClusterConfig != nil && reflect.ValueOf(changed.ClusterConfig).Elem().IsZero() {
+		changed.ClusterConfig = nil
+	}
+
 	return &changed
 }
 

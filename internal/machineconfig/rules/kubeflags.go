@@ -18,7 +18,7 @@ func flagTypos(documents []config.Document) []Finding {
 	var findings []Finding
 
 	for _, each := range argumentsOf(documents) {
-		if each.known == "" {
+		if each.known == "" || len(each.args) == 0 {
 			continue
 		}
 
