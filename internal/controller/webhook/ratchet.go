@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/validation"
 )
 
@@ -77,7 +78,7 @@ func listOf(path string) string {
 func at(object map[string]any, path string) any {
 	var value any = object
 
-	for _, token := range tokensOf(path) {
+	for _, token := range yamlsyntax.PathTokens(path) {
 		switch typed := value.(type) {
 		case map[string]any:
 			next, ok := typed[token]
@@ -119,28 +120,4 @@ func item(list []any, token string) (any, bool) {
 	}
 
 	return nil, false
-}
-
-// tokensOf splits a path at dots and brackets. Bracketed tokens may contain dots.
-func tokensOf(path string) []string {
-	var tokens []string
-
-	for path != "" {
-		if rest, ok := strings.CutPrefix(path, "["); ok {
-			token, after, _ := strings.Cut(rest, "]")
-			tokens, path = append(tokens, token), strings.TrimPrefix(after, ".")
-
-			continue
-		}
-
-		end := strings.IndexAny(path, ".[")
-		if end < 0 {
-			return append(tokens, path)
-		}
-
-		tokens = append(tokens, path[:end])
-		path = strings.TrimPrefix(path[end:], ".")
-	}
-
-	return tokens
 }
