@@ -180,6 +180,7 @@ func (b *boot) use(config *nodeConfig) {
 	b.mu.Unlock()
 	b.settle()
 	b.configureKernel(config)
+	b.node.configureEncryption(config)
 	if kubeletPrint(before, b.node) != kubeletPrint(config, b.node) {
 		b.restarted("kubelet")
 	}

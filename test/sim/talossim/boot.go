@@ -28,7 +28,7 @@ type boot struct {
 	image osImage
 	// refused is why the configuration was not accepted.
 	refused error
-	// initial is the config at boot, and stalled is set if its machine.files cannot be written.
+	// initial is the config at boot, and stalled is set if EPHEMERAL stays locked or machine.files cannot be written.
 	initial *nodeConfig
 	stalled bool
 	// ticket is the node's place in the election queue for the virtual IP, or zero.
@@ -171,6 +171,10 @@ func (n *Node) restartAfterFailure(ctx context.Context) error {
 
 // run boots one image, or goes on with a boot that waited for a configuration.
 func (n *Node) run(ctx context.Context, image osImage, id string) error {
+	if err := n.unlockState(); err != nil {
+		n.note("cannot unlock STATE")
+		return fmt.Errorf("node %s: STATE: %w", n.Name(), err)
+	}
 	b := &boot{
 		node: n, id: id, image: image, stage: runtimeres.MachineStageBooting,
 		handlers: newHandlers(), published: map[string]resource.Resource{}, kubeletChanged: newSignal(), begun: time.Now(), actor: newActor(),
@@ -200,7 +204,8 @@ func (n *Node) run(ctx context.Context, image osImage, id string) error {
 			n.keep(config)
 			return n.start(ctx)
 		default:
-			b.active, b.initial, b.stalled = loaded, loaded, !loaded.filesWritable()
+			ephemeralLocked := n.configureEncryption(loaded)
+			b.active, b.initial, b.stalled = loaded, loaded, ephemeralLocked || !loaded.filesWritable()
 			n.keep(config)
 			n.persisted.Store(!fromDisk)
 		}

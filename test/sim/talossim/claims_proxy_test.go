@@ -163,4 +163,15 @@ var proxyClaims = []claim{
 			s.Expect(err).NotTo(HaveOccurred())
 		},
 	},
+	{
+		says: "the connection to a node is reused past a new firewall, unless the target is written differently", source: sourceBackend, options: workerBehind,
+		check: func(_ *testing.T, s *subject) {
+			c, ctx := throughControlPlane(s, role.Reader)
+			s.Expect(c.Version(ctx)).NotTo(BeNil())
+			s.Expect(c.Version(client.WithNode(s.ctx, "["+s.node.Address()+"]"))).NotTo(BeNil())
+			s.Expect(patchWorker(s, machine.ApplyConfigurationRequest_NO_REBOOT, blockPatch)).To(Succeed())
+			s.Expect(c.Version(ctx)).NotTo(BeNil())
+			s.Expect(c.Version(client.WithNode(s.ctx, "[["+s.node.Address()+"]]"))).Error().To(code(codes.Unavailable))
+		},
+	},
 }

@@ -273,6 +273,7 @@ var conformance = map[string][]claim{
 	"images":             imageCases,
 	"upgrade failures":   upgradeFailureCases,
 	"config changes":     configChangeCases,
+	"encryption":         encryptionCases,
 	"etcd data":          etcdDataCases,
 	"Reboot": {
 		{

@@ -59,6 +59,8 @@ type subjectOptions struct {
 	contract      string
 	faults        talossim.Faults
 	disks         []talossim.Disk
+	// patches apply to the config that a worker first boots with.
+	patches []string
 }
 
 // subject is the node that a claim is tried on.
@@ -137,7 +139,7 @@ func newSubject(t *testing.T, options subjectOptions) *subject {
 	}
 	switch {
 	case options.worker:
-		s.node = s.start(talossim.NodeOptions{Name: "w1", Image: options.image}, s.config(machinetype.TypeWorker))
+		s.node = s.start(talossim.NodeOptions{Name: "w1", Image: options.image}, s.config(machinetype.TypeWorker, options.patches...))
 	case options.maintenance:
 		s.node = s.start(talossim.NodeOptions{Name: "m1", Image: options.image, Blank: options.blank, Disks: options.disks}, nil)
 	default:

@@ -45,6 +45,8 @@ type Faults struct {
 	ValidationTakes time.Duration
 	// NotMounted is the ID of a volume that is not mounted yet.
 	NotMounted string
+	// TPMFails keeps TPM keys from opening a volume and from being enrolled.
+	TPMFails bool
 
 	// PullFails is the message with which pulling an image fails.
 	PullFails string

@@ -45,7 +45,7 @@ type keptPartition struct {
 	Index        int
 	Size         uint64
 	Filesystem   block.FilesystemType
-	Encrypted    bool
+	Keys         keySlots
 	UUID         string
 }
 
@@ -90,7 +90,7 @@ func (n *Node) kept() (content []byte, gone bool, err error) {
 	}
 	for _, p := range d.partitions {
 		k.Disk.Partitions = append(k.Disk.Partitions, keptPartition{
-			Volume: p.volume, Disk: p.disk, Index: p.index, Size: p.size, Filesystem: p.filesystem, Encrypted: p.encrypted, UUID: p.uuid,
+			Volume: p.volume, Disk: p.disk, Index: p.index, Size: p.size, Filesystem: p.filesystem, Keys: p.keys, UUID: p.uuid,
 		})
 	}
 	content, err = json.Marshal(k)
@@ -177,7 +177,7 @@ func (d *disk) restore(k keptDisk) error {
 	}
 	for _, p := range k.Partitions {
 		d.partitions = append(d.partitions, partition{
-			volume: p.Volume, disk: p.Disk, index: p.Index, size: p.Size, filesystem: p.Filesystem, encrypted: p.Encrypted, uuid: p.UUID,
+			volume: p.Volume, disk: p.Disk, index: p.Index, size: p.Size, filesystem: p.Filesystem, keys: p.Keys, uuid: p.UUID,
 		})
 	}
 	return errors.Join(errs...)

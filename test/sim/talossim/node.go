@@ -42,6 +42,9 @@ type NodeOptions struct {
 	// Metal is a machine whose configuration must have install instructions. Without it, it is a cloud's.
 	Metal bool
 
+	// UKI is a machine that boots a unified kernel image with systemd-boot. Without it, the boot loader is GRUB.
+	UKI bool
+
 	// ProviderID is the ID by which the machine's platform knows it. The platform's cloud controller manager, which stands
 	// in the world of full fidelity, writes it into the Node if the kubelet has registered it without one. Empty: there is
 	// no such manager.

@@ -88,7 +88,8 @@ type connections struct {
 	closed bool
 }
 
-// connect returns the connection to a node, by its address or name.
+// connect returns the connection to a node, by its address or name. Connections are cached by the target as the caller wrote it, and
+// brackets around it are dropped only for dialing. Source: Talos, internal/app/apid/pkg/backend, APIDFactory.Get and APID.GetConnection.
 func (b *boot) connect(target string) (*grpc.ClientConn, error) {
 	c := &b.peers
 	c.mu.Lock()
@@ -103,7 +104,7 @@ func (b *boot) connect(target string) (*grpc.ClientConn, error) {
 	if err != nil {
 		return nil, status.Error(codes.Internal, err.Error())
 	}
-	address := b.node.world.resolve(target)
+	address := b.node.world.resolve(strings.Trim(target, "[]"))
 	secured.ServerName = address
 	conn, err := grpc.NewClient("passthrough:///"+net.JoinHostPort(address, strconv.Itoa(constants.ApidPort)),
 		grpc.WithTransportCredentials(credentials.NewTLS(secured)), QuickReconnect(),

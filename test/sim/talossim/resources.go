@@ -70,7 +70,9 @@ func (b *boot) hardware() []resource.Resource {
 	system.TypedSpec().UUID, system.TypedSpec().Manufacturer = n.uuid, "simulated"
 	platform := runtime.NewPlatformMetadataSpec(runtime.NamespaceName, runtime.PlatformMetadataID)
 	platform.TypedSpec().Platform, platform.TypedSpec().Hostname = n.platform(), n.Name()
-	all := []resource.Resource{system, platform}
+	security := runtime.NewSecurityStateSpec(runtime.NamespaceName)
+	security.TypedSpec().BootedWithUKI = n.options.UKI
+	all := []resource.Resource{system, platform, security}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(n.disk.meta)) {

@@ -64,7 +64,7 @@ func (p partition) discovered() resource.Resource {
 	spec.PartitionLabel, spec.PartitionIndex, spec.PartitionUUID = p.volume, uint(p.index), p.uuid
 	spec.SectorSize, spec.IOSize = sectorSize, sectorSize
 	switch {
-	case p.encrypted:
+	case p.encrypted():
 		spec.Name = "luks"
 	case p.filesystem != block.FilesystemTypeNone:
 		spec.Name = p.filesystem.String()
@@ -74,7 +74,7 @@ func (p partition) discovered() resource.Resource {
 
 // encryption is what an encrypted volume is encrypted with.
 func (p partition) encryption() block.EncryptionProviderType {
-	if p.encrypted {
+	if p.encrypted() {
 		return block.EncryptionProviderLUKS2
 	}
 	return block.EncryptionProviderNone
@@ -82,7 +82,7 @@ func (p partition) encryption() block.EncryptionProviderType {
 
 // mountDevice is what is mounted: of an encrypted volume, the device that shows its plain content.
 func (p partition) mountDevice() string {
-	if p.encrypted {
+	if p.encrypted() {
 		return "/dev/mapper/luks2-" + p.volume
 	}
 	return "/dev/" + p.device()
@@ -104,6 +104,9 @@ func (v volume) status() resource.Resource {
 	spec.PartitionIndex, spec.PartitionUUID, spec.UUID = v.on.index, v.on.uuid, v.on.uuid
 	spec.SetSize(v.on.size)
 	spec.Filesystem, spec.EncryptionProvider = v.on.filesystem, v.on.encryption()
+	if v.on.encrypted() {
+		spec.EncryptionSlot, spec.EncryptionFailedSyncs = &v.on.opened.slot, v.on.opened.failedSyncs
+	}
 	return r
 }
 

@@ -43,6 +43,7 @@ var resourceKinds = []struct {
 	{kind: runtime.NewDiagnostic("", "")},
 	{kind: runtime.NewMetaKey("", "")},
 	{kind: runtime.NewPlatformMetadataSpec("", "")},
+	{kind: runtime.NewSecurityStateSpec("")},
 	{kind: runtime.NewUnattendedInstallStatus(), minor: 14},
 	{kind: hardware.NewSystemInformation("")},
 	{kind: config.NewMachineConfig(nil)},

@@ -54,9 +54,13 @@ type partition struct {
 	index      int
 	size       uint64
 	filesystem block.FilesystemType
-	encrypted  bool
 	uuid       string
+	// keys are those in the LUKS header. The map is replaced, never modified.
+	keys   keySlots
+	opened opening
 }
+
+func (p partition) encrypted() bool { return len(p.keys) > 0 }
 
 func (p partition) device() string {
 	if last := p.disk[len(p.disk)-1]; last >= '0' && last <= '9' {
@@ -92,11 +96,12 @@ func (n *Node) provision(c *nodeConfig) []volume {
 	for _, fixed := range []partition{
 		{volume: constants.EFIPartitionLabel, size: efiSize, filesystem: block.FilesystemTypeVFAT},
 		{volume: constants.MetaPartitionLabel, size: metaSize},
-		{volume: constants.StatePartitionLabel, size: stateSize, filesystem: block.FilesystemTypeXFS},
+		{volume: constants.StatePartitionLabel, size: stateSize, filesystem: block.FilesystemTypeXFS, keys: c.systemKeys(constants.StatePartitionLabel)},
 	} {
 		if n.disk.partition(fixed.volume) == nil {
 			fixed.disk = system
 			n.disk.add(fixed)
+			_ = n.unlock(fixed.volume, fixed.keys) // it was formatted with these keys
 		}
 	}
 	all := []volume{
@@ -106,7 +111,7 @@ func (n *Node) provision(c *nodeConfig) []volume {
 	ephemeral, _ := c.Volumes().ByName(constants.EphemeralPartitionLabel)
 	all = append(all, n.place(request{
 		id: constants.EphemeralPartitionLabel, target: constants.EphemeralMountPoint, filesystem: block.FilesystemTypeXFS,
-		provisioning: ephemeral.Provisioning(), encrypted: ephemeral.Encryption() != nil, system: true,
+		provisioning: ephemeral.Provisioning(), keys: c.systemKeys(constants.EphemeralPartitionLabel), system: true,
 	}))
 	if c.controlPlane() {
 		// A directory of the volume above, unless 1.14 gives it a partition of its own.
@@ -114,20 +119,25 @@ func (n *Node) provision(c *nodeConfig) []volume {
 		asked := request{id: constants.EtcdDataVolumeID, target: constants.EtcdDataPath, kind: block.VolumeTypeDirectory}
 		if c.dedicatedEtcd() {
 			asked.kind, asked.filesystem, asked.system = block.VolumeTypePartition, block.FilesystemTypeXFS, true
-			asked.provisioning, asked.encrypted = etcd.Provisioning(), etcd.Encryption() != nil
+			asked.provisioning, asked.keys = etcd.Provisioning(), slotsOf(etcd.Encryption())
 		}
 		all = append(all, n.place(asked))
 	}
 	for _, user := range c.UserVolumeConfigs() {
 		all = append(all, n.place(request{
 			id: constants.UserVolumePrefix + user.Name(), target: constants.UserVolumeMountPoint + "/" + user.Name(),
-			filesystem: user.Filesystem().Type(), provisioning: user.Provisioning(), encrypted: user.Encryption() != nil,
+			filesystem: user.Filesystem().Type(), provisioning: user.Provisioning(), keys: slotsOf(user.Encryption()),
 			kind: user.Type().ValueOr(block.VolumeTypePartition),
 		}))
 	}
 	for _, raw := range c.RawVolumeConfigs() {
 		all = append(all, n.place(request{
-			id: constants.RawVolumePrefix + raw.Name(), provisioning: raw.Provisioning(), encrypted: raw.Encryption() != nil,
+			id: constants.RawVolumePrefix + raw.Name(), provisioning: raw.Provisioning(), keys: slotsOf(raw.Encryption()),
+		}))
+	}
+	for _, swap := range c.SwapVolumeConfigs() {
+		all = append(all, n.place(request{
+			id: constants.SwapVolumePrefix + swap.Name(), filesystem: block.FilesystemTypeSwap, provisioning: swap.Provisioning(), keys: slotsOf(swap.Encryption()),
 		}))
 	}
 	return all
@@ -139,7 +149,7 @@ type request struct {
 	kind         block.VolumeType
 	filesystem   block.FilesystemType
 	provisioning config.VolumeProvisioningConfig
-	encrypted    bool
+	keys         keySlots
 	// system is a volume of Talos, which is on the system disk unless it says otherwise.
 	system bool
 }
@@ -150,7 +160,10 @@ func (n *Node) place(r request) volume {
 	if r.kind == block.VolumeTypeDirectory {
 		return v
 	}
-	if v.on = n.disk.partition(r.id); v.on != nil {
+	if n.disk.partition(r.id) != nil {
+		if v.failed = n.unlock(r.id, r.keys); v.failed == nil {
+			v.on = n.disk.partition(r.id)
+		}
 		return v
 	}
 	least := r.provisioning.MinSize().ValueOr(minimumSize)
@@ -175,9 +188,8 @@ func (n *Node) place(r request) volume {
 		if size < least {
 			continue
 		}
-		n.disk.add(partition{volume: r.id, disk: disk.Name, size: size, filesystem: r.filesystem, encrypted: r.encrypted})
-		v.on = n.disk.partition(r.id)
-		return v
+		n.disk.add(partition{volume: r.id, disk: disk.Name, size: size, filesystem: r.filesystem, keys: r.keys})
+		return n.place(r)
 	}
 	v.failed = errors.New("no disks matched selector for volume")
 	if matched {
