@@ -3,7 +3,11 @@
 package talos
 
 import (
+	"bytes"
 	"context"
+	"math/rand/v2"
+	"strconv"
+	"strings"
 	"time"
 
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
@@ -12,7 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// Apply applies and persists a config without a reboot. It also confirms a config that is in try mode.
+// Apply applies and persists a config without a reboot.
 func (n *Nodes) Apply(ctx context.Context, machine string, config []byte) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		return s.apply(ctx, &machineapi.ApplyConfigurationRequest{Data: config, Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT})
@@ -30,6 +34,36 @@ func (n *Nodes) Try(ctx context.Context, machine string, config []byte, timeout 
 			Data: config, Mode: machineapi.ApplyConfigurationRequest_TRY, TryModeTimeout: durationpb.New(timeout),
 		})
 	})
+}
+
+// Confirm persists a config that is in try mode, provided that the node accepts a new connection with it. A firewall lets established
+// connections pass, so only a new one shows that the node stays reachable.
+func (n *Nodes) Confirm(ctx context.Context, machine string, config []byte) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if s.way.node != "" {
+			s.way.node = unusedTarget(s.way.node)
+		}
+
+		active, _, err := s.configs(ctx)
+		if err != nil {
+			return err
+		}
+
+		// The connection may have succeeded only because try mode has ended.
+		if !bytes.Equal(active, config) {
+			return &nodeError{ErrNotReady, "the node no longer runs the config to confirm"}
+		}
+
+		return s.apply(ctx, &machineapi.ApplyConfigurationRequest{Data: config, Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT})
+	})
+}
+
+// unusedTarget returns a spelling of an address for which an endpoint has no connection yet. apid caches its connections by the target as
+// it is written, and trims any brackets from it to dial. Source: Talos, internal/app/apid/pkg/backend.
+func unusedTarget(address string) string {
+	nonce := strings.NewReplacer("0", "[", "1", "]").Replace(strconv.FormatUint(rand.Uint64(), 2))
+
+	return "[" + nonce + address + "]"
 }
 
 // apply drops the response and the text of any error, because Talos quotes the config in both.

@@ -136,12 +136,19 @@ func (o *operation) reportRemovedAPIs(ctx context.Context) error {
 }
 
 func (o *operation) apply(ctx context.Context, next nodeops.State) error {
-	config := o.Assessment.Config
-	if o.State.Record.Step == nodeops.StepTry {
-		config = o.Node.Active
+	if o.State.Record.Step != nodeops.StepTry {
+		return o.applied(ctx, next, o.nodes.Apply(ctx, o.machine.Name, o.Assessment.Config))
 	}
 
-	return o.applied(ctx, next, o.nodes.Apply(ctx, o.machine.Name, config))
+	err := o.nodes.Confirm(ctx, o.machine.Name, o.Node.Active)
+	if errors.Is(err, talos.ErrUnreachable) || errors.Is(err, talos.ErrSlow) {
+		harmed := o.State.Waiting("the node accepts no new connection with the new config, which Talos undoes after %s", o.Timing.TryTimeout)
+		harmed.Record.Harmed = true
+
+		return o.save(ctx, harmed)
+	}
+
+	return o.applied(ctx, next, err)
 }
 
 // applied stores the result of an apply call. After an unknown outcome, the next probe shows what the node runs.
