@@ -92,7 +92,6 @@ linters:
             - "${base-path}/internal/etcd/**"
             - "${base-path}/internal/rollout/**"
             - "${base-path}/internal/nodeops/**"
-            - "${base-path}/internal/configchange/**"
             - "${base-path}/internal/text/suggest/**"
             - "${base-path}/internal/text/yamlsyntax/**"
             - "${base-path}/internal/targeting/**"
@@ -139,6 +138,7 @@ linters:
           list-mode: strict
           files:
             - "${base-path}/internal/cli/convert/**"
+            - "${base-path}/internal/configchange/**"
             - "${base-path}/internal/expression/**"
             - "${base-path}/internal/machineconfig/**"
             - "${base-path}/internal/storage/**"

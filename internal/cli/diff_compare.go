@@ -12,6 +12,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -23,10 +24,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// diffSide is one state of a machine. masked is empty for a running node, because any of its values may be a secret.
+// diffSide is one state of a machine. masked is empty for a running node, because any of its values may be a secret. node is nil for files.
 type diffSide struct {
 	config, masked configchange.Config
 	system         nodeops.System
+	node           *configchange.Node
 	contract       version.Contract
 	notes          []string
 }
@@ -60,8 +62,8 @@ func compareSides(object manifest.Ref, before, after diffSide) machineDiff {
 		running = after.contract.Talos()
 	}
 
-	changes := configchange.Diff(before.config, after.config, running)
-	diff := machineDiff{Object: object, Effect: unchanged, Current: before.system, Target: before.system, Notes: after.notes}
+	changes := configchange.Diff(before.config, after.config, running, ptr.Deref(before.node, configchange.Node{}))
+	diff := machineDiff{Object: object, Effect: unchanged, Current: before.system, Target: before.system, Notes: slices.Concat(after.notes, changes.Notes())}
 	effect := changes.Effect()
 	diff.Reboot = effect == configchange.Reboot || effect == configchange.Reinstall
 
@@ -70,8 +72,16 @@ func compareSides(object manifest.Ref, before, after diffSide) machineDiff {
 		diff.Target, diff.Reboot, effect = target, true, max(effect, configchange.Reinstall)
 	}
 
-	if len(changes) > 0 || diff.Reboot {
+	if effect != configchange.None {
 		diff.Effect = effect.String()
+	}
+
+	if obstacle := changes.Obstacle(); obstacle != "" {
+		diff.Notes = append(diff.Notes, obstacle)
+	}
+
+	if before.node == nil && len(changes.With(configchange.Reinstall)) > 0 {
+		diff.Notes = append(diff.Notes, "new kernel arguments are Impossible on a node that boots a UKI; put them in the schematic")
 	}
 
 	for _, change := range changes {
@@ -179,7 +189,7 @@ func (o *diffOptions) compareWithNodes(ctx context.Context, renderer *inventory.
 			continue
 		}
 
-		diffs = append(diffs, compareSides(subject.Ref, diffSide{config: running, system: node.System}, desired))
+		diffs = append(diffs, compareSides(subject.Ref, diffSide{config: running, system: node.System, node: new(node.Facts())}, desired))
 	}
 
 	return diffs, nil

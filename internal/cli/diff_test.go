@@ -13,6 +13,27 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 )
 
+func TestDiffEffects(t *testing.T) {
+	for name, want := range map[string]string{
+		"only-key-replaced": `(?s)keys \(Impossible\).*add the new key in another slot, wait for the reboot, then remove the old key.* 0 with a reboot`,
+		"trusted-root":      `(?s)TrustedRootsConfig/registry-ca \(Reboot\).*2 of 2 change, 2 with a reboot`,
+		"same-encryption":   `(?s)VolumeConfig/EPHEMERAL \(None\).*0 of 2 change, 0 with a reboot`,
+		"grow-volume":       `(?s)maxSize \(Reboot\).*2 of 2 change, 2 with a reboot`,
+		"add-module":        `(?s)modules \(Immediate\).*2 of 2 change, 0 with a reboot`,
+		"flannel-off":       `(?s)(Note: the existing (Flannel|kube-proxy) DaemonSet stays.*){2}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			var out bytes.Buffer
+
+			g, dir := NewWithT(t), "testdata/diff/"+name
+			code := cli.Main([]string{"clusterctl-ichor", "diff", "--from", dir + "/before.yaml", "-f", dir + "/after.yaml"}, "test",
+				genericiooptions.IOStreams{Out: &out, ErrOut: &out})
+			g.Expect(out.String()).To(MatchRegexp(want))
+			g.Expect(code).To(BeZero())
+		})
+	}
+}
+
 func TestDiffBetweenFiles(t *testing.T) {
 	const base = "../../examples/demo"
 

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 
 	"go.yaml.in/yaml/v4"
@@ -60,7 +61,7 @@ func (c Config) HasKernelArgs() bool {
 	return len(arguments) > 0 && !fromUKI
 }
 
-// Value returns the field or document that a change concerns, or nil. Call it only on a masked config.
+// Value returns the field or document that a change concerns, or nil. Print it only if the config is masked.
 func (c Config) Value(change Change) any {
 	if fields := c.fields(change.Kind, change.Name); fields != nil {
 		return lookup(fields, change.Path)
@@ -68,6 +69,8 @@ func (c Config) Value(change Change) any {
 
 	return nil
 }
+
+func (c Config) isWorker() bool { return c.text(legacyKind, "machine", "type") == "worker" }
 
 func (c Config) text(kind string, path ...string) string {
 	value, _ := lookup(c.fields(kind, ""), path).(string)
@@ -94,6 +97,48 @@ func lookup(value any, path []string) any {
 	}
 
 	return value
+}
+
+// with returns a copy of the config in which the field or document of a change is as it is in another config.
+func (c Config) with(change Change, other Config) Config {
+	documents := slices.Clone(c.documents)
+	fields, i := other.fields(change.Kind, change.Name), c.index(change.Kind, change.Name)
+
+	switch whole := len(change.Path) == 0; {
+	case !whole && i >= 0:
+		documents[i].fields = copyField(documents[i].fields, fields, change.Path)
+	case whole && i >= 0 && fields == nil:
+		documents = slices.Delete(documents, i, i+1)
+	case whole && i < 0:
+		documents = append(documents, document{change.Kind, change.Name, fields})
+	}
+
+	return Config{documents: documents}
+}
+
+// copyField returns a copy of fields in which a path has the value that it has in source.
+func copyField(fields, source map[string]any, path []string) map[string]any {
+	key, result := path[0], map[string]any{}
+	maps.Copy(result, fields)
+
+	value := source[key]
+
+	if len(path) > 1 {
+		inner, _ := fields[key].(map[string]any)
+		innerSource, _ := value.(map[string]any)
+
+		if inner = copyField(inner, innerSource, path[1:]); len(inner) > 0 || value != nil {
+			value = inner
+		}
+	}
+
+	if value == nil {
+		delete(result, key)
+	} else {
+		result[key] = value
+	}
+
+	return result
 }
 
 func (c Config) encode() ([]byte, error) {

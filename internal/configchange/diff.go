@@ -3,6 +3,7 @@
 package configchange
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -33,8 +34,20 @@ type Change struct {
 	Type   Type
 	Effect Effect
 
-	// Component is the Kubernetes component whose image changes, if any.
+	// Component is the Kubernetes component whose image changes, if that component runs.
 	Component Component
+
+	// nominal is the effect that the change would have if it altered a value.
+	nominal Effect
+
+	// obstacle is the cause and the remedy of an Impossible change, and note names the Kubernetes objects that a change leaves alone.
+	obstacle, note string
+
+	// unusedImage is true for the image of a component that is disabled or does not run on the node.
+	unusedImage bool
+
+	// bootOnly is true for a change that Talos may reject without a reboot, even if it alters no value.
+	bootOnly bool
 }
 
 // String returns the location in the form that the explain command accepts: "SysctlConfig:/params/vm.swappiness".
@@ -62,12 +75,26 @@ func (c Change) pointer() string {
 	return pointer.String()
 }
 
+// under reports whether the change is at or below one of the locations. A location is a document kind, a kind with a pointer, or a
+// pointer into the v1alpha1 document. An asterisk stands for any key.
+func (c Change) under(locations ...string) bool {
+	own := append([]string{c.Kind}, c.Path...)
+	matches := func(want, key string) bool { return want == key || want == "*" }
+
+	return slices.ContainsFunc(locations, func(location string) bool {
+		keys := strings.Split(location, "/")
+		keys[0] = cmp.Or(keys[0], legacyKind)
+
+		return len(keys) <= len(own) && slices.EqualFunc(keys, own[:len(keys)], matches)
+	})
+}
+
 // Changes are the differences between two configs.
 type Changes []Change
 
 // Effect returns the strongest effect of the changes.
 func (c Changes) Effect() Effect {
-	effect := Immediate
+	effect := None
 	for _, change := range c {
 		effect = max(effect, change.Effect)
 	}
@@ -80,6 +107,11 @@ func (c Changes) With(effect Effect) Changes {
 	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return change.Effect != effect })
 }
 
+// Effective returns the changes that alter a value.
+func (c Changes) Effective() Changes {
+	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return change.Effect == None })
+}
+
 // Paths returns the locations of the changes.
 func (c Changes) Paths() []string {
 	paths := make([]string, len(c))
@@ -90,8 +122,31 @@ func (c Changes) Paths() []string {
 	return paths
 }
 
+// Node holds the facts about a node that the effect of a change depends on. The zero value is a node about which nothing is known.
+type Node struct {
+	// UKI is true if the node booted a unified kernel image, whose command line is part of the image.
+	UKI bool
+
+	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key during this boot, each with the slot that opened it.
+	FailedKeySyncs map[string]int
+}
+
 // Diff returns the changes from the running to the desired config, with their effects on a node of a Talos version.
-func Diff(running, desired Config, talos version.Talos) Changes {
+func Diff(running, desired Config, talos version.Talos, node Node) Changes {
+	changes := differences(running, desired)
+	if len(changes) == 0 {
+		return nil
+	}
+
+	c := newComparison(running, desired, talos, node)
+	for i, change := range changes {
+		changes[i] = c.classify(change)
+	}
+
+	return changes
+}
+
+func differences(running, desired Config) Changes {
 	var changes Changes
 
 	last := map[string]int{}
@@ -117,10 +172,6 @@ func Diff(running, desired Config, talos version.Talos) Changes {
 		if desired.index(d.kind, d.name) < 0 {
 			changes = append(changes, Change{Kind: d.kind, Name: d.name, Type: Removed})
 		}
-	}
-
-	for i := range changes {
-		changes[i].Effect, changes[i].Component = effectOf(changes[i], talos), componentOf(changes[i])
 	}
 
 	return changes

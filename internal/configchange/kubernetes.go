@@ -20,15 +20,26 @@ const (
 	Kubelet
 )
 
+// components hold the locations of each component's image, and the legacy field and the document that can disable it.
 var components = [...]struct {
-	name   string
-	images []string
+	name           string
+	images         []string
+	disabled, kind string
 }{
-	APIServer:         {"kube-apiserver", []string{"/cluster/apiServer/image", "KubeAPIServerConfig/image"}},
-	ControllerManager: {"kube-controller-manager", []string{"/cluster/controllerManager/image", "KubeControllerManagerConfig/image"}},
-	Scheduler:         {"kube-scheduler", []string{"/cluster/scheduler/image", "KubeSchedulerConfig/image"}},
-	Proxy:             {"kube-proxy", []string{"/cluster/proxy/image", "KubeProxyConfig/image"}},
-	Kubelet:           {"kubelet", []string{"/machine/kubelet/image", "KubeletConfig/image"}},
+	APIServer: {name: "kube-apiserver", images: []string{"/cluster/apiServer/image", "KubeAPIServerConfig/image"}},
+	ControllerManager: {
+		name: "kube-controller-manager", images: []string{"/cluster/controllerManager/image", "KubeControllerManagerConfig/image"},
+		disabled: "machine/controlPlane/controllerManager/disabled", kind: "KubeControllerManagerConfig",
+	},
+	Scheduler: {
+		name: "kube-scheduler", images: []string{"/cluster/scheduler/image", "KubeSchedulerConfig/image"},
+		disabled: "machine/controlPlane/scheduler/disabled", kind: "KubeSchedulerConfig",
+	},
+	Proxy: {
+		name: "kube-proxy", images: []string{"/cluster/proxy/image", "KubeProxyConfig/image"},
+		disabled: "cluster/proxy/disabled", kind: "KubeProxyConfig",
+	},
+	Kubelet: {name: "kubelet", images: []string{"/machine/kubelet/image", "KubeletConfig/image"}},
 }
 
 func (c Component) String() string { return components[c].name }
@@ -41,6 +52,19 @@ func componentOf(change Change) Component {
 	}
 
 	return NoComponent
+}
+
+// runs reports whether a node with the config runs a component. A control-plane node counts as running kube-proxy, because it
+// renders the manifest.
+func (c Config) runs(component Component) bool {
+	if c.isWorker() {
+		return component == Kubelet
+	}
+
+	disabled := lookup(c.fields(legacyKind, ""), strings.Split(components[component].disabled, "/"))
+	enabled := c.fields(components[component].kind, "")["enabled"]
+
+	return disabled != true && enabled != false
 }
 
 // upgradedWith returns the component that a change configures, if that component's image changes too. The setting may be valid only
@@ -70,7 +94,7 @@ func (c Changes) NextComponent() Component {
 	return next
 }
 
-// Images returns the new images of the components that change. A disabled kube-proxy needs none.
+// Images returns the new images of the components that change.
 func (c Changes) Images(desired Config) map[Component]string {
 	images := map[Component]string{}
 
@@ -78,11 +102,6 @@ func (c Changes) Images(desired Config) map[Component]string {
 		if change.Component != NoComponent {
 			images[change.Component] = desired.text(change.Kind, change.Path...)
 		}
-	}
-
-	disabled, _ := lookup(desired.fields(legacyKind, ""), []string{"cluster", "proxy", "disabled"}).(bool)
-	if enabled, set := desired.fields("KubeProxyConfig", "")["enabled"].(bool); disabled || set && !enabled {
-		delete(images, Proxy)
 	}
 
 	return images

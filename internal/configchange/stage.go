@@ -2,47 +2,31 @@
 
 package configchange
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
-// NextStage returns the changes to apply first and the config that has only those. The stages are:
+// NextStage returns the effective changes to apply first and the config that has only those. The stages are:
 //
-//  1. Try changes, if a reboot follows, because Talos cannot undo what it reads at boot.
+//  1. Try changes, if anything else restarts or reboots. Talos cannot undo what it reads at boot, and a restart can outlast try mode.
 //  2. All changes that are not in a later stage. They go together, because one may refer to a file that another creates.
-//  3. The image of each Kubernetes component, in upgrade order, with the settings of that component.
+//  3. The image of each Kubernetes component, in upgrade order, with the settings of that component. The first of these stages also
+//     carries the images of components that do not run.
 //  4. Reinstall changes.
+//
+// A change that alters no value has no stage of its own. It joins the first stage in which Talos accepts it.
 func NextStage(running, desired Config, changes Changes) (Changes, []byte, error) {
-	var now, later Changes
-
 	due := firstStage(changes)
+	now := slices.DeleteFunc(changes.Effective(), func(change Change) bool { return !due(change) })
+	live := now.Effect() < Reboot
+	staged := desired
 
 	for _, change := range changes {
-		if due(change) {
-			now = append(now, change)
-		} else {
-			later = append(later, change)
+		if !due(change) || live && change.bootOnly {
+			staged = staged.with(change, running)
 		}
 	}
 
-	if len(later) == 0 {
-		return now, desired.source, nil
-	}
-
-	staged := Config{documents: slices.Clone(desired.documents)}
-
-	for _, change := range later {
-		before, i := running.fields(change.Kind, change.Name), staged.index(change.Kind, change.Name)
-
-		switch {
-		case len(change.Path) > 0:
-			staged.documents[i].fields = revert(staged.documents[i].fields, before, change.Path)
-		case change.Type == Added:
-			staged.documents = slices.Delete(staged.documents, i, i+1)
-		case change.Type == Removed:
-			staged.documents = append(staged.documents, document{change.Kind, change.Name, before})
-		}
+	if staged.source != nil {
+		return now, staged.source, nil
 	}
 
 	encoded, err := staged.encode()
@@ -51,41 +35,21 @@ func NextStage(running, desired Config, changes Changes) (Changes, []byte, error
 }
 
 func firstStage(changes Changes) func(Change) bool {
-	independent := func(c Change) bool { return c.Effect <= Reboot && changes.upgradedWith(c) == NoComponent }
+	component := changes.NextComponent()
+	interrupts := func(c Change) bool { return c.Effect == Restart || c.Effect >= Reboot }
+	inUpgrade := func(c Change) bool {
+		return changes.upgradedWith(c) != NoComponent || c.unusedImage && component != NoComponent
+	}
+	independent := func(c Change) bool { return c.Effect <= Reboot && !inUpgrade(c) }
 
-	switch component := changes.NextComponent(); {
-	case len(changes.With(Try)) > 0 && len(changes.With(Reboot)) > 0:
-		return func(c Change) bool { return c.Effect == Try }
-	case slices.ContainsFunc(changes, independent):
+	switch {
+	case len(changes.With(Try)) > 0 && slices.ContainsFunc(changes, interrupts):
+		return func(c Change) bool { return c.nominal == Try }
+	case slices.ContainsFunc(changes.Effective(), independent):
 		return independent
 	case component != NoComponent:
-		return func(c Change) bool { return changes.upgradedWith(c) == component }
+		return func(c Change) bool { return changes.upgradedWith(c) == component || c.unusedImage }
 	default:
 		return func(Change) bool { return true }
 	}
-}
-
-// revert returns a copy of fields in which a path has the value that it has in before.
-func revert(fields, before map[string]any, path []string) map[string]any {
-	key, result := path[0], map[string]any{}
-	maps.Copy(result, fields)
-
-	value := before[key]
-
-	if len(path) > 1 {
-		inner, _ := fields[key].(map[string]any)
-		innerBefore, _ := value.(map[string]any)
-
-		if inner = revert(inner, innerBefore, path[1:]); len(inner) > 0 {
-			value = inner
-		}
-	}
-
-	if value == nil {
-		delete(result, key)
-	} else {
-		result[key] = value
-	}
-
-	return result
 }

@@ -19,6 +19,12 @@ type Node struct {
 	Platform   string
 	SecureBoot bool
 
+	// UKI is true if the node booted a unified kernel image.
+	UKI bool
+
+	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
+	FailedKeySyncs map[string]int
+
 	// HasExtensions is true if the image has system extensions.
 	HasExtensions bool
 
@@ -33,6 +39,11 @@ type Node struct {
 	// Active is the running config, and Persistent the one that the next boot reads. They hold secrets. After a boot from
 	// disk, Persistent is nil until a config is persisted. It then equals Active, except in try mode.
 	Active, Persistent []byte
+}
+
+// Facts returns what the effect of a config change on the node depends on.
+func (n Node) Facts() configchange.Node {
+	return configchange.Node{UKI: n.UKI, FailedKeySyncs: n.FailedKeySyncs}
 }
 
 // Subject is one node with everything that determines its desired state.

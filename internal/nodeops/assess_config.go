@@ -38,15 +38,14 @@ func (a *assessor) config() (Work, Blocker) {
 		return Work{}, Blocked(controlplanev1.ConfigInvalidReason, "failed to compare the configs: %v", err)
 	}
 
-	a.InSync, a.Component = len(a.changes) == 0, a.changes.NextComponent()
+	a.InSync, a.Component = a.changes.Effect() == configchange.None, a.changes.NextComponent()
 	a.Drifted = sameInputs && !a.InSync
 
-	switch impossible := a.changes.With(configchange.Impossible); {
+	switch obstacle := a.changes.Obstacle(); {
 	case a.InSync:
 		return Work{}, Blocker{}
-	case len(impossible) > 0:
-		return Work{}, Blocked(controlplanev1.ConfigNotApplicableReason,
-			"%s cannot be changed on a running node, so no config change is applied; revert the change or replace the Machine", prose.Names(impossible.Paths()))
+	case obstacle != "":
+		return Work{}, Blocked(controlplanev1.ConfigNotApplicableReason, "no config change is applied, because %s", obstacle)
 	case a.ReportConfig:
 		return Work{}, Blocked(controlplanev1.PlanOnlyReason, "would %s, but configChanges is Report; set it to Apply", a.summary(a.changes))
 	}
@@ -67,7 +66,8 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 		return desired, err
 	}
 
-	if a.changes = configchange.Diff(a.active, desired, a.running); len(a.changes) > 0 || a.Node.Persistent == nil {
+	a.changes = configchange.Diff(a.active, desired, a.running, a.Node.Facts())
+	if a.changes.Effect() != configchange.None || a.Node.Persistent == nil || bytes.Equal(a.Node.Active, a.Node.Persistent) {
 		return desired, nil
 	}
 
@@ -76,9 +76,8 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 		return desired, err
 	}
 
-	for _, change := range configchange.Diff(persistent, desired, a.running) {
-		change.Effect, change.Component = configchange.Immediate, configchange.NoComponent
-		a.changes = append(a.changes, change)
+	for _, change := range configchange.Diff(persistent, desired, a.running, a.Node.Facts()).Effective() {
+		a.changes = append(a.changes, configchange.Change{Kind: change.Kind, Name: change.Name, Path: change.Path, Effect: configchange.Immediate})
 	}
 
 	return desired, nil
@@ -88,6 +87,12 @@ func (a *assessor) stage(desired configchange.Config) (Work, error) {
 	now, config, err := configchange.NextStage(a.active, desired, a.changes)
 	if err != nil {
 		return Work{}, err
+	}
+
+	if enrollment := a.enrollment(now, desired); enrollment.Pending() {
+		a.Config = a.Node.Active
+
+		return enrollment, nil
 	}
 
 	a.Config = config
@@ -104,7 +109,7 @@ func (a *assessor) stage(desired configchange.Config) (Work, error) {
 
 	if component := now.NextComponent(); component != configchange.NoComponent {
 		work.Component, work.Images = component.String(), map[string]string{}
-		work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", component, a.Input.Machine.KubernetesVersion)
+		work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", component, a.Input.Machine.KubernetesVersion) + notes(now)
 
 		for each, image := range a.changes.Images(desired) {
 			work.Images[each.String()] = image
@@ -125,11 +130,19 @@ func (a *assessor) summary(changes configchange.Changes) string {
 		summary = "repair config drift at "
 	}
 
-	summary += prose.Names(changes.Paths())
+	summary += prose.Names(changes.Effective().Paths())
 
 	if changes.Effect() >= configchange.Reboot {
 		summary += " with a reboot"
 	}
 
-	return summary
+	return summary + notes(changes)
+}
+
+func notes(changes configchange.Changes) string {
+	if all := changes.Notes(); len(all) > 0 {
+		return " (" + prose.InOrder(all) + ")"
+	}
+
+	return ""
 }

@@ -71,6 +71,27 @@ func TestAssess(t *testing.T) {
 		"outdated own image":    {func(s *nodeops.Subject) { raise(s); s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.13.9" }, "", "not tagged v1.14.1"},
 		"install disk":          {func(s *nodeops.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }, "", "/machine/install/disk cannot be changed"},
 		"kernel arguments":      {func(s *nodeops.Subject) { s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"} }, ":v1.13.9", ""},
+		"kernel arguments on a UKI": {func(s *nodeops.Subject) {
+			s.Input.TalosConfig.Spec.Install.ExtraKernelArgs, s.Node.UKI = []string{"quiet"}, true
+		}, "", "move the arguments to the schematic"},
+		"Secure Boot with own keys": {func(s *nodeops.Subject) { raise(s); s.Node.SecureBoot = true }, "", "signed with those keys"},
+		"Secure Boot with own keys and image": {func(s *nodeops.Subject) {
+			raise(s)
+			s.Node.SecureBoot, s.Input.TalosConfig.Spec.Install.Image = true, "r.example/own:v1.14.1"
+		}, "r.example/own:v1.14.1", ""},
+		"Secure Boot with own keys and registry": {func(s *nodeops.Subject) {
+			raise(s)
+			s.Node.SecureBoot, s.Input.ClusterConfig.Spec.Talos.Installer.Registry = true, "r.example"
+		}, "r.example/metal-installer-secureboot", ""},
+		"another spelling": {func(s *nodeops.Subject) {
+			s.Node.Active = bytes.Replace(s.Node.Active, []byte("wipe: false"), []byte("legacyBIOSSupport: false"), 1)
+			s.Node.Persistent = s.Node.Active
+		}, "", ""},
+		"objects stay": {func(s *nodeops.Subject) {
+			s.Input.Machine.ControlPlane = true
+			s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+			s.Input.ClusterConfig.Spec.Network.KubeProxy = bootstrapv1.Disabled
+		}, "(the existing kube-proxy DaemonSet stays until you delete it)", ""},
 		"node keeps its image's properties": {func(s *nodeops.Subject) {
 			raise(s)
 			s.Node.Platform, s.Node.SecureBoot, s.Node.Schematic = "nocloud", true, own
@@ -92,6 +113,46 @@ func TestAssess(t *testing.T) {
 
 		if got.Problem.Blocks() != (test.problem != "") || !strings.Contains(got.Problem.Message, test.problem) {
 			t.Errorf("%s: problem %q, want %q", name, got.Problem.Message, test.problem)
+		}
+	}
+}
+
+func TestKeyIsRemovedOnlyAfterEnrollment(t *testing.T) {
+	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
+
+	for _, test := range []struct {
+		volume              string
+		appliedLive, enroll bool
+	}{
+		{volume: "EPHEMERAL"},
+		{volume: "EPHEMERAL", appliedLive: true, enroll: true},
+		{volume: "STATE", enroll: true},
+	} {
+		s := upToDate(bundle)
+		setKeys := func(keys string) {
+			patch := bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Name: "keys"}}
+			must(0, yaml.UnmarshalStrict([]byte("{clusterName: c, layer: Cluster, documents: [{kind: VolumeConfig, volumeConfig: {name: "+
+				test.volume+", encryption: {provider: luks2, keys: ["+keys+"]}}}]}"), &patch.Spec))
+			s.Input.Patches = []*machineconfig.Patch{machineconfig.ParsePatch(&patch)}
+		}
+
+		setKeys("{slot: 0, nodeID: {}}, {slot: 1, tpm: {}}")
+		s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+		setKeys("{slot: 1, tpm: {}}")
+
+		if test.appliedLive {
+			s.Node.Persistent = s.Node.Active
+		}
+
+		first := nodeops.Assess(*s)
+		if keepsKeys := bytes.Equal(first.Config, s.Node.Active); !first.Work.Reboot || keepsKeys != test.enroll {
+			t.Errorf("%+v: first work is %q", test, first.Work.Summary)
+		}
+
+		s.History.Verified = map[nodeops.Kind]string{nodeops.KindConfig: first.Work.Signature}
+
+		if second := nodeops.Assess(*s); !second.Work.Reboot || bytes.Contains(second.Config, []byte("nodeID")) {
+			t.Errorf("%+v: second work is %q", test, second.Work.Summary)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func (a *assessor) upgrade() (Work, Blocker) {
 	return Work{
 		Kind: KindUpgrade, Goal: goal, Key: Digest(installer), Signature: goal, Reboot: true,
 		Summary:   describeUpgrade(a.Current, a.Target),
-		Installer: installer, Target: a.Target, Legacy: !a.running.Contract().AtLeast(13) || a.active.HasKernelArgs(),
+		Installer: installer, Target: a.Target, Legacy: !a.running.Contract().AtLeast(13) || a.active.HasKernelArgs() && !a.Node.UKI,
 	}, Blocker{}
 }
 
@@ -115,6 +115,9 @@ func (a *assessor) installer(config []byte, target *System) (string, error) {
 		target.Schematic = parts[1]
 
 		return own, nil
+	case a.Node.SecureBoot && a.Node.Schematic == "" && settings.Installer.Registry == "":
+		// Every Secure Boot image that Sidero signs comes from the Image Factory, and so has a schematic.
+		return "", errors.New("the node uses Secure Boot with its own keys and would not boot Sidero's installer; set install.image to an installer signed with those keys")
 	case target.Schematic == "" && a.Node.HasExtensions:
 		return "", errors.New("the node has system extensions but no schematic, and would lose them; set spec.talos.schematicID in the TalosClusterConfig")
 	}

@@ -13,10 +13,12 @@ import (
 	"github.com/cosi-project/runtime/pkg/safe"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	configapi "github.com/siderolabs/talos/pkg/machinery/api/resource/config"
+	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
+	"k8s.io/utils/ptr"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
@@ -33,9 +35,10 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 		reads.Go(func() (err error) { node.BootID, err = s.bootID(ctx); return err })
 		reads.Go(func() (err error) { node.Active, node.Persistent, err = s.configs(ctx); return err })
 		reads.Go(func() error { return s.readExtensions(ctx, &node) })
+		reads.Go(func() (err error) { node.FailedKeySyncs, err = s.failedKeySyncs(ctx); return err })
 		reads.Go(func() error {
 			return read(ctx, s, runtimeres.NewSecurityStateSpec(runtimeres.NamespaceName), func(r *runtimeres.SecurityState) {
-				node.SecureBoot = r.TypedSpec().SecureBoot
+				node.SecureBoot, node.UKI = r.TypedSpec().SecureBoot, r.TypedSpec().BootedWithUKI
 			})
 		})
 
@@ -127,6 +130,26 @@ func (s *session) configs(ctx context.Context) (active, persistent []byte, err e
 	}
 
 	return active, persistent, err
+}
+
+// failedKeySyncs returns the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
+func (s *session) failedKeySyncs(ctx context.Context) (map[string]int, error) {
+	slots := map[string]int{}
+
+	return slots, s.ask(ctx, func(ctx context.Context) error {
+		volumes, err := safe.StateListAll[*block.VolumeStatus](ctx, s.conn.state)
+		if err != nil {
+			return err
+		}
+
+		for volume := range volumes.All() {
+			if spec := volume.TypedSpec(); len(spec.EncryptionFailedSyncs) > 0 {
+				slots[volume.Metadata().ID()] = ptr.Deref(spec.EncryptionSlot, 0)
+			}
+		}
+
+		return nil
+	})
 }
 
 // readExtensions reads the schematic, which the Image Factory adds as the version of a virtual extension.

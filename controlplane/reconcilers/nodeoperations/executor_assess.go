@@ -70,7 +70,8 @@ func (o *operation) assess(ctx context.Context) error {
 	reboot, rebootRequested := o.machine.Annotations[controlplanev1.RebootAnnotation]
 	key := nodeops.Digest(o.revision, string(o.Node.Active), string(o.Node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
-		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil))
+		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
+		o.State.History.Verified, o.Node.Facts()))
 
 	if o.result = o.shared.result(o.machine.Name); o.result.key == key {
 		return nil

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configchange
+
+import "slices"
+
+// notes name the Kubernetes objects that a change leaves as they are. Talos creates the objects of a manifest once and deletes none.
+var notes = []struct {
+	at   []string
+	when func(*comparison, Change) bool
+	text string
+}{
+	{
+		[]string{"/cluster/network/cni/name", "KubeFlannelCNIConfig"},
+		switchesOff("/K8sFlannelCNIConfig"),
+		"the existing Flannel DaemonSet stays until you delete it",
+	},
+	{
+		[]string{"/cluster/proxy", "KubeProxyConfig"},
+		switchesOff("/K8sProxyConfig/Enabled"),
+		"the existing kube-proxy DaemonSet stays until you delete it",
+	},
+	{
+		[]string{"/cluster/coreDNS", "KubeCoreDNSConfig"},
+		switchesOff("/K8sCoreDNSConfig/Enabled"),
+		"the existing CoreDNS Deployment stays until you delete it",
+	},
+	{
+		[]string{"/machine/features/kubernetesTalosAPIAccess", "KubeTalosAPIAccessConfig"},
+		switchesOff("/K8sTalosAPIAccessConfig"),
+		"the existing Talos service accounts and their Secrets stay until you delete them",
+	},
+	{
+		extraManifests, func(c *comparison, change Change) bool { return c.onControlPlane(change) && change.Type != Added },
+		"the existing objects of inline and extra manifests stay as they are",
+	},
+	{
+		[]string{"/machine/features/kubePrism", "KubePrismConfig"},
+		(*comparison).movesKubePrism,
+		"the existing kube-proxy and Flannel objects keep their API server address until the next Kubernetes upgrade",
+	},
+	{
+		[]string{"KubeNetworkConfig/nodeCIDRMaskSizeIPv4", "KubeNetworkConfig/nodeCIDRMaskSizeIPv6"},
+		(*comparison).onControlPlane,
+		"existing Nodes keep their pod CIDRs",
+	},
+	{
+		[]string{
+			"/machine/kubelet/extraConfig/registerWithTaints", "/machine/kubelet/extraArgs/register-with-taints", "/machine/kubelet/extraArgs/node-labels",
+			"KubeletConfig/config/registerWithTaints", "KubeletConfig/extraArgs/register-with-taints", "KubeletConfig/extraArgs/node-labels",
+		},
+		func(*comparison, Change) bool { return true },
+		"the existing Node keeps the taints and labels that it registered with",
+	},
+}
+
+func (c *comparison) onControlPlane(Change) bool { return !c.desired.isWorker() }
+
+func (c *comparison) movesKubePrism(change Change) bool {
+	const port = "/K8sKubePrismConfig/Port"
+
+	return c.onControlPlane(change) && c.beforeValues[port] != c.afterValues[port]
+}
+
+// switchesOff returns a condition that holds if a value is true only in the running config of a control-plane node.
+func switchesOff(path string) func(*comparison, Change) bool {
+	return func(c *comparison, change Change) bool {
+		return c.onControlPlane(change) && c.beforeValues[path] == true && c.afterValues[path] != true
+	}
+}
+
+func (c *comparison) noteFor(change Change) string {
+	for _, note := range notes {
+		if change.under(note.at...) && note.when(c, change) {
+			return note.text
+		}
+	}
+
+	return ""
+}
+
+// Notes returns a sentence for each group of existing Kubernetes objects that the changes leave as they are.
+func (c Changes) Notes() []string {
+	var texts []string
+
+	for _, change := range c {
+		if change.note != "" && !slices.Contains(texts, change.note) {
+			texts = append(texts, change.note)
+		}
+	}
+
+	return texts
+}

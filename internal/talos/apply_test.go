@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos_test
+
+import (
+	"context"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func TestConfirmThroughAnEndpoint(t *testing.T) {
+	const (
+		block = "apiVersion: v1alpha1\nkind: NetworkDefaultActionConfig\ningress: block\n"
+		allow = "apiVersion: v1alpha1\nkind: NetworkRuleConfig\nname: apid\nportSelector: {ports: [50000], protocol: tcp}\ningress: [{subnet: 127.0.0.0/8}]\n"
+	)
+
+	w := newWorld(t, talos.Options{})
+	w.growBare(1)
+
+	worker := w.start("w1", machine.TypeWorker)
+	reach := talos.Reach{API: bootstrapv1.TalosAPISpec{Endpoints: []string{w.nodes[0].Address()}}}
+	target := machineOf(worker)
+	target.ControlPlane = false
+	nodes := w.client().Nodes(reach, []talos.Machine{target})
+
+	try := func(patches ...string) []byte {
+		config, err := w.cluster.Config(machine.TypeWorker, patches...)
+		w.Expect(err).NotTo(HaveOccurred())
+		w.Expect(nodes.Try(w.ctx, "w1", config, patience, talos.Once{BootID: worker.BootID(), Claim: func(context.Context) error { return nil }})).To(Succeed())
+
+		node, err := nodes.Probe(w.ctx, "w1")
+		w.Expect(err).NotTo(HaveOccurred(), "the endpoint reuses its connection")
+
+		return node.Active
+	}
+
+	open := try(block, allow)
+	w.Expect(nodes.Confirm(w.ctx, "w1", []byte("another config"))).To(MatchError(talos.ErrNotReady))
+	w.Expect(nodes.Confirm(w.ctx, "w1", open)).To(Succeed())
+	w.Expect(worker.Config()).To(Equal(open))
+
+	w.Expect(nodes.Confirm(w.ctx, "w1", try(block))).To(MatchError(talos.ErrUnreachable))
+	w.Expect(worker.Config()).To(Equal(open))
+}
+
+func TestProbeReadsBootLoaderAndKeys(t *testing.T) {
+	w := newWorld(t, talos.Options{})
+
+	config, err := w.cluster.Config(machine.TypeControlPlane,
+		"apiVersion: v1alpha1\nkind: VolumeConfig\nname: EPHEMERAL\nencryption: {provider: luks2, keys: [{slot: 0, tpm: {}}, {slot: 1, nodeID: {}}]}\n")
+	w.Expect(err).NotTo(HaveOccurred())
+
+	n, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: "cp1", UKI: true}, config)
+	w.Expect(err).NotTo(HaveOccurred())
+	w.Expect(w.open(machineOf(n)).Probe(w.ctx, "cp1")).To(And(HaveField("UKI", true), HaveField("FailedKeySyncs", BeEmpty())))
+
+	n.SetFaults(talossim.Faults{TPMFails: true})
+	w.Expect(n.Crash(w.ctx)).To(Succeed())
+	w.Expect(w.open(machineOf(n)).Probe(w.ctx, "cp1")).To(HaveField("FailedKeySyncs", map[string]int{"EPHEMERAL": 1}))
+}
