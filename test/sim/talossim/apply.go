@@ -184,6 +184,9 @@ func (b *boot) use(config *nodeConfig) {
 	if kubeletPrint(before, b.node) != kubeletPrint(config, b.node) {
 		b.restarted("kubelet")
 	}
+	if b.ticket.Load() == 0 {
+		b.campaign()
+	}
 	b.publish()
 	if b.control != nil {
 		b.control.changed.send()

@@ -93,6 +93,10 @@ type boot struct {
 
 	// pods are the static pods that run, by component.
 	pods map[string]pod
+	// podStatus is what a node with delays last read of them.
+	podStatus map[string]pod
+	// filesVersion and secretsVersion are the versions that the static pods share.
+	filesVersion, secretsVersion counter
 	// seen is the Node as the kubelet's stand-in saw it last.
 	seen *k8s.NodeStatusSpec
 	// started is true when the boot has nothing left to do but to wait for the services.

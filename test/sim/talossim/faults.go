@@ -80,6 +80,8 @@ type Faults struct {
 	ServiceWaits string
 	// KubeletCSRPending leaves the kubelet without a serving certificate, so Talos reports a diagnostic instead of static pod status.
 	KubeletCSRPending bool
+	// APIServerCrashesWith is a flag with which kube-apiserver exits 20 seconds after each start.
+	APIServerCrashesWith string
 	// NodeNotReady has the kubelet find its Node not ready, as without a network plugin.
 	NodeNotReady bool
 }

@@ -27,8 +27,10 @@ import (
 const (
 	// kubeletTick is how often the stand-in looks at its pods, and tries again what failed.
 	kubeletTick = 500 * time.Millisecond
-	// kubeletLease is how often it renews its lease and its status, as a kubelet does.
-	kubeletLease = 10 * time.Second
+	// kubeletStatus is how often it updates its status, as a kubelet does. It renews its lease sooner than a kubelet's 10 seconds,
+	// because the managers' timeouts are shortened too.
+	kubeletStatus = 10 * time.Second
+	kubeletLease  = 3 * time.Second
 )
 
 // kubelet stands in for a node's kubelet: it registers the Node with what the configuration says and the API server lets
@@ -46,7 +48,7 @@ type kubelet struct {
 	// cloud is the access of the platform's cloud controller manager.
 	cloud coreclient.NodeInterface
 
-	renewed time.Time
+	renewed, leased time.Time
 }
 
 // runKubelet lives as long as the boot. A change of the configuration starts the kubelet again, with what it says then.
@@ -94,7 +96,7 @@ func (b *boot) newKubelet() (*kubelet, error) {
 	}
 	// KubePrism, which is on by default, has the kubelet reach any API server.
 	server := c.K8sClusterConfig().ClusterEndpoint().String()
-	if _, runs := b.runningPods()[k8s.APIServerID]; runs {
+	if b.runningPods()[k8s.APIServerID].serving {
 		server = "https://" + c.serverAddress(b.node.address)
 	}
 	name := c.nodename(b.node)
@@ -283,11 +285,11 @@ func (k *kubelet) tick(ctx context.Context) {
 	if err := k.boot.node.LabelError(); err != nil && !apierrors.IsForbidden(err) {
 		k.own(ctx)
 	}
-	if time.Since(k.renewed) < kubeletLease {
-		return
-	}
 	// An API in memory has no leases.
-	if (k.boot.node.world.memory != nil || k.renewLease(ctx) == nil) && k.updateStatus(ctx) == nil {
+	if k.boot.node.world.memory == nil && time.Since(k.leased) >= kubeletLease && k.renewLease(ctx) == nil {
+		k.leased = time.Now()
+	}
+	if time.Since(k.renewed) >= kubeletStatus && k.updateStatus(ctx) == nil {
 		k.renewed = time.Now()
 	}
 }

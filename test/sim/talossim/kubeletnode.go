@@ -102,7 +102,7 @@ func (k *kubelet) mirror(ctx context.Context, shown map[string]*corev1.Pod) {
 		name := id + "-" + k.name
 		old := shown[name]
 		delete(shown, name)
-		if old != nil && old.Annotations[constants.AnnotationStaticPodConfigVersion] != running[id].version {
+		if old != nil && old.Annotations[corev1.MirrorPodAnnotationKey] != running[id].hash() {
 			k.remove(ctx, old)
 			old = nil
 		}
@@ -113,12 +113,15 @@ func (k *kubelet) mirror(ctx context.Context, shown map[string]*corev1.Pod) {
 			}
 			old = created
 		}
-		k.showReadiness(ctx, old, running[id].ready)
+		k.showReadiness(ctx, old, running[id])
 	}
 	for _, gone := range shown {
 		k.remove(ctx, gone)
 	}
 }
+
+// hash identifies a static pod's spec in its mirror pod.
+func (c component) hash() string { return c.version + "-" + c.filesVersion + "-" + c.secretsVersion }
 
 func (k *kubelet) createMirror(ctx context.Context, name string, p pod) (*corev1.Pod, error) {
 	node, err := k.nodes.Get(ctx, k.name, metav1.GetOptions{})
@@ -126,7 +129,7 @@ func (k *kubelet) createMirror(ctx context.Context, name string, p pod) (*corev1
 		return nil, err
 	}
 	annotations := p.annotations()
-	annotations[corev1.MirrorPodAnnotationKey] = p.version
+	annotations[corev1.MirrorPodAnnotationKey] = p.hash()
 	mirrored := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Name: name, Labels: p.labels(), Annotations: annotations,
@@ -149,15 +152,18 @@ func (k *kubelet) createMirror(ctx context.Context, name string, p pod) (*corev1
 }
 
 // showReadiness keeps the status of a mirror pod. What fails is tried again at the next tick.
-func (k *kubelet) showReadiness(ctx context.Context, mirrored *corev1.Pod, ready bool) {
-	condition := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionStatus(boolWord(ready))}
+func (k *kubelet) showReadiness(ctx context.Context, mirrored *corev1.Pod, p pod) {
+	condition := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionStatus(boolWord(p.ready))}
+	container := corev1.ContainerStatus{Name: p.id, Image: p.image, Ready: p.ready, ContainerID: p.containerURL(), RestartCount: int32(p.restarts)}
+	sameContainer := slices.ContainsFunc(mirrored.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.ContainerID == container.ContainerID })
 	for _, known := range mirrored.Status.Conditions {
-		if known.Type == condition.Type && known.Status == condition.Status {
+		if known.Type == condition.Type && known.Status == condition.Status && sameContainer {
 			return
 		}
 	}
 	updated := mirrored.DeepCopy()
 	updated.Status.Phase, updated.Status.HostIP, updated.Status.PodIP = corev1.PodRunning, k.boot.node.address, k.boot.node.address
 	updated.Status.Conditions = []corev1.PodCondition{condition}
+	updated.Status.ContainerStatuses = []corev1.ContainerStatus{container}
 	_, _ = k.pods(systemNamespace).UpdateStatus(ctx, updated, metav1.UpdateOptions{})
 }

@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -40,9 +39,12 @@ type controlPlane struct {
 	changed signal
 	leads   atomic.Bool
 
-	// processes are what runs, and prints what each was started with.
+	// fetched are the pods that the kubelet last fetched, for config. changeSeen is since when the node has had another config.
+	fetched    []component
+	changeSeen time.Time
+
 	processes map[string]running
-	prints    map[string]string
+	runs      map[string]*run
 }
 
 // running is a component that runs: a process, or a server in memory.
@@ -55,7 +57,7 @@ type running interface {
 func newControlPlane(b *boot) *controlPlane {
 	return &controlPlane{
 		node: b.node, dir: b.node.dir(), changed: newSignal(),
-		processes: map[string]running{}, prints: map[string]string{},
+		processes: map[string]running{}, runs: map[string]*run{},
 	}
 }
 
@@ -65,82 +67,6 @@ func (b *boot) claimManager() {
 		b.control.leads.Store(true)
 		b.control.changed.send()
 	}
-}
-
-// podRestart is how soon a component that ended by itself, or did not start, is started again, as a kubelet does.
-const podRestart = time.Second
-
-// runKubernetes keeps the static pods as the configuration has them. It lives as long as the boot.
-func (b *boot) runKubernetes() {
-	ticker := time.NewTicker(podRestart)
-	defer ticker.Stop()
-	for {
-		b.syncPods()
-		select {
-		case <-b.control.changed:
-		case <-ticker.C:
-		case <-b.ctx.Done():
-			return
-		}
-	}
-}
-
-// syncPods starts what is to run, again if its configuration changed or it ended by itself, and ends the rest. A component that does not start
-// is in the node's directory, with its log.
-func (b *boot) syncPods() {
-	p := b.control
-	p.config = b.config()
-	wanted := b.wantedPods(p.config)
-	for id := range p.prints {
-		if !slices.ContainsFunc(wanted, func(one component) bool { return one.id == id }) {
-			p.end(id)
-			b.dropPod(id)
-			b.kubeletChanged.send()
-		}
-	}
-	for _, one := range wanted {
-		fingerprint := p.print(one)
-		proc := p.processes[one.id]
-		if b.ctx.Err() != nil || p.prints[one.id] == fingerprint && (proc == nil || !proc.Ended()) {
-			continue
-		}
-		if p.prints[one.id] != "" {
-			b.setPod(pod{component: one})
-			p.end(one.id)
-		}
-		if b.pullForPod(one.image) != nil {
-			b.setPod(pod{component: one, noImage: true})
-			continue
-		}
-		err := p.begin(b.ctx, one.id)
-		b.node.fail(err)
-		if err != nil {
-			b.setPod(pod{component: one, crashes: true})
-			continue // until the next time
-		}
-		p.prints[one.id] = fingerprint
-		b.setPod(pod{component: one, ready: true})
-		b.kubeletChanged.send()
-	}
-}
-
-// print tells one start of a component from another: by the version of its configuration and what else it is made of.
-func (p *controlPlane) print(one component) string {
-	parts := []string{one.version}
-	switch one.id {
-	case k8s.APIServerID:
-		c := p.config
-		parts = append(parts, c.hostname(p.node), strings.Join(c.K8sAPIServerConfig().CertSANs(), ","))
-		if ca := c.K8sAPIServerCAConfig(); ca != nil {
-			parts = append(parts, string(joinPEM(ca.AcceptedCAs())))
-		}
-		if encryption := c.K8sEtcdEncryptionConfig(); encryption != nil {
-			parts = append(parts, fmt.Sprint(encryption.EtcdEncryptionConfig()))
-		}
-	case k8s.ControllerManagerID:
-		parts = append(parts, strconv.FormatBool(p.leads.Load()))
-	}
-	return fingerprint([]byte(strings.Join(parts, "\x00")))
 }
 
 func (p *controlPlane) begin(ctx context.Context, id string) error {
@@ -164,7 +90,6 @@ func (p *controlPlane) end(id string) {
 		_ = proc.Stop()
 	}
 	delete(p.processes, id)
-	delete(p.prints, id)
 }
 
 // serverAddress is where a control-plane node's API server listens.

@@ -60,6 +60,9 @@ type Node struct {
 	// internal/app/machined/pkg/controllers/config, AcquireController.
 	persisted atomic.Bool
 
+	// speedup divides the delays of a real node. Zero means none.
+	speedup atomic.Int64
+
 	world   *World
 	options NodeOptions
 	address string

@@ -60,12 +60,7 @@ func (b *boot) unmet() []runtimeres.UnmetCondition {
 		unmet = append(unmet, runtimeres.UnmetCondition{Name: "services", Reason: strings.Join(down, ", ")})
 	}
 	if b.control != nil {
-		pods := b.runningPods()
-		for _, one := range config.components(b) {
-			if !pods[one.id].ready {
-				unmet = append(unmet, runtimeres.UnmetCondition{Name: "staticPods", Reason: systemNamespace + "/" + one.id + " not ready"})
-			}
-		}
+		unmet = append(unmet, b.unreadyPods(config)...)
 	}
 	b.mu.Lock()
 	registered := b.registered || !b.node.world.kubernetes()
@@ -73,6 +68,18 @@ func (b *boot) unmet() []runtimeres.UnmetCondition {
 	if !registered || b.nodeNotReady() {
 		reason := fmt.Sprintf("node %q is not ready", config.nodename(b.node))
 		unmet = append(unmet, runtimeres.UnmetCondition{Name: "nodeReady", Reason: reason})
+	}
+	return unmet
+}
+
+// unreadyPods checks only the pods that Talos has a status of. Without delays, a missing one stands for a pod that is starting.
+func (b *boot) unreadyPods(config *nodeConfig) []runtimeres.UnmetCondition {
+	var unmet []runtimeres.UnmetCondition
+	pods := b.reportedPods()
+	for _, one := range config.components(b) {
+		if pod, reported := pods[one.id]; !pod.ready && (reported || !b.node.hasDelays()) {
+			unmet = append(unmet, runtimeres.UnmetCondition{Name: "staticPods", Reason: systemNamespace + "/" + one.id + " not ready"})
+		}
 	}
 	return unmet
 }

@@ -21,6 +21,8 @@ type component struct {
 	// config is the resource that says so, and version its version, which the pod carries.
 	config  resource.Resource
 	version string
+	// filesVersion and secretsVersion are those of the config files and the secrets.
+	filesVersion, secretsVersion string
 	// refused is why Talos does not make it with its arguments.
 	refused error
 }
@@ -137,9 +139,10 @@ func (b *boot) wantedPods(c *nodeConfig) []component {
 		return b.podsBefore()
 	}
 	var all []component
+	files, secrets := b.sharedVersions(c)
 	for _, one := range c.components(b) {
 		if one.refused == nil {
-			one.version = b.configVersion(one)
+			one.version, one.filesVersion, one.secretsVersion = b.configVersion(one), files, secrets
 			all = append(all, one)
 		}
 	}
@@ -185,7 +188,13 @@ func (b *boot) podsBefore() []component {
 type pod struct {
 	component
 
-	ready bool
+	// ready is the pod's condition. serving is true while the process would answer its readiness check.
+	ready, serving bool
+
+	containerID string
+	restarts    int
+	// log is the container's last line.
+	log string
 
 	// crashes is true of one whose process does not start, or ends at once.
 	crashes bool
@@ -195,15 +204,18 @@ type pod struct {
 
 // container is what a kubelet says of the pod's only one.
 func (p pod) container() map[string]any {
-	status := map[string]any{"name": p.id, "image": p.image, "ready": p.ready}
+	status := map[string]any{"name": p.id, "image": p.image, "ready": p.ready, "restartCount": p.restarts, "containerID": p.containerURL()}
 	if p.noImage {
 		status["state"] = map[string]any{"waiting": map[string]any{"reason": "ImagePullBackOff"}}
 	}
 	if p.crashes {
 		status["state"] = map[string]any{"waiting": map[string]any{"reason": "CrashLoopBackOff"}}
+		status["lastState"] = map[string]any{"terminated": map[string]any{"exitCode": 1, "reason": "Error", "containerID": p.containerURL()}}
 	}
 	return status
 }
+
+func (p pod) containerURL() string { return "containerd://" + p.containerID }
 
 // podResources show the static pods: what is wanted, and what runs. Without a real API server a pod runs what is wanted.
 func (b *boot) podResources(c *nodeConfig) []resource.Resource {
@@ -242,7 +254,7 @@ func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 		diagnostic.TypedSpec().Message = "kubelet server certificate rotation is enabled, but CSR is not approved"
 		return append(all, diagnostic)
 	}
-	pods := b.runningPods()
+	pods := b.reportedPods()
 	for _, id := range slices.Sorted(maps.Keys(pods)) {
 		status := k8s.NewStaticPodStatus(k8s.NamespaceName, systemNamespace+"/"+id+"-"+c.nodename(b.node))
 		status.TypedSpec().PodStatus = map[string]any{
@@ -265,7 +277,11 @@ func (c component) labels() map[string]string {
 }
 
 func (c component) annotations() map[string]string {
-	return map[string]string{constants.AnnotationStaticPodConfigVersion: c.version, constants.AnnotationStaticPodSecretsVersion: "1"}
+	annotations := map[string]string{constants.AnnotationStaticPodConfigVersion: c.version, constants.AnnotationStaticPodSecretsVersion: c.secretsVersion}
+	if c.id == k8s.APIServerID {
+		annotations[constants.AnnotationStaticPodConfigFileVersion] = c.filesVersion
+	}
+	return annotations
 }
 
 func stringMap(from map[string]string) map[string]any {
@@ -291,7 +307,7 @@ func (b *boot) runningPods() map[string]pod {
 	defer b.mu.Unlock()
 	pods := maps.Clone(b.pods)
 	if server, runs := pods[k8s.APIServerID]; runs && !serves {
-		server.ready = false
+		server.ready, server.serving = false, false
 		pods[k8s.APIServerID] = server
 	}
 	return pods

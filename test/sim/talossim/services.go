@@ -69,7 +69,7 @@ func (b *boot) service(id string, c *nodeConfig) service {
 		s = service{id: id, state: b.etcdState()}
 	case id == "etcd":
 		s.healthy = member.consents()
-	case b.waits(id):
+	case b.waits(id), id == "kubelet" && b.kubeletError() != "":
 		s = service{id: id, state: "Waiting"}
 	case id == "kubelet" && (b.stalled || !b.hasKubeletImage(c)):
 		s = service{id: id, state: "Preparing"}
@@ -145,7 +145,7 @@ func (b *boot) serviceIs(id string, action machine.ServiceStateEvent_Action, mes
 // restarted notes that a service stopped and runs again.
 func (b *boot) restarted(id string) {
 	if id == "kubelet" {
-		b.campaign()
+		b.forgetPodStatus()
 	}
 	for _, step := range []struct {
 		action  machine.ServiceStateEvent_Action
@@ -167,6 +167,9 @@ func (s *machineService) ServiceList(context.Context, *emptypb.Empty) (*machine.
 		b.history.mu.Lock()
 		events := slices.Clone(b.history.entries[service.id])
 		b.history.mu.Unlock()
+		if service.id == "kubelet" {
+			events = append(events, b.kubeletExits(events)...)
+		}
 		list.Services = append(list.Services, &machine.ServiceInfo{
 			Id: service.id, State: service.state, Events: &machine.ServiceEvents{Events: events},
 			Health: &machine.ServiceHealth{Unknown: !service.running, Healthy: service.healthy, LastChange: timestamppb.New(b.begun)},
@@ -225,10 +228,13 @@ func (s *machineService) ServiceRestart(_ context.Context, request *machine.Serv
 	return &machine.ServiceRestartResponse{Messages: []*machine.ServiceRestart{{Resp: fmt.Sprintf("Service %q restarted", request.GetId())}}}, nil
 }
 
-// Logs are what the service's history says, a line for each entry. Containers have none here: the logs of real components
+// Logs are what the service's history says, a line for each entry. A static pod has only its last error: the logs of real components
 // are in the world's directory.
 func (s *machineService) Logs(request *machine.LogsRequest, stream machine.MachineService_LogsServer) error {
 	b := s.boot
+	if request.GetDriver() == common.ContainerDriver_CRI && request.GetId() != "kubelet" {
+		return b.containerLog(request, stream)
+	}
 	if !slices.ContainsFunc(b.services(), func(service service) bool { return service.id == request.GetId() }) {
 		return status.Errorf(codes.Unknown, "log %q was not registered", request.GetId())
 	}

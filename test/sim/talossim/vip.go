@@ -7,15 +7,27 @@ import (
 
 	"github.com/cosi-project/runtime/pkg/resource"
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
+	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 )
 
-// campaign moves the node to the end of the election queue for the virtual IP. It does so when etcd starts and when the kubelet restarts.
+// campaign moves the node to the end of the election queue for the virtual IP. It does so when etcd starts, and when it resigns.
 // Source: Talos, internal/app/machined/pkg/controllers/network/operator/vip.go.
 func (b *boot) campaign() {
 	if len(b.config().NetworkVirtualIPConfigs()) > 0 && b.node.EtcdRuns() {
 		b.ticket.Store(b.node.world.tickets.Add(1))
 		b.node.world.publishVIP()
+	}
+}
+
+// forgetPodStatus is what Talos does when the kubelet stops. The holder of the virtual IP resigns if that removes the API server's status.
+func (b *boot) forgetPodStatus() {
+	_, hadStatus := b.reportedPods()[k8s.APIServerID]
+	b.mu.Lock()
+	b.podStatus = nil
+	b.mu.Unlock()
+	if hadStatus && b.node.world.VIPHolder() == b.node {
+		b.campaign()
 	}
 }
 
@@ -41,6 +53,9 @@ func (w *World) VIPHolder() *Node {
 	}
 	return first.node
 }
+
+// HoldsVIP reports whether the node holds the virtual IP.
+func (n *Node) HoldsVIP() bool { return n.world.VIPHolder() == n }
 
 func (b *boot) vipResources(c *nodeConfig) []resource.Resource {
 	var all []resource.Resource
