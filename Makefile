@@ -59,7 +59,7 @@ clean: ## Remove build output
 ##@ Generate
 
 .PHONY: generate
-generate: generate-documents generate-deepcopy generate-crds generate-rbac generate-webhooks generate-metrics generate-api-reference generate-infrastructure generate-longhorn ## Regenerate all generated files
+generate: generate-documents generate-deepcopy generate-crds generate-rbac generate-webhooks generate-metrics generate-steps generate-api-reference generate-infrastructure generate-longhorn ## Regenerate all generated files
 
 .PHONY: generate-documents
 generate-documents: ## Generate the typed Talos documents and their reference from Talos machinery
@@ -106,6 +106,10 @@ generate-api-reference: generate-crds ## The API reference in docs/api.md
 .PHONY: generate-metrics
 generate-metrics: generate-deepcopy ## The table of metrics in docs/observability.md
 	go run ./internal/tools/metricsdoc
+
+.PHONY: generate-steps
+generate-steps: generate-deepcopy ## The state diagram and table in docs/node-operations.md
+	go run ./internal/tools/stepsdoc >docs/node-operations.md
 
 ##@ Check
 
@@ -182,9 +186,9 @@ LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/repor
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
 # Trade memory for CPU time in the compiler, the linker and the servers.
-test-unit test-integration: export GOGC ?= 300
+test-unit test-integration test-live-changes: export GOGC ?= 300
 # kubectl's libraries import kustomize, whose Go plugin support forces a slower external link.
-test-unit test-integration: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
+test-unit test-integration test-live-changes: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
 
 .PHONY: test
 test: ## Run the unit, integration and race tests
@@ -205,6 +209,10 @@ test-integration: test-tools ## Run the suites that start servers, one at a time
 .PHONY: test-race
 test-race: ## Run the tests of RACE_PACKAGES with the race detector
 	CGO_ENABLED=1 $(GO_TEST) -race $(RACE_PACKAGES) $(TESTFLAGS)
+
+.PHONY: test-live-changes
+test-live-changes: test-tools ## Run the scenarios of harmful and valid config changes, with the delays of real nodes scaled down
+	ICHOR_TEST_LONG=1 $(GO_TEST) -timeout 20m ./test/integration/nodeoperations -run '^TestLiveChange' $(TESTFLAGS)
 
 .PHONY: test-long
 test-long: export ICHOR_TEST_LONG = 1

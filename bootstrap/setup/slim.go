@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
@@ -18,7 +19,7 @@ import (
 type slimmer struct{ launch.Slimmer }
 
 // machine reduces a Machine's status to the node reference and control-plane addresses, and its annotations to the running
-// inputs. Conditions make up most of a Machine and change often. This is safe because the manager never writes Machines.
+// inputs and a failed operation. Conditions make up most of a Machine and change often. This is safe because the manager never writes Machines.
 func (s slimmer) machine(in any) (any, error) {
 	machine, ok := in.(*clusterv1.Machine)
 	if !ok {
@@ -26,7 +27,7 @@ func (s slimmer) machine(in any) (any, error) {
 	}
 
 	s.Meta(&machine.ObjectMeta)
-	machine.Annotations = s.Only(machine.Annotations, bootstrapv1.RunningInputsAnnotation)
+	machine.Annotations = s.Only(machine.Annotations, bootstrapv1.RunningInputsAnnotation, controlplanev1.OperationFailedAnnotation)
 	machine.Finalizers = nil
 
 	// The Machines of a MachineSet share an owner.

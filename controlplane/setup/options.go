@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
 const (
@@ -35,6 +36,9 @@ type Options struct {
 	// HealthInterval is the probe interval for healthy nodes. PollInterval applies while waiting for a change that no watch
 	// reports.
 	HealthInterval, PollInterval time.Duration
+
+	// OperationTiming holds the delays that the safety of node operations depends on.
+	OperationTiming nodeops.Timing
 
 	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
 	SnapshotRoot string
@@ -61,6 +65,7 @@ func NewOptions() *Options {
 		RemoteConditionsGracePeriod: 5 * time.Minute,
 		HealthInterval:              time.Minute,
 		PollInterval:                20 * time.Second,
+		OperationTiming:             nodeops.DefaultTiming(),
 		ClusterCacheConcurrency:     100,
 		ClusterCacheQPS:             20,
 		ClusterCacheBurst:           30,
@@ -81,6 +86,7 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 		"Interval between probes of healthy control-plane nodes.")
 	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval,
 		"Interval between probes of control-plane nodes while waiting for a change. New nodes are probed more often.")
+	addTimingFlags(set, &o.OperationTiming)
 	set.StringVar(&o.SnapshotRoot, "etcd-snapshot-root", o.SnapshotRoot,
 		"Absolute path of the directory that TalosControlPlanes may store etcd snapshots in. If unset, only S3 is allowed.")
 	set.IntVar(&o.ClusterCacheConcurrency, "clustercache-concurrency", o.ClusterCacheConcurrency,
@@ -93,7 +99,7 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 
 // Validate reports invalid settings by flag name.
 func (o *Options) Validate() error {
-	faults := []error{o.Options.Validate()}
+	faults := []error{o.Options.Validate(), validateTiming(o.OperationTiming)}
 
 	if o.RemoteConditionsGracePeriod < leastGracePeriod {
 		faults = append(faults, fmt.Errorf("--remote-conditions-grace-period is %s: set at least %s, because detecting a lost connection takes time",

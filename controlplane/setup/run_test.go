@@ -22,6 +22,7 @@ func TestRunRefusesFlags(t *testing.T) {
 		"impatient":                {[]string{"--remote-conditions-grace-period=1m"}, "--remote-conditions-grace-period is 1m0s: set at least 2m0s"},
 		"no health":                {[]string{"--health-interval=0s"}, "--health-interval is 0s: set at least 1s"},
 		"no polls":                 {[]string{"--poll-interval=10ms"}, "--poll-interval is 10ms: set at least 1s"},
+		"no time to confirm":       {[]string{"--operation-stability-period=5m"}, "--operation-restart-timeout is 5m0s: set at least 5m40s"},
 		"no connections":           {[]string{"--clustercache-concurrency=0"}, "--clustercache-concurrency is 0: set at least 1"},
 		"no requests":              {[]string{"--clustercache-client-qps=0"}, "--clustercache-client-qps is 0: set more than 0"},
 		"no requests in one burst": {[]string{"--clustercache-client-burst=0"}, "--clustercache-client-burst is 0: set at least 1"},

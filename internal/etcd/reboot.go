@@ -19,7 +19,7 @@ func (c Cluster) MayReboot(host string) Verdict {
 		own = members[0].ID
 	}
 
-	if joining := c.joining(0); joining != "" {
+	if joining := c.joining(own); joining != "" {
 		return no(MembersChanging, "etcd member %s is still joining", joining)
 	}
 

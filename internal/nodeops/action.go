@@ -2,12 +2,14 @@
 
 package nodeops
 
-// Action is one change to a node or to the workload cluster.
+import "time"
+
+// Action is one change to a node or to the workload cluster. The executor performs it and passes the Result to After.
 //
 //sumtype:decl
 type Action interface{ isAction() }
 
-// These actions can be repeated. The executor stores the Decision's state after they succeed.
+// These actions can be repeated.
 type (
 	// Pull pulls the images of the work.
 	Pull struct{}
@@ -18,8 +20,14 @@ type (
 	// Drain cordons the Node and evicts the pods that are due.
 	Drain struct{}
 
-	// Apply applies and persists the config without a reboot.
-	Apply struct{}
+	// MoveVIP makes the node hand its virtual IPs to another one.
+	MoveVIP struct{}
+
+	// Confirm persists the config that the node is trying.
+	Confirm struct{}
+
+	// Undo ends try mode by applying the node's persistent config.
+	Undo struct{}
 
 	// SyncManifests applies the Talos manifests of the work.
 	SyncManifests struct{}
@@ -37,8 +45,8 @@ type (
 	// Reboot stages the config, if any, and reboots the node. For legacy work it calls Upgrade.
 	Reboot struct{}
 
-	// Try applies the config in try mode.
-	Try struct{}
+	// Try applies the config in try mode. Talos undoes it after the timeout, even if no manager runs.
+	Try struct{ Timeout time.Duration }
 
 	// Rollback boots the previous image. A second call would boot the new one again.
 	Rollback struct{}
@@ -47,7 +55,9 @@ type (
 func (Pull) isAction()          {}
 func (EvictReplicas) isAction() {}
 func (Drain) isAction()         {}
-func (Apply) isAction()         {}
+func (MoveVIP) isAction()       {}
+func (Confirm) isAction()       {}
+func (Undo) isAction()          {}
 func (SyncManifests) isAction() {}
 func (Restore) isAction()       {}
 func (Install) isAction()       {}

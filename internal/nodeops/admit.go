@@ -20,6 +20,9 @@ type Cluster struct {
 	// Disconnected is true if the workload cluster's Nodes could not be read.
 	Disconnected bool
 
+	// Unused is true until the cluster's first API server has responded.
+	Unused bool
+
 	// ControlPlaneChanging is true while control-plane Machines are being added, removed or replaced.
 	ControlPlaneChanging bool
 
@@ -47,6 +50,9 @@ type Machine struct {
 
 	// NodeDown is true if the Node is known not to be ready.
 	NodeDown bool
+
+	// Unjoined is true if the Machine has no Node, and its node is not ready. It serves nothing that an operation could interrupt.
+	Unjoined bool
 
 	// RunsManager is true if the manager's own Pod runs on the node.
 	RunsManager bool

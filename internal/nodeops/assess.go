@@ -30,6 +30,9 @@ type Node struct {
 
 	BootID string
 
+	// NodeName is the name under which the kubelet registers.
+	NodeName string
+
 	// GoingDown is true during a reboot, shutdown, reset or legacy upgrade.
 	GoingDown bool
 

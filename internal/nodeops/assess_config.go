@@ -39,7 +39,10 @@ func (a *assessor) config() (Work, Blocker) {
 	}
 
 	a.InSync, a.Component = a.changes.Effect() == configchange.None, a.changes.NextComponent()
-	a.Drifted = sameInputs && !a.InSync
+
+	// After a revert, the inputs are the recorded ones again while the node still runs what Ichor sent to it.
+	ownConfig := a.History.Applied == Hash(a.Node.Active) && !asApplied
+	a.Drifted = sameInputs && !a.InSync && !ownConfig
 
 	switch obstacle := a.changes.Obstacle(); {
 	case a.InSync:

@@ -19,7 +19,7 @@ func (a *assessor) enrollment(stage configchange.Changes, desired configchange.C
 	hash := Hash(a.Node.Active)
 	id := Digest("enroll", hash)
 
-	if done := a.History.Verified[KindConfig] == id; done || stage.Effect() != configchange.Reboot {
+	if done := a.History.Booted == id; done || stage.Effect() != configchange.Reboot {
 		return Work{}
 	}
 

@@ -149,7 +149,7 @@ func TestKeyIsRemovedOnlyAfterEnrollment(t *testing.T) {
 			t.Errorf("%+v: first work is %q", test, first.Work.Summary)
 		}
 
-		s.History.Verified = map[nodeops.Kind]string{nodeops.KindConfig: first.Work.Signature}
+		s.History.Booted = first.Work.Key
 
 		if second := nodeops.Assess(*s); !second.Work.Reboot || bytes.Contains(second.Config, []byte("nodeID")) {
 			t.Errorf("%+v: second work is %q", test, second.Work.Summary)

@@ -4,7 +4,7 @@
 //
 //   - Assess compares one node with its desired state and returns the next piece of work.
 //   - Admit decides which Machines of a cluster may start now, and why the others wait.
-//   - Next returns the next step of one running operation.
+//   - Next returns the next step of one running operation, and After the state that follows its action. steps.go has the state machine.
 //
 // It is pure. The control-plane provider's reconcilers and the CLI import it.
 package nodeops

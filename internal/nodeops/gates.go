@@ -24,14 +24,14 @@ var gates = []struct {
 	{"A change that failed on one node reaches no other.", (*scheduler).notStopped},
 	{"Without the Kubernetes API, only a config change that may repair the control plane starts.", (*scheduler).connected},
 	{"An operation that was undone is not retried at once.", (*scheduler).notPostponed},
-	{"Operations start only in a maintenance window.", (*scheduler).inWindow},
+	{"Operations on a node that has joined start only in a maintenance window.", (*scheduler).inWindow},
 	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
 	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
 	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
 	{"One control-plane node at a time, and no disruption while the control plane is degraded.", (*scheduler).controlPlaneStable},
 	{"Workers that are unavailable for any reason count against maxUnavailableWorkers.", (*scheduler).withinBudget},
 	{"The user's gates are open, unless the work may repair the node that closed them.", (*scheduler).gatesOpen},
-	{"etcd and all volumes survive if the node never returns.", (*scheduler).safe},
+	{"etcd, the other API servers and all volumes survive if the node never returns.", (*scheduler).safe},
 	{"A requested etcd snapshot precedes an upgrade of the control plane.", (*scheduler).snapshotTaken},
 }
 
@@ -48,7 +48,10 @@ func (s *scheduler) notStopped(m queued) Blocker {
 }
 
 func (s *scheduler) connected(m queued) Blocker {
-	if s.Disconnected && (!m.ControlPlane || !m.Unavailable || m.Work().Reboot) {
+	mayRepair := m.Unjoined || m.ControlPlane && m.Unavailable
+	needsAPI := m.Work().Reboot && !s.Unused
+
+	if s.Disconnected && (!mayRepair || needsAPI) {
 		return Blocked(controlplanev1.NodesUnavailableReason, "the workload cluster's API server is unreachable")
 	}
 
@@ -64,6 +67,10 @@ func (s *scheduler) notPostponed(m queued) Blocker {
 }
 
 func (s *scheduler) inWindow(m queued) Blocker {
+	if m.Unjoined {
+		return Blocker{}
+	}
+
 	blocker, known := s.windows[m.Settings.Pool]
 	if !known {
 		blocker = CheckWindows(m.Settings.Windows, s.Now)
@@ -159,7 +166,7 @@ func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) Blocker {
 }
 
 func (s *scheduler) gatesOpen(m queued) Blocker {
-	if m.NodeDown || m.Unavailable && !m.Work().Reboot {
+	if m.NodeDown || m.Unjoined || m.Unavailable && !m.Work().Reboot {
 		return Blocker{}
 	}
 

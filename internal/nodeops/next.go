@@ -3,9 +3,9 @@
 package nodeops
 
 import (
+	"cmp"
+	"slices"
 	"time"
-
-	"github.com/maesh-dev/ichor/internal/storage"
 )
 
 // Operation is everything that Next decides from.
@@ -27,30 +27,35 @@ type Operation struct {
 	// Unreachable is why the node could not be probed. Node and Assessment are then empty.
 	Unreachable string
 	Node        Node
-	Assessment  Assessment
 
-	// The remaining fields are read only for the steps that use them.
+	// Unassessed is why the desired state could not be read. Assessment is then empty.
+	Unassessed string
+	Assessment Assessment
 
-	// Disruption is read in all steps of work that reboots, and before try mode.
+	// The remaining fields are filled according to the step's Reads.
+
 	Disruption Disruption
-
-	// Undrained describes the pods and volumes that StepDrain or StepStopStorage waits for.
-	Undrained  string
-	Uncordoned bool
-
-	// Installing is true in StepInstall until the installer is known to have ended.
-	Installing bool
-
-	// Unhealthy is what is wrong with the node in StepTry and StepVerify. Unverifiable is set if its health could not be read.
-	Unhealthy, Unverifiable string
 
 	// EtcdStorage is the storage version of a control-plane node's etcd, or empty if it is unknown.
 	EtcdStorage string
+
+	// Undrained describes the pods and volumes that the drain waits for.
+	Undrained  string
+	Uncordoned bool
+
+	// Installing is true until the installer is known to have ended.
+	Installing bool
+
+	// Health holds the checks beyond Talos' own readiness and /readyz, which come from Node and Disruption.
+	Health Health
+
+	// HoldsVIP is true if the node may hold a virtual IP that another node can take.
+	HoldsVIP bool
 }
 
 // Decision is the next step of an operation.
 type Decision struct {
-	// State is to be stored on the Machine.
+	// State is to be stored on the Machine. See Action for when.
 	State State
 
 	// Action is nil if there is nothing else to do.
@@ -59,56 +64,117 @@ type Decision struct {
 
 func store(state State) Decision { return Decision{State: state} }
 
-var steps = map[Step]func(*Operation) Decision{
-	StepPull: (*Operation).pull, StepPrepare: (*Operation).prepare, StepEvict: (*Operation).evict,
-	StepDrain: (*Operation).drain, StepStopStorage: (*Operation).drain, StepInstall: (*Operation).install,
-	StepRecheck: (*Operation).recheck, StepReboot: (*Operation).reboot, StepApply: (*Operation).apply, StepTry: (*Operation).try,
-	StepVerify: (*Operation).verify, StepRollback: (*Operation).rollback, StepRestore: (*Operation).restore, StepHeal: (*Operation).heal,
+// RulesOf returns the rules of a step, or the zero value for an unknown one.
+func RulesOf(step Step) Rules {
+	if i := slices.IndexFunc(Steps, func(rules Rules) bool { return rules.Step == step }); i >= 0 {
+		return Steps[i]
+	}
+
+	return Rules{}
 }
 
 // Next decides the next step for one Machine.
 func Next(o Operation) Decision {
-	step, known := steps[o.State.Record.Step]
+	rules := RulesOf(o.State.Record.Step)
 
 	switch {
 	case !o.State.Running():
-		return store(o.idle())
-	case o.Deleting && o.State.Record.Step != StepRestore:
-		// Uncordon, because Longhorn cannot evict replicas from a drained node.
-		return store(o.State.undo(o.Now))
-	case !known:
-		return o.stuck("this release of Ichor does not know the step; restore the release that started the operation")
-	case o.cancelable() && o.canceled():
-		return store(o.State.undo(o.Now))
+		return o.idle()
+	case o.State.Abort:
+		return store(o.abort())
+	case o.Deleting && rules.Step != StepRestore:
+		return store(o.State.abandon(o.Now)) // Longhorn cannot evict replicas from a drained node
+	case rules.run == nil:
+		return store(o.State.stuck("this release of Ichor does not know the step; restore the release that started the operation"))
+	case rules.Cancelable && o.canceled():
+		return store(o.State.abandon(o.Now))
 	default:
-		return step(&o)
+		return o.enforceDeadline(rules.run(&o))
 	}
 }
 
+// enforceDeadline replaces a decision to keep waiting with the consequence of the step's deadline, once that has passed.
+func (o *Operation) enforceDeadline(d Decision) Decision {
+	before, after := &o.State.Record, &d.State.Record
+	if after.Step != before.Step || !after.Since.Equal(before.Since) {
+		return d
+	}
+
+	rules := RulesOf(after.Step)
+	waitingSince := cmp.Or(after.Progress.Time, after.Since)
+
+	if o.Now.Sub(waitingSince) <= rules.Deadline.of(o) || o.finishing(d) {
+		after.Stuck = false
+
+		return d
+	}
+
+	o.State = d.State
+
+	overdue := rules.Overdue.apply(o, after.Message)
+
+	switch overdue.Record.Step {
+	case after.Step:
+		return Decision{overdue, d.Action}
+	case StepRollback:
+		return Decision{overdue, Rollback{}}
+	default:
+		return store(overdue)
+	}
+}
+
+// finishing reports whether a node is healthy and only has to stay so. It gets one more period for that, except in try mode.
+func (o *Operation) finishing(d Decision) bool {
+	record := &d.State.Record
+	if record.Step == StepTry || record.Healthy.Since.IsZero() {
+		return false
+	}
+
+	return record.Healthy.Since.Sub(record.Since) <= RulesOf(record.Step).Deadline.of(o)
+}
+
 // idle keeps the failure current, and starts or declines a granted operation.
-func (o *Operation) idle() State {
+func (o *Operation) idle() Decision {
 	s, work := o.State, o.Assessment.Work
+	s.Abort = false
 
 	if o.Assessment.Supersedes(s.Failure.Kind, s.Failure.Goal) {
 		s.Failure = Failure{}
 	}
 
-	if goal := s.History.Upgraded; goal != "" && goal == o.Assessment.Goals[KindUpgrade] && o.Assessment.Outdated() {
+	if o.rolledBackLater() {
+		s.Failure = Failure{KindUpgrade, s.History.Upgraded, "the node was upgraded to " + o.Assessment.Target.String() + " but now runs " + o.Node.String()}
 		s.History.Upgraded = ""
-		s.Failure = Failure{KindUpgrade, goal, "the node was upgraded to " + o.Assessment.Target.String() + " but now runs " + o.Node.String()}
 	}
 
 	if o.Granted == "" || o.Granted == s.History.Last {
-		return s
+		return store(s)
 	}
 
-	if o.Deleting || o.Granted != OperationID(work, s.History) || s.Failure.Kind == work.Kind {
+	grantedForOtherWork := o.Granted != OperationID(work, s.History)
+	if o.Deleting || grantedForOtherWork || s.Failure.Kind == work.Kind {
 		s.History.Last = o.Granted
 
-		return s
+		return store(s)
 	}
 
-	return o.start(s, work)
+	o.State = o.start(s, work)
+
+	// StepApply would read nothing for such a change, and skipping it saves a write on every node of a large fleet.
+	if o.State.Record.Step == StepApply && o.NeedsOnlyProbe(work) {
+		return o.enforceDeadline(o.apply())
+	}
+
+	return store(o.State)
+}
+
+// NeedsOnlyProbe reports whether Talos' own readiness is all that the health check of some work needs.
+func (o *Operation) NeedsOnlyProbe(work Work) bool { return work.Light && !o.Disruption.ControlPlane }
+
+func (o *Operation) rolledBackLater() bool {
+	goal := o.State.History.Upgraded
+
+	return goal != "" && goal == o.Assessment.Goals[KindUpgrade] && o.Assessment.Outdated()
 }
 
 func (o *Operation) start(s State, work Work) State {
@@ -123,7 +189,8 @@ func (o *Operation) start(s State, work Work) State {
 		s.History.Upgraded = ""
 	}
 
-	if work.Installer != "" && !o.armed() || len(work.Images) > 0 {
+	needsInstaller := work.Installer != "" && !o.armed()
+	if needsInstaller || len(work.Images) > 0 {
 		return s.At(StepPull, o.Now)
 	}
 
@@ -138,85 +205,62 @@ func afterPull(work Work) Step {
 	return StepApply
 }
 
-// cancelable reports whether the node has not been rebooted or reconfigured yet.
-func (o *Operation) cancelable() bool {
-	switch o.State.Record.Step {
-	case StepPull, StepPrepare, StepEvict, StepDrain, StepStopStorage:
-		return true
-	case StepRecheck:
-		return !o.rebooted()
-	case StepApply:
-		return o.Unreachable == "" && !o.applied()
-	default:
-		return false
-	}
-}
+func (o *Operation) pull() Decision { return Decision{o.State, Pull{}} }
 
+// canceled reports whether the work is no longer wanted or allowed, and has not happened by other means.
 func (o *Operation) canceled() bool {
 	record := &o.State.Record
 
-	return o.Granted != record.ID || o.Settings.Hold.Blocks() || o.Unreachable == "" && o.Assessment.Work.Key != record.Work.Key
+	switch {
+	case record.Step == StepRecheck && o.rebooted(), !record.Work.Reboot && o.applied():
+		return false
+	case o.Granted != record.ID, o.Settings.Hold.Blocks():
+		return true
+	default:
+		return o.unknown() == "" && o.Assessment.Work.Key != record.Work.Key
+	}
+}
+
+// abort ends the operation at the user's request, and stops the rollout so that it does not start again. It still takes back a
+// tried config and the cordon, unless that is the step that the user has aborted.
+func (o *Operation) abort() State {
+	s := o.State.failed("the operation was aborted at step %s", o.State.Record.Step)
+	s.Abort, s.Record.Verified = false, false
+
+	switch s.Record.Step {
+	case StepTry:
+		return s.At(StepUndo, o.Now)
+	case StepRestore, StepHeal:
+		return s.end()
+	case StepInstall:
+		return s.installed(o.Now, false).abandon(o.Now) // the installer may still arm the next boot
+	default:
+		return s.abandon(o.Now)
+	}
+}
+
+// unknown is why the node or its desired state could not be read.
+func (o *Operation) unknown() string { return cmp.Or(o.Unreachable, o.Unassessed) }
+
+// unsafe is what speaks against disrupting the node now.
+func (o *Operation) unsafe() string {
+	if o.Node.GoingDown {
+		return "the node is installing, rebooting or shutting down"
+	}
+
+	return cmp.Or(o.unknown(), o.Disruption.Check().Message)
 }
 
 func (o *Operation) elapsed() time.Duration { return o.Now.Sub(o.State.Record.Since) }
-
-func (o *Operation) rebooted() bool {
-	return o.Unreachable == "" && o.Node.BootID != o.State.Record.Before.BootID
-}
-
-func (o *Operation) armed() bool {
-	return o.State.History.Armed != nil && o.State.History.Armed.BootID == o.Node.BootID
-}
 
 func (o *Operation) superseded() bool {
 	return o.Assessment.Supersedes(o.State.Record.Work.Kind, o.State.Record.Work.Goal)
 }
 
 func (o *Operation) wait(format string, args ...any) Decision {
-	return store(o.State.Waiting(format, args...))
+	return store(o.State.waiting(format, args...))
 }
 
-// stuck keeps the lease and stops the rollout until the step succeeds.
-func (o *Operation) stuck(format string, args ...any) Decision {
-	d := o.wait(format, args...)
-	d.State.Record.Stuck = true
-
-	return d
-}
-
-func (o *Operation) postpone(format string, args ...any) Decision {
-	return store(o.State.Postpone(o.Now, o.Timing.Backoff, format, args...))
-}
-
-func (o *Operation) pull() Decision {
-	return Decision{o.State.At(afterPull(o.State.Record.Work), o.Now), Pull{}}
-}
-
-func (o *Operation) restore() Decision {
-	if o.State.Record.Storage == nil || o.Deleting {
-		return Decision{o.State.end(), Restore{}}
-	}
-
-	return Decision{o.State.At(StepHeal, o.Now), Restore{}}
-}
-
-func (o *Operation) heal() Decision {
-	if o.Disruption.Storage == nil || o.State.Record.Storage == nil {
-		return store(o.State.end())
-	}
-
-	switch verdict := o.Disruption.Storage.Healed(o.Disruption.Request.Node, *o.State.Record.Storage); {
-	case verdict.OK():
-		return store(o.State.end())
-	case verdict.Has(storage.ReasonDiskChanged):
-		return store(o.State.failed("%s", verdict.Message()).end())
-	case o.elapsed() > o.Timing.Backoff && verdict.Has(storage.ReasonStorageNotReady) && o.Assessment.Work.Pending(),
-		o.elapsed() > o.Settings.ReadyTimeout && o.DeletionWaits:
-		// Healing may depend on that work or that deletion. Each has to pass its own storage verdict.
-		o.State.Record.Verified = false
-
-		return store(o.State.failed("storage did not recover after the reboot: %s", verdict.Message()).end())
-	default:
-		return o.wait("waiting for storage to recover: %s", verdict.Message())
-	}
+func (o *Operation) postpone(format string, args ...any) State {
+	return o.State.postpone(o.Now, o.Timing.Backoff, format, args...)
 }

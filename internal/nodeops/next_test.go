@@ -20,9 +20,11 @@ import (
 
 type event func(*nodeops.Operation)
 
-func late(o *nodeops.Operation)      { o.Now = o.Now.Add(time.Hour) }
-func soon(o *nodeops.Operation)      { o.Now = o.Now.Add(2 * time.Minute) }
-func unhealthy(o *nodeops.Operation) { o.Unhealthy = "its Node is not ready" }
+func late(o *nodeops.Operation) { o.Now = o.Now.Add(time.Hour) }
+func soon(o *nodeops.Operation) { o.Now = o.Now.Add(2 * time.Minute) }
+func unhealthy(o *nodeops.Operation) {
+	o.Health = nodeops.Health{{Name: "Node", Problem: "its Node is not ready"}}
+}
 func undrained(o *nodeops.Operation) { o.Undrained = "waiting for pod x" }
 func unreadable(o *nodeops.Operation) {
 	o.Disruption.Storage = storage.Unreadable(errors.New("forbidden"))
@@ -69,7 +71,7 @@ func downtime(o *nodeops.Operation)    { o.Disruption.Request.AllowDowntime = tr
 
 func upgradeAt(step nodeops.Step) *nodeops.Operation {
 	o := &nodeops.Operation{
-		Now: now, Timing: nodeops.TimingFor(20 * time.Second), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
+		Now: now, Timing: nodeops.DefaultTiming(), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
 		Granted: nodeops.OperationID(upgrade, nodeops.History{}), Node: nodeops.Node{System: before, BootID: "first"},
 		Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]string{nodeops.KindUpgrade: upgrade.Goal}},
 		Disruption: nodeops.Disruption{Work: &upgrade, Request: storage.Request{Policy: storage.PolicyOf(nil)}},
@@ -137,18 +139,23 @@ func TestNext(t *testing.T) {
 		"never returns":             {"Reboot", []event{unreachable, late}, "Reboot stuck", "delete the Machine"},
 		"reboot hangs":              {"Reboot", []event{late, func(o *nodeops.Operation) { o.Node.GoingDown = true }}, "Reboot stuck", "power-cycle"},
 		"verified":                  {"Verify", []event{upgraded}, "Restore", ""},
-		"rolled back":               {"Verify", []event{rebooted}, "Verify failed", "rolled back"},
-		"install call lost":         {"Verify", []event{rebooted, unconfirmed}, "Verify", ""},
+		"rolled back":               {"Verify", []event{rebooted}, "Recover failed", "rolled back"},
+		"install call lost":         {"Verify", []event{rebooted, unconfirmed}, "Recover", ""},
 		"not ready yet":             {"Verify", []event{upgraded, unhealthy, soon}, "Verify", "waiting"},
 		"never ready":               {"Verify", []event{upgraded, unhealthy, late}, "Rollback Rollback() failed", "Node is not ready"},
 		"withdrawn while unready":   {"Verify", []event{upgraded, unhealthy, retargeted, soon}, "Rollback Rollback() failed", ""},
-		"health unreadable":         {"Verify", []event{upgraded, late, func(o *nodeops.Operation) { o.Unverifiable = "x" }}, "Verify stuck", ""},
+		"health unreadable":         {"Verify", []event{upgraded, late, func(o *nodeops.Operation) { o.Health = nodeops.Health{{Problem: "x", Severity: nodeops.Unreadable}} }}, "Verify stuck", ""},
 		"etcd storage unchanged":    {"Verify", []event{upgraded, unhealthy, late, members("+++"), etcdStorage("3.6.0")}, "Rollback Rollback() failed", ""},
 		"etcd storage rose":         {"Verify", []event{upgraded, unhealthy, late, members("+++"), etcdStorage("3.7.0")}, "Verify stuck", "storage version"},
 		"etcd storage unknown":      {"Verify", []event{upgraded, unhealthy, late, members("-++")}, "Verify stuck", "storage version"},
 		"rollback risks quorum":     {"Verify", []event{upgraded, unhealthy, late, members("++-"), etcdStorage("3.6.0")}, "Verify stuck", "must be healthy"},
 		"rollback is not repeated":  {"Rollback", []event{late}, "Rollback stuck", "talosctl rollback"},
-		"uncordon before healing":   {"Restore", []event{func(o *nodeops.Operation) { o.State.Record.Storage = &storage.Baseline{} }}, "Heal Restore()", ""},
+		"uncordon before healing":   {"Restore", []event{hasStorage}, "Restore Restore()", ""},
+		"container cannot reboot":   {"Prepare", []event{func(o *nodeops.Operation) { o.Node.Platform = "container" }}, "failed", "replace the Machine"},
+		"storage may still heal":    {"Heal", []event{hasStorage, unreadable, soon}, "Heal", "waiting for storage"},
+		"storage never heals":       {"Heal", []event{hasStorage, upgraded, unreadable, late}, "Heal stuck", "abort the operation"},
+		"aborted":                   {"Reboot", []event{func(o *nodeops.Operation) { o.State.Abort = true }}, "Restore failed", "aborted at step Reboot"},
+		"desired state unreadable":  {"Recheck", []event{func(o *nodeops.Operation) { o.Unassessed, o.Assessment = "forbidden", nodeops.Assessment{} }}, "Recheck", "forbidden"},
 	}
 
 	for name, test := range tests {

@@ -120,6 +120,8 @@ func rowOf(admission Admission) Row {
 	switch {
 	case record.Stuck:
 		row.Blocker = Blocker{controlplanev1.OperationStuckReason, record.Message}
+	case m.Leased && m.State.Failed() && (record.Step == StepUndo || record.Step == StepRecover):
+		row.Blocker = Blocked(controlplanev1.OperationFailedReason, "%s. Waiting for the node to recover", m.State.Failure.Message)
 	case m.Leased || admission.Granted:
 		row.Blocker = Blocker{controlplanev1.PlanOperationRunningReason, record.Message}
 	case m.State.Failed():
@@ -138,11 +140,12 @@ func (r Row) Sentence() string {
 	sentence := "Machine " + r.Machine
 
 	switch {
+	case r.Reason == controlplanev1.OperationFailedReason:
 	case r.Step != "":
 		sentence = fmt.Sprintf("Machine %s: %s, step %s", r.Machine, r.Description, r.Step)
 	case r.Reason == controlplanev1.PlanOperationRunningReason:
 		sentence = fmt.Sprintf("Machine %s: %s", r.Machine, cmp.Or(r.Description, "finishing its operation"))
-	case r.Description != "" && r.Reason != controlplanev1.OperationFailedReason:
+	case r.Description != "":
 		sentence = fmt.Sprintf("Waiting to %s on Machine %s", r.Description, r.Machine)
 	}
 

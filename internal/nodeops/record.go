@@ -15,28 +15,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// Step is the part of an operation that is running. Steps are stored in annotations: never rename one.
-type Step string
-
-// The steps of an operation. Install, Reboot, Try and Rollback are recorded before their call, so the call may or may not have
-// reached the node.
-const (
-	StepPull        Step = "Pull"
-	StepPrepare     Step = "Prepare"
-	StepEvict       Step = "EvictReplicas"
-	StepDrain       Step = "Drain"
-	StepStopStorage Step = "StopStorage"
-	StepInstall     Step = "Install"
-	StepRecheck     Step = "Recheck"
-	StepReboot      Step = "Reboot"
-	StepApply       Step = "Apply"
-	StepTry         Step = "Try"
-	StepVerify      Step = "Verify"
-	StepRollback    Step = "Rollback"
-	StepRestore     Step = "Restore"
-	StepHeal        Step = "Heal"
-)
-
 // Record is the write-ahead record of a running operation.
 type Record struct {
 	// ID is the operation ID of the lease entry.
@@ -56,8 +34,17 @@ type Record struct {
 	// Unconfirmed is true if the installer's result is unknown.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
-	// Harmed is true if the node was unreachable or unhealthy while it tried a config.
-	Harmed bool `json:"harmed,omitempty"`
+	// LostCalls counts the requests to reboot that had no effect.
+	LostCalls int `json:"lostCalls,omitempty"`
+
+	// Harm is the worst new problem that the node had while it tried a config.
+	Harm Harm `json:"harm,omitzero"`
+
+	// Healthy is set while the node passes its checks in this step.
+	Healthy Healthy `json:"healthy,omitzero"`
+
+	// Progress is Longhorn's in this step.
+	Progress Progress `json:"progress,omitzero"`
 
 	// Verified is true once the node has proved healthy with the change.
 	Verified bool `json:"verified,omitempty"`
@@ -70,9 +57,58 @@ type Record struct {
 
 	// Evicting is true if Longhorn may have been asked to evict the node's replicas.
 	Evicting bool `json:"evicting,omitempty"`
+}
 
-	// Reverted is true if the node is back on its previous image, or on its way there.
-	Reverted bool `json:"reverted,omitempty"`
+// UnmarshalJSON also reads the records of earlier releases, which have flags in place of Harm and StepRecover.
+func (r *Record) UnmarshalJSON(data []byte) error {
+	type fields Record
+
+	stored := struct {
+		*fields
+
+		Harmed   bool `json:"harmed"`
+		Reverted bool `json:"reverted"`
+	}{fields: (*fields)(r)}
+
+	if err := json.Unmarshal(data, &stored); err != nil {
+		return err
+	}
+
+	if stored.Harmed {
+		r.Harm.Problem = "the node became unreachable or unhealthy"
+	}
+
+	if stored.Reverted && r.Step == StepVerify {
+		r.Step = StepRecover
+	}
+
+	return nil
+}
+
+// Harm is a problem that a config change has caused.
+type Harm struct {
+	Problem  string   `json:"problem"`
+	Severity Severity `json:"severity,omitempty"`
+}
+
+// Healthy is a period in which a node has passed its checks without a restart.
+type Healthy struct {
+	Since time.Time `json:"since"`
+
+	// Runs identifies the processes that have been running.
+	Runs string `json:"runs"`
+
+	// Heartbeat is the kubelet's at the start of the period.
+	Heartbeat string `json:"heartbeat,omitempty"`
+}
+
+// Progress is the furthest that Longhorn has come.
+type Progress struct {
+	Time time.Time `json:"time"`
+
+	// Volumes is the largest number of volumes that were waited for. Remaining is the sum of the percentages left to copy.
+	Volumes   int `json:"volumes"`
+	Remaining int `json:"remaining"`
 }
 
 // Before is the state of a node that the result of an operation is compared with.
@@ -81,6 +117,15 @@ type Before struct {
 	BootID      string `json:"bootID"`
 	Ready       bool   `json:"ready,omitempty"`
 	EtcdStorage string `json:"etcdStorage,omitempty"`
+
+	// ConfigHash is the SHA-256 of the active config.
+	ConfigHash string `json:"configHash,omitempty"`
+
+	// Failing names the checks that did not pass.
+	Failing []string `json:"failing,omitempty"`
+
+	// DirectAPI is true if the manager could reach the API servers at their nodes' addresses.
+	DirectAPI bool `json:"directAPI,omitempty"`
 }
 
 // History is what later operations need to know about earlier ones.
@@ -91,11 +136,17 @@ type History struct {
 	// Verified holds, for each kind of work, the signature of the last change with which the node was healthy.
 	Verified map[Kind]string `json:"verified,omitempty"`
 
+	// Applied is the SHA-256 of the last config that was sent to the node. A node that runs it has not drifted.
+	Applied string `json:"applied,omitempty"`
+
 	// Upgraded is the goal of the last successful upgrade. A node that stops meeting it was rolled back.
 	Upgraded string `json:"upgraded,omitempty"`
 
 	// Rebooted is the goal of the last reboot request that was served.
 	Rebooted string `json:"rebooted,omitempty"`
+
+	// Booted is the key of the last config work that rebooted the node.
+	Booted string `json:"booted,omitempty"`
 
 	// Armed is the upgrade that the next boot starts. A second install before that would delete the rollback image.
 	Armed *Armed `json:"armed,omitempty"`
@@ -132,6 +183,9 @@ type State struct {
 	Record  Record
 	History History
 	Failure Failure
+
+	// Abort is true from the user's request to abort the operation until Next has acted on it.
+	Abort bool
 }
 
 // Running reports whether an operation is running.
@@ -152,6 +206,8 @@ func (s *State) parts() map[string]any {
 func StateOf(machine *clusterv1.Machine) (State, error) {
 	var state State
 
+	_, state.Abort = machine.Annotations[controlplanev1.AbortOperationAnnotation]
+
 	for name, part := range state.parts() {
 		if value, ok := machine.Annotations[name]; ok {
 			if err := json.Unmarshal([]byte(value), part); err != nil {
@@ -166,7 +222,7 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 // suspended is the value of Cluster API's skip-remediation annotation that tells Ichor's from the user's.
 const suspended = "ichor-node-operation"
 
-// Store writes the state into a Machine's annotations. Remediation is suspended for as long as an operation runs.
+// Store writes the state into a Machine's annotations. Remediation is suspended while an operation runs, until the node is back in service.
 func (s State) Store(annotations map[string]string) error {
 	for name, part := range s.parts() {
 		delete(annotations, name)
@@ -183,10 +239,16 @@ func (s State) Store(annotations map[string]string) error {
 		annotations[name] = string(value)
 	}
 
+	if !s.Abort {
+		delete(annotations, controlplanev1.AbortOperationAnnotation)
+	}
+
+	suspend := s.Running() && s.Record.Step != StepHeal
+
 	switch value, set := annotations[clusterv1.MachineSkipRemediationAnnotation]; {
-	case s.Running() && !set:
+	case suspend && !set:
 		annotations[clusterv1.MachineSkipRemediationAnnotation] = suspended
-	case !s.Running() && value == suspended:
+	case !suspend && value == suspended:
 		delete(annotations, clusterv1.MachineSkipRemediationAnnotation)
 	}
 

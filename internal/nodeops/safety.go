@@ -22,7 +22,11 @@ type Disruption struct {
 	// SoleHost is true if no other node can run the manager.
 	SoleHost bool
 
-	Etcd etcd.Cluster
+	// Unused is true until the cluster's first API server has responded. No disruption can endanger anything before that.
+	Unused bool
+
+	Etcd       etcd.Cluster
+	APIServers APIServers
 
 	// Storage is nil under storageSafety: Off.
 	Storage *storage.State
@@ -31,7 +35,19 @@ type Disruption struct {
 
 // Check returns what the disruption would endanger.
 func (d Disruption) Check() Blocker {
-	return cmp.Or(d.CheckEtcd(), d.checkManager(), d.checkStorage())
+	if d.Unused {
+		return Blocker{}
+	}
+
+	return cmp.Or(d.CheckEtcd(), d.checkAPIServers(), d.checkManager(), d.checkStorage())
+}
+
+func (d Disruption) checkAPIServers() Blocker {
+	if !d.ControlPlane || d.Work.Light {
+		return Blocker{}
+	}
+
+	return d.APIServers.mayRestart(d.Machine)
 }
 
 // CheckEtcd is the part of Check that protects quorum.

@@ -46,15 +46,10 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 	spec := &tcp.Spec.NodeOperations
 	pool, err := poolOf(spec, machine)
 
-	drain := spec.Drain
-	if pool.Drain.TimeoutSeconds != 0 || len(pool.Drain.SkipSelectors) > 0 {
-		drain = pool.Drain
-	}
-
 	s := Settings{
 		Pool: pool.Name, PoolRank: slices.Index(spec.Order.Pools, pool.Name), PoolMaxUnavailable: pool.MaxUnavailableWorkers,
-		Hold: holdOf(tcp, pool, machine), Windows: spec.Windows, SkipSelectors: drain.SkipSelectors,
-		DrainTimeout: time.Duration(cmp.Or(drain.TimeoutSeconds, defaultDrainTimeoutSeconds)) * time.Second,
+		Hold: holdOf(tcp, pool, machine), Windows: spec.Windows, SkipSelectors: spec.Drain.SkipSelectors,
+		DrainTimeout: time.Duration(cmp.Or(pool.Drain.TimeoutSeconds, spec.Drain.TimeoutSeconds, defaultDrainTimeoutSeconds)) * time.Second,
 		ReadyTimeout: time.Duration(cmp.Or(pool.ReadyTimeoutSeconds, spec.ReadyTimeoutSeconds, defaultReadyTimeoutSeconds)) * time.Second,
 		Replace:      pool.Strategy == controlplanev1.ReplacePool,
 		ReportConfig: cmp.Or(pool.ConfigChanges, spec.ConfigChanges) == controlplanev1.ReportConfigChanges,
@@ -67,6 +62,10 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 
 	if s.PoolRank < 0 {
 		s.PoolRank = len(spec.Order.Pools)
+	}
+
+	if len(pool.Drain.SkipSelectors) > 0 {
+		s.SkipSelectors = pool.Drain.SkipSelectors
 	}
 
 	if len(pool.Windows) > 0 {

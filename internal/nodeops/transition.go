@@ -7,81 +7,103 @@ import (
 	"maps"
 	"time"
 
+	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// Timing holds the delays of operations. None of them ever permits a disruption.
-type Timing struct {
-	// Settle is how long a config runs before the node's health counts.
-	Settle time.Duration
-
-	// Grace is how long a recorded call may take to reach the node.
-	Grace time.Duration
-
-	// TryTimeout is when Talos undoes a config that was not confirmed.
-	TryTimeout time.Duration
-
-	// Backoff is the delay before postponed work is retried.
-	Backoff time.Duration
-}
-
-// TimingFor derives the delays from the manager's poll interval. The default of 20 s gives 10 s, 20 s, 1 min and 5 min.
-func TimingFor(poll time.Duration) Timing {
-	grace := max(poll, 5*time.Second)
-
-	return Timing{Settle: poll / 2, Grace: grace, TryTimeout: 3 * grace, Backoff: 15 * poll}
-}
+// stamp rounds a time so that it survives being stored.
+func stamp(now time.Time) time.Time { return now.UTC().Truncate(time.Millisecond) }
 
 // At returns the state at the start of a step.
 func (s State) At(step Step, now time.Time) State {
-	s.Record.Step, s.Record.Since, s.Record.Message, s.Record.Stuck = step, now.UTC().Truncate(time.Millisecond), "", false
+	s.Record.Step = step
+	s.Record.Since = stamp(now)
+	s.Record.Message = ""
+	s.Record.Stuck = false
+	s.Record.Healthy = Healthy{}
+	s.Record.Progress = Progress{}
+
+	// From these steps on, the node may run the work's config.
+	if hash := s.Record.Work.ConfigHash; hash != "" && (step == StepTry || step == StepReboot) {
+		s.History.Applied = hash
+	}
 
 	return s
 }
 
-// Waiting returns the state with a message about what the step waits for.
-func (s State) Waiting(format string, args ...any) State {
+// waiting returns the state with a message about what the step waits for.
+func (s State) waiting(format string, args ...any) State {
 	s.Record.Message = prose.Shorten(fmt.Sprintf(format, args...))
 
 	return s
 }
 
-// Postpone undoes an operation that has not rebooted the node. It is retried after the delay.
-func (s State) Postpone(now time.Time, delay time.Duration, format string, args ...any) State {
+// unhealthy is like waiting, and also restarts the period for which the node must stay healthy.
+func (s State) unhealthy(format string, args ...any) State {
+	s.Record.Healthy = Healthy{}
+
+	return s.waiting(format, args...)
+}
+
+func (s State) stuck(format string, args ...any) State {
+	s.Record.Stuck = true
+
+	return s.waiting(format, args...)
+}
+
+// tracking restarts the step's deadline if Longhorn has less left to do than ever before, or has found more volumes to work on. A
+// rebuild that starts over is no progress.
+func (s State) tracking(verdict storage.Verdict, now time.Time) State {
+	best, volumes := s.Record.Progress, len(verdict.Blocking())
+	remaining := 100*volumes - verdict.Progress
+
+	if volumes > best.Volumes || volumes > 0 && remaining < best.Remaining {
+		s.Record.Progress = Progress{Time: stamp(now), Volumes: max(volumes, best.Volumes), Remaining: remaining}
+	}
+
+	return s
+}
+
+// postpone abandons an operation, which is retried after the delay.
+func (s State) postpone(now time.Time, delay time.Duration, format string, args ...any) State {
 	s.History.Postponed = &Postponed{
 		Key: s.Record.Work.Key, Until: now.Add(delay).UTC().Truncate(time.Second), Message: prose.Shorten(fmt.Sprintf(format, args...)),
 	}
 
-	return s.undo(now)
+	return s.abandon(now)
 }
 
-// Fail undoes an operation that has not rebooted the node, and stops the rollout.
-func (s State) Fail(now time.Time, format string, args ...any) State {
-	return s.failed(format, args...).undo(now)
+// fail abandons an operation and stops the rollout.
+func (s State) fail(now time.Time, format string, args ...any) State {
+	return s.failed(format, args...).abandon(now)
 }
 
-// Installed returns the state after the installer has ended without a known failure.
-func (s State) Installed(now time.Time, confirmed bool) State {
+// installed returns the state after the installer has ended without a known failure.
+func (s State) installed(now time.Time, confirmed bool) State {
 	s.History.Armed = &Armed{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: !confirmed}
 
 	return s.At(StepRecheck, now)
 }
 
+// failed stops the rollout. The first failure of an operation is the cause of any later one, so it stays.
 func (s State) failed(format string, args ...any) State {
-	s.Failure = Failure{Kind: s.Record.Work.Kind, Goal: s.Record.Work.Goal, Message: prose.Shorten(fmt.Sprintf(format, args...))}
+	if work := &s.Record.Work; s.Failure.Kind != work.Kind || s.Failure.Goal != work.Goal {
+		s.Failure = Failure{Kind: work.Kind, Goal: work.Goal, Message: prose.Shorten(fmt.Sprintf(format, args...))}
+	}
 
 	return s
 }
 
-// undo returns the node to service without waiting for storage to heal.
-func (s State) undo(now time.Time) State {
+// abandon returns the node to service without waiting for storage to heal.
+func (s State) abandon(now time.Time) State {
 	s.Record.Storage = nil
 
 	return s.restore(now)
 }
 
 func (s State) restore(now time.Time) State {
-	if !s.Record.Work.Reboot || s.Record.Step == StepPull || s.Record.Step == StepPrepare {
+	untouched := s.Record.Step == StepPull || s.Record.Step == StepPrepare
+	if untouched || !s.Record.Work.Reboot {
 		return s.end()
 	}
 

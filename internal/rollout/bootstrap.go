@@ -139,6 +139,10 @@ func (p *planner) awaitAPIServer(record BootstrapRecord) *Decision {
 	message := fmt.Sprintf("Etcd is bootstrapped on Machine %s; the Kubernetes API server has not responded yet", record.Machine)
 
 	m := p.machine(record.Machine)
+	if m != nil && m.ServiceError != "" {
+		return wait(controlplanev1.PlanWaitingForAPIServerReason, "Machine %s cannot start the Kubernetes API server: %s", m.Name, m.failingService())
+	}
+
 	if m == nil || p.Now.Before(m.Created.Add(apiServerAdviceAfter)) {
 		return wait(controlplanev1.PlanWaitingForAPIServerReason, "%s", message)
 	}
@@ -148,7 +152,7 @@ func (p *planner) awaitAPIServer(record BootstrapRecord) *Decision {
 	}
 
 	return wait(controlplanev1.PlanWaitingForAPIServerReason,
-		"%s. If the machine config is the cause, correct the spec or the patch and delete Machine %s: rollouts do not start until an API server has responded", message, m.Name)
+		"%s. If the machine config is the cause, correct the patch, or correct the spec and delete Machine %s: rollouts do not start until an API server has responded", message, m.Name)
 }
 
 // etcdLostAdvice tells the user how to confirm that etcd is lost.
@@ -349,6 +353,8 @@ func (m *Machine) notUp() string {
 	switch {
 	case len(m.Addresses) == 0 && notProvisioned != "":
 		return notProvisioned
+	case m.ServiceError != "":
+		return m.failingService()
 	case m.Etcd.Problem != "":
 		return m.Etcd.Problem
 	case len(m.Addresses) == 0:

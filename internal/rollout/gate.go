@@ -6,11 +6,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
@@ -282,60 +280,51 @@ func (m *Machine) needs() []string {
 	return required
 }
 
-// healthProblem describes a missing Node or the conditions that are not true, grouping equal messages. It is empty for a
+// healthProblem describes a missing Node, or the condition that is most likely to be the cause of the others. It is empty for a
 // healthy Machine.
 func (p *planner) healthProblem(m *Machine, needs []string) string {
 	if m.NodeName == "" {
 		return joined(fmt.Sprintf("Machine %s has no Node yet", m.Name), p.notJoined(m))
 	}
 
-	if p.isStarting(m) {
+	failing := slices.DeleteFunc(slices.Clone(needs), m.conditionStatus)
+
+	switch {
+	case p.isStarting(m) && !m.ComponentsStarting:
 		return joined(fmt.Sprintf("Machine %s is not running the Kubernetes control plane yet", m.Name), p.notJoined(m))
-	}
-
-	type saying struct {
-		conditions []string
-		what       string
-	}
-
-	var all []saying
-
-	for _, name := range needs {
-		what := ""
-
-		switch c := meta.FindStatusCondition(m.Conditions, name); {
-		case c == nil:
-			what = "" // the condition is not reported
-		case c.Status != metav1.ConditionTrue:
-			what = joined(string(c.Status), c.Message)
-		default:
-			continue
-		}
-
-		at := slices.IndexFunc(all, func(s saying) bool { return s.what == what })
-		if at < 0 {
-			at = len(all)
-			all = append(all, saying{what: what})
-		}
-
-		all[at].conditions = append(all[at].conditions, name)
-	}
-
-	if len(all) == 0 {
+	case len(failing) == 0:
 		return ""
+	case p.isStarting(m):
+		return fmt.Sprintf("Machine %s is starting the Kubernetes control plane", m.Name)
 	}
 
-	out := make([]string, 0, len(all))
-	for _, each := range all {
-		verb := "reports "
-		if each.what == "" {
-			verb = "does not report "
-		}
+	name := slices.MinFunc(failing, func(a, b string) int { return cmp.Compare(m.causeRank(a), m.causeRank(b)) })
 
-		out = append(out, strings.TrimSpace(verb+strings.Join(each.conditions, ", ")+" "+each.what))
+	c := meta.FindStatusCondition(m.Conditions, name)
+	if c == nil {
+		return fmt.Sprintf("Machine %s does not report %s", m.Name, name)
 	}
 
-	return fmt.Sprintf("Machine %s %s", m.Name, strings.Join(out, ", "))
+	return joined(fmt.Sprintf("Machine %s reports %s %s", m.Name, name, c.Status), c.Message)
+}
+
+// causeRank orders conditions that are not true, causes before symptoms. Pods are missing if a service is down, and Talos is not ready
+// if a pod is not.
+func (m *Machine) causeRank(condition string) int {
+	c := meta.FindStatusCondition(m.Conditions, condition)
+
+	switch {
+	case condition == controlplanev1.MachineTalosHealthyCondition && m.ServiceError != "":
+		return 0
+	case condition == controlplanev1.MachineEtcdMemberHealthyCondition:
+		return 1
+	case c != nil && c.Reason == controlplanev1.MachineComponentNotReadyReason:
+		return 2
+	case condition == controlplanev1.MachineTalosHealthyCondition:
+		return 3
+	default:
+		return 4
+	}
 }
 
 // StartWait is the time allowed for a server to install, boot, and join etcd and Kubernetes.
@@ -351,17 +340,33 @@ func (p *planner) young(m *Machine) bool {
 	return p.Now.Before(made.Add(StartWait))
 }
 
-// isStarting is true for a young Machine that responds but runs no control-plane component yet, which is not a failure.
+// isStarting is true for a young Machine that responds, and whose control-plane components are starting or do not run yet. That is
+// not a failure.
 func (p *planner) isStarting(m *Machine) bool {
-	return p.young(m) && !slices.ContainsFunc(ofKubernetes, func(name string) bool {
+	anyComponent := slices.ContainsFunc(ofKubernetes, func(name string) bool {
 		c := meta.FindStatusCondition(m.Conditions, name)
 
 		return c == nil || c.Reason != controlplanev1.MachineComponentMissingReason
 	})
+
+	return p.young(m) && m.ServiceError == "" && (m.ComponentsStarting || !anyComponent)
+}
+
+// failingService reports the error of a service, with the remedy, or returns "".
+func (m *Machine) failingService() string {
+	if m.ServiceError == "" {
+		return ""
+	}
+
+	return m.ServiceError + ". Correct the machine config"
 }
 
 // notJoined explains why a Machine has no Node or no control plane.
 func (p *planner) notJoined(m *Machine) string {
+	if m.ServiceError != "" {
+		return m.failingService()
+	}
+
 	for _, member := range p.etcd.MembersOf(m.Name) {
 		switch {
 		case member.Name == "":

@@ -20,7 +20,7 @@ import (
 )
 
 // MachineOf builds a Machine from stored objects. The observer fills in Operation, LeaveFailed, ForwardFailed,
-// BootstrapCalled, ShutdownCalled, Steady and Etcd. controlPlane is the TalosControlPlane's UID.
+// BootstrapCalled, ShutdownCalled, and what the node reports. controlPlane is the TalosControlPlane's UID.
 //
 // An invalid Ichor annotation is an error, because decisions depend on it.
 func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UID, stored Stored, now time.Time) (Machine, error) {

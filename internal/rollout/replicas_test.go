@@ -63,6 +63,15 @@ func TestReplicas(t *testing.T) {
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
+		"too few, and a new Machine's scheduler is still starting": {
+			3, func(s *rollout.Snapshot) {
+				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
+				s.Machines[2].Created, s.Machines[2].ComponentsStarting = s.Now, true
+				s.Machines[2].Conditions = slices.Clone(s.Machines[2].Conditions)
+				s.Machines[2].Conditions[2].Status = metav1.ConditionFalse
+			},
+			wait(controlplanev1.PlanWaitingForMachineReason),
+		},
 		"too few, and one condition is missing": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)

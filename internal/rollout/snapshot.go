@@ -157,6 +157,13 @@ type Machine struct {
 	// Steady is true if the node is booting or running rather than shutting down.
 	Steady bool
 
+	// ComponentsStarting is true if the node's services are healthy and only its control-plane components are not ready yet, in a way
+	// that a normal start explains.
+	ComponentsStarting bool
+
+	// ServiceError describes a Talos service that is failing, with its last error, or is empty.
+	ServiceError string
+
 	// Etcd is the node's view of etcd.
 	Etcd etcd.View
 }

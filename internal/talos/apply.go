@@ -24,10 +24,19 @@ func (n *Nodes) Apply(ctx context.Context, machine string, config []byte) error 
 }
 
 // Try applies a config that Talos undoes after the timeout. A second call would make the tried config the one to return to.
-func (n *Nodes) Try(ctx context.Context, machine string, config []byte, timeout time.Duration, once Once) error {
+//
+// A node that has booted from its disk does not report its persistent config. Passing its active config as previous makes it do so,
+// which lets any manager end try mode early.
+func (n *Nodes) Try(ctx context.Context, machine string, config, previous []byte, timeout time.Duration, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := once.claim(ctx, s); err != nil {
 			return err
+		}
+
+		if previous != nil {
+			if err := s.apply(ctx, &machineapi.ApplyConfigurationRequest{Data: previous, Mode: machineapi.ApplyConfigurationRequest_STAGED}); err != nil {
+				return err
+			}
 		}
 
 		return s.apply(ctx, &machineapi.ApplyConfigurationRequest{

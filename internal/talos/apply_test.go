@@ -32,7 +32,7 @@ func TestConfirmThroughAnEndpoint(t *testing.T) {
 	try := func(patches ...string) []byte {
 		config, err := w.cluster.Config(machine.TypeWorker, patches...)
 		w.Expect(err).NotTo(HaveOccurred())
-		w.Expect(nodes.Try(w.ctx, "w1", config, patience, talos.Once{BootID: worker.BootID(), Claim: func(context.Context) error { return nil }})).To(Succeed())
+		w.Expect(nodes.Try(w.ctx, "w1", config, nil, patience, talos.Once{BootID: worker.BootID(), Claim: func(context.Context) error { return nil }})).To(Succeed())
 
 		node, err := nodes.Probe(w.ctx, "w1")
 		w.Expect(err).NotTo(HaveOccurred(), "the endpoint reuses its connection")

@@ -11,6 +11,7 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
+	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -32,6 +33,8 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	switch {
 	case len(node.Services) == 0:
 		view.Problem = "its node did not report the state of etcd"
+	case !ok && node.Stage != runtimeres.MachineStageRunning.String():
+		view.Problem = "its node is still " + node.Stage
 	case !ok:
 		view.Problem = "its node has no etcd"
 	case !service.Running():

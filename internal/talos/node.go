@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
 // Node is one observation of a Machine's node. Anything that the node did not report is unknown, never assumed.
@@ -22,6 +23,9 @@ type Node struct {
 
 	// Address is the address and port that responded, including any proxying endpoint.
 	Address string
+
+	// Host is the node's own address, as the Machine has it.
+	Host string
 
 	// Version is the Talos version, such as v1.14.1.
 	Version string
@@ -49,6 +53,11 @@ type Node struct {
 	StaticPods []StaticPod
 	PodsKnown  bool
 
+	// WantedPods are the control-plane components that Talos wants the kubelet to run, by name. APIServerPort is where the API
+	// server listens.
+	WantedPods    map[string]nodeops.StaticPod
+	APIServerPort int
+
 	// KubeletCSRPending is set if Talos has no static pod status because the kubelet's serving certificate is not approved.
 	KubeletCSRPending bool
 
@@ -70,63 +79,6 @@ type Node struct {
 
 // Unmet is a condition that keeps a node from being ready.
 type Unmet struct{ Name, Reason string }
-
-// Service is a service of Talos.
-type Service struct {
-	// ID is the service name, such as etcd, kubelet or apid.
-	ID string
-
-	// State is the Talos service state, such as Running, Preparing or Failed.
-	State string
-
-	// Healthy is the health check result. It is nil if there is no check or it has not run yet.
-	Healthy *bool
-}
-
-// Running is true when the service runs, healthy or not.
-func (s Service) Running() bool { return s.State == serviceRunning }
-
-// Required reports whether a Kubernetes node needs the service. Others, especially extensions, may wait forever, for example
-// for a guest agent's device; Talos ignores them for readiness after boot. Source: Talos,
-// internal/app/machined/pkg/controllers/runtime, MachineStatusController. This list adds containerd and cri, which
-// everything depends on.
-func (s Service) Required() bool { return slices.Contains(requiredServices, s.ID) }
-
-var requiredServices = []string{"apid", "containerd", "cri", etcdService, "kubelet", "machined", "trustd"}
-
-// Problem describes why the service is unhealthy, or returns "".
-func (s Service) Problem() string {
-	switch {
-	case s.State != serviceRunning && s.State != serviceFinished && s.State != serviceSkipped:
-		return fmt.Sprintf("service %s is %s", s.ID, strings.ToLower(s.State))
-	case s.Healthy != nil && !*s.Healthy && s.Running():
-		return fmt.Sprintf("service %s is not healthy", s.ID)
-	default:
-		return ""
-	}
-}
-
-// States of services. Source: Talos, internal/app/machined/pkg/system/events.
-const (
-	serviceRunning  = "Running"
-	serviceFinished = "Finished"
-	serviceSkipped  = "Skipped"
-)
-
-// StaticPod is a pod that the kubelet runs from the node's own configuration.
-type StaticPod struct {
-	// Component is the component name, such as kube-apiserver.
-	Component string
-
-	// Name of the pod.
-	Name string
-
-	// Ready is the pod's own condition.
-	Ready bool
-
-	// Problem explains why it is not ready; empty when it is.
-	Problem string
-}
 
 // Service finds a service by its ID.
 func (n Node) Service(id string) (Service, bool) {

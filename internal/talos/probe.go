@@ -29,6 +29,7 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		node.Version, node.Platform, node.GoingDown, node.NotReady = s.facts.version, s.facts.platform, s.facts.goingDown(), s.facts.notReady()
+		node.NodeName = s.facts.nodeName
 
 		var reads errgroup.Group
 

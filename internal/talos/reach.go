@@ -3,6 +3,7 @@
 package talos
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -42,6 +43,9 @@ func (c candidate) String() string {
 
 	return c.dial
 }
+
+// host is the node's own address.
+func (c candidate) host() string { return cmp.Or(c.node, hostOf(c.dial)) }
 
 // maxCandidates limits the routes tried per node.
 const maxCandidates = 6

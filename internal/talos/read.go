@@ -3,17 +3,15 @@
 package talos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/cosi-project/runtime/pkg/resource"
 	"github.com/cosi-project/runtime/pkg/safe"
 	"github.com/cosi-project/runtime/pkg/state"
-	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
 	"github.com/siderolabs/talos/pkg/machinery/resources/hardware"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
@@ -21,11 +19,7 @@ import (
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	timeres "github.com/siderolabs/talos/pkg/machinery/resources/time"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 )
 
 // readFacts reads the node's identity and status concurrently.
@@ -126,15 +120,15 @@ const early = 50 * time.Millisecond
 func (s *session) say(ctx context.Context) Node {
 	f := s.facts
 	node := Node{
-		Machine: s.m.Name, Address: s.way.String(), Version: f.version,
+		Machine: s.m.Name, Address: s.way.String(), Host: s.way.host(), Version: f.version,
 		Hostname: f.hostname, NodeName: f.nodeName, SystemUUID: f.uuid, BootID: f.bootID, ControlPlane: f.controlPlane,
 		Stage: f.stage, Ready: f.ready, Unmet: f.unmet, TimeSynced: f.timeSynced,
 		proof: s.proof, addresses: f.addresses,
 	}
 
 	var (
-		services, pods error
-		reads          errgroup.Group
+		services, pods, wanted error
+		reads                  errgroup.Group
 	)
 
 	reads.Go(func() error {
@@ -144,6 +138,7 @@ func (s *session) say(ctx context.Context) Node {
 	})
 
 	if f.controlPlane {
+		reads.Go(func() error { wanted = s.readWantedPods(ctx, &node); return nil })
 		reads.Go(func() error {
 			node.StaticPods, pods = s.readStaticPods(ctx)
 			node.PodsKnown = pods == nil
@@ -159,7 +154,8 @@ func (s *session) say(ctx context.Context) Node {
 	_ = reads.Wait() // errors are recorded as gaps
 
 	node.gap("its services", services)
-	node.gap("its static pods", pods)
+	node.gap("its static pods", cmp.Or(pods, wanted))
+	s.quoteErrors(ctx, &node)
 
 	if !f.controlPlane {
 		return node
@@ -178,108 +174,6 @@ func (n *Node) gap(what string, err error) {
 	if err != nil {
 		n.Gaps = append(n.Gaps, fmt.Sprintf("%s: %s", what, asNodeError(err).message))
 	}
-}
-
-func (s *session) readServices(ctx context.Context) ([]Service, error) {
-	var services []Service
-
-	err := s.ask(ctx, func(ctx context.Context) error {
-		response, err := s.conn.machine.ServiceList(ctx, &emptypb.Empty{})
-		if err != nil {
-			return err
-		}
-
-		for _, message := range response.GetMessages() {
-			for _, info := range message.GetServices() {
-				services = append(services, serviceOf(info))
-			}
-		}
-
-		return nil
-	})
-
-	slices.SortFunc(services, func(a, b Service) int { return strings.Compare(a.ID, b.ID) })
-
-	return services, err
-}
-
-func serviceOf(info *machineapi.ServiceInfo) Service {
-	s := Service{ID: info.GetId(), State: info.GetState()}
-	if health := info.GetHealth(); health != nil && !health.GetUnknown() {
-		s.Healthy = new(health.GetHealthy())
-	}
-
-	return s
-}
-
-// components are the static pods that Talos manages.
-var components = []string{k8s.APIServerID, k8s.ControllerManagerID, k8s.SchedulerID}
-
-func (s *session) readStaticPods(ctx context.Context) ([]StaticPod, error) {
-	var pods []StaticPod
-
-	err := s.ask(ctx, func(ctx context.Context) error {
-		list, err := safe.StateListAll[*k8s.StaticPodStatus](ctx, s.conn.state)
-		if err != nil {
-			return err
-		}
-
-		for found := range list.All() {
-			pod, err := staticPodOf(found)
-			if err != nil {
-				return status.Error(codes.Internal, err.Error())
-			}
-
-			pods = append(pods, pod)
-		}
-
-		return nil
-	})
-
-	slices.SortFunc(pods, func(a, b StaticPod) int { return strings.Compare(a.Name, b.Name) })
-
-	return pods, err
-}
-
-func staticPodOf(found *k8s.StaticPodStatus) (StaticPod, error) {
-	_, name, _ := strings.Cut(found.Metadata().ID(), "/")
-	pod := StaticPod{Name: name, Component: name}
-
-	for _, component := range components {
-		if strings.HasPrefix(name, component+"-") {
-			pod.Component = component
-		}
-	}
-
-	var said corev1.PodStatus
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(found.TypedSpec().PodStatus, &said); err != nil {
-		return pod, fmt.Errorf("the status of static pod %s cannot be read", name)
-	}
-
-	pod.Ready = slices.ContainsFunc(said.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
-	if !pod.Ready {
-		pod.Problem = podProblem(&said)
-	}
-
-	return pod, nil
-}
-
-// podProblem explains why a pod is not ready. It omits kubelet messages, which contain times and counts.
-func podProblem(said *corev1.PodStatus) string {
-	for _, container := range said.ContainerStatuses {
-		switch {
-		case container.State.Waiting != nil && container.State.Waiting.Reason != "":
-			return fmt.Sprintf("container %s is waiting: %s", container.Name, container.State.Waiting.Reason)
-		case container.State.Terminated != nil:
-			return fmt.Sprintf("container %s terminated: %s", container.Name, container.State.Terminated.Reason)
-		}
-	}
-
-	if said.Phase != corev1.PodRunning && said.Phase != "" {
-		return "it is " + strings.ToLower(string(said.Phase))
-	}
-
-	return "its containers are running but not ready"
 }
 
 // asNodeError returns the classified error in err, or classifies it as ErrFailed.

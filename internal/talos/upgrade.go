@@ -48,6 +48,11 @@ func Rejected(err error) bool {
 	return errors.Is(err, ErrPrecondition) || errors.Is(err, ErrFailed) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrUnsupported)
 }
 
+// Permanent reports whether the node would reject the same call again.
+func Permanent(err error) bool {
+	return errors.Is(err, ErrPrecondition) || errors.Is(err, ErrUnsupported)
+}
+
 // imageStore is the containerd instance for Talos' own images (installer, kubelet) or for those of pods.
 func imageStore(system bool) *common.ContainerdInstance {
 	if system {

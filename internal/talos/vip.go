@@ -4,6 +4,8 @@ package talos
 
 import (
 	"context"
+	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/cosi-project/runtime/pkg/safe"
@@ -41,24 +43,53 @@ func (s *session) releaseVIP(ctx context.Context) error {
 	})
 }
 
+// MoveVIP makes a node hand its virtual IPs to the next node in the election.
+func (n *Nodes) MoveVIP(ctx context.Context, machine string) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { return s.releaseVIP(ctx) })
+}
+
+// VIPs are the virtual IPs that a node campaigns for, and those of them that it holds.
+type VIPs struct{ Configured, Held []netip.Addr }
+
+// VIPs reads a node's virtual IPs.
+func (n *Nodes) VIPs(ctx context.Context, machine string) (vips VIPs, err error) {
+	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		return s.ask(ctx, func(ctx context.Context) error { vips, err = s.readVIPs(ctx); return err })
+	})
+
+	return vips, err
+}
+
 func (s *session) holdsVIP(ctx context.Context) (bool, error) {
+	vips, err := s.readVIPs(ctx)
+
+	return len(vips.Held) > 0, err
+}
+
+func (s *session) readVIPs(ctx context.Context) (VIPs, error) {
+	var vips VIPs
+
 	operators, err := safe.StateListAll[*network.OperatorSpec](ctx, s.conn.state)
 	if err != nil {
-		return false, err
+		return vips, err
 	}
 
 	addresses, err := safe.StateListAll[*network.AddressStatus](ctx, s.conn.state)
 	if err != nil {
-		return false, err
+		return vips, err
 	}
 
-	for configured := range operators.All() {
-		for address := range addresses.All() {
-			if spec := configured.TypedSpec(); spec.Operator == network.OperatorVIP && spec.VIP.IP == address.TypedSpec().Address.Addr() {
-				return true, nil
-			}
+	for operator := range operators.All() {
+		if spec := operator.TypedSpec(); spec.Operator == network.OperatorVIP {
+			vips.Configured = append(vips.Configured, spec.VIP.IP)
 		}
 	}
 
-	return false, nil
+	for address := range addresses.All() {
+		if ip := address.TypedSpec().Address.Addr(); slices.Contains(vips.Configured, ip) {
+			vips.Held = append(vips.Held, ip)
+		}
+	}
+
+	return vips, nil
 }

@@ -12,33 +12,47 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/kubectl/pkg/util/podutils"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-// StaticPodProblem reports how a component's mirror pod on a node differs from a ready one with the config version and image.
-func StaticPodProblem(ctx context.Context, reader client.Reader, node, component, configVersion, image string) (string, error) {
-	pod := &corev1.Pod{}
+// ReadNode reads a Node and the mirror pods of some control-plane components. What does not exist is left out.
+func ReadNode(ctx context.Context, reader client.Reader, name string, components []string) (nodeops.Kubernetes, error) {
+	found := nodeops.Kubernetes{Node: &corev1.Node{}, MirrorPods: map[string]*corev1.Pod{}}
 
-	switch err := reader.Get(ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: component + "-" + node}, pod); {
-	case apierrors.IsNotFound(err):
-		return component + " has no pod", nil
-	case err != nil:
-		return "", err
-	case pod.Annotations[constants.AnnotationStaticPodConfigVersion] != configVersion:
-		return fmt.Sprintf("%s runs config version %q instead of %q", component, pod.Annotations[constants.AnnotationStaticPodConfigVersion], configVersion), nil
-	case !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Image == image }):
-		return component + " does not run " + image, nil
-	case !podutils.IsPodReady(pod):
-		return component + " is not ready", nil
-	default:
-		return "", nil
+	if err := reader.Get(ctx, client.ObjectKey{Name: name}, found.Node); err != nil {
+		return nodeops.Kubernetes{}, client.IgnoreNotFound(err)
 	}
+
+	for _, component := range components {
+		pod := &corev1.Pod{}
+
+		switch err := reader.Get(ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: component + "-" + name}, pod); {
+		case err == nil:
+			found.MirrorPods[component] = pod
+		case !apierrors.IsNotFound(err):
+			return nodeops.Kubernetes{}, err
+		}
+	}
+
+	return found, nil
+}
+
+// Heartbeat returns when a Node's kubelet last renewed its lease, or "" if the lease cannot be read.
+func Heartbeat(ctx context.Context, reader client.Reader, node string) string {
+	lease := &coordinationv1.Lease{}
+	if reader.Get(ctx, client.ObjectKey{Namespace: corev1.NamespaceNodeLease, Name: node}, lease) != nil || lease.Spec.RenewTime == nil {
+		return ""
+	}
+
+	return lease.Spec.RenewTime.UTC().Format(metav1.RFC3339Micro)
 }
 
 // ApplyManifests applies objects of Talos' manifests as Talos' own field manager. It deletes nothing, and skips objects that Helm has

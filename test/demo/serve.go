@@ -63,7 +63,8 @@ func serve(ctx context.Context, s state) (err error) {
 	}
 
 	controlPlaneManager, err := controlPlane.StartProcess(ctx, cluster, s.path("bin/"+installation.ControlPlane.Account),
-		"--poll-interval=2s", "--health-interval=10s") // Simulated nodes boot in seconds.
+		"--poll-interval=2s", "--health-interval=10s", // Simulated nodes boot in seconds.
+		"--operation-settle-period=1s", "--operation-stability-period=2s", "--operation-retry-delay=30s")
 	if err != nil {
 		return err
 	}

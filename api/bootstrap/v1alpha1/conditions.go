@@ -156,15 +156,18 @@ const (
 
 // TalosConfigPatch's Ready condition and its reasons.
 const (
-	// TalosConfigPatchReadyCondition is false when the patch is invalid. A patch that has no effect, or was not checked on
-	// every machine, is still ready.
+	// TalosConfigPatchReadyCondition is false when the patch is invalid or failed on a node. A patch that has no effect, or was not
+	// checked on every machine, is still ready.
 	TalosConfigPatchReadyCondition = clusterv1.ReadyCondition
 
 	// TalosConfigPatchReadyReason is the reason when Ready is true.
 	TalosConfigPatchReadyReason = clusterv1.ReadyReason
 
-	// TalosConfigPatchNotReadyReason is the reason when Ready is false.
+	// TalosConfigPatchNotReadyReason is the reason when the patch is invalid.
 	TalosConfigPatchNotReadyReason = clusterv1.NotReadyReason
+
+	// TalosConfigPatchApplyFailedReason is the reason when a config change that includes the patch failed on a running node.
+	TalosConfigPatchApplyFailedReason = "ApplyFailed"
 )
 
 // TalosConfigPatch's Valid condition and its reasons.

@@ -26,6 +26,9 @@ const (
 	// RebootAnnotation requests a reboot. Each new value requests one.
 	RebootAnnotation = "controlplane.ichor.maesh.dev/reboot"
 
+	// AbortOperationAnnotation aborts the running operation and stops the rollout, as a failure does. The controller removes it.
+	AbortOperationAnnotation = "controlplane.ichor.maesh.dev/abort-operation"
+
 	// OperationAnnotation is the write-ahead record of the running operation, as JSON. Do not edit it.
 	OperationAnnotation = "controlplane.ichor.maesh.dev/operation"
 

@@ -29,6 +29,9 @@ func report(patch *bootstrapv1.TalosConfigPatch, found *findings, unread string,
 	switch {
 	case valid.Status == metav1.ConditionFalse:
 		ready.Status, ready.Reason = metav1.ConditionFalse, bootstrapv1.TalosConfigPatchNotReadyReason
+	case len(found.applyFailures) > 0:
+		ready = reporting.Condition(bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionFalse, bootstrapv1.TalosConfigPatchApplyFailedReason,
+			slices.Min(found.applyFailures)+". The rollout is stopped: correct or delete the patch")
 	case unread != "":
 		ready.Status, ready.Reason = metav1.ConditionUnknown, bootstrapv1.NotReadReason
 	}

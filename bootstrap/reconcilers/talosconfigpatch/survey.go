@@ -16,8 +16,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -63,6 +65,9 @@ type findings struct {
 
 	// own holds the errors caused by this patch, and foreign those caused by other objects.
 	own, foreign prose.Findings
+
+	// applyFailures describe the failed config changes of nodes that do not run the patch's current generation.
+	applyFailures []string
 
 	// unread is the first read error that prevented evaluating a machine.
 	unread error
@@ -191,9 +196,13 @@ func (p *pass) count(ctx context.Context, applied []*findings, group inputs.Grou
 			return 0, err
 		}
 
+		failure := configFailure(owner)
+
 		for _, found := range applied {
 			if patch := found.parsed.Object(); running[patch.Name] == patch.Generation {
 				found.applied++
+			} else if failure != "" {
+				found.applyFailures = append(found.applyFailures, failure)
 			}
 		}
 	}
@@ -204,6 +213,21 @@ func (p *pass) count(ctx context.Context, applied []*findings, group inputs.Grou
 	}
 
 	return machines, nil
+}
+
+// configFailure describes the config change that has failed on a Machine, or returns "".
+func configFailure(owner metav1.Object) string {
+	machine, ok := owner.(*clusterv1.Machine)
+	if !ok || machine.Annotations[controlplanev1.OperationFailedAnnotation] == "" {
+		return ""
+	}
+
+	// The control-plane provider reports an invalid annotation.
+	if state, _ := nodeops.StateOf(machine); state.Failure.Kind == nodeops.KindConfig {
+		return "Machine " + machine.Name + ": " + state.Failure.Message
+	}
+
+	return ""
 }
 
 // runs returns the patch generations that a node runs: from the running-inputs annotation, or else from the bootstrap data

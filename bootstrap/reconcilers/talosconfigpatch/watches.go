@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
@@ -74,15 +75,20 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// changed ignores status updates, except for a Machine joining, and annotations other than the running inputs.
+// changed ignores status updates, except for a Machine joining, and annotations other than the running inputs and a failure.
 func changed() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		return e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() ||
 			!maps.Equal(e.ObjectOld.GetLabels(), e.ObjectNew.GetLabels()) ||
 			e.ObjectOld.GetDeletionTimestamp().IsZero() != e.ObjectNew.GetDeletionTimestamp().IsZero() ||
 			joined(e.ObjectOld) != joined(e.ObjectNew) ||
-			e.ObjectOld.GetAnnotations()[bootstrapv1.RunningInputsAnnotation] != e.ObjectNew.GetAnnotations()[bootstrapv1.RunningInputsAnnotation]
+			annotationChanged(e, bootstrapv1.RunningInputsAnnotation) ||
+			annotationChanged(e, controlplanev1.OperationFailedAnnotation)
 	}}
+}
+
+func annotationChanged(e event.UpdateEvent, name string) bool {
+	return e.ObjectOld.GetAnnotations()[name] != e.ObjectNew.GetAnnotations()[name]
 }
 
 // joined reports whether a Machine has joined.

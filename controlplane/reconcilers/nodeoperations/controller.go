@@ -33,6 +33,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
@@ -75,6 +76,9 @@ type Reconciler struct {
 
 	// HealthInterval is how often a healthy node is probed, and PollInterval how often anything that waits is checked.
 	HealthInterval, PollInterval time.Duration
+
+	// OperationTiming holds the delays that the safety of operations depends on.
+	OperationTiming nodeops.Timing
 
 	inputs              *inputs.Reader
 	memory              *memory

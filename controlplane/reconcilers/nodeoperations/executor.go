@@ -17,6 +17,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
+// shortestInterval is the delay between the first probes of a step.
+const shortestInterval = 250 * time.Millisecond
+
 // operation is one Machine during one reconcile of the executor.
 type operation struct {
 	*scope
@@ -42,7 +45,7 @@ func (r *Reconciler) operate(ctx context.Context, req ctrl.Request) (ctrl.Result
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	if o.connection == nil || o.paused() || !o.machine.Status.NodeRef.IsDefined() && !o.Deleting {
+	if o.connection == nil || o.paused() {
 		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
 	}
 
@@ -108,9 +111,16 @@ func (o *operation) readState(ctx context.Context, reader client.Reader) (err er
 
 // interval is when to probe again. A step is polled quickly at first, and less often the longer it takes.
 func (o *operation) interval() time.Duration {
+	record, longest := &o.State.Record, o.PollInterval
+
+	// A node that is on trial is sampled several times in each period that it must stay healthy for.
+	if record.Step == nodeops.StepTry || !record.Healthy.Since.IsZero() {
+		longest = min(longest, o.Timing.Settle/4)
+	}
+
 	switch {
 	case o.State.Running():
-		return min(max(o.Now.Sub(o.State.Record.Since)/4, 250*time.Millisecond), o.PollInterval)
+		return max(min(o.Now.Sub(record.Since)/4, longest), shortestInterval)
 	case !o.result.ready:
 		return min(o.PollInterval, o.HealthInterval)
 	default:

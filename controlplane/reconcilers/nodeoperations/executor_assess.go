@@ -24,29 +24,36 @@ import (
 // batchDelay lets the scheduler handle the results of many executors in one pass.
 const batchDelay = 50 * time.Millisecond
 
-// probe reads the node, assesses it, and hands the result to the scheduler.
-func (o *operation) probe(ctx context.Context) error {
-	node, err := o.nodes.Probe(ctx, o.machine.Name)
+// probe reads the node, assesses it, and hands the result to the scheduler. It does that after any failure too, because the scheduler
+// waits for a result from every node.
+func (o *operation) probe(ctx context.Context) {
+	hasNode := o.machine.Status.NodeRef.IsDefined()
+	if !hasNode {
+		o.findAddresses(ctx)
+	}
 
-	if err != nil {
-		o.unknown("the node is unreachable: " + messageOf(err))
-	} else {
-		o.Node = node
+	var err error
 
-		if err := o.assess(ctx); err != nil {
-			return err
-		}
+	if o.Node, err = o.nodes.Probe(ctx, o.machine.Name); err != nil {
+		o.Unreachable = "the node is unreachable: " + messageOf(err)
+		o.result = unknownResult(o.Unreachable)
+	} else if err := o.assess(ctx); err != nil {
+		o.Unassessed = "failed to read the node's desired state: " + err.Error()
+		o.result = unknownResult(o.Unassessed)
+	}
+
+	if !hasNode {
+		o.explainUnjoined(ctx)
 	}
 
 	o.Assessment = o.result.Assessment
-	o.result.ready = o.Unreachable == "" && node.NotReady == ""
-	o.result.revision, o.result.last = o.revision, o.State.History.Last
+	o.result.ready = o.Unreachable == "" && o.Node.NotReady == ""
+	o.result.revision = o.revision
+	o.result.last = o.State.History.Last
 
 	if o.shared.remember(o.machine.Name, o.result) {
 		o.scheduler.add(o.key, batchDelay)
 	}
-
-	return nil
 }
 
 // messageOf leaves out the Machine's name, which every report already has.
@@ -71,7 +78,7 @@ func (o *operation) assess(ctx context.Context) error {
 	key := nodeops.Digest(o.revision, string(o.Node.Active), string(o.Node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
-		o.State.History.Verified, o.Node.Facts()))
+		o.State.History.Booted, o.Node.Facts()))
 
 	if o.result = o.shared.result(o.machine.Name); o.result.key == key {
 		return nil
@@ -85,9 +92,7 @@ func (o *operation) assess(ctx context.Context) error {
 
 	// After a move, the contract is unknown until the bootstrap provider has restored the status.
 	if o.config.Status.ConfigContract == "" {
-		o.unknown(fmt.Sprintf("TalosConfig %s is missing or has no status.configContract", o.machine.Spec.Bootstrap.ConfigRef.Name))
-
-		return nil
+		return fmt.Errorf("TalosConfig %s is missing or has no status.configContract", o.machine.Spec.Bootstrap.ConfigRef.Name)
 	}
 
 	if err := o.resolve(ctx, &subject); err != nil {
@@ -99,10 +104,9 @@ func (o *operation) assess(ctx context.Context) error {
 	return nil
 }
 
-// unknown marks a node that cannot be assessed. Nothing starts on it, and a running operation waits.
-func (o *operation) unknown(why string) {
-	o.Node, o.Unreachable, o.result = nodeops.Node{}, why, result{key: why}
-	o.result.Problem = nodeops.Blocked(controlplanev1.NodesUnknownReason, "%s", why)
+// unknownResult is the result for a node that cannot be assessed. Nothing starts on it, and a running operation waits.
+func unknownResult(why string) result {
+	return result{key: why, Assessment: nodeops.Assessment{Problem: nodeops.Blocked(controlplanev1.NodesUnknownReason, "%s", why)}}
 }
 
 // resolve reads the inputs of the desired config. It returns failed reads, and puts the user's errors into the subject.

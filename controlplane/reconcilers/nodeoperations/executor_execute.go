@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -27,43 +28,29 @@ import (
 
 // execute carries out a decision.
 func (o *operation) execute(ctx context.Context, decision nodeops.Decision) error {
-	next := decision.State
-
 	switch decision.Action.(type) {
-	case nodeops.Pull:
-		return o.inBackground(ctx, next, o.pull)
-	case nodeops.Install:
-		return o.inBackground(ctx, next, o.install)
-	case nodeops.Reboot:
-		return o.inBackground(ctx, next, o.reboot)
-	case nodeops.Rollback:
-		return o.rollback(ctx, next)
-	case nodeops.Try:
-		return o.applied(ctx, next, o.nodes.Try(ctx, o.machine.Name, o.Assessment.Config, o.Timing.TryTimeout, o.once(next)))
-	case nodeops.Apply:
-		return o.apply(ctx, next)
-	case nodeops.EvictReplicas:
-		return o.inWorkload(ctx, next, o.evictReplicas)
-	case nodeops.Drain:
-		return o.inWorkload(ctx, next, o.evictPods)
-	case nodeops.SyncManifests:
-		return o.inWorkload(ctx, next, o.syncManifests)
-	case nodeops.Restore:
-		return o.inWorkload(ctx, next, o.restore)
+	case nil:
+		if err := o.save(ctx, decision.State); err != nil || decision.State.Running() {
+			return err
+		}
+
+		return errors.Join(o.completeUpdate(ctx), o.releaseNode(ctx))
+	case nodeops.Pull, nodeops.Install, nodeops.Reboot:
+		o.inBackground(ctx, decision)
+
+		return nil
+	case nodeops.Rollback, nodeops.MoveVIP, nodeops.Try, nodeops.Confirm, nodeops.Undo,
+		nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore:
 	}
 
-	if err := o.save(ctx, next); err != nil || next.Running() {
-		return err
-	}
-
-	return errors.Join(o.completeUpdate(ctx), o.releaseNode(ctx))
+	return o.act(ctx, decision)
 }
 
 // inBackground hands the operation over to a task. The caller must not use it afterwards.
-func (o *operation) inBackground(ctx context.Context, next nodeops.State, call func(context.Context, nodeops.State) error) error {
+func (o *operation) inBackground(ctx context.Context, decision nodeops.Decision) {
 	key := client.ObjectKeyFromObject(o.machine)
 
-	o.tasks.run(ctx, key, func(ctx context.Context) error { return call(ctx, next) }, func(err error) {
+	o.tasks.run(ctx, key, func(ctx context.Context) error { return o.act(ctx, decision) }, func(err error) {
 		if err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to run a step of the node operation; retrying", "step", o.State.Record.Step)
 
@@ -72,25 +59,93 @@ func (o *operation) inBackground(ctx context.Context, next nodeops.State, call f
 
 		o.executor.add(key, 0)
 	})
+}
+
+// act performs a decision's action, and stores the state that follows its result.
+func (o *operation) act(ctx context.Context, decision nodeops.Decision) error {
+	err := o.perform(ctx, decision)
+
+	// The task was canceled, or the call could not be recorded. The state is then not this reconcile's to write.
+	if errors.Is(err, talos.ErrStopped) {
+		return err
+	}
+
+	var result nodeops.Result
+	if err != nil {
+		result = nodeops.Result{Error: messageOf(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err)}
+	}
+
+	o.Now = o.Clock.Now()
+
+	if saveErr := o.save(ctx, nodeops.After(o.Operation, decision, result)); saveErr != nil {
+		return saveErr
+	}
+
+	// Returning the error of a call to the node delays the next attempt.
+	if _, ofNode := errors.AsType[*talos.Error](err); ofNode && !result.Rejected {
+		return err
+	}
 
 	return nil
 }
 
-// inWorkload changes the workload cluster. A failure becomes the step's message, and the step is retried.
-func (o *operation) inWorkload(ctx context.Context, next nodeops.State, change func(context.Context, client.Client) error) error {
-	live, err := o.ClusterCache.GetUncachedClient(ctx, o.key)
-	if err == nil {
-		err = change(ctx, live)
+func (o *operation) perform(ctx context.Context, decision nodeops.Decision) error {
+	name, next := o.machine.Name, decision.State
+
+	switch action := decision.Action.(type) {
+	case nodeops.Pull:
+		return o.pull(ctx)
+	case nodeops.Install:
+		return o.nodes.Install(ctx, name, next.Record.Work.Installer, o.once(next))
+	case nodeops.Reboot:
+		return o.reboot(ctx, next)
+	case nodeops.Rollback:
+		return o.rollback(ctx, next)
+	case nodeops.MoveVIP:
+		return o.nodes.MoveVIP(ctx, name)
+	case nodeops.Try:
+		return o.try(ctx, next, action.Timeout)
+	case nodeops.Confirm:
+		return o.nodes.Confirm(ctx, name, o.Node.Active)
+	case nodeops.Undo:
+		return o.nodes.Apply(ctx, name, o.Node.Persistent)
+	case nodeops.EvictReplicas:
+		return o.inWorkload(ctx, o.evictReplicas)
+	case nodeops.Drain:
+		return o.inWorkload(ctx, o.evictPods)
+	case nodeops.SyncManifests:
+		return o.inWorkload(ctx, o.syncManifests)
+	case nodeops.Restore:
+		return o.inWorkload(ctx, o.restore)
 	}
 
-	if err != nil {
-		next = o.State.Waiting("%s", messageOf(err))
-	}
-
-	return o.save(ctx, next)
+	return nil
 }
 
-func (o *operation) pull(ctx context.Context, next nodeops.State) error {
+// inWorkload changes the workload cluster. One that has never served has nothing to change.
+func (o *operation) inWorkload(ctx context.Context, change func(context.Context, client.Client) error) error {
+	if o.Disruption.Unused {
+		return nil
+	}
+
+	live, err := o.ClusterCache.GetUncachedClient(ctx, o.key)
+	if err != nil {
+		return err
+	}
+
+	return change(ctx, live)
+}
+
+func (o *operation) try(ctx context.Context, next nodeops.State, timeout time.Duration) error {
+	var previous []byte
+	if o.Node.Persistent == nil {
+		previous = o.Node.Active
+	}
+
+	return o.nodes.Try(ctx, o.machine.Name, o.Assessment.Config, previous, timeout, o.once(next))
+}
+
+func (o *operation) pull(ctx context.Context) error {
 	work := &o.State.Record.Work
 	system := map[string]bool{}
 
@@ -104,8 +159,7 @@ func (o *operation) pull(ctx context.Context, next nodeops.State) error {
 
 	for _, image := range slices.Sorted(maps.Keys(system)) {
 		if err := o.nodes.Pull(ctx, o.machine.Name, image, system[image]); err != nil {
-			return o.save(ctx, o.State.Postpone(o.Clock.Now(), o.Timing.Backoff,
-				"failed to pull %s; check that the image exists and that the node has access to the registry: %s", image, messageOf(err)))
+			return fmt.Errorf("failed to pull %s; check that the image exists and that the node has access to the registry: %s", image, messageOf(err))
 		}
 	}
 
@@ -115,7 +169,7 @@ func (o *operation) pull(ctx context.Context, next nodeops.State) error {
 		}
 	}
 
-	return o.save(ctx, next.At(next.Record.Step, o.Clock.Now()))
+	return nil
 }
 
 func (o *operation) reportRemovedAPIs(ctx context.Context) error {
@@ -135,36 +189,8 @@ func (o *operation) reportRemovedAPIs(ctx context.Context) error {
 	return err
 }
 
-func (o *operation) apply(ctx context.Context, next nodeops.State) error {
-	if o.State.Record.Step != nodeops.StepTry {
-		return o.applied(ctx, next, o.nodes.Apply(ctx, o.machine.Name, o.Assessment.Config))
-	}
-
-	err := o.nodes.Confirm(ctx, o.machine.Name, o.Node.Active)
-	if errors.Is(err, talos.ErrUnreachable) || errors.Is(err, talos.ErrSlow) {
-		harmed := o.State.Waiting("the node accepts no new connection with the new config, which Talos undoes after %s", o.Timing.TryTimeout)
-		harmed.Record.Harmed = true
-
-		return o.save(ctx, harmed)
-	}
-
-	return o.applied(ctx, next, err)
-}
-
-// applied stores the result of an apply call. After an unknown outcome, the next probe shows what the node runs.
-func (o *operation) applied(ctx context.Context, next nodeops.State, err error) error {
-	switch {
-	case talos.Rejected(err):
-		return o.save(ctx, o.State.Fail(o.Now, "failed to %s: %s", next.Record.Work.Summary, messageOf(err)))
-	case err != nil:
-		return err
-	default:
-		return o.save(ctx, next.At(next.Record.Step, o.Clock.Now()))
-	}
-}
-
 func (o *operation) evictReplicas(ctx context.Context, live client.Client) error {
-	return longhorn.RequestEviction(ctx, live, o.State.Record.StorageNamespace, o.machine.Status.NodeRef.Name)
+	return longhorn.RequestEviction(ctx, live, o.State.Record.StorageNamespace, o.nodeName(o.machine))
 }
 
 func (o *operation) evictPods(ctx context.Context, live client.Client) error {
@@ -189,7 +215,11 @@ func (o *operation) syncManifests(ctx context.Context, live client.Client) error
 
 // restore undoes the cordon and the replica eviction, except where a deletion has taken them over.
 func (o *operation) restore(ctx context.Context, live client.Client) error {
-	node := o.machine.Status.NodeRef.Name
+	node := o.nodeName(o.machine)
+
+	if node == "" && !o.Deleting {
+		return errors.New("the name of the Machine's Node is unknown")
+	}
 
 	if o.Deleting && !beforeDrain(o.machine) {
 		return nil
@@ -212,7 +242,7 @@ func (o *operation) releaseNode(ctx context.Context) error {
 	node := &corev1.Node{}
 
 	cached, err := o.ClusterCache.GetReader(ctx, o.key)
-	if err != nil || o.Deleting || cached.Get(ctx, client.ObjectKey{Name: o.machine.Status.NodeRef.Name}, node) != nil ||
+	if err != nil || o.Deleting || cached.Get(ctx, client.ObjectKey{Name: o.nodeName(o.machine)}, node) != nil ||
 		node.Annotations[controlplanev1.NodeChangesAnnotation] == "" {
 		return nil //nolint:nilerr // The next probe checks again.
 	}

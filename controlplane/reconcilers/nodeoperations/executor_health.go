@@ -5,89 +5,106 @@ package nodeoperations
 import (
 	"context"
 	"maps"
+	"net/netip"
 	"slices"
-	"strings"
+	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
-// observeHealth checks Talos, etcd, the kubelet and the control-plane components. For a light change, Talos' own readiness covers the
-// last two, because they do not restart.
+// kubernetesTimeout keeps an unreachable endpoint from delaying an undo.
+const kubernetesTimeout = 5 * time.Second
+
+// observeHealth checks the node's services, its etcd member, its static pods and its Node.
 func (o *operation) observeHealth(ctx context.Context) {
-	if o.Unhealthy = o.Node.NotReady; o.Unhealthy != "" || o.Unreachable != "" {
+	record := &o.State.Record
+	probeSuffices := o.NeedsOnlyProbe(record.Work)
+
+	if o.Unreachable != "" || probeSuffices && (o.Node.NotReady == "" || !record.Before.Ready) {
 		return
 	}
 
-	if o.Disruption.ControlPlane && !slices.ContainsFunc(o.safety.etcd.MembersOf(o.machine.Name), etcd.MemberState.Healthy) {
-		o.Unhealthy = "its etcd member is not healthy or has not caught up"
+	node, observed := o.safety.controlPlanes[o.machine.Name]
+	if !observed {
+		node = o.nodes.Inspect(ctx, o.machine.Name)
+	}
 
+	o.Health = node.Checks()
+
+	if o.Disruption.ControlPlane {
+		o.Health = append(o.Health, o.etcdCheck())
+	}
+
+	if probeSuffices {
 		return
 	}
 
-	if o.State.Record.Work.Light {
-		return
+	// Only these steps expect the new images.
+	var work nodeops.Work
+	if record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify {
+		work = record.Work
 	}
 
-	live, err := o.ClusterCache.GetUncachedClient(ctx, o.key)
+	o.Health = append(o.Health, o.readKubernetes(ctx, node).Checks(o.Node.BootID, node.WantedPods, work)...)
+}
+
+func (o *operation) etcdCheck() nodeops.Check {
+	check := nodeops.Check{Name: "etcd member"}
+	if !slices.ContainsFunc(o.safety.etcd.MembersOf(o.machine.Name), etcd.MemberState.Healthy) {
+		check.Problem = "its etcd member is not healthy or has not caught up"
+	}
+
+	return check
+}
+
+// readKubernetes goes through the control-plane endpoint, so a change that breaks the endpoint does not pass.
+func (o *operation) readKubernetes(ctx context.Context, node talos.Node) nodeops.Kubernetes {
+	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
+	defer cancel()
+
+	var found nodeops.Kubernetes
+
+	live, err := workload.Connect(ctx, o.Client, o.ClusterCache, o.key)
 	if err == nil {
-		o.Unhealthy, err = o.kubeletProblem(ctx, live)
+		found, err = workload.ReadNode(ctx, live, o.nodeName(o.machine), slices.Collect(maps.Keys(node.WantedPods)))
 	}
 
-	if err == nil && o.Unhealthy == "" && o.Disruption.ControlPlane {
-		o.Unhealthy, err = o.componentProblem(ctx, live)
+	// A control-plane node is watched for longer, and its mirror pods show that its kubelet reaches the API.
+	if err == nil && !o.Disruption.ControlPlane {
+		found.Heartbeat = workload.Heartbeat(ctx, live, o.nodeName(o.machine))
 	}
 
 	if err != nil {
-		o.Unverifiable = "failed to read its health: " + messageOf(err)
+		found.Unreadable = "the control-plane endpoint does not respond, or rejects the request"
 	}
+
+	return found
 }
 
-func (o *operation) kubeletProblem(ctx context.Context, live client.Reader) (string, error) {
-	node := &corev1.Node{}
-	if err := live.Get(ctx, client.ObjectKey{Name: o.machine.Status.NodeRef.Name}, node); err != nil {
-		return "", err
+// holdsVIP errs on the side of true, because the next attempt only costs a kubelet restart.
+func (o *operation) holdsVIP(ctx context.Context) bool {
+	if !o.Disruption.ControlPlane || o.State.Record.Work.Light || o.Unreachable != "" {
+		return false
 	}
 
-	switch work, info := &o.State.Record.Work, node.Status.NodeInfo; {
-	case info.BootID != o.Node.BootID:
-		return "its kubelet has not reported since the reboot", nil
-	case !workload.NodeReady(node):
-		return "its Node is not ready", nil
-	case work.Component == configchange.Kubelet.String() && !runsImage(info.KubeletVersion, work.Images[work.Component]):
-		return "its kubelet still runs " + info.KubeletVersion, nil
-	default:
-		return "", nil
-	}
-}
-
-// runsImage reports whether a kubelet version is that of an image's tag, which may have a suffix such as -fat and a digest.
-func runsImage(version, image string) bool {
-	image, _, _ = strings.Cut(image, "@")
-
-	return strings.Contains(image+"-", ":"+version+"-")
-}
-
-func (o *operation) componentProblem(ctx context.Context, live client.Reader) (string, error) {
-	components, err := o.nodes.Components(ctx, o.machine.Name)
-	if err != nil {
-		return "", err
+	own, err := o.nodes.VIPs(ctx, o.machine.Name)
+	if err != nil || len(own.Held) == 0 {
+		return err != nil
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(components)) {
-		image := components[name].Image
-		if work := &o.State.Record.Work; name == work.Component {
-			image = work.Images[name]
+	for _, server := range o.Disruption.APIServers {
+		if server.Machine == o.machine.Name || !server.PodReady {
+			continue
 		}
 
-		if problem, err := workload.StaticPodProblem(ctx, live, o.machine.Status.NodeRef.Name, name, components[name].Version, image); problem != "" || err != nil {
-			return problem, err
+		other, err := o.nodes.VIPs(ctx, server.Machine)
+		if err != nil || slices.ContainsFunc(own.Held, func(ip netip.Addr) bool { return slices.Contains(other.Configured, ip) }) {
+			return true
 		}
 	}
 
-	return "", nil
+	return false
 }

@@ -5,9 +5,8 @@ package nodeoperations
 import (
 	"cmp"
 	"context"
-	"slices"
 
-	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -20,36 +19,53 @@ import (
 
 // observe reads what the current step decides from. An unreachable node or workload cluster is data, not an error.
 func (o *operation) observe(ctx context.Context) error {
-	o.Now, o.Timing, o.Settings = o.Clock.Now(), nodeops.TimingFor(o.PollInterval), nodeops.SettingsFor(o.tcp, o.machine)
+	o.Now = o.Clock.Now()
+	o.Timing = o.OperationTiming
+	o.Settings = nodeops.SettingsFor(o.tcp, o.machine)
+	o.Disruption.ControlPlane = util.IsControlPlaneMachine(o.machine)
 	o.Proven = o.verified[o.State.Record.Work.Signature]
 
 	if !o.Deleting {
-		if err := o.probe(ctx); err != nil {
-			return err
-		}
+		o.probe(ctx)
 	}
 
 	if !o.State.Running() {
 		return nil
 	}
 
-	if err := o.observeDisruption(ctx); err != nil || o.Deleting {
+	reads := nodeops.RulesOf(o.State.Record.Step).Reads
+
+	if o.NeedsOnlyProbe(o.State.Record.Work) {
+		reads &= nodeops.ReadsHealth
+	} else if err := o.observeDisruption(ctx, reads); err != nil {
 		return err
 	}
 
-	switch o.State.Record.Step {
-	case nodeops.StepDrain, nodeops.StepStopStorage, nodeops.StepRecheck:
-		if err := o.observeDrain(ctx); err != nil {
-			o.drain, o.Undrained = nil, err.Error()
-		}
-	case nodeops.StepInstall:
-		o.observeInstaller(ctx)
-	case nodeops.StepTry, nodeops.StepVerify:
-		o.observeHealth(ctx)
-	default:
+	if !o.Deleting {
+		o.observeStep(ctx, reads)
 	}
 
 	return nil
+}
+
+func (o *operation) observeStep(ctx context.Context, reads nodeops.Reads) {
+	if reads.Has(nodeops.ReadsDrain) && !o.Disruption.Unused {
+		if err := o.observeDrain(ctx); err != nil {
+			o.drain, o.Undrained = nil, err.Error()
+		}
+	}
+
+	if reads.Has(nodeops.ReadsInstaller) {
+		o.observeInstaller(ctx)
+	}
+
+	if reads.Has(nodeops.ReadsHealth) {
+		o.observeHealth(ctx)
+	}
+
+	if reads.Has(nodeops.ReadsVIP) {
+		o.HoldsVIP = o.holdsVIP(ctx)
+	}
 }
 
 // observeInstaller waits for the grace period, because the query takes the lock that the recorded call needs.
@@ -62,15 +78,7 @@ func (o *operation) observeInstaller(ctx context.Context) {
 	}
 }
 
-// The steps that need a fresh reading of etcd, and of Longhorn.
-var (
-	etcdSteps    = []nodeops.Step{nodeops.StepPrepare, nodeops.StepStopStorage, nodeops.StepRecheck, nodeops.StepApply, nodeops.StepTry, nodeops.StepVerify}
-	storageSteps = []nodeops.Step{
-		nodeops.StepPrepare, nodeops.StepEvict, nodeops.StepDrain, nodeops.StepStopStorage, nodeops.StepRecheck, nodeops.StepHeal,
-	}
-)
-
-func (o *operation) observeDisruption(ctx context.Context) error {
+func (o *operation) observeDisruption(ctx context.Context, reads nodeops.Reads) error {
 	record := &o.State.Record
 
 	machines, err := o.machines(ctx)
@@ -92,15 +100,17 @@ func (o *operation) observeDisruption(ctx context.Context) error {
 		}
 	}
 
-	if slices.Contains(storageSteps, record.Step) {
+	o.safety.unused = o.neverServed(machines)
+
+	if reads.Has(nodeops.ReadsStorage) && !o.safety.unused {
 		if err := o.readWorkload(ctx, &o.safety, o.machine); err != nil {
 			return err
 		}
 	}
 
 	// etcd is read last, so that its verdict is the most recent one before a reboot.
-	if util.IsControlPlaneMachine(o.machine) && slices.Contains(etcdSteps, record.Step) {
-		o.readEtcd(ctx, &o.safety, machines)
+	if util.IsControlPlaneMachine(o.machine) && reads.Has(nodeops.ReadsControlPlane) {
+		o.readControlPlane(ctx, &o.safety, machines)
 		o.EtcdStorage = o.safety.controlPlanes[o.machine.Name].EtcdStorage
 	}
 
@@ -132,8 +142,10 @@ func (o *operation) observeDrain(ctx context.Context) error {
 		return err
 	}
 
-	var node *corev1.Node
-	if node, err = clientset.CoreV1().Nodes().Get(ctx, o.machine.Status.NodeRef.Name, metav1.GetOptions{}); err != nil {
+	node, err := clientset.CoreV1().Nodes().Get(ctx, o.nodeName(o.machine), metav1.GetOptions{})
+	if apierrors.IsNotFound(err) && !o.machine.Status.NodeRef.IsDefined() {
+		return nil // a node that has never joined runs no pods
+	} else if err != nil {
 		return err
 	}
 

@@ -30,21 +30,6 @@ func (o *operation) once(next nodeops.State) talos.Once {
 	}}
 }
 
-func (o *operation) install(ctx context.Context, next nodeops.State) error {
-	image := next.Record.Work.Installer
-
-	switch err := o.nodes.Install(ctx, o.machine.Name, image, o.once(next)); {
-	case err == nil:
-		return o.save(ctx, o.State.Installed(o.Clock.Now(), true))
-	case !talos.Rejected(err):
-		return err
-	case o.State.Record.Step != nodeops.StepInstall:
-		return o.save(ctx, o.State.Postpone(o.Clock.Now(), o.Timing.Backoff, "failed to pull %s: %s", image, messageOf(err)))
-	default:
-		return o.save(ctx, o.State.Fail(o.Clock.Now(), "failed to install %s: %s", image, messageOf(err)))
-	}
-}
-
 func (o *operation) reboot(ctx context.Context, next nodeops.State) error {
 	work := &next.Record.Work
 	options := talos.RebootOptions{PowerCycle: o.Settings.PowerCycle, Config: o.Assessment.Config}
@@ -62,19 +47,12 @@ func (o *operation) reboot(ctx context.Context, next nodeops.State) error {
 			return err
 		}
 
-		if err := workload.Uncordon(ctx, live, o.machine.Status.NodeRef.Name); err != nil {
+		if err := workload.Uncordon(ctx, live, o.nodeName(o.machine)); err != nil {
 			return err
 		}
 	}
 
-	switch err := o.nodes.Reboot(ctx, o.machine.Name, options, o.once(next)); {
-	case !talos.Rejected(err):
-		return err
-	case work.Kind == nodeops.KindConfig:
-		return o.save(ctx, o.State.Fail(o.Clock.Now(), "failed to %s: %s", work.Summary, messageOf(err)))
-	default:
-		return o.save(ctx, o.State.Postpone(o.Clock.Now(), o.Timing.Backoff, "Talos rejected the request: %s", messageOf(err)))
-	}
+	return o.nodes.Reboot(ctx, o.machine.Name, options, o.once(next))
 }
 
 func (o *operation) rollback(ctx context.Context, next nodeops.State) error {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"k8s.io/client-go/util/workqueue"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -36,6 +37,9 @@ type clusterMemory struct {
 	mu      sync.Mutex
 	results map[string]result
 
+	// unjoined holds what Cluster API does not know yet about the nodes of Machines without a Node.
+	unjoined map[string]unjoinedNode
+
 	// The rest belongs to the scheduler.
 	published   time.Time
 	managerNode string
@@ -59,6 +63,14 @@ type result struct {
 
 	// ready is true if the node responded and Talos considers it ready.
 	ready bool
+
+	// serviceError describes a failing service of a Machine without a Node.
+	serviceError string
+}
+
+type unjoinedNode struct {
+	name      string
+	addresses clusterv1.MachineAddresses
 }
 
 func (m *memory) of(cluster client.ObjectKey) *clusterMemory {
@@ -66,7 +78,7 @@ func (m *memory) of(cluster client.ObjectKey) *clusterMemory {
 	defer m.mu.Unlock()
 
 	if m.clusters[cluster] == nil {
-		m.clusters[cluster] = &clusterMemory{results: map[string]result{}, woken: map[string]string{}}
+		m.clusters[cluster] = &clusterMemory{results: map[string]result{}, unjoined: map[string]unjoinedNode{}, woken: map[string]string{}}
 	}
 
 	return m.clusters[cluster]
@@ -110,7 +122,22 @@ func (c *clusterMemory) remember(machine string, now result) bool {
 	before := c.results[machine]
 	c.results[machine] = now
 
-	return before.key != now.key || before.ready != now.ready || before.revision != now.revision || before.last != now.last
+	return before.key != now.key || before.ready != now.ready || before.revision != now.revision || before.last != now.last ||
+		before.serviceError != now.serviceError
+}
+
+func (c *clusterMemory) unjoinedNode(machine string) unjoinedNode {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	return c.unjoined[machine]
+}
+
+func (c *clusterMemory) rememberUnjoined(machine string, node unjoinedNode) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.unjoined[machine] = node
 }
 
 // resultsOf returns the results of the named Machines and drops all others.
@@ -119,6 +146,7 @@ func (c *clusterMemory) resultsOf(machines map[string]bool) map[string]result {
 	defer c.mu.Unlock()
 
 	maps.DeleteFunc(c.results, func(name string, _ result) bool { return !machines[name] })
+	maps.DeleteFunc(c.unjoined, func(name string, _ unjoinedNode) bool { return !machines[name] })
 
 	return maps.Clone(c.results)
 }

@@ -25,6 +25,10 @@ import (
 type safety struct {
 	etcd          etcd.Cluster
 	controlPlanes map[string]talos.Node
+	apiServers    nodeops.APIServers
+
+	// unused is true if the cluster has never served.
+	unused bool
 
 	storages []bootstrapv1.TalosStorage
 	longhorn *storage.State
@@ -100,12 +104,12 @@ func (s *scope) policy(from *safety, machine *clusterv1.Machine) (storage.Policy
 }
 
 func (s *scope) disruptionOf(from *safety, machine *clusterv1.Machine, work *nodeops.Work, disrupted []string) nodeops.Disruption {
-	node := machine.Status.NodeRef.Name
+	node := s.nodeName(machine)
 	policy, err := s.policy(from, machine)
 	allowDowntime := s.tcp.Spec.NodeOperations.AllowDowntime
 
 	d := nodeops.Disruption{
-		Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work,
+		Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work, Unused: from.unused, APIServers: from.apiServers,
 		SoleHost: from.soleHost && from.managerNode == node, Etcd: from.etcd, Storage: from.longhorn,
 		Request: storage.Request{
 			Node: node, Disrupted: disrupted, Policy: policy, AllowDowntime: allowDowntime != nil && *allowDowntime,

@@ -98,13 +98,13 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission,
 		return admissions, nil
 	}
 
-	read := &safety{}
+	read := &safety{unused: v.Unused}
 
-	if slices.ContainsFunc(v.Machines, func(m nodeops.Machine) bool { return m.ControlPlane && (m.Work().Reboot || m.Work().Try) }) {
-		s.readEtcd(ctx, read, v.all)
+	if slices.ContainsFunc(v.Machines, func(m nodeops.Machine) bool { return m.ControlPlane && m.Work().Pending() && !m.Work().Light }) {
+		s.readControlPlane(ctx, read, v.all)
 	}
 
-	if i := slices.IndexFunc(v.Machines, func(m nodeops.Machine) bool { return m.Work().Reboot }); i >= 0 {
+	if i := slices.IndexFunc(v.Machines, func(m nodeops.Machine) bool { return m.Work().Reboot }); i >= 0 && !v.Unused {
 		if err := s.readWorkload(ctx, read, v.objects[v.Machines[i].Name]); err != nil {
 			return nil, err
 		}

@@ -77,6 +77,7 @@ func (s *scope) observeCluster(ctx context.Context) (_ *clusterView, err error) 
 func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[string]result) {
 	nodes, err := s.workloadNodes(ctx)
 	v.Disconnected, v.ControlPlaneChanging = err != nil, s.controlPlaneChanging(v.all)
+	v.Unused = s.neverServed(v.all)
 
 	available, down := make(map[string]bool, len(nodes)), make(map[string]bool, len(nodes))
 	for i := range nodes {
@@ -96,6 +97,7 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 
 		m := s.machineOf(v, object, results[object.Name])
 		m.NodeDown = down[m.NodeName]
+		m.Unjoined = !object.Status.NodeRef.IsDefined() && !results[m.Name].ready
 		m.Unavailable = !results[m.Name].ready && !m.Deleting || !v.Disconnected && !available[m.NodeName]
 
 		if m.Work().Component != "" {
@@ -128,19 +130,27 @@ func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result
 	}
 
 	m := nodeops.Machine{
-		Name: object.Name, NodeName: object.Status.NodeRef.Name, Created: object.CreationTimestamp.Time,
+		Name: object.Name, NodeName: s.nodeName(object), Created: object.CreationTimestamp.Time,
 		ControlPlane: util.IsControlPlaneMachine(object), Deleting: !object.DeletionTimestamp.IsZero(), Leased: leased || state.Running(),
 		Settings: nodeops.SettingsFor(s.tcp, object), State: state, Assessment: last.Assessment,
 	}
 
+	hasNode := object.Status.NodeRef.IsDefined()
+	newInputs := last.revision != s.revision
+	newOperation := last.last != state.History.Last && !m.Leased
+
+	if !hasNode {
+		m.Assessment = assessmentWithoutNode(last, !newInputs && !newOperation)
+	}
+
+	// A Machine that is still being provisioned can take long to probe, so nothing waits for its result.
 	switch {
 	case m.Deleting:
-	case m.NodeName == "":
-		m.Assessment = nodeops.Assessment{Problem: nodeops.Blocked(controlplanev1.NodesUnknownReason, "the Machine has no Node yet")}
-	case last.revision != s.revision:
-		v.stale, v.wake = true, append(v.wake, m.Name)
-	case last.last != state.History.Last && !m.Leased:
-		v.stale = true // the change of the Machine wakes its executor
+	case newInputs:
+		v.stale = v.stale || hasNode
+		v.wake = append(v.wake, m.Name)
+	case newOperation:
+		v.stale = v.stale || hasNode // the change of the Machine wakes its executor
 	case leased && !state.Running() && s.shared.woken[m.Name] != entry.Operation:
 		s.shared.woken[m.Name], v.wake = entry.Operation, append(v.wake, m.Name)
 	case !leased:

@@ -145,7 +145,9 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 
 	known := make([]talos.Machine, len(machines))
 	for i := range machines {
-		known[i] = talos.MachineOf(&machines[i])
+		if known[i] = talos.MachineOf(&machines[i]); len(known[i].Addresses) == 0 {
+			known[i].Addresses = s.shared.unjoinedNode(known[i].Name).addresses
+		}
 	}
 
 	c.nodes = opened.Nodes(talos.Reach{API: config.TalosAPI, Endpoint: s.cluster.Spec.ControlPlaneEndpoint.Host}, known)

@@ -69,6 +69,8 @@ func (r *Reconciler) evaluateHealth(seen *observation) {
 		node := seen.answerOf(last, asked)
 		now := health(out.Name, node, members, ready > 0 && (ready > 1 || !nodeReady(node)))
 		out.Steady = node.Err == nil && (node.Stage == runningStage || node.Stage == bootingStage)
+		out.ComponentsStarting = componentsStarting(node)
+		out.ServiceError = node.ServiceError()
 
 		if m.config != nil {
 			noteHostname(now, misnamed(&m.config.Spec, out.Name, node))
@@ -164,6 +166,16 @@ func health(name string, node talos.Node, members etcd.Cluster, othersReady bool
 		memberHealth(name, node, members),
 		talosHealth(node, othersReady),
 	}
+}
+
+// componentsStarting reports whether a node only waits for its control-plane components. The controller manager and the scheduler exit
+// a few times until the API server is up.
+func componentsStarting(node talos.Node) bool {
+	broken := slices.ContainsFunc(node.StaticPods, func(pod talos.StaticPod) bool { return pod.Crashing || pod.ImageMissing })
+	unready := slices.ContainsFunc(node.StaticPods, func(pod talos.StaticPod) bool { return !pod.Ready })
+	incomplete := len(node.StaticPods) > 0 && len(node.StaticPods) < len(node.WantedPods)
+
+	return (unready || incomplete) && !broken && len(unhealthyServices(node)) == 0
 }
 
 func podHealth(condition string, node talos.Node) metav1.Condition {

@@ -18,6 +18,11 @@ import (
 // talosHealth follows Talos' readiness, but tolerates a NotReady Node while no other Node is ready. That indicates a
 // missing or broken CNI, which the control plane does not need.
 func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
+	// Everything else follows from a failing service.
+	if cause := node.ServiceError(); cause != "" {
+		return no(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, sentence(cause))
+	}
+
 	var problems, notes []string
 
 	idle := waiting(node)

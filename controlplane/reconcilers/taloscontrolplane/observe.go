@@ -26,6 +26,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/infrastructure"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/rollout"
@@ -219,7 +220,7 @@ func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) err
 		}
 
 		if m.infrastructure != nil && len(m.object.Status.Addresses) == 0 {
-			if m.object.Status.Addresses, err = r.infrastructureAddresses(ctx, m.infrastructure); err != nil {
+			if m.object.Status.Addresses, err = infrastructure.Addresses(ctx, r.Client, r.APIReader, m.object); err != nil {
 				return err
 			}
 

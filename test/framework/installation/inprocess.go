@@ -18,6 +18,7 @@ import (
 	bootstrapsetup "github.com/maesh-dev/ichor/bootstrap/setup"
 	controlplanesetup "github.com/maesh-dev/ichor/controlplane/setup"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
@@ -28,6 +29,19 @@ const (
 	// webhookInterval is the poll interval for webhook readiness.
 	webhookInterval = 20 * time.Millisecond
 )
+
+// Speedup is how many times faster than real ones the simulated nodes must be for OperationTiming; see talossim.Node.UseDelays.
+const Speedup = 20
+
+// OperationTiming suits simulated nodes. Its timeouts leave more room than Speedup would, for a busy machine.
+var OperationTiming = nodeops.Timing{
+	Settle:         nodeops.DefaultTiming().Settle / Speedup,
+	Stability:      nodeops.DefaultTiming().Stability / Speedup,
+	Backoff:        nodeops.DefaultTiming().Backoff / Speedup,
+	Grace:          5 * time.Second,
+	TryTimeout:     15 * time.Second,
+	RestartTimeout: time.Minute,
+}
 
 // constructor creates a provider's manager from the common options.
 type constructor func(ctx context.Context, config *rest.Config, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error)
@@ -50,6 +64,7 @@ func newControlPlaneManager(ctx context.Context, config *rest.Config, set func(*
 	// a scenario declares a steady state.
 	options.PollInterval, options.HealthInterval = time.Second, time.Second
 	options.ClusterCacheRetryInterval = time.Second
+	options.OperationTiming = OperationTiming
 
 	options.SnapshotRoot = os.TempDir()
 

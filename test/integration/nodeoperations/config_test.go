@@ -56,7 +56,7 @@ func TestConfigChanges(t *testing.T) {
 		c.Create(builder.Patch(scenario.Cluster, "sysctl", builder.Sysctl("vm.max_map_count", "262145")))
 		c.configured(ContainSubstring("262145"), c.all()...)
 		c.applied("sysctl", 5)
-		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "NO_REBOOT")))
+		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "TRY", "NO_REBOOT")))
 	})
 	c.Step("report and repair drift", func() {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ReportConfigChanges })
@@ -70,12 +70,12 @@ func TestConfigChanges(t *testing.T) {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ApplyConfigChanges })
 		c.configured(ContainSubstring("262145"), "w1")
 		c.applied("sysctl", 5)
-		c.Expect(c.changes()).To(ConsistOf(each(c.workers, "NO_REBOOT")))
+		c.Expect(c.changes()).To(ConsistOf(each(c.workers, "TRY", "NO_REBOOT")))
 	})
 	c.Step("revert the sysctl", func() {
 		c.Delete(&bootstrapv1.TalosConfigPatch{}, "sysctl")
 		c.configured(Not(ContainSubstring("262145")), c.all()...)
-		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "NO_REBOOT")))
+		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "TRY", "NO_REBOOT")))
 	})
 	c.Step("apply a change that needs a reboot", func() {
 		c.Create(c.patch("env", `{kind: EnvironmentConfig, environmentConfig: {variables: {SITE: north}}}`))
@@ -94,13 +94,15 @@ installer: {image: "registry.example.com/installer:v1.14.1"}, provisioning: {dis
 func TestChangeThatCutsTheNodeOff(t *testing.T) {
 	c := parallel(t, shape{workers: 2, talos: talos114})
 
+	c.first("w1")
+
 	// After a boot from disk, a node does not report its persistent config.
 	c.Expect(c.Node("w1").Crash(c.Ctx)).To(Succeed())
 	c.Steady()
 
 	c.Create(c.patch("firewall", `{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}}`).Role(bootstrapv1.MachineRoleWorker))
-	c.reports(controlplanev1.OperationFailedReason, "NetworkDefaultActionConfig", "Talos undid the change")
-	c.Expect(c.changes()).To(HaveExactElements(HaveSuffix(" TRY")))
+	c.reports(controlplanev1.OperationFailedReason, "NetworkDefaultActionConfig", "undid the change", "The rollout is stopped")
+	c.Expect(c.changes()).To(Equal([]string{"w1 STAGED", "w1 TRY"}))
 
 	c.Create(c.patch("apid", `{kind: NetworkRuleConfig, networkRuleConfig: {name: apid, portSelector: {ports: [50000], protocol: tcp}, ingress: [{subnet: 127.0.0.0/8}]}}`).
 		Role(bootstrapv1.MachineRoleWorker))
@@ -113,7 +115,7 @@ func TestRegistryPasswordRotation(t *testing.T) {
 	scenario.OnlyLong(t)
 	t.Parallel()
 
-	for talos, calls := range map[string][]string{talos113: {"STAGED", "Reboot"}, talos114: {"NO_REBOOT"}} {
+	for talos, calls := range map[string][]string{talos113: {"STAGED", "Reboot"}, talos114: {"TRY", "NO_REBOOT"}} {
 		t.Run(talos, func(t *testing.T) {
 			c := parallel(t, shape{controlPlanes: 3, workers: 1, talos: talos})
 			secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "registry"}, StringData: map[string]string{"password": "first-Zq8vN2xL7wK4pT9m"}}

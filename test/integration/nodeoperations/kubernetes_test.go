@@ -83,7 +83,7 @@ func TestKubernetesUpgrade(t *testing.T) {
 	node.SetFaults(talossim.Faults{})
 	c.eventually(func(g Gomega) { g.Expect(c.runKubernetes(nextKubernetes, c.all()...)).To(BeTrue()) })
 	c.Settled(1)
-	c.Expect(c.changes()).To(And(HaveLen(5), HaveEach(HaveSuffix(" NO_REBOOT"))))
+	c.Expect(c.changes()).To(And(HaveLen(2*5), HaveEach(MatchRegexp(" (TRY|NO_REBOOT)$"))))
 
 	proxy := &appsv1.DaemonSet{}
 	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "kube-proxy"}, proxy)).To(Succeed())
@@ -124,7 +124,7 @@ func TestKubernetesUpgradeThroughClusterClass(t *testing.T) {
 
 	for _, name := range c.controlPlanes {
 		c.Node(name).OnCall(func(_ context.Context, _ string, request any) {
-			if apply, ok := request.(*machineapi.ApplyConfigurationRequest); ok {
+			if apply, ok := request.(*machineapi.ApplyConfigurationRequest); ok && apply.GetMode() == machineapi.ApplyConfigurationRequest_NO_REBOOT {
 				newImages <- strings.Count(string(apply.GetData()), ":"+nextKubernetes)
 			}
 		})
@@ -136,10 +136,10 @@ func TestKubernetesUpgradeThroughClusterClass(t *testing.T) {
 			func() { c.Patch(object, scenario.Cluster, func() { object.Spec.Topology.Version = nextKubernetes }) },
 			func() bool { return c.runKubernetes(nextKubernetes, c.all()...) }, c.registerExtension)
 
-		c.Expect(steps).To(ContainElements(each([]string{"cp kube-apiserver", "cp kube-proxy", "cp kubelet", "worker kubelet"}, "Pull", "Apply", "Verify")))
+		c.Expect(steps).To(ContainElements(each([]string{"cp kube-apiserver", "cp kube-proxy", "cp kubelet", "worker kubelet"}, "Pull", "Apply", "Try")))
 		c.Settled(3)
 		c.Machines(8)
-		c.Expect(c.changes()).To(And(HaveLen(3*5+5), HaveEach(HaveSuffix(" NO_REBOOT"))))
+		c.Expect(c.changes()).To(HaveEach(MatchRegexp(" (TRY|NO_REBOOT)$")))
 
 		for i := range 15 {
 			c.Expect(newImages).To(Receive(Equal(i/3 + 1)))

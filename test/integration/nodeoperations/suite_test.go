@@ -89,6 +89,13 @@ func parallel(t *testing.T, s shape) *cluster {
 func newCluster(t *testing.T, s shape) *cluster {
 	t.Helper()
 
+	created := suite.New(t)
+
+	return await(t, created, create(created, s))
+}
+
+// create creates the objects of a cluster, and returns its shape with the defaults.
+func create(created *scenario.Scenario, s shape) shape {
 	s.controlPlanes, s.talos = max(s.controlPlanes, 1), cmp.Or(s.talos, talos113)
 	sim := builder.Sim{Fidelity: infrav1.FidelityInMemory, MachineSpec: infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + s.talos}}
 
@@ -96,7 +103,6 @@ func newCluster(t *testing.T, s shape) *cluster {
 		sim.Fidelity = infrav1.FidelityFull
 	}
 
-	created := suite.New(t)
 	created.Create(builder.Cluster(scenario.Cluster).On(sim).
 		Config(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Talos.Version = s.talos }).
 		ControlPlane(builder.ControlPlane(scenario.Cluster, "cp", int32(s.controlPlanes)).On(sim).With(func(tcp *controlplanev1.TalosControlPlane) {
@@ -107,7 +113,7 @@ func newCluster(t *testing.T, s shape) *cluster {
 		created.Create(worker(fmt.Sprintf("w%d", i+1)).On(sim))
 	}
 
-	return await(t, created, s)
+	return s
 }
 
 func worker(name string) *builder.MachineBuilder {

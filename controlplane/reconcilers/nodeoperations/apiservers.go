@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"strconv"
+	"sync"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// readControlPlane reads etcd, and queries the API server of each control-plane node.
+func (s *scope) readControlPlane(ctx context.Context, into *safety, machines []clusterv1.Machine) {
+	s.readEtcd(ctx, into, machines)
+
+	into.apiServers = nil
+
+	for i := range machines {
+		m := &machines[i]
+		node, controlPlane := into.controlPlanes[m.Name]
+
+		// A move drops the Node reference for a while.
+		joined := m.Status.NodeRef.IsDefined() || len(node.StaticPods) > 0
+
+		if controlPlane && joined && m.DeletionTimestamp.IsZero() {
+			into.apiServers = append(into.apiServers, nodeops.APIServer{Machine: m.Name})
+		}
+	}
+
+	var queries sync.WaitGroup
+
+	for i, server := range into.apiServers {
+		queries.Go(func() { into.apiServers[i] = s.queryAPIServer(ctx, into.controlPlanes[server.Machine]) })
+	}
+
+	queries.Wait()
+}
+
+func (s *scope) queryAPIServer(ctx context.Context, node talos.Node) nodeops.APIServer {
+	pod, _ := node.StaticPod(nodeops.CheckAPIServer)
+	server := nodeops.APIServer{
+		Machine: node.Machine, PodReady: pod.Ready || node.KubeletCSRPending, NodeProblem: cmp.Or(node.ServiceError(), node.NotReady()),
+	}
+
+	if node.Err != nil {
+		server.NotReady = server.NodeProblem
+	} else {
+		server.Responded, server.NotReady = workload.Readyz(ctx, s.Client, s.key, net.JoinHostPort(node.Host, strconv.Itoa(node.APIServerPort)))
+	}
+
+	return server
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package merge
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+)
+
+// Shorter values and parts of values would match unrelated text by chance.
+const (
+	shortestSecret = 4
+	shortestLine   = 12
+)
+
+var (
+	// credentialWord finds the tokens and keys inside files and manifests.
+	credentialWord = regexp.MustCompile(`[\w+.~-]{12,}`)
+
+	// randomWord finds what may be a token or key of an earlier config.
+	randomWord = regexp.MustCompile(`[A-Za-z0-9+]{16,}`)
+
+	userInfo = regexp.MustCompile(`://[^/@\s]+@`)
+)
+
+// Redactor returns a function that masks the secrets of a machine config in other text, such as a component's log.
+func Redactor(config []byte) (func(string) string, error) {
+	provider, err := configloader.NewFromBytes(config)
+	if err != nil {
+		return nil, errors.New("the machine config cannot be decoded") // The error may quote it.
+	}
+
+	var secrets []string
+
+	for _, document := range provider.Documents() {
+		for _, leaf := range LeavesOf(document) {
+			if leaf.Value.Secret() {
+				secrets = append(secrets, spellings(leaf.Value.Reveal())...)
+			}
+		}
+	}
+
+	// A Replacer uses the first match at each position.
+	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
+
+	pairs := make([]string, 0, 2*len(secrets))
+	for _, secret := range secrets {
+		pairs = append(pairs, secret, Mask)
+	}
+
+	replacer := strings.NewReplacer(pairs...)
+
+	return func(text string) string { return maskByShape(replacer.Replace(text)) }, nil
+}
+
+func maskByShape(text string) string {
+	text = userInfo.ReplaceAllString(text, "://"+Mask+"@")
+
+	return randomWord.ReplaceAllStringFunc(text, func(word string) string {
+		if hasDigit(word) {
+			return Mask
+		}
+
+		return word
+	})
+}
+
+func hasDigit(word string) bool { return strings.ContainsAny(word, "0123456789") }
+
+// spellings returns the forms in which a program may print a secret value or a part of it.
+func spellings(value string) []string {
+	var all []string
+
+	if value = strings.TrimSpace(value); len(value) >= shortestSecret {
+		quoted := strconv.Quote(value)
+		all = append(all, value, quoted[1:len(quoted)-1])
+	}
+
+	for line := range strings.Lines(value) {
+		if line = strings.TrimSpace(line); len(line) >= shortestLine {
+			all = append(all, line)
+		}
+	}
+
+	for _, word := range credentialWord.FindAllString(value, -1) {
+		if hasDigit(word) {
+			all = append(all, word)
+		}
+	}
+
+	return all
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Names of the checks that decisions refer to. Check names are stored in annotations: never rename one.
+const (
+	CheckTalos     = "Talos"
+	CheckKubelet   = "kubelet"
+	CheckAPIServer = "kube-apiserver"
+	CheckReadyz    = "readyz"
+)
+
+// Severity ranks the problems of a node. The most severe one is the most likely cause of the others.
+type Severity int
+
+const (
+	// Unreadable means that the check could not be made.
+	Unreadable Severity = iota - 2
+
+	// Outdated means that a component still runs its previous config or image.
+	Outdated
+
+	// Failing is any problem that may pass by itself.
+	Failing
+
+	// Restarting means that a component keeps exiting, possibly because another one is not up yet.
+	Restarting
+
+	// Crashing means that a component keeps exiting, and that waiting will not help.
+	Crashing
+)
+
+// Check is the result of one health check of a node.
+type Check struct {
+	Name string
+
+	// Problem is empty if the check passes. It holds no secrets.
+	Problem  string
+	Severity Severity
+
+	// Run identifies the process that was checked, if there is one. It changes with every restart.
+	Run string
+
+	// Heartbeat changes whenever the kubelet renews its lease. A Node stays ready for up to 50 seconds without that.
+	Heartbeat string
+}
+
+// Health is the result of all checks of a node, with causes before their symptoms.
+type Health []Check
+
+// failing returns the names of the checks that do not pass.
+func (h Health) failing() []string {
+	var names []string
+
+	for _, check := range h {
+		if check.Problem != "" {
+			names = append(names, check.Name)
+		}
+	}
+
+	return names
+}
+
+func (h Health) passes(name string) bool {
+	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == name && check.Problem == "" })
+}
+
+// except leaves out the named checks. An outdated component stays while the kubelet runs, because the change has yet to reach it.
+func (h Health) except(names []string) Health {
+	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool {
+		aboutToRestart := check.Severity == Outdated && h.passes(CheckKubelet)
+
+		return slices.Contains(names, check.Name) && !aboutToRestart
+	})
+}
+
+// worst returns the most severe problem, or the zero Check.
+func (h Health) worst() Check {
+	problems := slices.DeleteFunc(slices.Clone(h), func(check Check) bool { return check.Problem == "" })
+	if len(problems) == 0 {
+		return Check{}
+	}
+
+	return slices.MaxFunc(problems, func(a, b Check) int { return cmp.Compare(a.Severity, b.Severity) })
+}
+
+func (h Health) heartbeat() string {
+	for _, check := range h {
+		if check.Heartbeat != "" {
+			return check.Heartbeat
+		}
+	}
+
+	return ""
+}
+
+// runs identifies the current processes of all checks.
+func (h Health) runs() string {
+	var runs []string
+
+	for _, check := range h {
+		if check.Run != "" {
+			runs = append(runs, check.Run)
+		}
+	}
+
+	return Digest(runs...)
+}

@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+const oldConfig, newConfig = "old", "new"
+
+// liveChange is a config change on the first of three control-plane nodes, with a model of Talos' try mode.
+type liveChange struct {
+	nodeops.Operation
+
+	triedAt, undoAt time.Time
+	transcript      []string
+}
+
+func newLiveChange() *liveChange {
+	work := nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", Key: "key", Signature: "change", Summary: "change", ConfigHash: nodeops.Hash([]byte(newConfig))}
+	l := &liveChange{Operation: *upgradeAt("")}
+
+	l.Granted = nodeops.OperationID(work, nodeops.History{})
+	l.Node.Active, l.Node.Persistent = []byte(oldConfig), []byte(oldConfig)
+	l.Assessment = nodeops.Assessment{Work: work, Goals: map[nodeops.Kind]string{nodeops.KindConfig: work.Goal}}
+	l.Disruption.Work = &work
+	members("+++")(&l.Operation)
+
+	return l
+}
+
+// trying returns for how long the node has run the new config, or a negative duration.
+func (l *liveChange) trying() time.Duration {
+	if string(l.Node.Active) != newConfig {
+		return -1
+	}
+
+	return l.Now.Sub(l.triedAt)
+}
+
+func (l *liveChange) fails(name, problem string, severity nodeops.Severity) {
+	l.Health = append(l.Health, nodeops.Check{Name: name, Problem: problem, Severity: severity})
+}
+
+// run decides once a second until the operation ends. The world sets each second's readings, and returns false while no manager runs.
+func (l *liveChange) run(t *testing.T, world func(*liveChange) bool) string {
+	t.Helper()
+
+	for range 3600 {
+		if l.Now = l.Now.Add(time.Second); !l.undoAt.IsZero() && l.Now.After(l.undoAt) {
+			l.Node.Active, l.undoAt = l.Node.Persistent, time.Time{}
+			l.log("Talos undoes")
+		}
+
+		l.Unreachable, l.Health = "", nodeops.Health{{Name: nodeops.CheckKubelet}, {Name: nodeops.CheckAPIServer}}
+		l.Disruption.APIServers = nil
+
+		for i := range 3 {
+			l.Disruption.APIServers = append(l.Disruption.APIServers, nodeops.APIServer{Machine: fmt.Sprint("cp", i), Responded: true, PodReady: true})
+		}
+
+		if world(l) {
+			l.decide(t)
+		}
+
+		if l.State.History.Last != "" {
+			return strings.Join(append(l.transcript, l.State.Outcome(l.Assessment.Work)), ", ")
+		}
+	}
+
+	t.Fatalf("the operation never ends: %v, %+v", l.transcript, l.State.Record)
+
+	return ""
+}
+
+func (l *liveChange) log(what string) {
+	l.transcript = append(l.transcript, fmt.Sprintf("%s at %.0fs", what, l.Now.Sub(now).Seconds()))
+}
+
+func (l *liveChange) decide(t *testing.T) {
+	t.Helper()
+
+	from, d := l.State.Record.Step, nodeops.Next(l.Operation)
+
+	switch action := d.Action.(type) {
+	case nodeops.Try:
+		l.State, l.Node.Active = d.State, []byte(newConfig)
+		l.triedAt, l.undoAt = l.Now, l.Now.Add(action.Timeout)
+	case nodeops.Confirm:
+		l.Node.Persistent, l.undoAt = l.Node.Active, time.Time{}
+	case nodeops.Undo:
+		l.Node.Active, l.undoAt = l.Node.Persistent, time.Time{}
+	case nodeops.MoveVIP:
+		l.HoldsVIP = false
+	case nodeops.Pull, nodeops.EvictReplicas, nodeops.Drain, nodeops.Install, nodeops.Reboot, nodeops.Rollback, nodeops.SyncManifests, nodeops.Restore:
+		t.Errorf("a live change leads to %T", action)
+	}
+
+	if d.Action == nil {
+		l.State = d.State
+	} else {
+		l.log(strings.TrimPrefix(fmt.Sprintf("%T", d.Action), "nodeops."))
+		l.State = nodeops.After(l.Operation, d, nodeops.Result{})
+	}
+
+	if to := l.State.Record.Step; from != "" && to != from && to != nodeops.StepEnd && !slices.Contains(nodeops.RulesOf(from).Next, to) {
+		t.Errorf("the table of steps has no transition from %s to %s", from, to)
+	}
+}
+
+// restartsThen models the kubelet's fetch, a restart of the API server, and then whatever the new config does to it.
+func restartsThen(effect func(*liveChange)) func(*liveChange) bool {
+	return func(l *liveChange) bool {
+		switch age := l.trying(); {
+		case age < 0:
+		case age < 20*time.Second:
+			l.fails("kube-apiserver pod", "kube-apiserver still runs its previous config", nodeops.Outdated)
+		case age < 30*time.Second:
+			l.Disruption.APIServers[0] = nodeops.APIServer{Machine: "cp0", NotReady: "it refuses connections", PodReady: true}
+		default:
+			effect(l)
+		}
+
+		return true
+	}
+}
+
+func serves(*liveChange) {}
+
+func crashes(l *liveChange) {
+	l.fails(nodeops.CheckAPIServer, "it keeps exiting: no such file", nodeops.Crashing)
+}
+
+var liveChanges = map[string]struct {
+	holdsVIP      bool
+	world         func(*liveChange) bool
+	want, message string
+}{
+	"a valid change is confirmed after the stability period": {
+		world: restartsThen(serves), want: "Try at 2s, Confirm at 62s, Succeeded",
+	},
+	"the virtual IP moves first": {
+		holdsVIP: true, world: restartsThen(serves), want: "MoveVIP at 3s, Try at 4s, Confirm at 64s, Succeeded",
+	},
+	"a crashing API server is undone at once": {
+		world: restartsThen(crashes), want: "Try at 2s, Undo at 33s, Failed", message: "no such file",
+	},
+	"a ready pod that never answers is undone": {
+		world: restartsThen(func(l *liveChange) { l.Disruption.APIServers[0].NotReady = "/readyz returned 500" }),
+		want:  "Try at 2s, Undo at 284s, Failed", message: "/readyz returned 500",
+	},
+	"restarts between probes are noticed": {
+		world: restartsThen(func(l *liveChange) { l.Health[0].Run = fmt.Sprint(int(l.trying().Seconds()) / 20) }),
+		want:  "Try at 2s, Undo at 284s, Failed",
+	},
+	"a firewall that cuts off all API servers is undone": {
+		world: restartsThen(func(l *liveChange) {
+			for i := range l.Disruption.APIServers {
+				l.Disruption.APIServers[i].Responded, l.Disruption.APIServers[i].NotReady = false, "no response"
+			}
+		}),
+		want: "Try at 2s, Undo at 284s, Failed", message: "no response",
+	},
+	"an unreachable node is left to Talos": {
+		world: restartsThen(func(l *liveChange) { l.Unreachable = "the node is unreachable" }),
+		want:  "Try at 2s, Talos undoes at 303s, Failed", message: "unreachable",
+	},
+	"a change that takes the manager down is not repeated": {
+		world: func(l *liveChange) bool { return l.trying() < 0 },
+		want:  "Try at 2s, Talos undoes at 303s, Failed", message: "did not confirm",
+	},
+	"a missing network plugin does not hide a crash": {
+		world: func(l *liveChange) bool {
+			l.fails("Node", "its Node is not ready", nodeops.Failing)
+
+			return restartsThen(crashes)(l)
+		},
+		want: "Try at 2s, Undo at 33s, Failed", message: "no such file",
+	},
+	"an earlier problem is not blamed on the change": {
+		world: func(l *liveChange) bool {
+			l.fails("Node", "its Node is not ready", nodeops.Failing)
+
+			return restartsThen(serves)(l)
+		},
+		want: "Try at 2s, Confirm at 62s, Abandoned",
+	},
+	"a kubelet that no longer reaches the API is undone": {
+		world: func(l *liveChange) bool {
+			l.Disruption.ControlPlane = false
+			l.Health = append(l.Health, nodeops.Check{Name: "Node", Heartbeat: l.Now.Add(-max(l.trying(), 0)).String()})
+
+			return true
+		},
+		want: "Try at 2s, Undo at 284s, Failed", message: "has not reached the Kubernetes API",
+	},
+	"nothing starts while another API server is down": {
+		world: func(l *liveChange) bool { l.Disruption.APIServers[2].NotReady = "it refuses connections"; return true },
+		want:  "Postponed",
+	},
+	"an abort undoes the change": {
+		world: func(l *liveChange) bool { l.State.Abort = l.trying() == 5*time.Second; return restartsThen(serves)(l) },
+		want:  "Try at 2s, Undo at 8s, Failed", message: "aborted at step Try",
+	},
+}
+
+func TestLiveChangeSequences(t *testing.T) {
+	for name, test := range liveChanges {
+		l := newLiveChange()
+		l.HoldsVIP = test.holdsVIP
+
+		if got := l.run(t, test.world); got != test.want || !strings.Contains(l.State.Failure.Message, test.message) {
+			t.Errorf("%s: got %q with failure %q, want %q and %q", name, got, l.State.Failure.Message, test.want, test.message)
+		}
+
+		if l.State.Failed() && string(l.Node.Active) != oldConfig {
+			t.Errorf("%s: the node still runs the failed config", name)
+		}
+	}
+}
+
+func TestFailedActions(t *testing.T) {
+	legacy := func(o *nodeops.Operation) { o.State.Record.Work.Legacy = true }
+	timedOut, rejected := nodeops.Result{Error: "timed out"}, nodeops.Result{Error: "no", Rejected: true}
+
+	tests := map[string]struct {
+		step   nodeops.Step
+		action nodeops.Action
+		result nodeops.Result
+		events []event
+		want   string
+	}{
+		"a failed pull is postponed":               {"Pull", nodeops.Pull{}, timedOut, nil, "postponed"},
+		"a lost install is not repeated":           {"Install", nodeops.Install{}, timedOut, nil, "Install"},
+		"a failed install stops the rollout":       {"Install", nodeops.Install{}, rejected, nil, "Restore failed"},
+		"a rejected reboot does not drain again":   {"Reboot", nodeops.Reboot{}, rejected, nil, "Restore failed"},
+		"a rejected legacy upgrade is retried":     {"Reboot", nodeops.Reboot{}, rejected, []event{legacy}, "Restore postponed"},
+		"an impossible legacy upgrade is not":      {"Reboot", nodeops.Reboot{}, nodeops.Result{Error: "no", Rejected: true, Permanent: true}, []event{legacy}, "Restore failed"},
+		"a failed uncordon is retried":             {"Restore", nodeops.Restore{}, timedOut, nil, "Restore"},
+		"an uncordon that keeps failing is stuck":  {"Restore", nodeops.Restore{}, timedOut, []event{late}, "Restore stuck"},
+		"a manifest sync that keeps failing, too":  {"SyncManifests", nodeops.SyncManifests{}, timedOut, []event{late}, "SyncManifests stuck"},
+		"the uncordon comes before storage heals":  {"Restore", nodeops.Restore{}, nodeops.Result{}, []event{hasStorage}, "Heal"},
+		"a finished install is followed by checks": {"Install", nodeops.Install{}, nodeops.Result{}, nil, "Recheck"},
+	}
+
+	for name, test := range tests {
+		o := upgradeAt(test.step)
+		for _, happen := range test.events {
+			happen(o)
+		}
+
+		after := nodeops.After(*o, nodeops.Decision{State: o.State, Action: test.action}, test.result)
+		if got, _ := describe(nodeops.Decision{State: after}); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func hasStorage(o *nodeops.Operation) { o.State.Record.Storage = &storage.Baseline{Ready: true} }
+
+func TestRecordsWithFlagsStillOpen(t *testing.T) {
+	read := func(record string) nodeops.Record {
+		machine := &clusterv1.Machine{}
+		machine.Annotations = map[string]string{controlplanev1.OperationAnnotation: record}
+
+		return must(nodeops.StateOf(machine)).Record
+	}
+
+	if got := read(`{"id":"x","step":"Verify","reverted":true}`); got.Step != nodeops.StepRecover {
+		t.Errorf("a rolled-back node resumes at %s", got.Step)
+	}
+
+	if got := read(`{"id":"x","step":"Rollback","reverted":true}`); got.Step != nodeops.StepRollback {
+		t.Errorf("a rollback resumes at %s", got.Step)
+	}
+
+	if got := read(`{"id":"x","step":"Try","harmed":true}`); got.Harm.Problem == "" {
+		t.Error("the harm of a tried config is lost")
+	}
+}

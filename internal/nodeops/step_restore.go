@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import "github.com/maesh-dev/ichor/internal/storage"
+
+func (o *Operation) syncManifests() Decision { return Decision{o.State, SyncManifests{}} }
+
+func (o *Operation) restore() Decision { return Decision{o.State, Restore{}} }
+
+func (o *Operation) restored() State {
+	if o.State.Record.Storage == nil || o.Deleting {
+		return o.State.end()
+	}
+
+	return o.State.At(StepHeal, o.Now)
+}
+
+func (o *Operation) heal() Decision {
+	s := o.State
+	if o.Disruption.Storage == nil || s.Record.Storage == nil {
+		return store(s.end())
+	}
+
+	verdict := o.Disruption.Storage.Healed(o.Disruption.Request.Node, *s.Record.Storage)
+
+	// Healing may depend on that work or that deletion. Each has to pass its own storage verdict.
+	workMayHelp := verdict.Has(storage.ReasonStorageNotReady) && o.Assessment.Work.Pending() && o.elapsed() > o.Timing.Backoff
+	deletionMayHelp := o.DeletionWaits && o.elapsed() > o.Settings.ReadyTimeout
+
+	switch {
+	case verdict.OK():
+		return store(s.end())
+	case verdict.Has(storage.ReasonDiskChanged):
+		return store(s.failed("%s", verdict.Message()).end())
+	case workMayHelp, deletionMayHelp:
+		s.Record.Verified = false
+
+		return store(s.failed("storage did not recover after the reboot: %s", verdict.Message()).end())
+	default:
+		return store(s.tracking(verdict, o.Now).waiting("waiting for storage to recover: %s", verdict.Message()))
+	}
+}

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// health returns all checks of the node.
+func (o *Operation) health() Health {
+	health := slices.Clone(o.Health)
+
+	if d := &o.Disruption; d.ControlPlane {
+		health = append(health, d.APIServers.check(d.Machine, o.State.Record.Before.DirectAPI))
+	}
+
+	return append(health, Check{Name: CheckTalos, Problem: o.Node.NotReady})
+}
+
+// withBaseline returns the state with the node's health and config before the change.
+func (o *Operation) withBaseline() State {
+	s := o.State
+	s.Record.Before.Failing = o.health().failing()
+	s.Record.Before.DirectAPI = o.Disruption.APIServers.direct()
+	s.Record.Before.ConfigHash = Hash(o.Node.Active)
+
+	return s
+}
+
+// required returns the checks that the node must pass. A config change does not have to repair what was already failing.
+func (o *Operation) required() Health {
+	if record := &o.State.Record; record.Work.Kind == KindConfig {
+		return o.health().except(record.Before.Failing)
+	}
+
+	return o.health()
+}
+
+// problem returns the worst of the required checks.
+func (o *Operation) problem() Check {
+	if o.Unreachable != "" {
+		return Check{Problem: o.Unreachable}
+	}
+
+	return o.required().worst()
+}
+
+// healthyPeriod is how long the node must pass its checks without a restart.
+func (o *Operation) healthyPeriod() time.Duration {
+	switch work := &o.State.Record.Work; {
+	case work.Light && o.Proven:
+		return 0
+	case o.Disruption.ControlPlane && !work.Light:
+		return o.Timing.Stability
+	case work.Reboot:
+		return 0
+	default:
+		return o.Timing.Settle
+	}
+}
+
+// stayedHealthy records that the node passes its checks, and reports whether it has for long enough.
+func (o *Operation) stayedHealthy() (State, bool) {
+	s, period := o.State, o.healthyPeriod()
+	if period == 0 {
+		return s, true
+	}
+
+	checks := o.required()
+	if s.Record.Healthy.Runs != checks.runs() {
+		s.Record.Healthy = Healthy{Since: stamp(o.Now), Runs: checks.runs(), Heartbeat: checks.heartbeat()}
+	}
+
+	if o.Now.Sub(s.Record.Healthy.Since) < period {
+		return s.waiting("checking that the node stays healthy for %s", period), false
+	}
+
+	if heartbeat := checks.heartbeat(); heartbeat != "" && heartbeat == s.Record.Healthy.Heartbeat {
+		s.Record.Harm = Harm{Problem: "its kubelet has not reached the Kubernetes API since the change"}
+
+		return s.waiting("%s", s.Record.Harm.Problem), false
+	}
+
+	return s, true
+}
+
+// passed continues after a change that did no harm. It proves the change for other nodes only if this one is fully healthy.
+func (o *Operation) passed(s State) State {
+	s.Record.Verified = len(o.health().failing()) == 0
+
+	apiReachable := !slices.ContainsFunc(o.Health, func(check Check) bool { return check.Severity == Unreadable })
+	if apiReachable && len(s.Record.Work.Manifests) > 0 {
+		return s.At(StepSync, o.Now)
+	}
+
+	return s.restore(o.Now)
+}
+
+func (o *Operation) verify() Decision {
+	record, problem := &o.State.Record, o.problem().Problem
+
+	// A wrong version is conclusive before the node is ready. A wrong schematic is not, because extensions load later.
+	upgrade := record.Work.Kind == KindUpgrade && o.Unreachable == ""
+	wrongVersion := upgrade && o.Node.Version != record.Work.Target.Version
+
+	switch {
+	case problem != "" && !wrongVersion:
+		return store(o.State.unhealthy("waiting for the node to become ready: %s", problem))
+	case upgrade && !o.Node.Meets(record.Work.Target):
+		return store(o.notUpgraded())
+	case record.Work.Kind == KindConfig && !o.applied() && !o.Assessment.InSync:
+		return store(o.State.failed("failed to %s: the node runs another config; check whether another tool manages it", record.Work.Summary).restore(o.Now))
+	}
+
+	s, longEnough := o.stayedHealthy()
+	if longEnough {
+		return store(o.passed(s))
+	}
+
+	return store(s)
+}
+
+// notUpgraded stops the rollout, unless the installer may never have run.
+func (o *Operation) notUpgraded() State {
+	s := o.State
+	if !s.Record.Unconfirmed {
+		s = s.failed("the node rolled back to Talos %s instead of running %s; check its console log", o.Node.System, s.Record.Work.Target)
+	}
+
+	return s.At(StepRecover, o.Now)
+}
+
+func (o *Operation) recover() Decision {
+	if problem := o.problem().Problem; problem != "" {
+		return store(o.State.unhealthy("waiting for the node to recover: %s", problem))
+	}
+
+	s, longEnough := o.stayedHealthy()
+	if longEnough {
+		return store(s.restore(o.Now))
+	}
+
+	return store(s)
+}
+
+// notReady handles a node that did not pass StepVerify in time.
+func (o *Operation) notReady(cause string) State {
+	problem := o.problem().Problem
+	if problem == "" {
+		return o.State.stuck("%s", cause)
+	}
+
+	switch obstacle := o.rollbackObstacle(); {
+	case obstacle == "":
+		s := o.State.failed("the node was not ready on Talos %s and was rolled back: %s", o.State.Record.Work.Target, problem)
+		s.Record.Before.BootID = o.Node.BootID
+
+		return s.At(StepRollback, o.Now)
+	case o.mayBeRepaired():
+		return o.State.fail(o.Now, "the node did not become ready: %s", problem)
+	default:
+		return o.State.stuck("the node is not ready: %s. %s", problem, obstacle)
+	}
+}
+
+// mayBeRepaired reports whether the user has changed something that the next operation would bring to the node.
+func (o *Operation) mayBeRepaired() bool {
+	next := o.Assessment.Work
+
+	return next.Pending() && (o.superseded() || next.Kind != o.State.Record.Work.Kind)
+}
+
+// rollbackObstacle explains why Ichor does not call Rollback, and what to do instead.
+func (o *Operation) rollbackObstacle() string {
+	const remedy = "Repair the node, correct the change, or delete the Machine"
+
+	record := &o.State.Record
+	upgraded := record.Work.Kind == KindUpgrade && o.Unreachable == "" && o.Node.Meets(record.Work.Target)
+	knownUnhealthy := o.problem().Severity != Unreadable
+
+	switch {
+	case !upgraded, !record.Before.Ready, !knownUnhealthy:
+		return remedy
+	case o.Disruption.ControlPlane && !o.etcdReadable():
+		return "It is not rolled back, because etcd's storage version may have risen above what the previous Talos can read. " + remedy
+	case o.Disruption.CheckEtcd().Blocks():
+		return "It is not rolled back, because " + o.Disruption.CheckEtcd().Message
+	default:
+		return ""
+	}
+}
+
+// etcdReadable reports whether the previous image is certain to read etcd's data.
+func (o *Operation) etcdReadable() bool {
+	record := &o.State.Record
+	if o.EtcdStorage != "" && record.Before.EtcdStorage != "" {
+		return o.EtcdStorage == record.Before.EtcdStorage
+	}
+
+	before, _ := version.ParseTalos(record.Before.System.Version)
+	after, _ := version.ParseTalos(record.Work.Target.Version)
+
+	return version.EtcdOf(before) == version.EtcdOf(after)
+}

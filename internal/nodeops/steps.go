@@ -1,0 +1,338 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import "time"
+
+// Step is the part of an operation that is running. Steps are stored in annotations: never rename one.
+type Step string
+
+// The steps of an operation. Install, Reboot, Try and Rollback are recorded before their call, so the call may or may not have
+// reached the node.
+const (
+	StepPull        Step = "Pull"
+	StepPrepare     Step = "Prepare"
+	StepEvict       Step = "EvictReplicas"
+	StepDrain       Step = "Drain"
+	StepStopStorage Step = "StopStorage"
+	StepInstall     Step = "Install"
+	StepRecheck     Step = "Recheck"
+	StepReboot      Step = "Reboot"
+	StepApply       Step = "Apply"
+	StepMoveVIP     Step = "MoveVIP"
+	StepTry         Step = "Try"
+	StepUndo        Step = "Undo"
+	StepVerify      Step = "Verify"
+	StepRollback    Step = "Rollback"
+	StepRecover     Step = "Recover"
+	StepSync        Step = "SyncManifests"
+	StepRestore     Step = "Restore"
+	StepHeal        Step = "Heal"
+
+	// StepEnd stands for the end of the operation in Rules.Next.
+	StepEnd Step = ""
+)
+
+// Reads is the set of things that a step decides from, beside the node's probe and assessment.
+type Reads uint
+
+const (
+	// ReadsControlPlane is etcd and the API servers, for a control-plane node.
+	ReadsControlPlane Reads = 1 << iota
+
+	// ReadsStorage is Longhorn.
+	ReadsStorage
+
+	// ReadsDrain is the Node's cordon, pods and volumes.
+	ReadsDrain
+
+	// ReadsInstaller is whether an installer is running.
+	ReadsInstaller
+
+	// ReadsHealth is the node's health checks. They need ReadsControlPlane.
+	ReadsHealth
+
+	// ReadsVIP is whether the node holds a virtual IP.
+	ReadsVIP
+)
+
+// Has reports whether the set includes another.
+func (r Reads) Has(other Reads) bool { return r&other != 0 }
+
+// Rules are everything that defines a step.
+type Rules struct {
+	Step Step
+
+	// Purpose describes run, which decides what to do now.
+	Purpose string
+	run     func(*Operation) Decision
+
+	Reads Reads
+
+	// Cancelable is true if the node is unchanged so far, so that the operation ends once its work is no longer wanted or allowed.
+	Cancelable bool
+
+	// Deadline is how long the step may wait, and Overdue what follows.
+	Deadline Deadline
+	Overdue  Consequence
+
+	// Next are the steps that may follow. Deleting the Machine or aborting the operation can also lead to StepRestore or StepEnd.
+	Next []Step
+}
+
+// Deadline is a time limit with its description.
+type Deadline struct {
+	Text string
+	of   func(*Operation) time.Duration
+}
+
+// Consequence is what follows a deadline, with its description. Its cause is what the step was waiting for.
+type Consequence struct {
+	Text  string
+	apply func(o *Operation, cause string) State
+}
+
+// FirstSteps are the steps with which an operation can start.
+var FirstSteps = []Step{StepPull, StepPrepare, StepApply, StepTry}
+
+// Steps is the state machine of an operation. docs/node-operations.md is generated from it.
+var Steps = []Rules{{
+	Step: StepPull, run: (*Operation).pull,
+	Purpose:    "Pull the installer or the new Kubernetes images.",
+	Cancelable: true,
+	Deadline:   pullTimeout, Overdue: postponed("the pull did not finish; check the node's access to the registry"),
+	Next: []Step{StepPrepare, StepApply, StepEnd},
+}, {
+	Step: StepPrepare, run: (*Operation).prepare,
+	Purpose:    "Check etcd, the other API servers and Longhorn again, and record the state to return to.",
+	Reads:      ReadsControlPlane | ReadsStorage | ReadsHealth,
+	Cancelable: true,
+	Deadline:   noWait, Overdue: postponedBriefly,
+	Next: []Step{StepEvict, StepDrain, StepEnd},
+}, {
+	Step: StepEvict, run: (*Operation).evict,
+	Purpose:    "With TalosStorage `reboot.strategy: Evict`, move the node's replicas.",
+	Reads:      ReadsStorage,
+	Cancelable: true,
+	Deadline:   noProgress, Overdue: stuck("Longhorn makes no progress; check its rebuilds, or abort the operation"),
+	Next: []Step{StepDrain, StepRestore},
+}, {
+	Step: StepDrain, run: (*Operation).drain,
+	Purpose:    "Cordon the Node, evict its workloads, and wait until their volumes detach.",
+	Reads:      ReadsStorage | ReadsDrain,
+	Cancelable: true,
+	Deadline:   drainTimeout, Overdue: drainUndone,
+	Next: []Step{StepStopStorage, StepRestore},
+}, {
+	Step: StepStopStorage, run: (*Operation).stopStorage,
+	Purpose:    "Check again, then evict Longhorn's pods.",
+	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
+	Cancelable: true,
+	Deadline:   drainedWait, Overdue: drainUndone,
+	Next: []Step{StepInstall, StepReboot, StepDrain, StepRestore},
+}, {
+	Step: StepInstall, run: (*Operation).install,
+	Purpose:  "Install the image for the next boot.",
+	Reads:    ReadsInstaller,
+	Deadline: readyTimeout, Overdue: stuck("Check the node's console, or delete the Machine"),
+	Next: []Step{StepRecheck, StepVerify, StepRestore},
+}, {
+	Step: StepRecheck, run: (*Operation).recheck,
+	Purpose:    "Check again before the reboot.",
+	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
+	Cancelable: true,
+	Deadline:   drainedWait, Overdue: drainUndone,
+	Next: []Step{StepReboot, StepVerify, StepDrain, StepRestore},
+}, {
+	Step: StepReboot, run: (*Operation).reboot,
+	Purpose:  "Move etcd leadership, reboot, and wait for a new boot ID.",
+	Deadline: readyTimeout, Overdue: notBooted,
+	Next: []Step{StepVerify, StepRecheck, StepRestore},
+}, {
+	Step: StepApply, run: (*Operation).apply,
+	Purpose:    "Before a live change, check the other control-plane nodes and record the node's health.",
+	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP,
+	Cancelable: true,
+	Deadline:   noWait, Overdue: postponedBriefly,
+	Next: []Step{StepMoveVIP, StepTry, StepVerify, StepEnd},
+}, {
+	Step: StepMoveVIP, run: (*Operation).moveVIP,
+	Purpose:    "Hand the virtual IP to another control-plane node.",
+	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP,
+	Cancelable: true,
+	Deadline:   restartTimeout, Overdue: postponed("the virtual IP could not be moved off the node"),
+	Next: []Step{StepTry, StepVerify, StepEnd},
+}, {
+	Step: StepTry, run: (*Operation).try,
+	Purpose:  "Apply the config in Talos' try mode, and confirm it once the node has stayed healthy.",
+	Reads:    ReadsControlPlane | ReadsHealth,
+	Deadline: confirmation, Overdue: undone,
+	Next: []Step{StepUndo, StepVerify, StepSync, StepEnd},
+}, {
+	Step: StepUndo, run: (*Operation).undo,
+	Purpose:  "Put the previous config back, or wait until Talos has.",
+	Deadline: undoTimeout, Overdue: stuck("Power-cycle the node to boot its previous config"),
+	Next: []Step{StepRecover},
+}, {
+	Step: StepVerify, run: (*Operation).verify,
+	Purpose:  "Wait until the node runs the target and has stayed healthy.",
+	Reads:    ReadsControlPlane | ReadsHealth,
+	Deadline: readyUnlessWithdrawn, Overdue: rolledBackOrStuck,
+	Next: []Step{StepSync, StepRestore, StepRollback, StepRecover, StepEnd},
+}, {
+	Step: StepRollback, run: (*Operation).rollback,
+	Purpose:  "Boot the previous image.",
+	Deadline: rollbackTimeout, Overdue: notRolledBack,
+	Next: []Step{StepRecover},
+}, {
+	Step: StepRecover, run: (*Operation).recover,
+	Purpose:  "Wait until the node has stayed healthy with its previous config or image.",
+	Reads:    ReadsControlPlane | ReadsHealth,
+	Deadline: recovery, Overdue: stuckUnlessCorrected("Repair the node, or delete the Machine"),
+	Next: []Step{StepRestore, StepEnd},
+}, {
+	Step: StepSync, run: (*Operation).syncManifests,
+	Purpose:  "Update the objects of Talos' own manifests.",
+	Deadline: readyUnlessWithdrawn, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
+	Next: []Step{StepRestore, StepEnd},
+}, {
+	Step: StepRestore, run: (*Operation).restore,
+	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas.",
+	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
+	Next: []Step{StepHeal, StepEnd},
+}, {
+	Step: StepHeal, run: (*Operation).heal,
+	Purpose:  "Wait until Longhorn has recovered. The Machine can be remediated again.",
+	Reads:    ReadsStorage,
+	Deadline: noProgress, Overdue: stuck("Longhorn makes no progress; repair it, or abort the operation"),
+	Next: []Step{StepEnd},
+}}
+
+// The deadlines count from the start of the step, or from its last progress.
+var (
+	noWait = Deadline{"None: the step does not wait", func(*Operation) time.Duration { return -1 }}
+
+	pullTimeout = Deadline{"1 hour", func(*Operation) time.Duration { return time.Hour }}
+
+	drainTimeout = Deadline{"`drain.timeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.DrainTimeout }}
+
+	readyTimeout = Deadline{"`readyTimeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.ReadyTimeout }}
+
+	noProgress = Deadline{"`readyTimeoutSeconds` without progress", readyTimeout.of}
+
+	restartTimeout = Deadline{"The restart timeout", func(o *Operation) time.Duration { return o.Timing.RestartTimeout }}
+
+	// A confirmation that arrived after Talos' own timer would apply the config again, without a check.
+	confirmation = Deadline{"The try or restart timeout, less the call grace period", func(o *Operation) time.Duration {
+		return o.tryTimeout() - o.Timing.Grace
+	}}
+
+	undoTimeout = Deadline{"The try or restart timeout, plus `readyTimeoutSeconds`", func(o *Operation) time.Duration {
+		return o.tryTimeout() + o.Settings.ReadyTimeout
+	}}
+
+	// Volumes take a moment to reattach, but recovery may need this node's replicas or another Machine's deletion.
+	drainedWait = Deadline{
+		"`drain.timeoutSeconds`. While the reboot is unsafe, at most the retry delay, or the call grace period if a deletion needs the lease",
+		func(o *Operation) time.Duration {
+			switch {
+			case o.unsafe() == "":
+				return o.Settings.DrainTimeout
+			case o.DeletionWaits:
+				return o.Timing.Grace
+			default:
+				return min(o.Settings.DrainTimeout, o.Timing.Backoff)
+			}
+		},
+	}
+
+	readyUnlessWithdrawn = Deadline{"`readyTimeoutSeconds`, or the try timeout once you have changed the target", func(o *Operation) time.Duration {
+		if o.superseded() {
+			return min(o.Settings.ReadyTimeout, o.Timing.TryTimeout)
+		}
+
+		return o.Settings.ReadyTimeout
+	}}
+
+	// The next change must not start while the components still restart, or its checks would excuse them.
+	recovery = Deadline{"`readyTimeoutSeconds`, or the restart timeout once you have changed the target", func(o *Operation) time.Duration {
+		if o.superseded() {
+			return min(o.Settings.ReadyTimeout, o.Timing.RestartTimeout)
+		}
+
+		return o.Settings.ReadyTimeout
+	}}
+
+	rollbackTimeout = Deadline{"`readyTimeoutSeconds`, or the call grace period if the node does not go down", func(o *Operation) time.Duration {
+		if o.stillUp() {
+			return o.Timing.Grace
+		}
+
+		return o.Settings.ReadyTimeout
+	}}
+)
+
+// The consequences of a deadline. A stuck operation keeps its lease and stops the rollout, and continues once its step succeeds.
+var (
+	postponedBriefly = Consequence{"Postponed for the call grace period", func(o *Operation, cause string) State {
+		return o.State.postpone(o.Now, o.Timing.Grace, "%s", cause)
+	}}
+
+	drainUndone = Consequence{"The drain is undone, and the work postponed", func(o *Operation, cause string) State {
+		if o.unsafe() != "" {
+			return o.postpone("the drain was undone: %s", cause)
+		}
+
+		return o.postpone("the drain timed out after %s and was undone: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
+			o.Settings.DrainTimeout, cause)
+	}}
+
+	notBooted = Consequence{"Stuck", func(o *Operation, _ string) State {
+		if o.Unreachable != "" {
+			return o.State.stuck("the node has not returned after %s; check its console and power-cycle it, or delete the Machine", o.Settings.ReadyTimeout)
+		}
+
+		return o.State.stuck("the reboot still hangs after %s; check talosctl dmesg for a stuck mount, and power-cycle the node", o.Settings.ReadyTimeout)
+	}}
+
+	notRolledBack = Consequence{"Stuck", func(o *Operation, cause string) State {
+		if o.stillUp() {
+			return o.State.stuck("the rollback did not start, and Ichor does not repeat it; run talosctl rollback, or delete the Machine")
+		}
+
+		return notBooted.apply(o, cause)
+	}}
+
+	undone = Consequence{"The change is undone, and the rollout stops", (*Operation).unconfirmed}
+
+	rolledBackOrStuck = Consequence{
+		"An upgrade is rolled back if that is safe, and the rollout stops. Otherwise stuck until you correct the change", (*Operation).notReady,
+	}
+)
+
+func postponed(what string) Consequence {
+	return Consequence{"Postponed for the retry delay", func(o *Operation, cause string) State { return o.postpone("%s", joined(what, ": ", cause)) }}
+}
+
+func stuck(remedy string) Consequence {
+	return Consequence{"Stuck", func(o *Operation, cause string) State { return o.State.stuck("%s", joined(cause, ". ", remedy)) }}
+}
+
+// stuckUnlessCorrected gives the lease to the next operation if that may repair the node.
+func stuckUnlessCorrected(remedy string) Consequence {
+	return Consequence{"Stuck until you correct the change", func(o *Operation, cause string) State {
+		if o.mayBeRepaired() {
+			return o.State.fail(o.Now, "%s", cause)
+		}
+
+		return stuck(remedy).apply(o, cause)
+	}}
+}
+
+func joined(first, separator, second string) string {
+	if first == "" || second == "" {
+		return first + second
+	}
+
+	return first + separator + second
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import "time"
+
+// Timing holds the delays of operations. None of them ever permits a disruption.
+type Timing struct {
+	// Settle is how long a node must stay healthy with a live change that restarts no control-plane component.
+	Settle time.Duration
+
+	// Stability is how long a control-plane node must stay healthy, without a restart, after any other change or a reboot.
+	Stability time.Duration
+
+	// Grace is how long a recorded call may take to reach the node.
+	Grace time.Duration
+
+	// TryTimeout is when Talos undoes an unconfirmed change that restarts nothing. RestartTimeout applies to all others.
+	TryTimeout, RestartTimeout time.Duration
+
+	// Backoff is the delay before postponed work is retried.
+	Backoff time.Duration
+}
+
+// DefaultTiming returns the delays for real machines. The kubelet fetches static pods every 20 seconds, and an API server can take a
+// minute to stop and start.
+func DefaultTiming() Timing {
+	return Timing{
+		Settle:         10 * time.Second,
+		Stability:      30 * time.Second,
+		Grace:          20 * time.Second,
+		TryTimeout:     time.Minute,
+		RestartTimeout: 5 * time.Minute,
+		Backoff:        5 * time.Minute,
+	}
+}

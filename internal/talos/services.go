@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"google.golang.org/protobuf/types/known/emptypb"
+)
+
+// Service is a service of Talos.
+type Service struct {
+	// ID is the service name, such as etcd, kubelet or apid.
+	ID string
+
+	// State is the Talos service state, such as Running, Preparing or Failed.
+	State string
+
+	// Healthy is the health check result. It is nil if there is no check or it has not run yet.
+	Healthy *bool
+
+	// Error is the last error of a service that has failed or keeps exiting, without secrets. It may be empty even then.
+	Error string
+
+	// exits counts the failed runs since the service was last started or healthy. lastFailure is the event of the last one.
+	exits       int
+	lastFailure string
+
+	// run changes whenever the service stops or exits.
+	run string
+}
+
+// States of services. Source: Talos, internal/app/machined/pkg/system/events.
+const (
+	serviceStarting = "Starting"
+	serviceRunning  = "Running"
+	serviceFinished = "Finished"
+	serviceSkipped  = "Skipped"
+	serviceFailed   = "Failed"
+)
+
+// Running is true when the service runs, healthy or not.
+func (s Service) Running() bool { return s.State == serviceRunning }
+
+// Required reports whether a Kubernetes node needs the service. Others, especially extensions, may wait forever, for example
+// for a guest agent's device; Talos ignores them for readiness after boot. Source: Talos,
+// internal/app/machined/pkg/controllers/runtime, MachineStatusController. This list adds containerd and cri, which
+// everything depends on.
+func (s Service) Required() bool { return slices.Contains(requiredServices, s.ID) }
+
+var requiredServices = []string{"apid", "containerd", "cri", etcdService, "kubelet", "machined", "trustd"}
+
+// failing stays true during the short runs of a required service that Talos restarts every five seconds.
+func (s Service) failing() bool {
+	healthy := s.Running() && s.Healthy != nil && *s.Healthy
+
+	return s.lastFailure != "" && s.Required() && !healthy
+}
+
+// Problem describes why the service is unhealthy, or returns "".
+func (s Service) Problem() string {
+	switch {
+	case s.Error != "":
+		return fmt.Sprintf("service %s is failing: %s", s.ID, s.Error)
+	case s.State != serviceRunning && s.State != serviceFinished && s.State != serviceSkipped:
+		return fmt.Sprintf("service %s is %s", s.ID, strings.ToLower(s.State))
+	case s.failing(), s.Healthy != nil && !*s.Healthy && s.Running():
+		return fmt.Sprintf("service %s is not healthy", s.ID)
+	default:
+		return ""
+	}
+}
+
+func (s *session) readServices(ctx context.Context) ([]Service, error) {
+	var services []Service
+
+	err := s.ask(ctx, func(ctx context.Context) error {
+		response, err := s.conn.machine.ServiceList(ctx, &emptypb.Empty{})
+		if err != nil {
+			return err
+		}
+
+		for _, message := range response.GetMessages() {
+			for _, info := range message.GetServices() {
+				services = append(services, serviceOf(info))
+			}
+		}
+
+		return nil
+	})
+
+	slices.SortFunc(services, func(a, b Service) int { return strings.Compare(a.ID, b.ID) })
+
+	return services, err
+}
+
+// serviceOf reads a service's events, which are oldest first. Source: Talos, internal/app/machined/pkg/system, ServiceRunner and
+// runner/restart.
+func serviceOf(info *machineapi.ServiceInfo) Service {
+	s := Service{ID: info.GetId(), State: info.GetState()}
+	if health := info.GetHealth(); health != nil && !health.GetUnknown() {
+		s.Healthy = new(health.GetHealthy())
+	}
+
+	for _, event := range info.GetEvents().GetEvents() {
+		switch state, message := event.GetState(), event.GetMsg(); {
+		case state == serviceFailed, strings.HasPrefix(message, "Error running "):
+			s.exits++
+			s.lastFailure = message
+		case state == serviceStarting, state == serviceFinished, message == "Health check successful":
+			s.exits, s.lastFailure = 0, ""
+		}
+
+		if event.GetState() != serviceRunning {
+			s.run = event.GetTs().AsTime().String()
+		}
+	}
+
+	return s
+}
