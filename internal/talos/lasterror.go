@@ -82,7 +82,7 @@ func (s *session) redactor(ctx context.Context) (func(string) string, error) {
 }
 
 // podLog returns the end of the log of a pod's last container that exited. The status is up to 15 seconds old, so the kubelet may have
-// removed that container, and any other one has to do.
+// removed that container. Another one may be running normally, so its log counts only if it ends with an error.
 func (s *session) podLog(ctx context.Context, pod StaticPod) string {
 	id := "kube-system/" + pod.Name + ":" + pod.Component
 
@@ -90,7 +90,12 @@ func (s *session) podLog(ctx context.Context, pod StaticPod) string {
 		return log
 	}
 
-	return s.containerLog(ctx, id)
+	log := strings.TrimSpace(s.containerLog(ctx, id))
+	if _, isError := parseLogLine(log[strings.LastIndex(log, "\n")+1:]); isError {
+		return log
+	}
+
+	return ""
 }
 
 // containerLog returns what could be read. It leaves the connection alone after an error, because a quote is optional.
@@ -132,7 +137,7 @@ func logOfEvent(event string) string {
 
 var (
 	// criPrefix starts each line of a container's log, and klogPrefix each line of a Kubernetes component's.
-	criPrefix  = regexp.MustCompile(`^\d{4}-\S+ std(out|err) [FP] `)
+	criPrefix  = regexp.MustCompile(`^\d{4}-\S+ std(out|err) [FP] ?`)
 	klogPrefix = regexp.MustCompile(`^([IWEF])\d{4} [\d:.]+ +\d+ \S+\] `)
 
 	commandFailed = regexp.MustCompile(`^"command failed" err=(".*")$`)
@@ -143,7 +148,7 @@ func lastError(log string) string {
 	var last, lastErr string
 
 	for line := range strings.Lines(log) {
-		text, isError := parseLogLine(criPrefix.ReplaceAllString(strings.TrimSpace(line), ""))
+		text, isError := parseLogLine(line)
 		last = cmp.Or(text, last)
 
 		if isError {
@@ -155,6 +160,8 @@ func lastError(log string) string {
 }
 
 func parseLogLine(line string) (text string, isError bool) {
+	line = criPrefix.ReplaceAllString(strings.TrimSpace(line), "")
+
 	var structured struct{ Msg, Err string }
 	if json.Unmarshal([]byte(line), &structured) == nil {
 		return cmp.Or(structured.Err, structured.Msg), structured.Err != ""

@@ -11,6 +11,7 @@ func TestLastErrorHasNoTimesOrProcessIDs(t *testing.T) {
 2026-01-02T03:04:05.8Z stderr F I0102 03:04:05.000003       1 server.go:10] shutting down`: `stat "/var/x": no such file`,
 		`{"ts":1767323045.1,"caller":"app/server.go:1","msg":"command failed","err":"unknown policy"}`: "unknown policy",
 		"Error: unknown flag: --x\nUsage:\n": "unknown flag: --x",
+		"2026-01-02T03:04:05.6Z stderr F \n": "",
 		"killed\n\n":                         "killed",
 
 		logOfEvent(`Error running Containerd(kubelet), going to restart forever: task "kubelet" failed: exit code 1 ` +
