@@ -70,6 +70,11 @@ func (h Health) passes(name string) bool {
 	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == name && check.Problem == "" })
 }
 
+// outdated reports whether a component's pod still has its previous config.
+func (h Health) outdated(component string) bool {
+	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == mirrorCheckName(component) && check.Severity == Outdated })
+}
+
 // except leaves out the named checks. An outdated component stays while the kubelet runs, because the change has yet to reach it.
 func (h Health) except(names []string) Health {
 	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool {

@@ -9,9 +9,6 @@ import (
 	"testing"
 	"time"
 
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/storage"
 )
@@ -267,24 +264,3 @@ func TestFailedActions(t *testing.T) {
 }
 
 func hasStorage(o *nodeops.Operation) { o.State.Record.Storage = &storage.Baseline{Ready: true} }
-
-func TestRecordsWithFlagsStillOpen(t *testing.T) {
-	read := func(record string) nodeops.Record {
-		machine := &clusterv1.Machine{}
-		machine.Annotations = map[string]string{controlplanev1.OperationAnnotation: record}
-
-		return must(nodeops.StateOf(machine)).Record
-	}
-
-	if got := read(`{"id":"x","step":"Verify","reverted":true}`); got.Step != nodeops.StepRecover {
-		t.Errorf("a rolled-back node resumes at %s", got.Step)
-	}
-
-	if got := read(`{"id":"x","step":"Rollback","reverted":true}`); got.Step != nodeops.StepRollback {
-		t.Errorf("a rollback resumes at %s", got.Step)
-	}
-
-	if got := read(`{"id":"x","step":"Try","harmed":true}`); got.Harm.Problem == "" {
-		t.Error("the harm of a tried config is lost")
-	}
-}

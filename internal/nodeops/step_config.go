@@ -100,14 +100,18 @@ func (o *Operation) try() Decision {
 func (o *Operation) tryingWith(problem Check) Decision {
 	s := o.State.unhealthy("%s", problem.Problem)
 
-	if worse := s.Record.Harm == (Harm{}) || problem.Severity >= s.Record.Harm.Severity; worse && problem.Severity != Outdated {
+	// A component that the change has yet to reach fails because of its previous config, which the change may repair.
+	causedByChange := problem.Severity != Outdated && !o.Health.outdated(problem.Name)
+	worstSoFar := s.Record.Harm == (Harm{}) || problem.Severity >= s.Record.Harm.Severity
+
+	if causedByChange && worstSoFar {
 		s.Record.Harm = Harm{Problem: s.Record.Message, Severity: problem.Severity}
 	}
 
 	switch {
 	case o.superseded():
 		return store(s.At(StepUndo, o.Now))
-	case problem.Severity == Crashing:
+	case causedByChange && problem.Severity == Crashing:
 		return store(o.harmful(s, problem.Problem))
 	default:
 		return store(s)

@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// mishap is a failure of one call.
+type mishap string
+
+const (
+	noMishap         mishap = ""
+	requestLost      mishap = "the request is lost"
+	responseLost     mishap = "the response is lost"
+	killedBeforeCall mishap = "the manager is killed before the call"
+	killedAfterCall  mishap = "the manager is killed after the call"
+)
+
+// restartTime is how long a killed manager takes to become the leader again.
+const restartTime = 30 * time.Second
+
+func nameOf(action nodeops.Action) string { return reflect.TypeOf(action).Name() }
+
+// operate follows one reconcile of the executor.
+func (n *node) operate() {
+	o := n.observe()
+	decision := nodeops.Next(o)
+
+	if decision.Action == nil {
+		n.save(decision.State)
+
+		return
+	}
+
+	if recordedFirst(decision.Action) {
+		n.save(decision.State)
+		o.State = n.state
+	}
+
+	if n.audit.isNew(decision.Action) {
+		n.cluster.log(n.name, "  calls %s", nameOf(decision.Action))
+	}
+
+	n.checkCall(decision.Action)
+
+	if result, managerSurvived := n.call(decision.Action, &o); managerSurvived {
+		n.save(nodeops.After(o, decision, result))
+	} else {
+		n.cluster.faults[managerDown] = n.cluster.now.Add(restartTime)
+	}
+}
+
+func recordedFirst(action nodeops.Action) bool {
+	return slices.Contains([]string{"Install", "Reboot", "Try", "Rollback"}, nameOf(action))
+}
+
+func (n *node) observe() nodeops.Operation {
+	c, record := n.cluster, &n.state.Record
+	o := nodeops.Operation{
+		Now: c.now, Timing: nodeops.DefaultTiming(), Settings: n.settings(), State: n.state, Granted: c.lease[n.name], Deleting: n.deleting,
+	}
+	o.Disruption.ControlPlane = n.controlPlane
+
+	switch {
+	case n.deleting:
+	case n.reachable():
+		o.Node, o.Assessment = n.probe(), n.assess()
+	default:
+		o.Unreachable = "the node is unreachable"
+	}
+
+	if !n.state.Running() {
+		return o
+	}
+
+	var disrupted []string
+
+	for _, other := range c.nodes {
+		o.Proven = o.Proven || other.state.History.Verified[record.Work.Kind] == record.Work.Signature
+
+		if other.leased() && (!other.state.Running() || other.state.Record.Work.Reboot) {
+			disrupted = append(disrupted, other.name)
+		}
+	}
+
+	reads := nodeops.RulesOf(record.Step).Reads
+	o.Disruption = n.disruption(&record.Work, reads, disrupted)
+	o.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
+
+	if reads.Has(nodeops.ReadsDrain) {
+		o.Uncordoned, o.Undrained = c.connected() && !n.cordoned, n.undrained()
+	}
+
+	if reads.Has(nodeops.ReadsHealth) && n.reachable() && !o.NeedsOnlyProbe(record.Work) {
+		o.Health = n.checks()
+	}
+
+	o.Installing = reads.Has(nodeops.ReadsInstaller) && (!n.reachable() || c.now.Before(n.installerEndsAt))
+	o.HoldsVIP = reads.Has(nodeops.ReadsVIP) && c.vip == n && n.reachable()
+
+	return o
+}
+
+func (n *node) undrained() string {
+	switch {
+	case !n.cluster.connected():
+		return "the endpoint does not respond"
+	case n.workloads > 0:
+		return "waiting for pod app"
+	case n.state.Record.Step == nodeops.StepStopStorage && !n.controlPlane && n.instanceManager != "":
+		return "waiting for pod instance-manager"
+	default:
+		return ""
+	}
+}
+
+// save stores a state through its annotations.
+func (n *node) save(next nodeops.State) {
+	if reflect.DeepEqual(n.state, next) {
+		return
+	}
+
+	previous := n.state
+
+	must(0, next.Store(n.annotations))
+	n.load()
+	n.checkTransition(previous)
+	n.logTransition(previous)
+}
+
+func (n *node) load() {
+	machine := &clusterv1.Machine{}
+	machine.Annotations = n.annotations
+	n.state = must(nodeops.StateOf(machine))
+}
+
+func (n *node) logTransition(previous nodeops.State) {
+	before, after := &previous.Record, &n.state.Record
+
+	switch {
+	case before.Step == after.Step && before.Message == after.Message:
+	case !previous.Running():
+		n.cluster.log(n.name, "%s, to %s", after.Step, after.Work.Summary)
+	case !n.state.Running():
+		n.cluster.log(n.name, "ends: %s", n.state.Outcome(before.Work))
+	case before.Step != after.Step:
+		n.cluster.log(n.name, "%s", after.Step)
+	case after.Stuck:
+		n.cluster.log(n.name, "  is stuck")
+	default:
+		n.cluster.log(n.name, "  %s", after.Message)
+	}
+}
+
+func (n *node) call(action nodeops.Action, o *nodeops.Operation) (result nodeops.Result, managerSurvived bool) {
+	mishap := n.cluster.mishap(nameOf(action))
+	if mishap != noMishap {
+		n.cluster.log("##", "%s", mishap)
+	}
+
+	if mishap != requestLost && mishap != killedBeforeCall {
+		result = n.perform(action, o)
+	}
+
+	// The installer outlives a lost stream.
+	if _, installs := action.(nodeops.Install); installs && (mishap == responseLost || mishap == killedAfterCall) {
+		n.installerEndsAt = n.cluster.now.Add(installTime)
+	}
+
+	if mishap == requestLost || mishap == responseLost {
+		result = nodeops.Result{Error: "the call timed out"}
+	}
+
+	return result, mishap != killedBeforeCall && mishap != killedAfterCall
+}
+
+func rejected(why string) nodeops.Result { return nodeops.Result{Error: why, Rejected: true} }
+
+func (n *node) perform(action nodeops.Action, o *nodeops.Operation) nodeops.Result {
+	if slices.Contains([]string{"EvictReplicas", "Drain", "SyncManifests", "Restore"}, nameOf(action)) {
+		return nodeops.Result{Error: n.performInKubernetes(action)}
+	}
+
+	if !n.reachable() {
+		return nodeops.Result{Error: "the node is unreachable"}
+	}
+
+	work := &o.State.Record.Work
+
+	switch action := action.(type) {
+	case nodeops.Pull:
+		if n.has(registryDown) {
+			return rejected("the registry does not respond")
+		}
+	case nodeops.Install:
+		return n.install(work)
+	case nodeops.Reboot:
+		return n.reboot(work, o.Assessment.Config)
+	case nodeops.Rollback:
+		n.nextImage = n.previousImage
+		n.shutDown()
+	case nodeops.MoveVIP:
+		if !n.has(keepsVIP) {
+			n.cluster.moveVIP()
+		}
+	case nodeops.Try:
+		n.try(parseConfig(o.Assessment.Config), action.Timeout)
+	case nodeops.Confirm:
+		n.apply(n.active)
+	case nodeops.Undo:
+		n.apply(parseConfig(o.Node.Persistent))
+	case nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore:
+	}
+
+	return nodeops.Result{}
+}
+
+func (n *node) install(work *nodeops.Work) nodeops.Result {
+	if n.has(installFails) {
+		return rejected("no space left on device")
+	}
+
+	n.nextImage = strings.TrimPrefix(work.Installer, installerTag)
+
+	return nodeops.Result{}
+}
+
+func (n *node) reboot(work *nodeops.Work, staged []byte) nodeops.Result {
+	if n.has(rebootRejected) {
+		return nodeops.Result{Error: "the method is not supported", Rejected: true, Permanent: true}
+	}
+
+	if work.Legacy && !n.has(rebootIgnored) {
+		if result := n.install(work); result.Rejected {
+			return result
+		}
+	}
+
+	if staged != nil {
+		n.persistent, n.persisted = parseConfig(staged), true
+	}
+
+	n.shutDown()
+
+	return nodeops.Result{}
+}
+
+// performInKubernetes returns the error of the request.
+func (n *node) performInKubernetes(action nodeops.Action) string {
+	if !n.cluster.connected() {
+		return "the endpoint does not respond"
+	}
+
+	switch nameOf(action) {
+	case "EvictReplicas":
+		n.evicting = true
+	case "Drain":
+		return n.drain()
+	case "SyncManifests":
+		if n.cluster.has(manifestsDenied) {
+			return "an admission webhook denied the request"
+		}
+	case "Restore":
+		n.cordoned = false
+		n.evicting = n.evicting && !n.state.Record.Evicting
+	}
+
+	return ""
+}
+
+func (n *node) drain() string {
+	switch {
+	case !n.cordoned:
+		n.cordoned = true
+	case n.workloads > 0 && n.has(budgetBlocks):
+		return "PodDisruptionBudget app allows no eviction"
+	case n.workloads > 0:
+		n.workloads--
+	default:
+		n.checkStorageSurvives("evicting Longhorn's pods")
+		n.instanceManager = ""
+	}
+
+	return ""
+}
+

@@ -1,0 +1,402 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// The Talos images of the model.
+const (
+	firstImage   = "v1.13.7"
+	goodImage    = "v1.13.8"
+	laterImage   = "v1.13.9"
+	unbootable   = "v1.13.98" // the bootloader falls back to the previous image
+	neverReady   = "v1.13.99" // the kubelet does not start
+	installerTag = "installer:"
+)
+
+// The delays of the model follow those of real nodes.
+const (
+	shutdownTime  = 10 * time.Second
+	bootTime      = 40 * time.Second
+	kubeletTime   = 15 * time.Second
+	installTime   = time.Minute
+	podFetchTime  = 20 * time.Second
+	podStartTime  = 10 * time.Second
+	unstableAfter = 20 * time.Second
+)
+
+// Two config values do harm. All others are valid.
+const (
+	harmful  = "harmful"
+	unstable = "unstable" // only for the API server, which then exits unstableAfter each start
+)
+
+// machineConfig has one setting for each effect that a change can have.
+type machineConfig struct {
+	// sysctl interrupts nothing, apiServer restarts a static pod, firewall can cut the node off, and files need a reboot.
+	sysctl, apiServer, firewall, files string
+}
+
+func (c machineConfig) bytes() []byte {
+	return []byte(c.sysctl + "/" + c.apiServer + "/" + c.firewall + "/" + c.files)
+}
+
+func parseConfig(data []byte) machineConfig {
+	values := strings.Split(string(data), "/")
+
+	return machineConfig{values[0], values[1], values[2], values[3]}
+}
+
+// fault is a failure that lasts for a while. Its text completes a sentence about a node or the cluster.
+type fault string
+
+const (
+	poweredOff     fault = "is powered off"
+	kubeletDown    fault = "has a stopped kubelet"
+	etcdDown       fault = "has a stopped etcd"
+	budgetBlocks   fault = "has a pod whose PodDisruptionBudget allows no eviction"
+	registryDown   fault = "cannot reach the registry"
+	installFails   fault = "has a full boot partition"
+	rebootRejected fault = "rejects reboots"
+	rebootIgnored  fault = "accepts reboots without acting on them"
+	shutdownHangs  fault = "cannot unmount a volume"
+	keepsVIP       fault = "does not release the virtual IP"
+	noISCSI        fault = "cannot start longhorn-manager"
+	rebuildsStall  fault = "makes no progress with rebuilds"
+
+	managerDown     fault = "has no running manager"
+	endpointDown    fault = "has an unreachable endpoint"
+	storageHidden   fault = "denies access to Longhorn's objects"
+	manifestsDenied fault = "rejects Talos' manifests"
+)
+
+// faults holds the time at which each fault ends.
+type faults map[fault]time.Time
+
+// node models a Talos node with its Kubernetes Node and its Machine.
+type node struct {
+	cluster      *cluster
+	name         string
+	controlPlane bool
+	faults       faults
+
+	// What the user wants.
+	wantImage        string
+	wantConfig       machineConfig
+	wantReboot       string
+	locked, deleting bool
+
+	// The Machine's annotations, and their parsed form.
+	annotations map[string]string
+	state       nodeops.State
+
+	// image is running. nextImage has been installed for the next boot, and previousImage is what a rollback boots.
+	image, nextImage, previousImage string
+
+	boot int
+
+	// stopsAt and bootsAt are set during a reboot.
+	stopsAt, bootsAt, bootedAt time.Time
+	installerEndsAt            time.Time
+
+	// persisted is false after a boot, until a config is written. undoAt is set in try mode.
+	active, persistent   machineConfig
+	persisted            bool
+	configuredAt, undoAt time.Time
+
+	// pod is the API server setting that the kubelet runs.
+	pod          string
+	podStartedAt time.Time
+
+	cordoned  bool
+	workloads int
+
+	// instanceManager is the UID of Longhorn's pod, or empty if there is none.
+	instanceManager string
+	evicting        bool
+
+	audit audit
+}
+
+func (n *node) has(f fault) bool { return n.cluster.now.Before(n.faults[f]) }
+
+func (n *node) since(t time.Time) time.Duration { return n.cluster.now.Sub(t) }
+
+func (n *node) due(t time.Time) bool { return !t.IsZero() && n.since(t) >= 0 }
+
+func (n *node) bootID() string { return fmt.Sprint("boot-", n.boot) }
+
+func (n *node) up() bool { return n.bootsAt.IsZero() }
+
+func (n *node) goingDown() bool { return !n.stopsAt.IsZero() }
+
+func (n *node) reachable() bool { return n.up() && n.active.firewall != harmful }
+
+// started reports whether the kubelet has started the pods since the boot.
+func (n *node) started() bool {
+	broken := n.image == neverReady || n.active.files == harmful
+
+	return n.up() && !n.goingDown() && !broken && n.since(n.bootedAt) >= kubeletTime
+}
+
+func (n *node) kubeletRuns() bool { return n.started() && !n.has(kubeletDown) }
+
+func (n *node) nodeReady() bool { return n.kubeletRuns() && n.reachable() }
+
+func (n *node) etcdRuns() bool {
+	return n.controlPlane && n.reachable() && !n.goingDown() && !n.has(etcdDown)
+}
+
+// podRun returns how often the API server has exited, and whether it is running.
+func (n *node) podRun() (exits int, running bool) {
+	age := n.since(n.podStartedAt)
+
+	switch {
+	case !n.started() || age < 0:
+		return 0, false
+	case n.pod == harmful:
+		return 1 + int(age/podStartTime), false
+	case n.pod == unstable:
+		cycle := unstableAfter + podStartTime
+
+		return int((age + podStartTime) / cycle), age%cycle < unstableAfter
+	default:
+		return 0, true
+	}
+}
+
+func (n *node) servesAPI() bool {
+	_, running := n.podRun()
+
+	return running && n.etcdRuns() && n.cluster.hasQuorum()
+}
+
+// healthy reports whether nothing at all is wrong with the node.
+func (n *node) healthy() bool {
+	return n.nodeReady() && (!n.controlPlane || n.servesAPI() && n.pod != unstable && n.pod == n.active.apiServer)
+}
+
+// advance lets the node act by itself.
+func (n *node) advance() {
+	now := n.cluster.now
+
+	if n.has(poweredOff) || n.due(n.stopsAt) && !n.has(shutdownHangs) {
+		n.stopsAt, n.bootsAt = time.Time{}, now.Add(bootTime)
+		n.installerEndsAt, n.undoAt = time.Time{}, time.Time{}
+	}
+
+	if n.due(n.bootsAt) {
+		n.bootUp()
+	}
+
+	if n.due(n.undoAt) {
+		n.cluster.log(n.name, "Talos undoes the tried config")
+		n.apply(n.persistent)
+	}
+
+	if n.kubeletRuns() && n.pod != n.active.apiServer && n.since(n.configuredAt) >= podFetchTime {
+		n.pod, n.podStartedAt = n.active.apiServer, now.Add(podStartTime)
+	}
+
+	if !n.cordoned {
+		n.workloads = 2
+	}
+}
+
+func (n *node) bootUp() {
+	if n.nextImage != "" && n.nextImage != unbootable {
+		n.image, n.previousImage = n.nextImage, n.image
+	}
+
+	n.boot++
+	n.nextImage = ""
+	n.bootsAt, n.bootedAt = time.Time{}, n.cluster.now
+	n.active, n.persisted = n.persistent, false
+	n.pod, n.podStartedAt = n.active.apiServer, n.cluster.now.Add(kubeletTime+podStartTime)
+}
+
+func (n *node) shutDown() {
+	if !n.has(rebootIgnored) {
+		n.stopsAt = n.cluster.now.Add(shutdownTime)
+	}
+}
+
+// apply activates and persists a config, which ends try mode.
+func (n *node) apply(config machineConfig) {
+	if config != n.active {
+		n.configuredAt = n.cluster.now
+	}
+
+	n.active, n.persistent = config, config
+	n.persisted, n.undoAt = true, time.Time{}
+}
+
+func (n *node) try(config machineConfig, timeout time.Duration) {
+	n.active, n.persisted = config, true
+	n.configuredAt, n.undoAt = n.cluster.now, n.cluster.now.Add(timeout)
+}
+
+func (n *node) probe() nodeops.Node {
+	probed := nodeops.Node{
+		System: nodeops.System{Version: n.image}, Platform: "metal", BootID: n.bootID(), GoingDown: n.goingDown(), Active: n.active.bytes(),
+	}
+
+	if n.persisted {
+		probed.Persistent = n.persistent.bytes()
+	}
+
+	if !n.kubeletRuns() {
+		probed.NotReady = "service kubelet is not running"
+	} else if n.controlPlane && !n.etcdRuns() {
+		probed.NotReady = "service etcd is not running"
+	}
+
+	return probed
+}
+
+// assess stands in for nodeops.Assess, which needs real configs. It orders the kinds of work in the same way.
+func (n *node) assess() nodeops.Assessment {
+	if !n.reachable() {
+		return nodeops.Assessment{Problem: nodeops.Blocked("NodesUnknown", "the node is unreachable")}
+	}
+
+	desired := n.wantConfig.bytes()
+	a := nodeops.Assessment{
+		Current: nodeops.System{Version: n.image}, Target: nodeops.System{Version: n.wantImage},
+		Goals:  map[nodeops.Kind]string{nodeops.KindUpgrade: n.wantImage, nodeops.KindConfig: string(desired), nodeops.KindReboot: n.wantReboot},
+		InSync: n.active == n.wantConfig && n.persistent == n.wantConfig,
+	}
+
+	armed := n.state.History.Armed
+	configNeedsReboot := n.active.files != n.nextStage().files
+
+	switch {
+	case armed != nil && armed.BootID == n.bootID() && (a.InSync || configNeedsReboot):
+		a.Work = armed.Work
+	case !a.InSync:
+		a.Work, a.Config = n.configWork(), n.nextStage().bytes()
+	case a.Outdated():
+		a.Work = nodeops.Work{
+			Kind: nodeops.KindUpgrade, Goal: n.wantImage, Key: n.wantImage, Signature: n.wantImage, Summary: "upgrade Talos to " + n.wantImage,
+			Reboot: true, Installer: installerTag + n.wantImage, Target: a.Target, Legacy: n.cluster.legacyUpgrades,
+		}
+	case n.wantReboot != "" && n.wantReboot != n.state.History.Rebooted:
+		a.Work = nodeops.Work{Kind: nodeops.KindReboot, Goal: n.wantReboot, Key: n.wantReboot, Signature: n.wantReboot, Summary: "reboot on request", Reboot: true}
+	}
+
+	return a
+}
+
+// nextStage tries a firewall change alone, before anything restarts.
+func (n *node) nextStage() machineConfig {
+	if n.active.firewall == n.wantConfig.firewall {
+		return n.wantConfig
+	}
+
+	stage := n.active
+	stage.firewall = n.wantConfig.firewall
+
+	return stage
+}
+
+func (n *node) configWork() nodeops.Work {
+	stage := n.nextStage()
+	work := nodeops.Work{Kind: nodeops.KindConfig, Goal: string(n.wantConfig.bytes()), ConfigHash: nodeops.Hash(stage.bytes())}
+
+	switch {
+	case n.active.firewall != stage.firewall:
+		work.Summary, work.Try = "change the firewall", true
+	case n.active.files != stage.files:
+		work.Summary, work.Reboot = "change files with a reboot", true
+	case n.active.apiServer != stage.apiServer:
+		work.Summary, work.Manifests = "change the API server", []string{"kube-proxy"}
+	default:
+		work.Summary, work.Light = "change a sysctl", true
+	}
+
+	work.Key = work.ConfigHash + work.Summary
+	work.Signature = work.Goal + work.Summary
+
+	return work
+}
+
+// checks returns what the adapters read from Talos and from the workload cluster.
+func (n *node) checks() nodeops.Health {
+	kubelet := nodeops.Check{Name: nodeops.CheckKubelet}
+	if !n.kubeletRuns() {
+		kubelet.Problem = "service kubelet is not running"
+	}
+
+	health := nodeops.Health{kubelet}
+
+	var wanted map[string]nodeops.StaticPod
+
+	if n.controlPlane {
+		health = append(health, n.etcdCheck(), n.apiServerCheck())
+		wanted = map[string]nodeops.StaticPod{nodeops.CheckAPIServer: {Versions: map[string]string{"version": n.active.apiServer}}}
+	}
+
+	return append(health, n.kubernetes().Checks(n.bootID(), wanted, nodeops.Work{})...)
+}
+
+func (n *node) etcdCheck() nodeops.Check {
+	check := nodeops.Check{Name: "etcd member"}
+	if !n.etcdRuns() || !n.cluster.hasQuorum() {
+		check.Problem = "its etcd member is not healthy"
+	}
+
+	return check
+}
+
+func (n *node) apiServerCheck() nodeops.Check {
+	exits, running := n.podRun()
+	check := nodeops.Check{Name: nodeops.CheckAPIServer, Run: fmt.Sprint(n.podStartedAt.Unix(), exits)}
+
+	switch {
+	case running:
+	case exits >= 3:
+		check.Problem, check.Severity = "kube-apiserver keeps exiting: no such file", nodeops.Crashing
+	default:
+		check.Problem = "kube-apiserver is not running"
+	}
+
+	return check
+}
+
+func (n *node) kubernetes() nodeops.Kubernetes {
+	if !n.cluster.connected() {
+		return nodeops.Kubernetes{Unreadable: "the endpoint does not respond"}
+	}
+
+	found := nodeops.Kubernetes{Node: &corev1.Node{}}
+	found.Node.Status.NodeInfo.BootID = n.bootID()
+
+	if n.nodeReady() {
+		found.Node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+	}
+
+	if !n.controlPlane {
+		found.Heartbeat = fmt.Sprint(n.cluster.now.Unix())
+
+		return found
+	}
+
+	// Without probes, the pod is ready as long as its Node is.
+	pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{}}}}
+	pod.Annotations = map[string]string{"version": n.pod}
+	found.MirrorPods = map[string]*corev1.Pod{nodeops.CheckAPIServer: pod}
+
+	if n.nodeReady() {
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	}
+
+	return found
+}

@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+const (
+	tick = 5 * time.Second
+
+	drainTimeout = 8 * time.Minute
+	readyTimeout = 10 * time.Minute
+
+	// forever is the duration of a fault that only a repair ends.
+	forever = 1000 * time.Hour
+)
+
+// cluster models three control-plane nodes with a virtual IP and three workers with Longhorn. Admit and Next drive it as they drive the
+// scheduler and the executor. All that survives a tick of the manager is the lease and the Machines' annotations.
+type cluster struct {
+	now     time.Time
+	nodes   []*node
+	volumes []*volume
+	vip     *node
+	faults  faults
+
+	maxUnavailable int
+	rebootStrategy bootstrapv1.StorageStrategy
+	legacyUpgrades bool
+
+	// lease holds the operation ID of each Machine's entry.
+	lease map[string]string
+	plan  nodeops.Plan
+
+	// mishap decides what happens to a call, given the name of its action.
+	mishap func(action string) mishap
+
+	transcript []string
+	violations []string
+}
+
+func newCluster() *cluster {
+	c := &cluster{
+		now: now, faults: faults{}, lease: map[string]string{}, maxUnavailable: 1, rebootStrategy: bootstrapv1.StorageStrategyWaitHealthy,
+		mishap: func(string) mishap { return noMishap },
+	}
+
+	for _, name := range []string{"cp1", "cp2", "cp3", "w1", "w2", "w3"} {
+		c.nodes = append(c.nodes, &node{
+			cluster: c, name: name, controlPlane: name[0] == 'c', faults: faults{}, annotations: map[string]string{},
+			image: firstImage, wantImage: firstImage, instanceManager: "first",
+			bootedAt: now.Add(-time.Hour), podStartedAt: now.Add(-time.Hour),
+		})
+	}
+
+	c.vip = c.nodes[0]
+	c.volumes = []*volume{
+		{name: "a", replicas: []*replica{{node: c.node("w1"), copied: 100}, {node: c.node("w2"), copied: 100}}},
+		{name: "b", replicas: []*replica{{node: c.node("w2"), copied: 100}, {node: c.node("w3"), copied: 100}}},
+	}
+
+	return c
+}
+
+func (c *cluster) controlPlanes() []*node { return c.nodes[:3] }
+
+func (c *cluster) workers() []*node { return c.nodes[3:] }
+
+// named returns the nodes whose names start with a prefix.
+func (c *cluster) named(prefix string) []*node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !strings.HasPrefix(n.name, prefix) })
+}
+
+func (c *cluster) node(name string) *node { return c.named(name)[0] }
+
+func (c *cluster) has(f fault) bool { return c.now.Before(c.faults[f]) }
+
+func (c *cluster) hasQuorum() bool { return count(c.nodes, (*node).etcdRuns) >= 2 }
+
+func (c *cluster) connected() bool { return c.vip.servesAPI() && !c.has(endpointDown) }
+
+func (c *cluster) log(subject, format string, args ...any) {
+	c.transcript = append(c.transcript, fmt.Sprintf("%s  %-4s  %s", c.now.Format(time.TimeOnly), subject, fmt.Sprintf(format, args...)))
+}
+
+// step advances the nodes by one tick, and then runs the manager.
+func (c *cluster) step() {
+	c.now = c.now.Add(tick)
+
+	for _, n := range c.nodes {
+		n.advance()
+	}
+
+	if !c.vip.servesAPI() {
+		c.moveVIP()
+	}
+
+	c.advanceLonghorn()
+
+	for _, n := range c.nodes {
+		if !c.has(managerDown) {
+			n.operate()
+		}
+	}
+
+	if !c.has(managerDown) {
+		c.schedule()
+	}
+}
+
+func (c *cluster) moveVIP() {
+	if i := slices.IndexFunc(c.nodes, func(n *node) bool { return n != c.vip && n.servesAPI() }); i >= 0 {
+		c.vip = c.nodes[i]
+	}
+}
+
+// schedule follows the scheduler: it releases the entries of finished operations, and grants new ones.
+func (c *cluster) schedule() {
+	view := nodeops.Cluster{Now: c.now, Disconnected: !c.connected()}
+	view.Spec.MaxUnavailableWorkers = new(intstr.FromInt(c.maxUnavailable))
+	view.Checks.Safety = func(m *nodeops.Machine, disrupted []string) nodeops.Blocker {
+		return c.node(m.Name).disruption(m.Work(), nodeops.ReadsControlPlane|nodeops.ReadsStorage, disrupted).Check()
+	}
+
+	for _, n := range c.nodes {
+		if c.lease[n.name] == n.state.History.Last {
+			delete(c.lease, n.name)
+		}
+
+		if n.deleting && !n.leased() {
+			n.replace()
+		}
+
+		view.Machines = append(view.Machines, n.machine())
+	}
+
+	admissions := nodeops.Admit(view)
+	for _, admission := range admissions {
+		if m := admission.Machine; admission.Granted {
+			c.lease[m.Name] = nodeops.OperationID(*m.Work(), m.State.History)
+		}
+	}
+
+	c.publish(nodeops.NewPlan(admissions))
+	c.checkCluster()
+}
+
+func (c *cluster) publish(plan nodeops.Plan) {
+	if plan.Reason != controlplanev1.PlanOperationRunningReason && plan.Message != c.plan.Message {
+		c.log("plan", "%s: %s", plan.Reason, plan.Message)
+	}
+
+	c.plan = plan
+}
+
+func (n *node) hasWork() bool { return n.assess().Work.Pending() }
+
+func (n *node) leased() bool { return n.cluster.lease[n.name] != "" || n.state.Running() }
+
+func (n *node) settings() nodeops.Settings {
+	settings := nodeops.Settings{DrainTimeout: drainTimeout, ReadyTimeout: readyTimeout}
+	if n.locked {
+		settings.Hold = nodeops.Blocked(controlplanev1.MachineLockedReason, "the Machine is locked")
+	}
+
+	return settings
+}
+
+func (n *node) machine() nodeops.Machine {
+	nodeDown := n.cluster.connected() && !n.nodeReady()
+
+	return nodeops.Machine{
+		Name: n.name, NodeName: n.name, ControlPlane: n.controlPlane, Deleting: n.deleting, Leased: n.leased(),
+		Unavailable: nodeDown || !n.reachable() || n.probe().NotReady != "", NodeDown: nodeDown,
+		Settings: n.settings(), State: n.state, Assessment: n.assess(),
+	}
+}
+
+// replace stands in for Cluster API. The new Machine boots the desired image and config, and can be reached.
+func (n *node) replace() {
+	n.cluster.log(n.name, "the Machine is replaced")
+
+	*n = node{
+		cluster: n.cluster, name: n.name, controlPlane: n.controlPlane, faults: faults{}, annotations: map[string]string{},
+		wantImage: n.wantImage, wantConfig: n.wantConfig, image: firstImage, nextImage: n.wantImage, persistent: n.wantConfig,
+		boot: n.boot, bootsAt: n.cluster.now.Add(bootTime),
+	}
+	n.persistent.firewall = ""
+}
+
+// disruption reads only what it is asked to, so that a step that needs more than its Reads fails the tests.
+func (n *node) disruption(work *nodeops.Work, reads nodeops.Reads, disrupted []string) nodeops.Disruption {
+	c := n.cluster
+	d := nodeops.Disruption{
+		Machine: n.name, ControlPlane: n.controlPlane, Work: work,
+		Request: storage.Request{Node: n.name, Disrupted: disrupted, Policy: storage.PolicyOf(nil)},
+	}
+	d.Request.Policy.Reboot.Strategy = c.rebootStrategy
+	d.Request.Policy.MaxConcurrentDisruptions = c.maxUnavailable
+
+	if reads.Has(nodeops.ReadsStorage) && work.Reboot {
+		d.Storage = c.readLonghorn()
+	}
+
+	if reads.Has(nodeops.ReadsControlPlane) && n.controlPlane {
+		d.Etcd, d.APIServers = c.readEtcd(), c.readAPIServers()
+	}
+
+	return d
+}
+
+func (c *cluster) readEtcd() etcd.Cluster {
+	var (
+		members []etcd.Member
+		hosts   []etcd.Host
+		leader  etcd.MemberID
+	)
+
+	for i, n := range c.controlPlanes() {
+		members = append(members, etcd.Member{ID: etcd.MemberID(i + 1), Name: n.name})
+
+		if n.etcdRuns() && c.hasQuorum() {
+			leader = members[i].ID
+		}
+	}
+
+	for i, n := range c.controlPlanes() {
+		host := etcd.Host{Name: n.name, Recorded: []etcd.MemberID{members[i].ID}}
+		if n.etcdRuns() {
+			host.View = etcd.View{Answered: true, Data: etcd.DataPresent, Self: members[i].ID, Members: members, Leader: leader}
+		}
+
+		hosts = append(hosts, host)
+	}
+
+	return etcd.Assess(hosts)
+}
+
+func (c *cluster) readAPIServers() nodeops.APIServers {
+	var servers nodeops.APIServers
+
+	for _, n := range c.controlPlanes() {
+		server := nodeops.APIServer{Machine: n.name, Responded: n.servesAPI(), PodReady: n.reachable() && n.started(), NodeProblem: n.probe().NotReady}
+		if !n.reachable() {
+			server.NodeProblem = "the node is unreachable"
+		}
+
+		if !n.servesAPI() {
+			server.NotReady = "it refuses connections"
+		}
+
+		servers = append(servers, server)
+	}
+
+	return servers
+}
