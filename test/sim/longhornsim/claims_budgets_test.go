@@ -136,6 +136,21 @@ var budgetClaims = []claim{
 		},
 	},
 	{
+		says: "a replica on a deleted Node fails only when its volume is next attached", source: sourceVolume + ", openVolumeDependentResources",
+		check: func(s *subject) {
+			namespace := s.namespace("app")
+			s.create(longhornsim.NewVolume("data").On(s.a, s.b, s.c).Claim(namespace, "data"))
+			s.Expect(s.DeleteKubeNode(s.ctx, s.c)).To(Succeed())
+			s.advance(time.Hour)
+			s.Expect(s.replica("data", s.c).Spec.FailedAt).To(BeEmpty())
+
+			_, err := s.Workload(s.ctx, namespace, "user", s.b, "data")
+			s.Expect(err).NotTo(HaveOccurred())
+			s.settle()
+			s.Expect(s.replica("data", s.c).Spec.FailedAt).NotTo(BeEmpty())
+		},
+	},
+	{
 		says: "an engine of no volume keeps the budget", source: "longhorn#6552; facts 1.10",
 		check: func(s *subject) {
 			s.faults(func(f *model.Faults) { f.OrphanEngine[s.a] = true })

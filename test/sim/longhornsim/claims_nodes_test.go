@@ -147,6 +147,45 @@ var nodeClaims = []claim{
 		},
 	},
 	{
+		says: "a node is registered only once its manager has started", source: "Longhorn app/daemon.go, startManager and initDaemonNode",
+		pace: model.Pace{ManagerStart: time.Minute}, nodes: func(*subject) []*longhornsim.NodeBuilder { return nil },
+		check: func(s *subject) {
+			s.Expect(s.AddNodes(s.ctx, longhornsim.NewNode(s.a))).To(MatchError(ContainSubstring("does not run on it")))
+			s.advance(59 * time.Second)
+			s.Expect(s.Client().Get(s.ctx, key(s, s.a), &lh.Node{})).To(MatchError(ContainSubstring("not found")))
+			s.advance(time.Second)
+			s.Expect(s.ready(s.a)).To(Equal("True "))
+		},
+	},
+	{
+		says: "without iscsi-tools a manager exits at its next start", source: "Longhorn app/daemon.go, environmentCheck",
+		check: func(s *subject) {
+			s.faults(func(f *model.Faults) { f.NoISCSI[s.a] = true })
+			s.Expect(s.ready(s.a)).To(Equal("True "))
+
+			s.Expect(s.Reboot(s.ctx, s.a)).To(Succeed())
+			s.advance(time.Hour)
+			s.Expect(s.ready(s.a)).To(Equal("False " + lh.ReasonManagerPodDown))
+			s.Expect(s.manager(s.a).Status.CurrentState).NotTo(Equal(lh.ManagerRunning))
+
+			s.faults(func(f *model.Faults) { delete(f.NoISCSI, s.a) })
+			s.Expect(s.ready(s.a)).To(Equal("True "))
+			s.Expect(s.manager(s.a).Status.CurrentState).To(Equal(lh.ManagerRunning))
+		},
+	},
+	{
+		says: "a disk with storageReserved 0 gets the default reservation", source: "Longhorn types/types.go, CreateDisksFromAnnotation",
+		settings: map[string]string{model.SettingCreateDefaultDiskLabeled: "true"},
+		nodes: oneNode(func(_ *subject, b *longhornsim.NodeBuilder) {
+			b.Label(model.LabelCreateDefaultDisk, "config").Annotation(model.AnnotationDisks,
+				`[{"name":"zero","path":"/a","storageReserved":0},{"name":"unset","path":"/b"},{"name":"one","path":"/c","storageReserved":1}]`)
+		}),
+		check: func(s *subject) {
+			disks := s.node(s.a).Spec.Disks
+			s.Expect([]int64{disks["zero"].StorageReserved, disks["unset"].StorageReserved, disks["one"].StorageReserved}).To(Equal([]int64{30 << 30, 30 << 30, 1}))
+		},
+	},
+	{
 		says: "the disks of a node that is down look as they last did", source: sourceNode + ", syncNode: only the node's own manager looks at its disks",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b))

@@ -209,7 +209,7 @@ var rebuildClaims = []claim{
 	{
 		says: "a new copy is made in the time that its bytes take, and shows its progress", source: "facts 1.1, rebuildStatus",
 		check: func(s *subject) {
-			s.create(longhornsim.NewVolume("data").On(s.a).Wants(2).AttachedTo(s.a).Size(100<<30, 10<<30))
+			s.create(longhornsim.NewVolume("data").On(s.a).Wants(2).AttachedTo(s.a).Size(50<<30, 10<<30))
 			s.advance(51 * time.Second)
 			s.Expect(s.progress("data")).To(BeNumerically("~", 50, 1))
 			s.advance(50 * time.Second)

@@ -52,6 +52,8 @@ type claim struct {
 	// sidecars and validatesNodes set Options.SidecarReplicas and Options.ValidateKubernetesNodes.
 	sidecars       int
 	validatesNodes bool
+	// pace sets Options.Pace.
+	pace model.Pace
 
 	check func(s *subject)
 }
@@ -119,7 +121,7 @@ func newSubject(t *testing.T, c claim) *subject {
 
 	options := longhornsim.Options{
 		Config: shared.Config(), Namespace: "longhorn-" + id, NodeLabels: map[string]string{"test": id},
-		Clock: s.clock, Manual: true, Workloads: true, SidecarReplicas: c.sidecars, ValidateKubernetesNodes: c.validatesNodes,
+		Clock: s.clock, Pace: c.pace, Manual: true, Workloads: true, SidecarReplicas: c.sidecars, ValidateKubernetesNodes: c.validatesNodes,
 	}
 	if c.machines {
 		s.startMachines(t)

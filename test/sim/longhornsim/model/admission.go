@@ -85,8 +85,6 @@ func (s *State) checkDisks(n *lh.Node) error {
 			return refuse("the storageReserved setting of disk %s(%s) on node %s is not valid, should be positive", name, disk.Path, n.Name)
 		case disk.Type == lh.DiskBlock && !s.on(SettingV2DataEngine):
 			return refuse("disk %s(%s) on node %s is a block device, but the v2 data engine is not enabled", name, disk.Path, n.Name)
-		case disk.Type == lh.DiskBlock && disk.StorageReserved != 0:
-			return refuse("disk %s of type %s is not supported to reserve storage", name, disk.Type)
 		case disk.Type != lh.DiskBlock && disk.DiskDriver != "":
 			return refuse("disk %s of type %s is not supported to specify a disk driver", name, disk.Type)
 		case paths[path.Clean(disk.Path)] != "":

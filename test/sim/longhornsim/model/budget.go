@@ -76,11 +76,12 @@ func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 		stopped := r.Spec.DesireState == lh.InstanceStopped && r.Status.CurrentState == lh.InstanceStopped
 		unused := r.Spec.HealthyAt == "" && r.Spec.FailedAt == ""
 
-		if (policy == DrainAllowIfStopped && stopped) || unused {
+		if policy == DrainAllowIfStopped && stopped {
 			continue
 		}
 
-		if elsewhere, known := s.protectedElsewhere(r.Spec.VolumeName, node); !known || !elsewhere {
+		// The lookup fails before Longhorn considers whether the replica is unused.
+		if elsewhere, known := s.protectedElsewhere(r.Spec.VolumeName, node); !known || (!elsewhere && !unused) {
 			return false
 		}
 	}

@@ -28,6 +28,9 @@ type Faults struct {
 	ManagerDown map[string]bool
 	// ManagerMissing has the nodes without a longhorn-manager pod.
 	ManagerMissing map[string]bool
+	// NoISCSI has the nodes that lack iscsi-tools, or "*" for all. longhorn-manager checks for it only at startup, so a running manager
+	// is unaffected until its node reboots.
+	NoISCSI map[string]bool
 	// DisksUnsynced has the nodes whose disks' status never follows their spec (longhorn#13494, #6487).
 	DisksUnsynced map[string]bool
 	// NoEngineImage has the nodes that the engine's program never gets to.
@@ -46,6 +49,7 @@ func NewFaults() Faults {
 		RebuildSlotsTaken: map[string]int64{}, EngineStuck: map[string]bool{}, OrphanEngine: map[string]bool{},
 		AttachStuck: map[string]bool{}, TicketStays: map[string]bool{}, ManagerDown: map[string]bool{},
 		DisksUnsynced: map[string]bool{}, NoEngineImage: map[string]bool{}, ManagerMissing: map[string]bool{},
+		NoISCSI: map[string]bool{},
 	}
 }
 
@@ -56,7 +60,7 @@ func (f Faults) clone() Faults {
 		EngineStuck: maps.Clone(f.EngineStuck), OrphanEngine: maps.Clone(f.OrphanEngine),
 		AttachStuck: maps.Clone(f.AttachStuck), TicketStays: maps.Clone(f.TicketStays),
 		ManagerDown: maps.Clone(f.ManagerDown), DisksUnsynced: maps.Clone(f.DisksUnsynced),
-		NoEngineImage: maps.Clone(f.NoEngineImage), ManagerMissing: maps.Clone(f.ManagerMissing),
+		NoEngineImage: maps.Clone(f.NoEngineImage), ManagerMissing: maps.Clone(f.ManagerMissing), NoISCSI: maps.Clone(f.NoISCSI),
 		StatusLags: f.StatusLags, DeletionsLinger: f.DeletionsLinger,
 	}
 }

@@ -3,6 +3,7 @@
 package model
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -91,15 +92,21 @@ func (s *State) newNode(kube *corev1.Node) *lh.Node {
 
 func (s *State) defaultDisk(node string) map[string]lh.DiskSpec {
 	at := s.setting(SettingDefaultDataPath, lh.DataEngineV1)
-	_, uuid, _, there := s.Reality.physical(node, at)
+	_, uuid, size, there := s.Reality.physical(node, at)
 
 	if !there {
 		return nil
 	}
 
 	return map[string]lh.DiskSpec{"default-disk-" + strings.ReplaceAll(uuid, "-", "")[:16]: {
-		Type: lh.DiskFilesystem, Path: at, AllowScheduling: true,
+		Type: lh.DiskFilesystem, Path: at, AllowScheduling: true, StorageReserved: s.defaultReservation(size),
 	}}
+}
+
+// defaultReservation applies to default disks, and to annotated disks whose storageReserved is 0. Source: types/types.go,
+// CreateDefaultDisk and CreateDisksFromAnnotation.
+func (s *State) defaultReservation(size int64) int64 {
+	return size * s.number(SettingReservedPercentage) / 100
 }
 
 // syncDefaults applies labels and annotations, as long as the node has no disks, or no tags.
@@ -152,6 +159,7 @@ func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
 			return nil
 		}
 
+		entry.StorageReserved = cmp.Or(entry.StorageReserved, s.defaultReservation(size))
 		paths[path.Clean(entry.Path)] = true
 		disks[name] = entry.DiskSpec
 	}
@@ -172,7 +180,8 @@ func validTags(tags []string) error {
 func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
 	ready, reason, message := lh.ConditionTrue, "", fmt.Sprintf("Node %s is ready", n.Name)
 
-	if s.Reality.Faults.ManagerDown[n.Name] {
+	starting := s.alive(n.Name) && !s.Reality.machines[n.Name].managerStarted
+	if starting || s.Reality.Faults.ManagerDown[n.Name] {
 		ready, reason, message = lh.ConditionFalse, lh.ReasonManagerPodDown,
 			fmt.Sprintf("Node %s is down: manager pod is not running", n.Name)
 	}

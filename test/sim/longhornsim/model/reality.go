@@ -22,6 +22,8 @@ type Pace struct {
 	DeltaPercent int64
 	// Attach is how long attaching takes.
 	Attach time.Duration
+	// ManagerStart is how long longhorn-manager takes to start after its node has joined or booted.
+	ManagerStart time.Duration
 }
 
 // Reality is what is behind the objects: machines, disks, processes, and what is wrong with them.
@@ -65,6 +67,9 @@ type machine struct {
 	id, run string
 	// dead is since when it has not run, notReady since when its kubelet has said that it is not well. Zero: it is not so.
 	dead, notReady time.Time
+	// booted is when the current run was first seen with a Node. managerStarted is true once longhorn-manager has started in that run.
+	booted         time.Time
+	managerStarted bool
 }
 
 // disk is what is at a path.
@@ -271,11 +276,39 @@ func (s *State) followMachine(name string, kube *corev1.Node) {
 		m.run = run
 	}
 
+	stopped := !m.dead.IsZero() || (before != "" && before != m.run)
+	if stopped {
+		m.booted, m.managerStarted = time.Time{}, false
+	}
+
 	r.machines[name] = m
 
-	if !m.dead.IsZero() || (before != "" && before != m.run) {
+	if stopped {
 		s.endProcesses(name)
 	}
+
+	s.startManager(name)
+}
+
+// startManager starts the longhorn-manager of a running machine. It exits before it registers the node if its environment check fails,
+// and the kubelet restarts it. Source: app/daemon.go, startManager and environmentCheck.
+func (s *State) startManager(node string) {
+	r := s.Reality
+
+	m := r.machines[node]
+	if m.managerStarted || !s.alive(node) {
+		return
+	}
+
+	if m.booted.IsZero() {
+		m.booted = s.Now
+	}
+
+	due := m.booted.Add(r.Pace.ManagerStart)
+	s.wakeAt(due)
+
+	m.managerStarted = !s.Now.Before(due) && !r.Faults.NoISCSI[node] && !r.Faults.NoISCSI["*"]
+	r.machines[node] = m
 }
 
 // endProcesses is what a node loses when it stops. Its pods start no more, so that others take their places.
@@ -323,7 +356,9 @@ func (s *State) Alive(node string) bool { return s.alive(node) }
 
 // managerUp is whether the longhorn-manager of a node works. What it alone does stays undone otherwise.
 func (s *State) managerUp(node string) bool {
-	return s.alive(node) && !s.Reality.Faults.ManagerDown[node] && !s.Reality.Faults.ManagerMissing[node]
+	r := s.Reality
+
+	return s.alive(node) && r.machines[node].managerStarted && !r.Faults.ManagerDown[node] && !r.Faults.ManagerMissing[node]
 }
 
 // downOrDeleted is Longhorn's own judgement of a node (datastore, IsNodeDownOrDeleted): it goes by the Ready condition.

@@ -35,6 +35,7 @@ const (
 	SettingReplicaZoneSoftAffinity   = "replica-zone-soft-anti-affinity"
 	SettingMinimalAvailable          = "storage-minimal-available-percentage"
 	SettingOverProvisioning          = "storage-over-provisioning-percentage"
+	SettingReservedPercentage        = "storage-reserved-percentage-for-default-disk"
 	SettingV1DataEngine              = "v1-data-engine"
 	SettingV2DataEngine              = "v2-data-engine"
 	SettingV2FastRebuild             = "fast-replica-rebuild-enabled"
@@ -99,6 +100,7 @@ var definitions = map[string]definition{
 	SettingReplicaZoneSoftAffinity: {value: "true"},
 	SettingMinimalAvailable:        {value: "25", kind: kindNumber},
 	SettingOverProvisioning:        {value: "100", kind: kindNumber},
+	SettingReservedPercentage:      {value: "30", kind: kindNumber},
 	SettingV1DataEngine:            {value: "true"},
 	SettingV2DataEngine:            {value: "false"},
 	SettingV2FastRebuild:           {value: "false", perEngine: true},
