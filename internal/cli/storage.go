@@ -151,14 +151,11 @@ func (c *storageCheck) evaluate(state *storage.State) storage.Verdict {
 		}
 	}
 
-	switch {
-	case c.operation == "delete":
+	if c.operation == "delete" {
 		return state.Delete(c.request)
-	case c.request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyEvict:
-		return state.Evacuation(c.request)
-	default:
-		return state.Reboot(c.request)
 	}
+
+	return state.Reboot(c.request)
 }
 
 func (c *storageCheck) read(ctx context.Context, stdin io.Reader) (*storage.State, error) {

@@ -20,10 +20,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-const (
-	pageSize  = 500
-	csiDriver = "driver.longhorn.io"
-)
+// CSIDriver is the name of Longhorn's CSI driver.
+const CSIDriver = "driver.longhorn.io"
+
+const pageSize = 500
 
 var instanceManagerPods = client.MatchingLabels{ComponentLabel: "instance-manager"}
 
@@ -116,8 +116,8 @@ func diagnose(ctx context.Context, reader client.Reader, cause error) *storage.S
 // confirmAbsence reports Longhorn as not installed only if no PersistentVolume uses it.
 func confirmAbsence(ctx context.Context, reader client.Reader) *storage.State {
 	err := forEach(ctx, reader, corev1.SchemeGroupVersion.WithKind("PersistentVolume"), func(volume *unstructured.Unstructured) error {
-		if driver, _, _ := unstructured.NestedString(volume.Object, "spec", "csi", "driver"); driver == csiDriver {
-			return fmt.Errorf("PersistentVolume %s uses %s, but Longhorn's CRDs or nodes are missing", volume.GetName(), csiDriver)
+		if driver, _, _ := unstructured.NestedString(volume.Object, "spec", "csi", "driver"); driver == CSIDriver {
+			return fmt.Errorf("PersistentVolume %s uses %s, but Longhorn's CRDs or nodes are missing", volume.GetName(), CSIDriver)
 		}
 
 		return nil

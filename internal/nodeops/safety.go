@@ -4,7 +4,6 @@ package nodeops
 
 import (
 	"cmp"
-	"slices"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -92,36 +91,21 @@ func (d Disruption) checkStorage() Blocker {
 	}
 
 	verdict := d.Storage.Reboot(d.Request)
-
-	if d.Evicts() {
-		evacuation := d.Storage.Evacuation(d.Request)
-
-		switch {
-		case !d.Request.Drained && evacuation.Eviction == storage.EvictionFeasible:
-			return Blocker{}
-		case !evacuation.OK():
-			verdict = evacuation
-		}
-	}
-
-	if verdict.OK() {
+	if verdict.OK() || verdict.MayStart() && !d.Request.Drained {
 		return Blocker{}
 	}
 
 	return Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
 }
 
-// Evicts reports whether replicas are moved off the node before the reboot. Longhorn cannot do that for an unready node.
+// Evicts reports whether replicas are moved off the node before the reboot.
 func (d Disruption) Evicts() bool {
-	return d.Storage != nil && d.Storage.Installed() && d.Storage.Reachable(d.Request.Node) &&
-		d.Request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyEvict
+	return d.Storage != nil && d.Storage.EvictsBeforeReboot(d.Request)
 }
 
-// SkipsInstanceManagers reports whether Longhorn's instance managers stay during the drain. They also do if a volume may go down with
-// the node, because Longhorn never removes the PodDisruptionBudget that protects a last replica.
+// SkipsInstanceManagers reports whether Longhorn's instance managers stay during the drain.
 func (d Disruption) SkipsInstanceManagers() bool {
-	return d.Request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip ||
-		d.Storage != nil && slices.ContainsFunc(d.Storage.Reboot(d.Request).Volumes, func(v storage.VolumeVerdict) bool { return v.Offline })
+	return cmp.Or(d.Storage, storage.NotInstalled()).SkipsInstanceManagers(d.Request)
 }
 
 func (d Disruption) otherStorageNodes() int {

@@ -80,7 +80,7 @@ func (r *removal) acceptLoss(name string, result VolumeVerdict) VolumeVerdict {
 
 // volume also moves empty replicas, because a volume faults at its first attachment if all their nodes are gone.
 func (r *removal) volume(v *volumeState) VolumeVerdict {
-	losesReplica := r.operation == "delete" && slices.ContainsFunc(v.replicas, func(replica *Replica) bool { return replica.Spec.NodeID == r.host.name })
+	losesReplica := r.operation == "delete" && v.hasReplicaOn(r.host.name)
 
 	switch {
 	case losesReplica && r.evictsEmpty(v):
@@ -137,7 +137,7 @@ func (r *removal) unreachable(v *volumeState) VolumeVerdict {
 		return deny(ReasonNoHealthyReplicaElsewhere, "has no healthy replica on another node and this node is unreachable, so bring the node back")
 	}
 
-	return c.require(v, 1)
+	return r.state.require(v, c, 1)
 }
 
 func (r *removal) reachable(v *volumeState) VolumeVerdict {
@@ -149,11 +149,11 @@ func (r *removal) reachable(v *volumeState) VolumeVerdict {
 	case r.scheduler == nil && v.sharded():
 		return r.state.tolerates(v, r.request)
 	case r.scheduler == nil:
-		return c.require(v, max(1, r.state.required(v, r.request)))
+		return r.state.require(v, c, max(1, r.state.required(v, r.request)))
 	case v.sharded() || c.here > 0:
 		return r.evict(v, c)
 	case c.elsewhere == 0 || c.elsewhere >= v.Spec.NumberOfReplicas || v.Status.Robustness == "healthy":
-		return c.require(v, 1)
+		return r.state.require(v, c, 1)
 	}
 
 	// The replica on this node has failed, as after a drain. Wait for its replacement if there can be one.

@@ -223,11 +223,11 @@ func (q *deletionQueue) proceed(d Deletion, verdict Verdict) Step {
 	return step
 }
 
-// sharesVolumeWithMissingNode reports whether a volume stored on the node has an unfailed replica on a Node that no longer exists.
+// sharesVolumeWithMissingNode reports whether a volume with a replica on the node has an unfailed replica on a Node that no longer exists.
 // Longhorn's ListVolumePDBProtectedHealthyReplicasRO then fails, so the node keeps its PodDisruptionBudget.
 func (s *State) sharesVolumeWithMissingNode(node string) bool {
 	return slices.ContainsFunc(s.host(node).volumes, func(v *volumeState) bool {
-		return v.storedOn(node) && slices.ContainsFunc(v.replicas, func(r *Replica) bool {
+		return v.hasReplicaOn(node) && slices.ContainsFunc(v.replicas, func(r *Replica) bool {
 			return r.Spec.HealthyAt != "" && r.Spec.FailedAt == "" && s.host(r.Spec.NodeID).kubernetes == nil
 		})
 	})

@@ -3,141 +3,134 @@
 package storage_test
 
 import (
-	"bytes"
-	"fmt"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	corev1 "k8s.io/api/core/v1"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/storage"
-	"github.com/maesh-dev/ichor/test/sim/longhornsim"
-	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// stateOf simulates a cluster. A node named "down" is unreachable.
-func stateOf(t *testing.T, nodes string, volumes ...*longhornsim.VolumeBuilder) *storage.State {
-	t.Helper()
+type holders = map[string]storage.Holder
 
-	model, err := longhornsim.Offline(strings.Fields(nodes), volumes...)
-	if err != nil {
-		t.Fatal(err)
+func describeStep(step storage.Step) string {
+	text := string(step.Action) + " " + step.Reason
+
+	if step.Acquire {
+		text += " +lease"
 	}
 
-	if node := model.KubeNodes["down"]; node != nil {
-		node.Status.Conditions[0].Status = corev1.ConditionUnknown
+	if step.SkipInstanceManagers {
+		text += " +skip"
 	}
 
-	data, err := longhornsim.Dump(model)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	var dump longhorn.Dump
-	if err := dump.Read(bytes.NewReader(data)); err != nil {
-		t.Fatal(err)
-	}
-
-	return dump.State()
+	return text
 }
 
 func TestPlanDeletions(t *testing.T) {
-	state := stateOf(t, "a b c empty local down",
-		longhornsim.NewVolume("ab").On("a", "b"), longhornsim.NewVolume("c").On("c"), longhornsim.NewVolume("lost").On("down"),
-		longhornsim.NewVolume("local").On("local").Locality(lh.DataLocalityStrictLocal))
-
-	type (
-		deletion = storage.Deletion
-		holders  = map[string]storage.Holder
+	const (
+		evict, drain, terminate = "Evict Evacuating +lease", "AllowDrain Evacuated", "AllowTermination Evacuated"
+		queued, blocked         = "Wait WaitingForDisruptionLease", "Wait EvacuationBlocked"
 	)
 
-	const evict, queued, blocked = "Evict Evacuating +lease", "Wait WaitingForDisruptionLease", "Wait EvacuationBlocked"
-
-	accept := func(value string) func(*deletion) {
-		return func(d *deletion) {
-			d.Request = d.Request.WithAnnotations(map[string]string{bootstrapv1.AcceptDataLossAnnotation: value})
-		}
-	}
+	// Nodes a and b share a volume, c has the only replica of another, and "idle" and "spare" hold nothing.
+	base := all(addNodes("idle spare"), volume("ab", "a b"), volume("c", "c"))
+	immovable := all(volume("local", "a"), strictLocal)
+	budgetOfTwo := func(c *cluster) { c.request.Policy.MaxConcurrentDisruptions = 2 }
+	controlPlane := func(d *storage.Deletion) { d.ControlPlane = true }
+	terminating := func(d *storage.Deletion) { d.Terminating = true }
+	upgrading := func(node string) holders { return holders{node: {Node: node}} }
+	evacuating := func(node string) holders { return holders{node: {Node: node, Evacuating: true}} }
+	copyingToB := all(volume("copy", "c b"), attached("c"), rebuilding("b"), evicting("c"))
 
 	for name, test := range map[string]struct {
+		given   given
 		nodes   string
-		change  func(*deletion)
+		change  func(*storage.Deletion)
 		holders holders
 		want    []string
 	}{
-		"one at a time":                  {"a b c", nil, nil, []string{evict, queued, queued}},
-		"budget of two":                  {"a c b", func(d *deletion) { d.Request.Policy.MaxConcurrentDisruptions = 2 }, nil, []string{evict, evict, queued}},
-		"a blocked deletion is passed":   {"local a", nil, nil, []string{blocked, evict}},
-		"a blocked holder yields":        {"local", nil, holders{"local": {Node: "local", Evacuating: true}}, []string{"Yield EvacuationBlocked"}},
-		"an upgrade uses the budget":     {"a", nil, holders{"c": {Node: "c"}}, []string{queued}},
-		"an upgrade without data":        {"a", nil, holders{"empty": {Node: "empty"}}, []string{evict}},
-		"its own upgrade is replaced":    {"a", nil, holders{"a": {Node: "a"}}, []string{evict}},
-		"an evacuated holder counts":     {"a", nil, holders{"empty": {Node: "empty", Evacuating: true}}, []string{queued}},
-		"an empty worker skips the line": {"a empty", nil, nil, []string{evict, "AllowDrain Evacuated"}},
-		"one control-plane entry":        {"a", func(d *deletion) { d.ControlPlane = true }, holders{"empty": {Node: "empty", ControlPlane: true}}, []string{queued}},
-		"pre-terminate evicts too":       {"a empty", func(d *deletion) { d.Terminating = true }, nil, []string{evict, "AllowTermination Evacuated"}},
-		"no Node":                        {"a", func(d *deletion) { d.Request.Node = "" }, nil, []string{"AllowTermination Evacuated"}},
-		"strategy None":                  {"c", func(d *deletion) { d.Request.Policy.Delete.Strategy = "None" }, nil, []string{"AllowTermination Evacuated"}},
-		"true accepts no loss":           {"down", accept("true"), nil, []string{blocked}},
-		"loss accepted by name":          {"c down", accept("c, lost"), nil, []string{evict, "AllowDrain Evacuated"}},
-		"WaitHealthy never releases both copies": {"a b", func(d *deletion) {
-			d.Request.Policy.Delete.Strategy, d.Request.Policy.MaxConcurrentDisruptions = "WaitHealthy", 2
-		}, nil, []string{"AllowDrain Evacuated +lease", queued}},
+		"one at a time":                   {nil, "a b c", nil, nil, []string{evict, queued, queued}},
+		"budget of two":                   {given{budgetOfTwo}, "a c b", nil, nil, []string{evict, evict, queued}},
+		"a blocked deletion is passed":    {given{immovable}, "a c", nil, nil, []string{blocked, evict}},
+		"a blocked holder yields":         {given{immovable}, "a", nil, evacuating("a"), []string{"Yield EvacuationBlocked"}},
+		"a drained holder does not":       {given{immovable, drained}, "a", nil, evacuating("a"), []string{blocked}},
+		"blocked despite an evacuation":   {given{immovable}, "a", nil, evacuating("c"), []string{blocked}},
+		"an upgrade uses the budget":      {nil, "a", nil, upgrading("c"), []string{queued}},
+		"an upgrade without data":         {nil, "a", nil, upgrading("idle"), []string{evict}},
+		"its own upgrade is replaced":     {nil, "a", nil, upgrading("a"), []string{evict}},
+		"an evacuated holder counts":      {nil, "a", nil, evacuating("idle"), []string{queued}},
+		"it keeps its entry":              {nil, "idle", nil, evacuating("idle"), []string{drain + " +lease"}},
+		"an empty worker does not queue":  {nil, "a idle", nil, nil, []string{evict, drain}},
+		"a node that is down does not":    {given{down("a")}, "c a", nil, nil, []string{evict, drain + " +skip"}},
+		"pre-terminate evicts too":        {nil, "a idle", terminating, nil, []string{evict, terminate}},
+		"no Node":                         {nil, "a", func(d *storage.Deletion) { d.Request.Node = "" }, nil, []string{terminate}},
+		"strategy None":                   {given{strategy("None")}, "c", nil, nil, []string{terminate}},
+		"no spare node":                   {given{volume("all", "a b c idle spare")}, "a", nil, nil, []string{"Wait WaitingForCapacity"}},
+		"missing objects":                 {given{noVolumes}, "a", nil, nil, []string{"Wait StorageUnknown"}},
+		"loss accepted":                   {given{strictLocal, acceptLoss("c")}, "c", nil, nil, []string{drain + " +lease +skip"}},
+		"replica on a deleted Node":       {given{waitHealthy, volume("old", "a b spare"), deleted("spare"), minHealthy(1)}, "a", nil, nil, []string{drain + " +lease +skip"}},
+		"WaitHealthy keeps one copy":      {given{waitHealthy, budgetOfTwo}, "a b", nil, nil, []string{drain + " +lease", queued}},
+		"target of a manual eviction":     {given{copyingToB}, "b", nil, upgrading("idle"), []string{blocked}},
+		"target of another evacuation":    {given{copyingToB}, "b", nil, evacuating("c"), []string{queued}},
+		"its own entry is not the cause":  {given{copyingToB}, "b", nil, evacuating("b"), []string{"Yield EvacuationBlocked"}},
+		"one control-plane entry":         {nil, "idle", controlPlane, holders{"spare": {Node: "spare", ControlPlane: true}}, []string{queued}},
+		"a worker ignores that entry":     {nil, "a", nil, holders{"spare": {Node: "spare", ControlPlane: true}}, []string{evict}},
+		"an empty control plane proceeds": {nil, "idle", controlPlane, evacuating("a"), []string{drain + " +lease"}},
+		"one with data needs the budget":  {nil, "c", controlPlane, evacuating("a"), []string{queued}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var (
-				deletions []deletion
-				got       []string
-			)
+			c := given{base, all(test.given...)}.build()
+
+			var deletions []storage.Deletion
 
 			for node := range strings.FieldsSeq(test.nodes) {
-				d := deletion{Machine: node, Request: storage.Request{Node: node, Policy: storage.PolicyOf(nil)}}
-				if test.change != nil {
+				d := storage.Deletion{Machine: node, Request: c.request}
+				if d.Request.Node = node; test.change != nil {
 					test.change(&d)
 				}
 
 				deletions = append(deletions, d)
 			}
 
-			for _, step := range state.PlanDeletions(deletions, test.holders) {
-				got = append(got, fmt.Sprintf("%s %s%s", step.Action, step.Reason, map[bool]string{true: " +lease"}[step.Acquire]))
+			var got []string
+			for _, step := range c.state().PlanDeletions(deletions, test.holders) {
+				got = append(got, describeStep(step))
 			}
 
 			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Error(diff)
+				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})
 	}
 }
 
-func TestRebootWithDowntime(t *testing.T) {
-	local := func() *longhornsim.VolumeBuilder {
-		return longhornsim.NewVolume("data").On("a").Locality(lh.DataLocalityStrictLocal)
+func TestQueuePosition(t *testing.T) {
+	c := given{data("a b")}.build()
+	deletions := []storage.Deletion{{Machine: "first", Request: c.request}, {Machine: "second", Request: c.request}}
+	steps := c.state().PlanDeletions(deletions, holders{"other": {Evacuating: true}})
+
+	if want := "Waiting for the disruption lease held by other (position 2 in the queue)"; steps[1].Message != want {
+		t.Errorf("got %q, want %q", steps[1].Message, want)
 	}
-	attached, detached, alone := stateOf(t, "a b", local().AttachedTo("a")), stateOf(t, "a b", local()), stateOf(t, "a", local())
-	allow := storage.Policy{Reboot: bootstrapv1.StorageRebootPolicy{StrictLocal: bootstrapv1.StrictLocalAllowWithAcknowledgement}}
-	data := []string{"data"}
+}
+
+func TestDeletionWithoutNodeRef(t *testing.T) {
+	unreadable := storage.Unreadable(errors.New("timeout"))
 
 	for name, test := range map[string]struct {
-		state   *storage.State
-		request storage.Request
-		want    bool
+		state       *storage.State
+		mayHaveNode bool
+		want        string
 	}{
-		"acknowledged but not allowed": {detached, storage.Request{Acknowledged: data}, false},
-		"allowed but not acknowledged": {detached, storage.Request{Policy: allow}, false},
-		"attached before the drain":    {attached, storage.Request{Policy: allow, Acknowledged: data}, true},
-		"attached after the drain":     {attached, storage.Request{Policy: allow, Acknowledged: data, Drained: true}, false},
-		"detached after the drain":     {detached, storage.Request{Policy: allow, Acknowledged: data, Drained: true}, true},
-		"downtime of the only node":    {alone, storage.Request{AllowDowntime: true, Drained: true}, true},
-		"downtime of one of two nodes": {detached, storage.Request{AllowDowntime: true}, false},
-		"strategy None":                {attached, storage.Request{Policy: storage.Policy{Reboot: bootstrapv1.StorageRebootPolicy{Strategy: "None"}}}, true},
+		"unreadable":        {unreadable, true, "Wait StorageUnknown"},
+		"never provisioned": {unreadable, false, "AllowTermination Evacuated"},
+		"no matching Node":  {given{}.build().state(), true, "AllowTermination Evacuated"},
+		"not installed":     {storage.NotInstalled(), true, "AllowTermination Evacuated"},
 	} {
-		test.request.Node = "a"
-		if verdict := test.state.Reboot(test.request); verdict.OK() != test.want {
-			t.Errorf("%s: got %s: %s", name, verdict.Result, verdict.Message())
+		if got := describeStep(test.state.PlanDeletions([]storage.Deletion{{MayHaveNode: test.mayHaveNode}}, nil)[0]); got != test.want {
+			t.Errorf("%s: got %s, want %s", name, got, test.want)
 		}
 	}
 }

@@ -157,8 +157,14 @@ func longhornDiskOf(spec *bootstrapv1.TalosStorageSpec, disk longhornDisk) (long
 // checkReserved compares storageReserved with the volume's size limits. Longhorn ignores the whole annotation if the
 // reservation exceeds the disk size.
 func checkReserved(reserved *resource.Quantity, spec block.ProvisioningSpec) ([]string, error) {
-	if reserved == nil || reserved.Sign() <= 0 {
+	if reserved == nil {
 		return nil, nil
+	}
+
+	// Rendering another value for zero would change the config of existing Machines.
+	if reserved.IsZero() {
+		return []string{"spec.storageReserved 0 has the same effect as leaving it unset: Longhorn reserves its " +
+			"storage-reserved-percentage-for-default-disk, 30% by default; set it to 1 to reserve no space"}, nil
 	}
 
 	bytes := uint64(reserved.Value()) //nolint:gosec // above zero

@@ -61,9 +61,19 @@ func (c Conditions) ready() bool { return c.get("Ready").Status == "True" }
 
 func (c Conditions) schedulable() bool { return c.ready() && c.get("Schedulable").Status == "True" }
 
+// NodeMetadata is the metadata of a Kubernetes Node.
+type NodeMetadata struct {
+	Metadata `json:",inline"`
+
+	Labels struct {
+		// CreateDisk is the value of LonghornCreateDiskLabel.
+		CreateDisk string `json:"node.longhorn.io/create-default-disk"`
+	} `json:"labels"`
+}
+
 // KubernetesNode is a core/v1 Node.
 type KubernetesNode struct {
-	Metadata `json:"metadata"`
+	NodeMetadata `json:"metadata"`
 
 	Spec struct {
 		ProviderID    string `json:"providerID"`

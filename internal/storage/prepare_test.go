@@ -265,6 +265,31 @@ func TestPrepareDoesNotDependOnTheOrderOfTags(t *testing.T) {
 	}
 }
 
+func TestZeroReservationRendersAsUnset(t *testing.T) {
+	t.Parallel()
+
+	prepare := func(reserved *resource.Quantity) (annotation, warnings string) {
+		spec := bootstrapv1.TalosStorageSpec{Preset: bootstrapv1.StoragePresetLonghornV1, StorageReserved: reserved}
+
+		preparation, err := storage.Prepare(object(spec), version.Newest())
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		return preparation.NodeAnnotations[storage.LonghornDisksConfigAnnotation], strings.Join(preparation.Warnings, "; ")
+	}
+
+	unset, _ := prepare(nil)
+
+	if zero, warnings := prepare(quantity("0")); zero != unset || !strings.Contains(warnings, "30% by default; set it to 1") {
+		t.Errorf("0 renders %s with warnings %q, want %s and a warning", zero, warnings, unset)
+	}
+
+	if one, warnings := prepare(quantity("1")); !strings.Contains(one, `"storageReserved":1}`) || warnings != "" {
+		t.Errorf("1 renders %s with warnings %q", one, warnings)
+	}
+}
+
 func TestPrepareWarnsOfReservedSpace(t *testing.T) {
 	t.Parallel()
 

@@ -48,7 +48,8 @@ func (s *State) SettingsProblems(storage *bootstrapv1.TalosStorage) []string {
 
 	// Without the setting, Longhorn ignores the disk annotation. That is harmless only if its default disk is equivalent.
 	spec := &storage.Spec
-	defaultSuffices := path.Clean(s.settings.v1["default-data-path"]) == diskPath(spec) && len(spec.DiskTags) == 0 && spec.StorageReserved == nil
+	defaultReservation := spec.StorageReserved == nil || spec.StorageReserved.IsZero()
+	defaultSuffices := path.Clean(s.settings.v1["default-data-path"]) == diskPath(spec) && len(spec.DiskTags) == 0 && defaultReservation
 
 	if !s.settings.v1.enabled("create-default-disk-labeled-nodes", "") && !defaultSuffices {
 		problems = append(problems, "Longhorn creates disks at its default-data-path and ignores the prepared disk, so set create-default-disk-labeled-nodes to true")

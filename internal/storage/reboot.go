@@ -8,14 +8,35 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// Reboot checks that every volume keeps enough healthy replicas if the node reboots and does not return. The health of the node itself
-// does not matter. With strategy None the verdict is always ok; for strategy Evict, also call Evacuation.
+// Reboot checks that the node may reboot now, under the policy's reboot strategy. Every volume must keep enough healthy replicas if the
+// node does not return; the health of the node itself does not matter. Strategy Evict also requires that the node has been evacuated,
+// and the verdict's Eviction then reports whether that is feasible. With strategy None the verdict is always ok.
 func (s *State) Reboot(request Request) Verdict {
 	if request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
 		return permit(request.Node)
 	}
 
+	if s.EvictsBeforeReboot(request) {
+		if evacuation := s.Evacuation(request); !evacuation.OK() {
+			return evacuation
+		}
+	}
+
 	return s.evaluate(request.Node, func(v *volumeState) VolumeVerdict { return s.rebootVolume(v, &request) })
+}
+
+// EvictsBeforeReboot reports whether replicas are moved off the node before it reboots. Longhorn cannot do that for an unready node.
+func (s *State) EvictsBeforeReboot(request Request) bool {
+	return request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyEvict && s.Reachable(request.Node)
+}
+
+// SkipsInstanceManagers reports whether the drain before a reboot leaves the node's instance manager pods running. They stay by policy,
+// and where Longhorn would never remove their PodDisruptionBudget although the reboot is permitted.
+func (s *State) SkipsInstanceManagers(request Request) bool {
+	holdsLastReplica := slices.ContainsFunc(s.Reboot(request).Volumes, func(v VolumeVerdict) bool { return v.Offline })
+
+	return request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip ||
+		holdsLastReplica || s.sharesVolumeWithMissingNode(request.Node)
 }
 
 func (s *State) rebootVolume(v *volumeState, request *Request) VolumeVerdict {
@@ -38,12 +59,12 @@ func (s *State) rebootVolume(v *volumeState, request *Request) VolumeVerdict {
 
 	switch {
 	case !stored:
-		return c.require(v, min(s.required(v, request), v.Spec.NumberOfReplicas))
+		return s.require(v, c, min(s.required(v, request), v.Spec.NumberOfReplicas))
 	case c.elsewhere == 0 && v.Spec.NumberOfReplicas <= 1:
 		return v.rebootOnlyReplica(request)
 	}
 
-	result := c.require(v, s.required(v, request))
+	result := s.require(v, c, s.required(v, request))
 	if result.Result != ResultOK && s.kubernetesNodes == 1 {
 		result.Detail = "has all its replicas on the only node, so add nodes or set spec.nodeOperations.allowDowntime on the TalosControlPlane"
 	}

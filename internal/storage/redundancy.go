@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 const (
@@ -56,6 +58,10 @@ func (v *volumeState) missing() string {
 	}
 
 	return ""
+}
+
+func (v *volumeState) hasReplicaOn(node string) bool {
+	return slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.NodeID == node })
 }
 
 // storedOn reports whether the node has data of the volume, including failed replicas and those that are being rebuilt.
@@ -136,6 +142,9 @@ type copies struct {
 	// unusable explains why a healthy replica on another node does not count.
 	unusable VolumeVerdict
 
+	// deletedNode is a Node that no longer exists, but whose replica Longhorn has not marked as failed.
+	deletedNode string
+
 	colocated, rebuildingHere, rebuildingElsewhere bool
 }
 
@@ -152,6 +161,8 @@ func (s *State) copies(v *volumeState, request *Request) copies {
 		case !v.healthy(r):
 		case node == request.Node:
 			c.here++
+		case s.host(node).kubernetes == nil:
+			c.deletedNode = node
 		case slices.Contains(nodes, node):
 			c.colocated = true
 		default:
@@ -210,7 +221,7 @@ func (s *State) required(v *volumeState, request *Request) int {
 }
 
 // require checks that enough other nodes have a healthy replica, and names the most specific cause if not.
-func (c copies) require(v *volumeState, required int) VolumeVerdict {
+func (s *State) require(v *volumeState, c copies, required int) VolumeVerdict {
 	if c.elsewhere >= required {
 		if c.rebuildingHere {
 			return warn("the rebuild of its replica on this node will be interrupted")
@@ -220,6 +231,7 @@ func (c copies) require(v *volumeState, required int) VolumeVerdict {
 	}
 
 	reason, remedy := ReasonVolumeDegraded, "wait for Longhorn to rebuild it, or check why it cannot"
+	registered := s.storageNodes - len(s.joining)
 
 	switch {
 	case c.unusable.Reason != "":
@@ -230,6 +242,10 @@ func (c copies) require(v *volumeState, required int) VolumeVerdict {
 		reason, remedy = ReasonColocatedReplicas, "spread the replicas that share a node"
 	case c.here+c.elsewhere >= v.Spec.NumberOfReplicas:
 		remedy = "raise its numberOfReplicas"
+	case len(s.joining) > 0 && registered <= required:
+		remedy = "wait for Longhorn to add a disk on " + prose.Names(s.joining) + "; if this persists, check longhorn-manager there"
+	case v.detached() && c.deletedNode != "":
+		remedy = "attach it or enable offline replica rebuilding to let Longhorn replace its replica on deleted node " + c.deletedNode
 	case v.detached():
 		remedy = "attach it or enable offline replica rebuilding to let Longhorn rebuild it"
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // State is an indexed snapshot of a cluster's Nodes and Longhorn objects. It is immutable and safe for concurrent use.
@@ -26,6 +27,9 @@ type State struct {
 	cloneSources map[string]bool
 
 	kubernetesNodes, storageNodes int
+
+	// joining are the names of the storage nodes that Longhorn has yet to add.
+	joining []string
 }
 
 // host combines the objects of one node. Either node object may be nil.
@@ -172,9 +176,15 @@ func (s *State) indexHosts(o *Objects) {
 			d := &disk{DiskSpec: node.Spec.Disks[name], DiskStatus: node.Status.DiskStatus[name], name: name, host: h}
 			h.disks, s.disks, s.diskByID[d.UUID] = append(h.disks, d), append(s.disks, d), d
 		}
+	}
 
+	for _, h := range s.hosts {
 		if h.isStorageNode() {
 			s.storageNodes++
+		}
+
+		if h.joining() {
+			s.joining = append(s.joining, h.name)
 		}
 	}
 }
@@ -336,10 +346,28 @@ func (h *host) runs(dataEngine string) bool {
 	})
 }
 
-// isStorageNode reads only the spec, so that an outage does not lower the number of replicas that verdicts require.
+// isStorageNode ignores health, so that an outage does not lower the number of replicas that verdicts require.
 func (h *host) isStorageNode() bool {
+	if h.joining() {
+		return true
+	}
+
 	return h.kubernetes != nil && h.longhorn != nil && h.longhorn.Spec.AllowScheduling &&
 		slices.ContainsFunc(h.disks, func(d *disk) bool { return d.AllowScheduling })
+}
+
+// joining reports whether the Node is labeled for a disk that Longhorn has yet to add. Longhorn registers a node only after its manager
+// has started there, which can be minutes after Cluster API considers the Machine available.
+func (h *host) joining() bool {
+	if h.kubernetes == nil {
+		return false
+	}
+
+	label := strings.ToLower(h.kubernetes.Labels.CreateDisk)
+	labeled := label == createFromConfig || label == "true"
+	awaitsDisk := h.longhorn == nil || (h.longhorn.Spec.AllowScheduling && len(h.disks) == 0)
+
+	return labeled && awaitsDisk
 }
 
 func (d *disk) evicting() bool { return d.EvictionRequested || d.host.longhorn.Spec.EvictionRequested }

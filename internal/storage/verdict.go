@@ -129,6 +129,9 @@ func (v VolumeVerdict) String() string {
 // OK reports whether the disruption is safe.
 func (v Verdict) OK() bool { return v.Result == ResultOK }
 
+// MayStart reports whether an operation may begin: the verdict is ok, or eviction can make it so.
+func (v Verdict) MayStart() bool { return v.OK() || v.Eviction == EvictionFeasible }
+
 // Has reports whether any of the reasons is a cause of the result.
 func (v Verdict) Has(reasons ...Reason) bool {
 	return slices.ContainsFunc(reasons, func(r Reason) bool { return slices.Contains(v.Reasons, r) })

@@ -63,7 +63,11 @@ func (d *Drain) Pending(ctx context.Context) (Pending, error) {
 		return Pending{}, fmt.Errorf("failed to list the pods of Node %s: %w", d.Node.Name, err)
 	}
 
-	pods := list.Pods()
+	pods, err := d.withoutServingInstanceManagers(ctx, list.Pods())
+	if err != nil {
+		return Pending{}, err
+	}
+
 	last := func(pod corev1.Pod) bool { return pod.Labels[longhorn.ComponentLabel] != "" }
 
 	if others := slices.DeleteFunc(slices.Clone(pods), last); len(others) > 0 {
@@ -84,14 +88,39 @@ func (d *Drain) Pending(ctx context.Context) (Pending, error) {
 		return Pending{}, nil
 	}
 
-	attached, err := d.attached(ctx)
+	attachments, err := d.attachments(ctx)
 	if err != nil {
-		return Pending{}, fmt.Errorf("failed to list the volumes of Node %s: %w", d.Node.Name, err)
-	} else if len(attached) == 0 {
+		return Pending{}, err
+	}
+
+	var detaching []string
+
+	for _, attachment := range attachments {
+		if !attachment.inUse {
+			detaching = append(detaching, attachment.claim)
+		}
+	}
+
+	if len(detaching) == 0 {
 		return Pending{}, nil
 	}
 
-	return Pending{Message: "waiting for volumes to detach: " + prose.Names(attached)}, nil
+	return Pending{Message: "waiting for volumes to detach: " + prose.Names(detaching)}, nil
+}
+
+// withoutServingInstanceManagers leaves out the instance managers if a pod that stays uses a Longhorn volume. They serve that volume,
+// and Longhorn keeps their PodDisruptionBudget for as long as it is attached.
+func (d *Drain) withoutServingInstanceManagers(ctx context.Context, pods []corev1.Pod) ([]corev1.Pod, error) {
+	if !slices.ContainsFunc(pods, isInstanceManager) {
+		return pods, nil
+	}
+
+	attachments, err := d.attachments(ctx)
+	if slices.ContainsFunc(attachments, func(a attachment) bool { return a.inUse && a.driver == longhorn.CSIDriver }) {
+		pods = slices.DeleteFunc(pods, isInstanceManager)
+	}
+
+	return pods, err
 }
 
 // Evict requests the eviction of the pending pods. The error names those that were rejected.
@@ -160,44 +189,55 @@ func isInstanceManager(pod corev1.Pod) bool {
 	return pod.Labels[longhorn.ComponentLabel] == "instance-manager"
 }
 
-// attached names the CSI volumes of any driver that are attached to the Node, except those of pods that stay.
-func (d *Drain) attached(ctx context.Context) ([]string, error) {
-	attachments, err := d.Client.StorageV1().VolumeAttachments().List(ctx, metav1.ListOptions{})
+// attachment is a CSI volume that is attached to the Node.
+type attachment struct {
+	// claim is the namespace and name of the PersistentVolumeClaim, or the name of an unbound PersistentVolume.
+	claim  string
+	driver string
+
+	// inUse is true if a pod on the Node mounts the volume. Once the workloads are gone, only pods that stay do.
+	inUse bool
+}
+
+func (d *Drain) attachments(ctx context.Context) ([]attachment, error) {
+	list, err := d.Client.StorageV1().VolumeAttachments().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("failed to list the volumes of Node %s: %w", d.Node.Name, err)
 	}
 
-	var claims []string
+	var attachments []attachment
 
-	for _, attachment := range attachments.Items {
-		name := attachment.Spec.Source.PersistentVolumeName
-		if attachment.Spec.NodeName != d.Node.Name || name == nil || !attachment.Status.Attached {
+	for _, item := range list.Items {
+		name := item.Spec.Source.PersistentVolumeName
+		if item.Spec.NodeName != d.Node.Name || name == nil || !item.Status.Attached {
 			continue
 		}
 
 		switch volume, err := d.Client.CoreV1().PersistentVolumes().Get(ctx, *name, metav1.GetOptions{}); {
 		case apierrors.IsNotFound(err):
 		case err != nil:
-			return nil, err
+			return nil, fmt.Errorf("failed to read PersistentVolume %s: %w", *name, err)
 		case volume.Spec.ClaimRef != nil:
-			claims = append(claims, volume.Spec.ClaimRef.Namespace+"/"+volume.Spec.ClaimRef.Name)
+			attachments = append(attachments, attachment{claim: volume.Spec.ClaimRef.Namespace + "/" + volume.Spec.ClaimRef.Name, driver: item.Spec.Attacher})
 		default:
-			claims = append(claims, *name)
+			attachments = append(attachments, attachment{claim: *name, driver: item.Spec.Attacher})
 		}
 	}
 
-	if len(claims) == 0 {
+	if len(attachments) == 0 {
 		return nil, nil
 	}
 
-	staying, err := d.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + d.Node.Name})
+	pods, err := d.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + d.Node.Name})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("failed to list the pods of Node %s: %w", d.Node.Name, err)
 	}
 
-	return slices.DeleteFunc(claims, func(claim string) bool {
-		return slices.ContainsFunc(staying.Items, func(pod corev1.Pod) bool { return slices.Contains(claimsOf(&pod), claim) })
-	}), nil
+	for i, a := range attachments {
+		attachments[i].inUse = slices.ContainsFunc(pods.Items, func(pod corev1.Pod) bool { return slices.Contains(claimsOf(&pod), a.claim) })
+	}
+
+	return attachments, nil
 }
 
 func claimsOf(pod *corev1.Pod) []string {

@@ -52,7 +52,8 @@ type TalosStorageSpec struct {
 	// +kubebuilder:validation:items:MaxLength=63
 	DiskTags []string `json:"diskTags,omitempty"`
 
-	// storageReserved is the space on the disk that Longhorn leaves free, for example "10Gi". Defaults to none.
+	// storageReserved is the space on the disk that Longhorn leaves free, for example "10Gi". If it is unset or 0, Longhorn reserves
+	// its storage-reserved-percentage-for-default-disk, which defaults to 30%. Set it to 1 to reserve no space.
 	// +optional
 	StorageReserved *resource.Quantity `json:"storageReserved,omitempty"`
 
@@ -251,8 +252,8 @@ type StorageRebootPolicy struct {
 
 	// minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Defaults to Auto,
 	// which is one less than the volume's replica count, but at least one, at most two, and no more than there are other
-	// storage nodes. Replicas that share a node count once. It also applies to delete strategy WaitHealthy, with a minimum of
-	// one.
+	// storage nodes, including prepared Nodes that Longhorn has yet to register. Replicas that share a node count once. It also
+	// applies to delete strategy WaitHealthy, with a minimum of one.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 && self <= 20 : self == 'Auto'",message="minHealthyElsewhere must be Auto or a number from 0 to 20"

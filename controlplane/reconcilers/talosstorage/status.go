@@ -155,6 +155,11 @@ func (s *survey) checkVolumes(c cluster) {
 			continue
 		}
 
+		// Under reboot strategy Evict, replicas that can be moved are no obstacle.
+		if verdict.MayStart() && m.DeletionTimestamp.IsZero() {
+			continue
+		}
+
 		for _, v := range verdict.Blocking() {
 			if listed[v.Name] {
 				continue

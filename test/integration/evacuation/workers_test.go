@@ -9,6 +9,7 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -89,6 +90,52 @@ func TestRollingReplacement(t *testing.T) {
 	e.Patch(md, "md", func() { md.Spec.Rollout.After = metav1.Now() })
 	e.gone(w...)
 	e.joined(6)
+	e.finish()
+}
+
+// Cluster API deletes the next Machine as soon as a replacement is available, which is before Longhorn has registered it.
+func TestReplacementWithoutSpareHost(t *testing.T) {
+	t.Parallel()
+	tier.OnlyLong(t)
+
+	e, md, objects := newEnv(t), &clusterv1.MachineDeployment{}, workerStorage()
+	objects[0].(*bootstrapv1.TalosStorage).Spec.Delete.Strategy = bootstrapv1.StorageStrategyWaitHealthy
+
+	e.Create(objects, withControlPlane(1), builder.Workers(cluster, "md", 3))
+	cp, w := e.joined(4)
+	e.installLonghorn(true, w...)
+	e.must(e.longhorn.SetSetting(e.Ctx, model.SettingReplenishmentWait, "0"), e.longhorn.Create(e.Ctx, volume("data", w...).AttachedTo(cp[0])))
+
+	holdNewManagers := func(hold bool) {
+		e.must(e.longhorn.SetFaults(e.Ctx, func(f *model.Faults) { f.NoISCSI["*"] = hold }))
+	}
+
+	e.Step("the second deletion waits for Longhorn on the first replacement", func() {
+		holdNewManagers(true)
+		e.Patch(md, "md", func() {
+			md.Spec.Rollout.After = metav1.Now()
+			md.Spec.Rollout.Strategy.RollingUpdate = clusterv1.MachineDeploymentRolloutStrategyRollingUpdate{
+				MaxSurge: new(intstr.FromInt32(0)), MaxUnavailable: new(intstr.FromInt32(1)),
+			}
+		})
+		e.Eventually(func(g Gomega) {
+			machines := &clusterv1.MachineList{}
+			g.Expect(e.Client.List(e.Ctx, machines, client.InNamespace(e.Namespace))).To(Succeed())
+			g.Expect(machines.Items).To(ContainElement(HaveField("Status.Conditions", ContainElement(
+				HaveField("Message", ContainSubstring("has 1 of 2 required healthy replicas on other nodes, so wait for Longhorn to add a disk"))))))
+		}).Should(Succeed())
+
+		state, err := e.longhorn.State(e.Ctx)
+		e.must(err)
+		e.Expect(state.UsableCopies("data")).To(HaveLen(2))
+	})
+
+	e.Step("the rollout completes once Longhorn starts", func() {
+		holdNewManagers(false)
+		e.gone(w...)
+		e.joined(4)
+	})
+
 	e.finish()
 }
 

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -227,6 +228,44 @@ func TestSingleReplicaStrategies(t *testing.T) {
 	c.Steady()
 	c.setTarget(nodeops.System{Version: "v1.14.2"}, "w1")
 	c.upgraded("v1.14.2", "w1")
+}
+
+// Longhorn keeps the PodDisruptionBudget of the instance manager in both cases, so evicting it would never succeed.
+func TestInstanceManagerThatLonghornKeeps(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{workers: 2, full: true})
+	sim, controlPlane := c.installLonghorn(), c.controlPlanes[0]
+
+	c.Step("a skipped pod uses a volume", func() {
+		c.addVolume(sim, "skipped", "w1", controlPlane, "w1")
+
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "skipped"}}
+		c.Expect(c.kubernetes.Patch(c.Ctx, pod, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"app":"skipped"}}}`)))).To(Succeed())
+		c.configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.Drain.SkipSelectors = []metav1.LabelSelector{{MatchLabels: pod.Labels}}
+		})
+		c.setTarget(nodeops.System{Version: talos114}, "w1")
+		c.upgraded(talos114, "w1")
+		c.intact(sim)
+
+		c.Expect(c.kubernetes.Delete(c.Ctx, pod)).To(Succeed())
+	})
+	c.Step("a detached volume has a replica on a deleted Node", func() {
+		c.addVolume(sim, "detached", "", controlPlane, "w1", "w2")
+
+		storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
+		storage.Spec.ClusterName, storage.Spec.Preset = scenario.Cluster, bootstrapv1.StoragePresetLonghornV1
+		storage.Spec.MachineSelector, storage.Spec.Volume.Type = named("w2"), bootstrapv1.StorageVolumeDirectory
+		storage.Spec.Delete.Strategy = bootstrapv1.StorageStrategyWaitHealthy
+		c.Create(builder.These{storage})
+		c.Delete(&clusterv1.Machine{}, "w2")
+
+		c.workers = []string{"w1"}
+		c.setTarget(nodeops.System{Version: "v1.14.2"}, "w1")
+		c.upgraded("v1.14.2", "w1")
+		c.Expect(sim.Violations()).To(BeEmpty())
+	})
 }
 
 func TestSingleNode(t *testing.T) {

@@ -244,8 +244,8 @@ spec:
                     description: |-
                       minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Defaults to Auto,
                       which is one less than the volume's replica count, but at least one, at most two, and no more than there are other
-                      storage nodes. Replicas that share a node count once. It also applies to delete strategy WaitHealthy, with a minimum of
-                      one.
+                      storage nodes, including prepared Nodes that Longhorn has yet to register. Replicas that share a node count once. It also
+                      applies to delete strategy WaitHealthy, with a minimum of one.
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: minHealthyElsewhere must be Auto or a number from 0
@@ -280,8 +280,9 @@ spec:
                 anyOf:
                 - type: integer
                 - type: string
-                description: storageReserved is the space on the disk that Longhorn
-                  leaves free, for example "10Gi". Defaults to none.
+                description: |-
+                  storageReserved is the space on the disk that Longhorn leaves free, for example "10Gi". If it is unset or 0, Longhorn reserves
+                  its storage-reserved-percentage-for-default-disk, which defaults to 30%. Set it to 1 to reserve no space.
                 pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                 x-kubernetes-int-or-string: true
               volume:

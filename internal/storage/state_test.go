@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/maesh-dev/ichor/internal/storage"
+)
+
+const incomplete = "unknown DataIncomplete"
+
+func noVolumes(c *cluster)  { c.Volumes = nil }
+func noReplicas(c *cluster) { c.Replicas = nil }
+func noEngines(c *cluster)  { c.Engines = nil }
+
+func TestStateWithoutObjects(t *testing.T) {
+	for name, test := range map[string]struct {
+		state          *storage.State
+		reboot, delete string
+		holdsData      bool
+	}{
+		"not installed":   {storage.NotInstalled(), "ok LonghornNotInstalled", "ok LonghornNotInstalled", false},
+		"unreadable":      {storage.Unreadable(errors.New("forbidden")), "unknown LonghornUnreadable", "unknown LonghornUnreadable Infeasible", true},
+		"unknown version": {storage.UnknownVersion("v9"), "unknown LonghornVersionUnknown", "unknown LonghornVersionUnknown Infeasible", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			request := given{}.build().request
+			_, message := test.state.Unavailable()
+
+			verdictCase{want: test.reboot, text: message}.check(t, test.state.Reboot(request))
+			verdictCase{want: test.delete, text: message}.check(t, test.state.Delete(request))
+
+			if test.state.Installed() || test.state.HoldsData("a") != test.holdsData {
+				t.Errorf("Installed is %t and HoldsData is %t", test.state.Installed(), test.state.HoldsData("a"))
+			}
+		})
+	}
+}
+
+func TestMissingObjects(t *testing.T) {
+	noShardGroups := func(c *cluster) { c.ShardGroups = nil }
+
+	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
+		"engine":                   {given{data("a b"), attached("b"), noEngines}, incomplete, "engines.longhorn.io"},
+		"volume":                   {given{data("a b"), noVolumes}, incomplete, "volume data of replica replica-0"},
+		"volume of another node":   {given{data("b"), noVolumes}, "ok", ""},
+		"Longhorn node":            {given{data("a b"), withoutLonghornNode("a")}, incomplete, "nodes.longhorn.io"},
+		"shard":                    {given{sharded("a b c", 1), func(c *cluster) { c.Shards = c.Shards[:2] }}, incomplete, "shards.longhorn.io"},
+		"shard group":              {given{sharded("a b c", 1), noShardGroups}, incomplete, "shard group or volume of shard shard-a"},
+		"shard group of an engine": {given{sharded("b c", 1), attached("a"), noShardGroups}, incomplete, "shardgroups.longhorn.io"},
+		"shards need no engine":    {given{sharded("a b c", 1), attached("a"), noEngines}, "ok", ""},
+
+		"unknown outranks blocked": {
+			given{data("a b"), attached("b"), noEngines, volume("single", "a")}, incomplete + " OnlyReplicaOnNode", "2 volumes block",
+		},
+	})
+}
+
+func TestIncompleteDumps(t *testing.T) {
+	dump := func(c *cluster) { c.Dump = true }
+	inState := func(state string) change { return edit(func(v *storage.Volume) { v.Status.State = state }) }
+	scheduled := func(name string) change {
+		return diskStatus("c", func(d *storage.DiskStatus) { d.ScheduledReplica = map[string]int64{name: gib} })
+	}
+
+	// Node a holds nothing, so only the dump as a whole can be at fault.
+	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
+		"complete":               {given{dump, data("b c"), scheduled("replica-1")}, "ok", ""},
+		"complete with shards":   {given{dump, sharded("b c", 1), scheduled("shard-c")}, "ok", ""},
+		"no Kubernetes Nodes":    {given{dump, func(c *cluster) { c.KubernetesNodes = nil }}, incomplete, "the Kubernetes Nodes"},
+		"no Longhorn nodes":      {given{dump, func(c *cluster) { c.Nodes = nil }}, incomplete, "lacks nodes.longhorn.io"},
+		"no instance managers":   {given{dump, func(c *cluster) { c.InstanceManagers = nil }}, incomplete, "instancemanagers.longhorn.io"},
+		"one Kubernetes Node":    {given{dump, withoutKubeNode("c")}, incomplete, "Kubernetes Node c"},
+		"a deleted Node":         {given{dump, deleted("c")}, "ok", ""},
+		"one Longhorn node":      {given{dump, data("c"), withoutLonghornNode("c")}, incomplete, "Longhorn node c"},
+		"a Node without storage": {given{dump, unregistered("d", "")}, "ok", ""},
+
+		"no volume status":      {given{dump, data("c"), inState("")}, incomplete, "status of volume data"},
+		"a new volume":          {given{dump, data("c"), empty("c"), inState("")}, "ok", ""},
+		"no replicas":           {given{dump, data("c"), noReplicas}, incomplete, "replicas.longhorn.io of volume data"},
+		"none yet":              {given{dump, data("c"), noReplicas, inState("creating")}, "ok", ""},
+		"none any more":         {given{dump, data("c"), noReplicas, edit(func(v *storage.Volume) { v.DeletionTimestamp = later })}, "ok", ""},
+		"no shards":             {given{dump, sharded("b c", 1), func(c *cluster) { c.Shards = nil }}, incomplete, "shards.longhorn.io of volume data"},
+		"a scheduled replica":   {given{dump, data("b"), scheduled("other")}, incomplete, "scheduled on node c"},
+		"stale on a down node":  {given{dump, data("b"), scheduled("other"), down("c")}, "ok", ""},
+		"no replica at all":     {given{dump, scheduled("other"), down("c")}, incomplete, "scheduled on node c"},
+		"live lists may dangle": {given{data("b"), scheduled("other")}, "ok", ""},
+	})
+}
+
+func TestNodeLookups(t *testing.T) {
+	state := given{
+		data("b"), attached("a"), volume("next", "c"), volume("last", "b"), attached("c"), deleted("b"),
+		kubeNode("c", func(n *storage.KubernetesNode) { n.Spec.ProviderID = "sim://c" }),
+	}.build().state()
+
+	for id, want := range map[string]string{"sim://c": "c", "sim://z": "", "": ""} {
+		if got := state.NodeWithProviderID(id); got != want {
+			t.Errorf("provider ID %q belongs to %q, want %q", id, got, want)
+		}
+	}
+
+	for node, want := range map[string]bool{"a": false, "b": true, "c": true, "z": false} {
+		if got := state.HoldsData(node); got != want {
+			t.Errorf("HoldsData(%s) is %t", node, got)
+		}
+	}
+}
+
+func TestVerdictDetails(t *testing.T) {
+	claimed := edit(func(v *storage.Volume) {
+		v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName = "db", "pg"
+	})
+	c := given{
+		data("a b c"), wants(2), attached("b"), rebuilding("c"), claimed,
+		volume("other", "b c"), attached("a"), rebuilding("c"), volume("another", "b c"), attached("a"), rebuilding("c"),
+	}.build()
+	verdict := c.state().Delete(c.request)
+
+	verdictCase{want: moves, text: "1 volume blocks node a: claim db/pg (volume data): its data must move"}.check(t, verdict)
+
+	if verdict.Progress != 47 || len(verdict.Volumes) != 3 {
+		t.Errorf("got progress %d and %d volumes, want 47 from the blocking volume alone and 3", verdict.Progress, len(verdict.Volumes))
+	}
+
+	for verdict, want := range map[*storage.Verdict]bool{
+		{Result: storage.ResultOK}: true,
+		{Result: storage.ResultBlocked, Eviction: storage.EvictionFeasible}:   true,
+		{Result: storage.ResultBlocked, Eviction: storage.EvictionInfeasible}: false,
+		{}: false,
+	} {
+		if verdict.MayStart() != want {
+			t.Errorf("MayStart of %+v is %t", verdict, !want)
+		}
+	}
+}
