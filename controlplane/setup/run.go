@@ -137,5 +137,5 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 		tunable.SetConnectionCreationRetryInterval(options.ClusterCacheRetryInterval)
 	}
 
-	return clusters, nil
+	return withLonghornCache(mgr, clusters)
 }

@@ -4,6 +4,7 @@ package setup
 
 import (
 	"errors"
+	"time"
 
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
@@ -12,7 +13,19 @@ import (
 
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosstorage"
+	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/workload"
 )
+
+// longhornCacheIdle is how long a cluster's Longhorn objects stay cached after their last use.
+const longhornCacheIdle = 10 * time.Minute
+
+// withLonghornCache gives all controllers that use the connections one cache of Longhorn's objects.
+func withLonghornCache(mgr ctrl.Manager, clusters clustercache.ClusterCache) (clustercache.ClusterCache, error) {
+	cache := longhorn.NewCache(longhornCacheIdle)
+
+	return workload.Clusters{ClusterCache: clusters, Longhorn: cache}, mgr.Add(cache)
+}
 
 func addStorageReconcilers(mgr ctrl.Manager, clusters clustercache.ClusterCache, options *Options) error {
 	deletions := &evacuation.Reconciler{

@@ -190,7 +190,12 @@ func (c *storageCheck) readCluster(ctx context.Context) (*storage.State, error) 
 		return nil, err
 	}
 
-	state := longhorn.Read(ctx, reader, c.request.Policy.Namespace)
+	config, err := c.connection.ToRESTConfig()
+	if err != nil {
+		return nil, err
+	}
+
+	state := longhorn.Source{Reader: reader, Config: config}.Read(ctx, c.request.Policy.Namespace)
 
 	// The management cluster has no Longhorn either, so make sure that this is the node's cluster.
 	if reason, _ := state.Unavailable(); reason == storage.ReasonNotInstalled {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package longhorn reads Longhorn's objects into a storage.State, from a cluster or from a dump, and requests the eviction of nodes.
+// Package longhorn reads Longhorn's objects into a storage.State, and requests the eviction of nodes. Read lists the objects of a
+// cluster, Cache watches them, and Dump reads them from a file.
 //
-// It uses unstructured objects, so it needs neither Longhorn's Go types nor entries in a client's scheme. It writes only to
-// nodes.longhorn.io and to the labels of instance manager pods, and deletes nothing.
+// It needs neither Longhorn's Go types nor entries in a client's scheme. It writes only to nodes.longhorn.io and to the labels of
+// instance manager pods, and deletes nothing.
 //
 // It is an adapter for the control-plane manager and the CLI.
 package longhorn

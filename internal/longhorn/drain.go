@@ -17,7 +17,8 @@ func SkipInstanceManagers(ctx context.Context, c client.Client, namespace, node 
 	const skip = "skip"
 
 	pods := &corev1.PodList{}
-	if err := c.List(ctx, pods, client.InNamespace(namespace), instanceManagerPods, client.MatchingFields{"spec.nodeName": node}); err != nil {
+	if err := c.List(ctx, pods, client.InNamespace(namespace), client.MatchingLabels{ComponentLabel: instanceManager},
+		client.MatchingFields{"spec.nodeName": node}); err != nil {
 		return fmt.Errorf("list the instance manager pods of node %s: %w", node, err)
 	}
 

@@ -108,7 +108,9 @@ func (d *Dump) add(object *unstructured.Unstructured) error {
 
 	d.seen[id] = true
 
-	return all[i].add(object)
+	_, err := all[i].items.put(fromUnstructured(object))
+
+	return err
 }
 
 // State returns the state of all objects that were read. If any that a verdict needs are missing, the verdict is unknown.

@@ -3,68 +3,82 @@
 package longhorn
 
 import (
-	"cmp"
-	"encoding/json"
-	"fmt"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// ComponentLabel identifies Longhorn's pods. Its values include "instance-manager" and "share-manager".
-const ComponentLabel = "longhorn.io/component"
+const (
+	// ComponentLabel identifies Longhorn's pods. Its values include "instance-manager" and "share-manager".
+	ComponentLabel = "longhorn.io/component"
 
-var (
-	groupVersion = schema.GroupVersion{Group: "longhorn.io", Version: "v1beta2"}
-	nodeKind     = groupVersion.WithKind("Node")
+	// CSIDriver is the name of Longhorn's CSI driver.
+	CSIDriver = "driver.longhorn.io"
+
+	instanceManager = "instance-manager"
 )
 
-// kind is a kind of object that verdicts read.
+var (
+	groupVersion       = schema.GroupVersion{Group: "longhorn.io", Version: "v1beta2"}
+	nodeKind           = groupVersion.WithKind("Node")
+	kubernetesNodeKind = corev1.SchemeGroupVersion.WithKind("Node")
+)
+
+// kind is a kind of object that verdicts read, with the field of a storage.Objects that holds it.
 type kind struct {
 	schema.GroupVersionKind
 
-	add func(*unstructured.Unstructured) error
+	items collection
+
+	// selector is a label selector.
+	selector string
 
 	// optional kinds do not exist in all supported versions of Longhorn.
 	optional bool
 }
 
-// kinds returns the kinds that fill o. Replicas come before volumes, so that a volume created between two lists leaves no replica
-// without its volume.
+// kinds returns the kinds that a dump may contain. Replicas come before volumes, so that a volume created between two lists leaves no
+// replica without its volume.
 func kinds(o *storage.Objects) []kind {
 	return []kind{
-		{GroupVersionKind: groupVersion.WithKind("Setting"), add: appendTo(&o.Settings)},
-		{GroupVersionKind: groupVersion.WithKind("BackingImage"), add: appendTo(&o.BackingImages)},
-		{GroupVersionKind: groupVersion.WithKind("InstanceManager"), add: appendTo(&o.InstanceManagers)},
-		{GroupVersionKind: groupVersion.WithKind("Shard"), add: appendTo(&o.Shards), optional: true},
-		{GroupVersionKind: groupVersion.WithKind("ShardGroup"), add: appendTo(&o.ShardGroups), optional: true},
-		{GroupVersionKind: groupVersion.WithKind("Replica"), add: appendTo(&o.Replicas)},
-		{GroupVersionKind: groupVersion.WithKind("Volume"), add: appendTo(&o.Volumes)},
-		{GroupVersionKind: groupVersion.WithKind("Engine"), add: appendTo(&o.Engines)},
-		{GroupVersionKind: nodeKind, add: appendTo(&o.Nodes)},
-		{GroupVersionKind: corev1.SchemeGroupVersion.WithKind("Node"), add: appendTo(&o.KubernetesNodes)},
+		{GroupVersionKind: groupVersion.WithKind("Setting"), items: collect(&o.Settings)},
+		{GroupVersionKind: groupVersion.WithKind("BackingImage"), items: collect(&o.BackingImages)},
+		{GroupVersionKind: groupVersion.WithKind("InstanceManager"), items: collect(&o.InstanceManagers)},
+		{GroupVersionKind: groupVersion.WithKind("Shard"), items: collect(&o.Shards), optional: true},
+		{GroupVersionKind: groupVersion.WithKind("ShardGroup"), items: collect(&o.ShardGroups), optional: true},
+		{GroupVersionKind: groupVersion.WithKind("Replica"), items: collect(&o.Replicas)},
+		{GroupVersionKind: groupVersion.WithKind("Volume"), items: collect(&o.Volumes)},
+		{GroupVersionKind: groupVersion.WithKind("Engine"), items: collect(&o.Engines)},
+		{GroupVersionKind: nodeKind, items: collect(&o.Nodes)},
+		{GroupVersionKind: kubernetesNodeKind, items: collect(&o.KubernetesNodes)},
 	}
 }
 
-func appendTo[T any](list *[]T) func(*unstructured.Unstructured) error {
-	return func(object *unstructured.Unstructured) error {
-		var item T
-		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &item); err != nil {
-			// The slower JSON decoder names the field.
-			if data, marshalErr := object.MarshalJSON(); marshalErr == nil {
-				err = cmp.Or(json.Unmarshal(data, &item), err)
-			}
+// liveKinds adds the instance manager pods. They come first: a new pod then implies that the other objects were read after its creation.
+func liveKinds(o *storage.Objects) []kind {
+	pods := kind{
+		GroupVersionKind: corev1.SchemeGroupVersion.WithKind("Pod"), items: collect(&o.InstanceManagerPods),
+		selector: ComponentLabel + "=" + instanceManager,
+	}
 
-			return fmt.Errorf("decode %s %s: %w", object.GetKind(), object.GetName(), err)
-		}
+	return append([]kind{pods}, kinds(o)...)
+}
 
-		*list = append(*list, item)
+// path returns the API path of the kind's objects.
+func (k kind) path(namespace string) string {
+	resource := strings.ToLower(k.Kind) + "s"
 
-		return nil
+	switch {
+	case k.GroupVersionKind == kubernetesNodeKind:
+		return "/api/v1/" + resource
+	case k.Group == corev1.GroupName:
+		return "/api/v1/namespaces/" + namespace + "/" + resource
+	default:
+		return "/apis/" + k.GroupVersion().String() + "/namespaces/" + namespace + "/" + resource
 	}
 }
 

@@ -15,46 +15,56 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// CSIDriver is the name of Longhorn's CSI driver.
-const CSIDriver = "driver.longhorn.io"
+// Source is a connection to a cluster.
+type Source struct {
+	// Reader must be uncached.
+	Reader client.Reader
 
-const pageSize = 500
+	// Config's timeout applies to each page of a list.
+	Config *rest.Config
+}
 
-var instanceManagerPods = client.MatchingLabels{ComponentLabel: "instance-manager"}
-
-// Read returns the storage state of a cluster. The reader must be uncached. Errors become a state whose verdicts are unknown.
+// Read returns the storage state of the cluster. It includes every change that was stored before the call. Errors become a state whose
+// verdicts are unknown.
 //
 // If Longhorn is not in the namespace, Read searches the others, so that a wrong namespace never looks like a cluster without volumes.
-func Read(ctx context.Context, reader client.Reader, namespace string) *storage.State {
-	found, err := locate(ctx, reader, namespace)
-	if err != nil {
-		return diagnose(ctx, reader, err)
+func (s Source) Read(ctx context.Context, namespace string) *storage.State {
+	a, unavailable := s.open(ctx, namespace)
+	if unavailable != nil {
+		return unavailable
 	}
 
-	if found == "" {
-		return confirmAbsence(ctx, reader)
-	}
-
-	objects := &storage.Objects{Namespace: found}
-
-	// Pods come first: a new pod then implies that the other objects were read after its creation.
-	if err := forEach(ctx, reader, corev1.SchemeGroupVersion.WithKind("Pod"), appendTo(&objects.InstanceManagerPods),
-		client.InNamespace(found), instanceManagerPods); err != nil {
+	objects := &storage.Objects{Namespace: a.namespace}
+	if err := a.listAll(ctx, objects, func(kind, string) {}); err != nil {
 		return storage.Unreadable(err)
 	}
 
-	for _, k := range kinds(objects) {
-		if err := forEach(ctx, reader, k.GroupVersionKind, k.add, client.InNamespace(found)); err != nil && (!k.optional || !notServed(err)) {
-			return storage.Unreadable(err)
-		}
+	return storage.NewState(objects)
+}
+
+// open locates Longhorn. If there are no objects to read, it returns the state that explains why.
+func (s Source) open(ctx context.Context, namespace string) (_ api, unavailable *storage.State) {
+	found, err := locate(ctx, s.Reader, namespace)
+	if err != nil {
+		return api{}, diagnose(ctx, s.Reader, err)
 	}
 
-	return storage.NewState(objects)
+	if found == "" {
+		return api{}, confirmAbsence(ctx, s.Reader)
+	}
+
+	a, err := newAPI(s.Config, found)
+	if err != nil {
+		return api{}, storage.Unreadable(err)
+	}
+
+	return a, nil
 }
 
 // HasCRDs reports, with one request, whether a cluster has Longhorn's CRDs.
@@ -131,11 +141,11 @@ func confirmAbsence(ctx context.Context, reader client.Reader) *storage.State {
 
 func notServed(err error) bool { return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) }
 
-// forEach lists objects one page at a time, so that only the decoded fields stay in memory.
-func forEach(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind, visit func(*unstructured.Unstructured) error, options ...client.ListOption) error {
+// forEach lists objects one page at a time, so that they are never all in memory.
+func forEach(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind, visit func(*unstructured.Unstructured) error) error {
 	for next := ""; ; {
 		page := newList(gvk)
-		if err := reader.List(ctx, page, append(options, client.Limit(pageSize), client.Continue(next))...); err != nil {
+		if err := reader.List(ctx, page, client.Limit(pageSize), client.Continue(next)); err != nil {
 			return fmt.Errorf("list %s: %w", gvk.GroupKind(), err)
 		}
 

@@ -108,6 +108,19 @@ func (d Disruption) SkipsInstanceManagers() bool {
 	return cmp.Or(d.Storage, storage.NotInstalled()).SkipsInstanceManagers(d.Request)
 }
 
+// NeedsFreshStorage reports whether a decision relies on a cached storage state for more than waiting. evictsPods is true if the drain
+// has pods left to evict. Draining the workloads needs no verdict, because the step before and the step after it have one.
+func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
+	step := o.State.Record.Step
+	if o.Disruption.Storage == nil || !o.Disruption.Storage.Cached() || step == StepDrain {
+		return false
+	}
+
+	_, drains := decision.Action.(Drain)
+
+	return decision.State.Record.Step != step || drains && evictsPods
+}
+
 func (d Disruption) otherStorageNodes() int {
 	count := 0
 

@@ -66,6 +66,10 @@ type Step struct {
 	// Acquire is true if the Machine must hold a lease entry before the action.
 	Acquire bool
 
+	// NeedsFreshState is true if the step starts or undoes an evacuation or removes a hook, and was decided from a cached state. Plan
+	// again with a fresh one.
+	NeedsFreshState bool
+
 	// SkipInstanceManagers is true if the drain may proceed but Longhorn will not release the node's instance manager pods.
 	SkipInstanceManagers bool
 
@@ -85,7 +89,10 @@ func (s *State) PlanDeletions(deletions []Deletion, holders map[string]Holder) [
 	steps := make([]Step, len(deletions))
 
 	for i, d := range deletions {
-		if steps[i] = q.next(d); steps[i].Acquire {
+		steps[i] = q.next(d)
+		steps[i].NeedsFreshState = s.cached && q.advances(d, steps[i].Action)
+
+		if steps[i].Acquire {
 			q.holders[d.Machine] = Holder{Node: d.Request.Node, ControlPlane: d.ControlPlane, Evacuating: true}
 		}
 	}
@@ -132,6 +139,20 @@ func (q *deletionQueue) next(d Deletion) Step {
 	step.Acquire = true
 
 	return step
+}
+
+// advances is false for an action that waits, or that repeats one that has already taken effect.
+func (q *deletionQueue) advances(d Deletion, action StepAction) bool {
+	switch action {
+	case StepWait:
+		return false
+	case StepEvict:
+		return !q.holders[d.Machine].Evacuating
+	case StepAllowDrain:
+		return !d.Request.Drained
+	default:
+		return true
+	}
 }
 
 func (q *deletionQueue) exemption(d Deletion) string {

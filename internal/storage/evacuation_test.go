@@ -106,6 +106,34 @@ func TestPlanDeletions(t *testing.T) {
 	}
 }
 
+func TestCachedStateOnlyWaits(t *testing.T) {
+	cached := func(c *cluster) { c.Cached = true }
+	own := holders{"a": {Node: "a", Evacuating: true}}
+
+	for name, test := range map[string]struct {
+		given       given
+		holders     holders
+		terminating bool
+		want        bool
+	}{
+		"blocked":                    {given{cached, data("a b c")}, nil, false, false},
+		"the evacuation starts":      {given{cached, data("a b")}, nil, false, true},
+		"the evacuation runs":        {given{cached, data("a b")}, own, false, false},
+		"the evacuation is undone":   {given{cached, data("a b c")}, own, false, true},
+		"the drain starts":           {given{cached}, own, false, true},
+		"the drain runs":             {given{cached, drained}, own, false, false},
+		"the Machine is terminated":  {given{cached, drained}, own, true, true},
+		"the state is already fresh": {given{drained}, own, true, false},
+	} {
+		c := test.given.build()
+		step := c.state().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request, Terminating: test.terminating}}, test.holders)[0]
+
+		if step.NeedsFreshState != test.want {
+			t.Errorf("%s: %s needs a fresh state: %t", name, step.Action, step.NeedsFreshState)
+		}
+	}
+}
+
 func TestQueuePosition(t *testing.T) {
 	c := given{data("a b")}.build()
 	deletions := []storage.Deletion{{Machine: "first", Request: c.request}, {Machine: "second", Request: c.request}}

@@ -14,6 +14,9 @@ type Objects struct {
 	// Dump is true if the objects come from a file, which may omit some of them.
 	Dump bool
 
+	// Cached is true if the objects come from watches, which may lag.
+	Cached bool
+
 	KubernetesNodes     []KubernetesNode
 	InstanceManagerPods []Pod
 
@@ -34,6 +37,9 @@ type Metadata struct {
 	UID               string `json:"uid"`
 	DeletionTimestamp string `json:"deletionTimestamp"`
 }
+
+// GetName returns the name.
+func (m Metadata) GetName() string { return m.Name }
 
 func (m Metadata) deleting() bool { return m.DeletionTimestamp != "" }
 

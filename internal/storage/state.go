@@ -16,6 +16,7 @@ type State struct {
 	detail string
 
 	namespace string
+	cached    bool
 	hosts     map[string]*host
 	volumes   []volumeState
 	disks     []*disk
@@ -80,7 +81,7 @@ func UnknownVersion(found string) *State {
 // NewState indexes objects, which must not be modified afterwards.
 func NewState(objects *Objects) *State {
 	s := &State{
-		namespace: objects.Namespace, settings: newSettings(objects.Settings), kubernetesNodes: len(objects.KubernetesNodes),
+		namespace: objects.Namespace, cached: objects.Cached, settings: newSettings(objects.Settings), kubernetesNodes: len(objects.KubernetesNodes),
 		hosts: map[string]*host{}, diskByID: map[string]*disk{}, images: map[string]*BackingImage{}, cloneSources: map[string]bool{},
 	}
 
@@ -105,6 +106,9 @@ func (s *State) Installed() bool { return s.reason == "" }
 
 // Unavailable explains why Installed is false.
 func (s *State) Unavailable() (reason Reason, message string) { return s.reason, s.detail }
+
+// Cached reports whether the state may lag behind the cluster. Such a state must not permit a disruption.
+func (s *State) Cached() bool { return s.cached }
 
 // Namespace returns the namespace in which Longhorn was found.
 func (s *State) Namespace() string { return s.namespace }

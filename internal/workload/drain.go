@@ -56,6 +56,11 @@ type Pending struct {
 	Message string
 }
 
+// Evicts reports whether any pending pod is not terminating yet.
+func (p Pending) Evicts() bool {
+	return slices.ContainsFunc(p.pods, func(pod corev1.Pod) bool { return pod.DeletionTimestamp == nil })
+}
+
 // Pending returns the pods to evict next or, once the workloads are gone, the volumes that are still attached.
 func (d *Drain) Pending(ctx context.Context) (Pending, error) {
 	list, errs := d.helper(ctx).GetPodsForDeletion(d.Node.Name)

@@ -17,8 +17,6 @@ import (
 	"sigs.k8s.io/cluster-api/util/annotations"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/maesh-dev/ichor/internal/longhorn"
 )
 
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosstorages,verbs=list;watch
@@ -44,8 +42,6 @@ type Reconciler struct {
 
 	// PollInterval is the longest delay between two checks of a pending deletion.
 	PollInterval time.Duration
-
-	watcher longhorn.Watcher
 
 	// memos holds a *memo for each Cluster, and evacuating the keys of the Clusters that have pending deletions.
 	memos, evacuating sync.Map

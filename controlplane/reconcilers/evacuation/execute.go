@@ -10,7 +10,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -21,9 +20,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/workload"
 )
 
-// pass holds the live reads from which all deletions of one reconcile are decided.
+// pass holds the reads from which all deletions of one reconcile are decided. remote is nil only if the state is unreadable.
 type pass struct {
 	*Reconciler
 
@@ -51,20 +51,7 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 	}
 
 	p := pass{Reconciler: r, lease: lease}
-	p.remote, p.state = readLonghorn(ctx, r.Client, r.ClusterCache, seen.key, deletions[0].Request.Policy.Namespace)
-
-	if err := r.watcher.Watch(ctx, seen.key, p.state); err != nil && !errors.Is(err, clustercache.ErrClusterNotConnected) {
-		return err
-	}
-
-	// A move or a restore drops status.nodeRef.
-	for i, machine := range seen.deleted {
-		if deletions[i].Request.Node == "" {
-			deletions[i].Request.Node = p.state.NodeWithProviderID(machine.Spec.ProviderID)
-		}
-	}
-
-	steps := p.state.PlanDeletions(deletions, seen.holders(lease))
+	steps := p.plan(ctx, seen, deletions)
 	seen.memo.markStalled(r.Clock.Now(), deletions, steps)
 
 	var errs []error
@@ -73,6 +60,36 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 	}
 
 	return errors.Join(errs...)
+}
+
+// plan decides from the cache, and again from a fresh state if a deletion would advance.
+func (p *pass) plan(ctx context.Context, seen *observation, deletions []storage.Deletion) []storage.Step {
+	decide := func(state *storage.State) []storage.Step {
+		p.state = state
+
+		// A move or a restore drops status.nodeRef.
+		for i, machine := range seen.deleted {
+			if !machine.Status.NodeRef.IsDefined() {
+				deletions[i].Request.Node = state.NodeWithProviderID(machine.Spec.ProviderID)
+			}
+		}
+
+		return state.PlanDeletions(deletions, seen.holders(p.lease))
+	}
+
+	var err error
+	if p.remote, err = workload.Connect(ctx, p.Client, p.ClusterCache, seen.key); err != nil {
+		return decide(storage.Unreadable(err))
+	}
+
+	reader, namespace := workload.Storage{Management: p.Client, Clients: p.ClusterCache, Cluster: seen.key}, deletions[0].Request.Policy.Namespace
+
+	steps := decide(reader.Cached(ctx, namespace))
+	if slices.ContainsFunc(steps, func(step storage.Step) bool { return step.NeedsFreshState }) {
+		return decide(reader.Fresh(ctx, namespace))
+	}
+
+	return steps
 }
 
 // readLease returns the lease without the entries of Machines that no longer exist. It reads live if a deletion depends on it.
@@ -119,7 +136,7 @@ func (o *observation) holders(lease *disruption.Lease) map[string]storage.Holder
 }
 
 // execute takes the lease before it changes Longhorn, and removes hooks last.
-func (p pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage.Deletion, step storage.Step) error {
+func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage.Deletion, step storage.Step) error {
 	if current, held := p.lease.Entries[d.Machine]; step.Acquire && current.Operation != disruption.Deletion {
 		entry := disruption.Entry{Operation: disruption.Deletion, Node: d.Request.Node, ControlPlane: current.ControlPlane || (!held && d.ControlPlane)}
 		if err := p.lease.Acquire(ctx, p.Client, map[string]disruption.Entry{d.Machine: entry}); err != nil {
@@ -151,7 +168,7 @@ func (p pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage
 	}
 }
 
-func (p pass) updateLonghorn(ctx context.Context, request storage.Request, step storage.Step) error {
+func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, step storage.Step) error {
 	switch action := step.Action; {
 	case !p.state.Installed() || request.Node == "" || action == storage.StepWait:
 		return nil

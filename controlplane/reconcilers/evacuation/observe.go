@@ -144,16 +144,6 @@ func requestFor(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage,
 	return storage.Request{Node: machine.Status.NodeRef.Name, Policy: storage.PolicyOf(governing)}.WithAnnotations(machine.Annotations), err
 }
 
-// readLonghorn returns a nil client only with a state that is unreadable.
-func readLonghorn(ctx context.Context, c client.Reader, clients workload.Clients, cluster client.ObjectKey, namespace string) (client.Client, *storage.State) {
-	remote, err := workload.Connect(ctx, c, clients, cluster)
-	if err != nil {
-		return nil, storage.Unreadable(err)
-	}
-
-	return remote, longhorn.Read(ctx, remote, namespace)
-}
-
 // Blocker explains why the deletion of a protected Machine could not complete, or returns "". It changes nothing.
 func Blocker(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) string {
 	if !machine.Status.NodeRef.IsDefined() {
@@ -170,8 +160,15 @@ func Blocker(ctx context.Context, c client.Reader, clients workload.Clients, clu
 		return err.Error()
 	}
 
-	_, state := readLonghorn(ctx, c, clients, client.ObjectKeyFromObject(cluster), request.Policy.Namespace)
-	if verdict := state.Delete(request); verdict.Eviction == storage.EvictionInfeasible {
+	reader := workload.Storage{Management: c, Clients: clients, Cluster: client.ObjectKeyFromObject(cluster)}
+	state := reader.Cached(ctx, request.Policy.Namespace)
+
+	verdict := state.Delete(request)
+	if verdict.MayStart() && state.Cached() {
+		verdict = reader.Fresh(ctx, request.Policy.Namespace).Delete(request)
+	}
+
+	if !verdict.MayStart() {
 		return verdict.Message()
 	}
 

@@ -5,6 +5,7 @@ package evacuation
 import (
 	"context"
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/util/workqueue"
@@ -17,13 +18,19 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/workload"
 )
 
-const controllerName = "evacuation"
+const (
+	controllerName = "evacuation"
+
+	// coalesce merges a burst of changes to Longhorn's objects into one reconcile.
+	coalesce = time.Second
+)
 
 // SetupWithManager adds the reconciler to the manager.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
@@ -32,18 +39,17 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	edited := predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{})
 	byLabel := handler.EnqueueRequestsFromMapFunc(labeledCluster)
 
-	built, err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(options).
+	err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(options).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(edited)).
 		Watches(&clusterv1.Machine{}, byLabel, builder.WithPredicates(predicate.Or(edited, predicate.Funcs{UpdateFunc: machineAdvanced}))).
 		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(edited)).
 		Watches(&corev1.ConfigMap{}, byLabel).
 		Watches(&bootstrapv1.TalosStorage{}, handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace), builder.WithPredicates(edited)).
-		Build(r)
+		WatchesRawSource(source.Func(r.watchLonghorn)).
+		Complete(r)
 	if err != nil {
 		return fmt.Errorf("build the %s controller: %w", controllerName, err)
 	}
-
-	r.watcher = longhorn.Watcher{Name: controllerName, Clusters: r.ClusterCache, Controller: built, Requests: r.ifEvacuating}
 
 	return nil
 }
@@ -64,12 +70,17 @@ func labeledCluster(_ context.Context, object client.Object) []reconcile.Request
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: object.GetNamespace(), Name: name}}}
 }
 
-func (r *Reconciler) ifEvacuating(_ context.Context, cluster client.ObjectKey) []reconcile.Request {
-	if _, found := r.evacuating.Load(cluster); !found {
-		return nil
+// watchLonghorn reconciles a Cluster with pending deletions when its storage changes. Without a cache, the poll interval applies.
+func (r *Reconciler) watchLonghorn(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+	if clusters, hasCache := r.ClusterCache.(workload.Clusters); hasCache {
+		clusters.Longhorn.Subscribe(func(cluster client.ObjectKey) {
+			if _, found := r.evacuating.Load(cluster); found {
+				queue.AddAfter(reconcile.Request{NamespacedName: cluster}, coalesce)
+			}
+		})
 	}
 
-	return []reconcile.Request{{NamespacedName: cluster}}
+	return nil
 }
 
 func (r *Reconciler) clustersInNamespace(ctx context.Context, object client.Object) []reconcile.Request {

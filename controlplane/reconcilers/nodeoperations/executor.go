@@ -53,7 +53,12 @@ func (r *Reconciler) operate(ctx context.Context, req ctrl.Request) (ctrl.Result
 		return ctrl.Result{}, err
 	}
 
-	decision, result := nodeops.Next(o.Operation), ctrl.Result{RequeueAfter: o.interval()}
+	decision, err := o.decide(ctx)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+
+	result := ctrl.Result{RequeueAfter: o.interval()}
 
 	switch {
 	case annotations.HasPaused(o.machine):

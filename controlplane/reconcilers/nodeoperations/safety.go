@@ -13,7 +13,6 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/storage"
@@ -21,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
-// safety is a fresh reading of what a disruption could endanger.
+// safety is a reading of what a disruption could endanger.
 type safety struct {
 	etcd          etcd.Cluster
 	controlPlanes map[string]talos.Node
@@ -32,6 +31,9 @@ type safety struct {
 
 	storages []bootstrapv1.TalosStorage
 	longhorn *storage.State
+
+	// freshStorage makes readWorkload list Longhorn's objects instead of using the cache.
+	freshStorage bool
 
 	// managerNode is the node that the manager runs on in a self-hosted cluster. soleHost is true if it can run on no other.
 	managerNode string
@@ -71,14 +73,32 @@ func (s *scope) readWorkload(ctx context.Context, into *safety, machine *cluster
 
 	policy, _ := s.policy(into, machine) // disruptionOf reports the error
 
+	reader := workload.Storage{Management: s.Client, Clients: s.ClusterCache, Cluster: s.key}
+
 	switch {
 	case err != nil:
 		into.longhorn = storage.Unreadable(err)
-	case s.tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff:
-		into.longhorn = longhorn.Read(ctx, live, policy.Namespace)
+	case s.tcp.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff:
+	case into.freshStorage:
+		into.longhorn = reader.Fresh(ctx, policy.Namespace)
+	default:
+		into.longhorn = reader.Cached(ctx, policy.Namespace)
 	}
 
 	return nil
+}
+
+// decide returns the next decision. If the cached storage state would let the operation advance, it observes again with a fresh one.
+func (o *operation) decide(ctx context.Context) (nodeops.Decision, error) {
+	decision := nodeops.Next(o.Operation)
+	if !o.NeedsFreshStorage(decision, o.pending.Evicts()) {
+		return decision, nil
+	}
+
+	o.safety.freshStorage = true
+	err := o.observe(ctx)
+
+	return nodeops.Next(o.Operation), err
 }
 
 func (s *scope) findManager(ctx context.Context, into *safety, live client.Reader) error {

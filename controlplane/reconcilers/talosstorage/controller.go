@@ -27,7 +27,7 @@ import (
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosstorages,verbs=list;watch
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosstorages/status,verbs=patch
 
-// coalesce merges a burst of Machine changes into one reconcile, because each reconcile lists Longhorn's objects.
+// coalesce merges a burst of Machine changes into one reconcile, because each reconcile evaluates every node.
 const coalesce = 5 * time.Second
 
 // Reconciler updates the status of TalosStorages.
@@ -38,7 +38,7 @@ type Reconciler struct {
 	// WatchFilter is the value of the watch-filter label on the TalosStorages to reconcile. Empty selects all.
 	WatchFilter string
 
-	// HealthInterval is how often Longhorn is read. A watch would cost more, because Longhorn updates status continually.
+	// HealthInterval is how often the status is refreshed. Longhorn's objects change too often to reconcile on each change.
 	HealthInterval time.Duration
 }
 

@@ -15,7 +15,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/targeting"
 	"github.com/maesh-dev/ichor/internal/workload"
@@ -123,27 +122,23 @@ func (r *Reconciler) observeWorkload(ctx context.Context, c *cluster, object *bo
 		return
 	}
 
-	nodes := &corev1.NodeList{}
+	reader := workload.Storage{Management: r.Client, Clients: r.Clusters, Cluster: client.ObjectKey{Namespace: object.Namespace, Name: c.name}}
 
-	remote, err := workload.Connect(ctx, r.Client, r.Clusters, client.ObjectKey{Namespace: object.Namespace, Name: c.name})
-	if err == nil {
-		err = remote.List(ctx, nodes)
-	}
-
+	nodes, err := reader.Nodes(ctx)
 	if err != nil {
 		c.state, c.nodesErr = storage.Unreadable(err), err
 
 		return
 	}
 
-	byName := make(map[string]*corev1.Node, len(nodes.Items))
-	for i := range nodes.Items {
-		byName[nodes.Items[i].Name] = &nodes.Items[i]
+	byName := make(map[string]*corev1.Node, len(nodes))
+	for i := range nodes {
+		byName[nodes[i].Name] = &nodes[i]
 	}
 
 	for i := range c.machines {
 		c.machines[i].node = byName[c.machines[i].Status.NodeRef.Name]
 	}
 
-	c.state = longhorn.Read(ctx, remote, storage.PolicyOf(object).Namespace)
+	c.state = reader.Cached(ctx, storage.PolicyOf(object).Namespace)
 }

@@ -3,6 +3,7 @@
 package talosstorage
 
 import (
+	"bytes"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -13,7 +14,9 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
 
 func TestReadyWithoutMachines(t *testing.T) {
@@ -44,6 +47,30 @@ func TestMisconfiguredNode(t *testing.T) {
 		bootstrapv1.DisksReadyCondition:              "Node w1: .*size of EPHEMERAL",
 	} {
 		NewWithT(t).Expect(conditions.Get(object, condition)).To(And(HaveField("Status", metav1.ConditionFalse), HaveField("Message", MatchRegexp(pattern))))
+	}
+}
+
+// Node a has the only replica of a volume, and b has room for it.
+func TestStorageSafeFollowsRebootStrategy(t *testing.T) {
+	g := NewWithT(t)
+
+	model, err := longhornsim.Offline([]string{"a", "b"}, longhornsim.NewVolume("data").On("a"))
+	g.Expect(err).NotTo(HaveOccurred())
+	data, err := longhornsim.Dump(model)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	var dump longhorn.Dump
+
+	g.Expect(dump.Read(bytes.NewReader(data))).To(Succeed())
+
+	a := &clusterv1.Machine{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: "a"}}}
+
+	for strategy, safe := range map[bootstrapv1.StorageStrategy]bool{bootstrapv1.StorageStrategyWaitHealthy: false, bootstrapv1.StorageStrategyEvict: true} {
+		object := &bootstrapv1.TalosStorage{}
+		object.Spec.Reboot.Strategy = strategy
+
+		setStatus(object, []cluster{{name: "c", machines: []machine{{Machine: a}}, state: dump.State()}})
+		g.Expect(conditions.IsTrue(object, bootstrapv1.StorageSafeCondition)).To(Equal(safe), string(strategy))
 	}
 }
 

@@ -5,6 +5,7 @@ package longhorn_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/client-go/rest"
 	testclock "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -65,7 +67,7 @@ func check(kubeconfig, node string) string {
 func testAbsence(t *testing.T, cluster *harness.ManagementCluster, volumes *apiextensionsv1.CustomResourceDefinition) {
 	g, ctx, c := NewWithT(t), t.Context(), cluster.Client()
 	reasons := func() []storage.Reason {
-		return longhorn.Read(ctx, c, namespace).Reboot(storage.Request{Node: "a"}).Reasons
+		return longhorn.Source{Reader: c, Config: cluster.Config()}.Read(ctx, namespace).Reboot(storage.Request{Node: "a"}).Reasons
 	}
 
 	g.Expect(reasons()).To(ConsistOf(storage.ReasonNotInstalled))
@@ -85,22 +87,30 @@ func testAbsence(t *testing.T, cluster *harness.ManagementCluster, volumes *apie
 }
 
 // smallPages makes every list span several pages.
-type smallPages struct{ client.Client }
+type smallPages struct{ next http.RoundTripper }
 
-func (p smallPages) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
-	return p.Client.List(ctx, list, append(options, client.Limit(3))...)
+func (p smallPages) RoundTrip(request *http.Request) (*http.Response, error) {
+	if query := request.URL.Query(); query.Get("limit") == "500" {
+		query.Set("limit", "3")
+
+		request = request.Clone(request.Context())
+		request.URL.RawQuery = query.Encode()
+	}
+
+	return p.next.RoundTrip(request)
 }
 
 type fixture struct {
 	*WithT
 	*longhornsim.Sim
 
-	ctx context.Context
-	c   client.Client
+	ctx    context.Context
+	c      client.Client
+	config *rest.Config
 }
 
 func (f fixture) read() *storage.State {
-	return longhorn.Read(f.ctx, f.c, storage.LonghornDefaultNamespace)
+	return longhorn.Source{Reader: f.c, Config: f.config}.Read(f.ctx, storage.LonghornDefaultNamespace)
 }
 
 func (f fixture) must(errs ...error) { f.ExpectWithOffset(1, errs).To(HaveEach(Succeed())) }
@@ -125,7 +135,10 @@ func testAdapter(t *testing.T, cluster *harness.ManagementCluster, crds []*apiex
 	f.must(err)
 	t.Cleanup(func() { f.must(f.Stop()) })
 
-	f.c = smallPages{client.WithFieldValidation(f.Client(), "Strict")}
+	f.config = rest.CopyConfig(cluster.Config())
+	f.config.Wrap(func(next http.RoundTripper) http.RoundTripper { return smallPages{next} })
+	f.c, err = client.New(f.config, client.Options{Scheme: longhornsim.NewScheme(), FieldValidation: "Strict"})
+	f.must(err)
 	f.must(f.AddNodes(f.ctx, longhornsim.NewNode("a"), longhornsim.NewNode("b"), longhornsim.NewNode("c")), f.Create(f.ctx,
 		longhornsim.NewVolume("data").On("a", "b").AttachedTo("b"), longhornsim.NewVolume("idle").On("a", "b").FailedOn("a"),
 		longhornsim.NewVolume("only").On("b").Claim("default", "cache")))
@@ -136,10 +149,12 @@ func testAdapter(t *testing.T, cluster *harness.ManagementCluster, crds []*apiex
 	f.Expect(check(cluster.KubeconfigPath(), "a")).To(HavePrefix("0 "))
 	f.Expect(check(cluster.KubeconfigPath(), "b")).To(MatchRegexp(`(?s)^1 .*claim default/cache`))
 
+	f.testCache(t)
 	f.testRestore()
 	f.testHealing()
 	f.testEviction()
 	f.Expect(f.Violations()).To(BeEmpty())
+	f.testCacheFailures(t)
 }
 
 func (f fixture) testRestore() {
