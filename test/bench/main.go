@@ -41,6 +41,10 @@ type sizes struct {
 
 	planMachines, planRounds int
 
+	// The "storage-reads" part reads its volumes storageRounds times, and observes each wait for storageWait.
+	volumes, storageRounds int
+	storageWait            time.Duration
+
 	// workers and fleet are the node counts of the "operations" and "fleet" parts.
 	workers, fleet int
 
@@ -70,7 +74,8 @@ var parts = []part{
 	{"memory", inWorld(scale.Options{}, measureMemory)},
 	{"hostile", inWorld(scale.Options{}, measureHostile)},
 	{"plan", measurePlan},
-	{"storage", measureStorage},
+	{"storage-verdicts", measureStorage},
+	{"storage-reads", measureStorageReads},
 	{"admit", measureAdmit},
 	{"operations", measureOperations},
 	{"fleet", measureFleet},
@@ -98,7 +103,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage, admit, operations, fleet, snapshot, clusters, nodes, scenario")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, admit, operations, fleet, snapshot, clusters, nodes, scenario")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -111,6 +116,9 @@ func main() {
 	flag.StringVar(&s.profiles, "profiles", "", "memory: directory to write pprof heap profiles to")
 	flag.IntVar(&s.planMachines, "plan-machines", 1000, "plan, admit: number of Machines")
 	flag.IntVar(&s.planRounds, "plan-rounds", 25, "plan, admit: number of rounds")
+	flag.IntVar(&s.volumes, "volumes", storageVolumes, "storage-reads: number of Longhorn volumes")
+	flag.IntVar(&s.storageRounds, "storage-rounds", 3, "storage-reads: number of interleaved rounds")
+	flag.DurationVar(&s.storageWait, "storage-wait", healthInterval, "storage-reads: how long to observe the waiting controllers")
 	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
 	flag.IntVar(&s.fleet, "fleet", 1000, "fleet: number of nodes")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")

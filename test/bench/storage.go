@@ -16,7 +16,7 @@ import (
 const (
 	storageVolumes  = 10_000
 	storageReplicas = 3
-	storageRounds   = 9
+	verdictRounds   = 9
 
 	maxVerdictMillis    = 100
 	maxVerdictMegabytes = 200
@@ -31,7 +31,7 @@ func measureStorage(context.Context, sizes) ([]result, error) {
 
 		runtime.ReadMemStats(&before)
 
-		objects, took := storageObjects(nodes), make([]time.Duration, storageRounds)
+		objects, took := storageObjects(nodes), make([]time.Duration, verdictRounds)
 		request := storage.Request{Node: storageNode(0), Policy: storage.PolicyOf(nil)}
 
 		for round := range took {
@@ -51,7 +51,7 @@ func measureStorage(context.Context, sizes) ([]result, error) {
 
 		name := fmt.Sprintf("storage verdicts, %d volumes, %d replicas, %d nodes", len(objects.Volumes), len(objects.Replicas), nodes)
 		results = append(results,
-			limited(name, float64(median(took))/float64(time.Millisecond), millis, maxVerdictMillis, fmt.Sprintf("index, reboot and delete; median of %d", storageRounds)),
+			limited(name, float64(median(took))/float64(time.Millisecond), millis, maxVerdictMillis, fmt.Sprintf("index, reboot and delete; median of %d", verdictRounds)),
 			limited(name+", memory", float64(after.TotalAlloc-before.TotalAlloc)/1e6, mega, maxVerdictMegabytes, "all allocations, including the decoded objects"))
 	}
 

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/longhorn"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/scale"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+)
+
+const maxCheckRatio = 1.3
+
+// storageBench is a cluster of three nodes with a real API server, and the control-plane manager as a process with its default flags.
+type storageBench struct {
+	operations
+
+	storage *bootstrapv1.TalosStorage
+	volumes *volumeCluster
+}
+
+// measureStorageReads measures how the controllers read Longhorn: fresh for a check that permits a disruption, and cached while they wait.
+func measureStorageReads(ctx context.Context, s sizes) (results []result, err error) {
+	program, err := harness.BuildProvider(ctx, "controlplane")
+	if err != nil {
+		return nil, err
+	}
+
+	b := &storageBench{operations: operations{key: client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "c"}}}
+	if b.Stage, err = stage.Start(ctx, stage.Options{ControlPlaneProgram: program}); err != nil {
+		return nil, err
+	}
+
+	defer func() { err = errors.Join(err, b.Stop()) }()
+
+	if err := b.createCluster(ctx, s.volumes); err != nil {
+		return nil, err
+	}
+
+	check, err := b.measureCheck(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+
+	controllers, err := b.measureControllers(ctx, s)
+
+	return append(check, controllers...), err
+}
+
+func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
+	b.storage = &bootstrapv1.TalosStorage{ObjectMeta: b.meta()}
+	b.storage.Spec.ClusterName, b.storage.Spec.Preset = b.key.Name, bootstrapv1.StoragePresetLonghornV1
+	b.storage.Spec.Volume.Type = bootstrapv1.StorageVolumeDirectory
+
+	cluster := builder.Cluster(b.key.Name).On(builder.Sim{Fidelity: "Full"}).ControlPlane(builder.ControlPlane(b.key.Name, "cp", 1))
+	if err := b.create(ctx, builder.Objects(builder.These{b.storage}, cluster, builder.Machine(b.key.Name, "w1"), builder.Machine(b.key.Name, "w2"))...); err != nil {
+		return err
+	}
+
+	if err := b.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == storageReplicas }); err != nil {
+		return err
+	}
+
+	config, err := stage.KubernetesConfig(ctx, b.Client, b.key)
+	if err != nil {
+		return err
+	}
+
+	// The endpoint of a cluster that has just started can still drop connections.
+	if err := retry.OnError(wait.Backoff{Steps: 5, Duration: 2 * time.Second}, func(error) bool { return true }, func() (err error) {
+		b.volumes, err = newVolumeCluster(ctx, config)
+
+		return err
+	}); err != nil {
+		return err
+	}
+
+	progress("creating %d volumes", volumes)
+
+	return b.volumes.createVolumes(ctx, volumes)
+}
+
+// measureCheck compares the call that the controllers and the CLI make with the lists alone.
+func (b *storageBench) measureCheck(ctx context.Context, s sizes) ([]result, error) {
+	source, size := longhorn.Source{Reader: b.volumes.client, Config: b.volumes.config}, 0
+	request := storage.Request{Node: "w1", Policy: storage.PolicyOf(nil)}
+
+	progress("comparing the check with bare lists")
+
+	check, bare, err := comparison{
+		subject: func() error {
+			if verdict := source.Read(ctx, request.Policy.Namespace).Reboot(request); !verdict.OK() || len(verdict.Volumes) != s.volumes {
+				return fmt.Errorf("unexpected verdict on %d volumes: %s", len(verdict.Volumes), verdict.Message())
+			}
+
+			return nil
+		},
+		baseline: func() (err error) {
+			size, err = b.volumes.bareLists(ctx)
+
+			return err
+		},
+	}.measure(s.storageRounds, 1)
+
+	return []result{ratio(fmt.Sprintf("%d volumes: fresh check", s.volumes), float64(check.time)/float64(bare.time), maxCheckRatio,
+		fmt.Sprintf("%v, bare lists %v; %.1f KB per volume", check.time.Round(time.Millisecond), bare.time.Round(time.Millisecond), float64(size)/float64(s.volumes)/1e3),
+	)}, err
+}
+
+// measureControllers blocks a reboot and a deletion, and counts the lists while they wait and when the deletion is permitted.
+func (b *storageBench) measureControllers(ctx context.Context, s sizes) ([]result, error) {
+	progress("blocking a reboot and a deletion")
+
+	if err := b.block(ctx); err != nil {
+		return nil, err
+	}
+
+	waiting, err := b.countLists(ctx, func() error {
+		period, cancel := context.WithTimeout(ctx, s.storageWait)
+		defer cancel()
+
+		return b.volumes.write(period)
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	permitting, err := b.countLists(ctx, func() error {
+		if err := b.merge(ctx, b.storage, `{"spec":{"delete":{"strategy":"WaitHealthy"}}}`); err != nil {
+			return err
+		}
+
+		return b.awaitEvacuation(ctx, controlplanev1.StorageEvacuatedReason)
+	})
+	memory, memoryErr := scale.MemoryOf(b.ControlPlane.PID())
+	prefix := fmt.Sprintf("%d volumes: ", s.volumes)
+
+	return []result{
+		limited(prefix+"lists while waiting", waiting, units, 0, "a reboot, a deletion and the TalosStorage status, for "+s.storageWait.String()),
+		told(prefix+"lists to permit a deletion", permitting, units, "pages of volumes, engines and replicas"),
+		limited(prefix+"peak memory", float64(memory.Peak)/megabyte, mega, maxResident, "the manager with its cache and a fresh check"),
+	}, errors.Join(err, memoryErr)
+}
+
+// block fails a replica on w2, the third node. That blocks the reboot of w1, and w2 has no node to evict its other replicas to.
+func (b *storageBench) block(ctx context.Context) error {
+	if err := errors.Join(
+		b.volumes.patch(ctx, "replicas/"+volumeName(0)+"-r-2", `{"spec":{"failedAt":"2026-01-02T00:00:00Z"}}`),
+		b.merge(ctx, b.machine("w1"), fmt.Sprintf(`{"metadata":{"annotations":{%q:"1"}}}`, controlplanev1.RebootAnnotation)),
+	); err != nil {
+		return err
+	}
+
+	if err := b.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.Reason == controlplanev1.StorageUnsafeReason }); err != nil {
+		return err
+	}
+
+	if err := b.Client.Delete(ctx, b.machine("w2")); err != nil {
+		return err
+	}
+
+	return b.awaitEvacuation(ctx, controlplanev1.StorageWaitingForCapacityReason)
+}
+
+func (b *storageBench) countLists(ctx context.Context, during func() error) (float64, error) {
+	before, beforeErr := b.volumes.listRequests(ctx)
+	duringErr := during()
+	after, err := b.volumes.listRequests(ctx)
+
+	return after - before, errors.Join(beforeErr, duringErr, err)
+}
+
+func (b *storageBench) machine(name string) *clusterv1.Machine {
+	return &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: b.key.Namespace, Name: name}}
+}
+
+func (b *storageBench) merge(ctx context.Context, object client.Object, patch string) error {
+	return b.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, []byte(patch)))
+}
+
+func (b *storageBench) awaitEvacuation(ctx context.Context, reason string) error {
+	machine := b.machine("w2")
+
+	err := wait.PollUntilContextTimeout(ctx, clusterPoll, operationsTimeout, true, func(ctx context.Context) (bool, error) {
+		err := b.Client.Get(ctx, client.ObjectKeyFromObject(machine), machine)
+
+		return conditions.GetReason(machine, controlplanev1.MachineStorageEvacuatedCondition) == reason, err
+	})
+	if err != nil {
+		return fmt.Errorf("wait for %s instead of %q: %w", reason, conditions.GetMessage(machine, controlplanev1.MachineStorageEvacuatedCondition), err)
+	}
+
+	return nil
+}

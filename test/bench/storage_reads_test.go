@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/test/framework/tier"
+)
+
+// The number of lists does not depend on the hardware.
+func TestStorageReads(t *testing.T) {
+	tier.OnlyLong(t)
+	t.Parallel()
+
+	g := NewWithT(t)
+
+	results, err := measureStorageReads(t.Context(), sizes{volumes: 10, storageRounds: 1, storageWait: 5 * time.Second})
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(results).To(HaveLen(4))
+	g.Expect(named(results, "10 volumes: lists while waiting").measured).To(BeZero())
+	g.Expect(named(results, "10 volumes: lists to permit a deletion").measured).To(BeNumerically(">=", 3))
+}

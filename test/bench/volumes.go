@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/envtest"
+	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/test/framework/scale"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+)
+
+const (
+	longhornPath = "/apis/longhorn.io/v1beta2/namespaces/" + longhornsim.DefaultNamespace + "/"
+
+	// volumeWriters is the number of volumes that are created at once.
+	volumeWriters = 16
+)
+
+//go:embed longhorn.yaml
+var longhornObjects string
+
+// volumeCluster is a workload cluster with many Longhorn volumes. The simulator only registers its nodes, because it cannot run that many.
+type volumeCluster struct {
+	config *rest.Config
+	client client.Client
+	rest   rest.Interface
+
+	// disks maps node names to disk UUIDs.
+	disks map[string]string
+}
+
+func newVolumeCluster(ctx context.Context, config *rest.Config) (*volumeCluster, error) {
+	config.WarningHandler = rest.NoWarnings{} // Each of Longhorn's finalizers causes a warning.
+
+	clientset, err := kubernetes.NewForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+
+	c := &volumeCluster{config: config, rest: clientset.RESTClient(), disks: map[string]string{}}
+	if c.client, err = client.New(config, client.Options{Scheme: longhornsim.NewScheme()}); err != nil {
+		return nil, err
+	}
+
+	if err := installCRDs(config); err != nil {
+		return nil, err
+	}
+
+	sim, err := longhornsim.Start(ctx, longhornsim.Options{Config: config, Manual: true, ExistingCRDs: true})
+	if err != nil {
+		return nil, err
+	}
+
+	state, err := sim.State(ctx)
+	if err := errors.Join(err, sim.Stop()); err != nil {
+		return nil, err
+	}
+
+	for name, node := range state.Nodes {
+		for _, disk := range node.Status.DiskStatus {
+			c.disks[name] = disk.DiskUUID
+		}
+	}
+
+	return c, nil
+}
+
+// installCRDs keeps all fields of the numerous kinds, of which the simulator knows a subset, and accepts their status at creation.
+func installCRDs(config *rest.Config) error {
+	crds, err := longhornsim.CRDs()
+	if err != nil {
+		return err
+	}
+
+	for _, crd := range crds {
+		if slices.Contains([]string{"Volume", "Engine", "Replica"}, crd.Spec.Names.Kind) {
+			crd.Spec.Versions[0].Subresources = nil
+			crd.Spec.Versions[0].Schema.OpenAPIV3Schema = &apiextensionsv1.JSONSchemaProps{Type: "object", XPreserveUnknownFields: new(true)}
+		}
+	}
+
+	_, err = envtest.InstallCRDs(config, envtest.CRDInstallOptions{CRDs: crds, Scheme: longhornsim.NewScheme(), MaxTime: time.Minute})
+
+	return err
+}
+
+func volumeName(i int) string { return fmt.Sprintf("pvc-%036d", i) }
+
+// createVolumes creates attached volumes with a replica on each of the cluster's three nodes.
+func (c *volumeCluster) createVolumes(ctx context.Context, count int) error {
+	var templates []string
+
+	for document := range strings.SplitSeq(longhornObjects, "---\n") {
+		data, err := yaml.YAMLToJSON([]byte(document))
+		if err != nil {
+			return err
+		}
+
+		templates = append(templates, string(data))
+	}
+
+	nodes := slices.Sorted(maps.Keys(c.disks))
+	volume, engine, replica := templates[0], templates[1], templates[2]
+
+	return scale.Each(ctx, count, volumeWriters, func(ctx context.Context, i int) error {
+		create := func(resource, template string, index int) error {
+			values := map[string]string{"VOLUME": volumeName(i), "INDEX": strconv.Itoa(index), "NODE": nodes[index], "DISK": c.disks[nodes[index]]}
+			body := os.Expand(template, func(name string) string { return values[name] })
+
+			return c.rest.Post().AbsPath(longhornPath+resource).SetHeader("Content-Type", "application/json").Body([]byte(body)).Do(ctx).Error()
+		}
+
+		err := errors.Join(create("volumes", volume, i%len(nodes)), create("engines", engine, i%len(nodes)))
+		for index := range nodes {
+			err = errors.Join(err, create("replicas", replica, index))
+		}
+
+		return err
+	})
+}
+
+func (c *volumeCluster) patch(ctx context.Context, path, patch string) error {
+	return c.rest.Patch(types.MergePatchType).AbsPath(longhornPath + path).Body([]byte(patch)).Do(ctx).Error()
+}
+
+// write changes the size of a volume several times a second, as a workload does, until ctx is done.
+func (c *volumeCluster) write(ctx context.Context) error {
+	size := 0
+
+	err := wait.PollUntilContextCancel(ctx, clusterPoll, true, func(ctx context.Context) (bool, error) {
+		size++
+
+		return false, c.patch(ctx, "volumes/"+volumeName(0), fmt.Sprintf(`{"status":{"actualSize":%d}}`, size))
+	})
+	if ctx.Err() == nil {
+		return err
+	}
+
+	return nil
+}
+
+// bareLists fetches what a storage check reads, in pages of the same size and without decoding it. It returns the number of bytes.
+func (c *volumeCluster) bareLists(ctx context.Context) (size int, err error) {
+	paths := []string{"/api/v1/nodes", "/api/v1/namespaces/" + longhornsim.DefaultNamespace + "/pods"}
+	for resource := range strings.FieldsSeq("settings backingimages instancemanagers shards shardgroups replicas volumes engines nodes") {
+		paths = append(paths, longhornPath+resource)
+	}
+
+	for _, path := range paths {
+		for next, more := "", true; more; more = next != "" {
+			page, err := c.rest.Get().AbsPath(path).Param("limit", "500").Param("continue", next).DoRaw(ctx)
+			if err != nil {
+				return 0, err
+			}
+
+			_, remainder, _ := bytes.Cut(page, []byte(`"continue":"`))
+			token, _, _ := bytes.Cut(remainder, []byte(`"`))
+			size, next = size+len(page), string(token)
+		}
+	}
+
+	return size, nil
+}
+
+// listRequests returns how many list requests for volumes, engines and replicas the API server has served.
+func (c *volumeCluster) listRequests(ctx context.Context) (float64, error) {
+	metrics, err := c.rest.Get().AbsPath("/metrics").DoRaw(ctx)
+	total := 0.0
+
+	for _, match := range listRequestMetric.FindAllSubmatch(metrics, -1) {
+		count, parseErr := strconv.ParseFloat(string(match[1]), 64)
+		total, err = total+count, errors.Join(err, parseErr)
+	}
+
+	return total, err
+}
+
+var listRequestMetric = regexp.MustCompile(`(?m)^apiserver_request_total\{.*group="longhorn.io",resource="(?:volumes|engines|replicas)".*verb="LIST".*\} (.*)$`)
