@@ -83,6 +83,8 @@ rules:
   verbs:
   - create
   - get
+  - list
+  - watch
 - apiGroups:
   - cluster.x-k8s.io
   resources:

@@ -39,6 +39,7 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch;create;update
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigpatches;talosstorages,verbs=list;watch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinedrainrules,verbs=list;watch
 
 const (
 	schedulerName = "nodeoperations-scheduler"

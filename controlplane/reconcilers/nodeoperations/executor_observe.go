@@ -167,6 +167,10 @@ func (o *operation) observeDrain(ctx context.Context) error {
 		return nil
 	}
 
+	if o.drain.Rules, err = workload.ReadDrainRules(ctx, o.Client, o.cluster, o.machine); err != nil {
+		return err
+	}
+
 	o.pending, err = o.drain.Pending(ctx)
 	o.Undrained = o.pending.Message
 

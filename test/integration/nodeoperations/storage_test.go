@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -155,7 +156,7 @@ func TestDrainAndStorageObstacles(t *testing.T) {
 		stall(true)
 		c.Expect(sim.FailReplica(c.Ctx, "data", "w2")).To(Succeed())
 		c.Node("w1").SetFaults(talossim.Faults{})
-		c.reports(controlplanev1.OperationPostponedReason, "the reboot became unsafe", "default/data")
+		c.reports(controlplanev1.OperationPostponedReason, "the drain was undone", "the reboot is not safe", "default/data")
 		c.Expect(c.cordoned("w1")).To(BeFalse())
 		c.Expect(c.installs("w1")).To(BeZero())
 	})
@@ -266,6 +267,95 @@ func TestInstanceManagerThatLonghornKeeps(t *testing.T) {
 		c.upgraded("v1.14.2", "w1")
 		c.Expect(sim.Violations()).To(BeEmpty())
 	})
+}
+
+func TestDrainRules(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{workers: 1, full: true})
+	sim := c.installLonghorn()
+	c.addVolume(sim, "skipped", "w1", c.controlPlanes[0], "w1")
+
+	skipped := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "skipped"}}
+	label := `{"metadata":{"labels":{"` + clusterv1.PodDrainLabel + `":"skip"}}}`
+	c.Expect(c.kubernetes.Patch(c.Ctx, skipped, client.RawPatch(types.MergePatchType, []byte(label)))).To(Succeed())
+
+	job, evicted := c.addPod("job", "w1"), c.addPod("evicted", "w1")
+	c.Create(builder.These{&clusterv1.MachineDrainRule{ObjectMeta: metav1.ObjectMeta{Name: "jobs"}, Spec: clusterv1.MachineDrainRuleSpec{
+		Drain: clusterv1.MachineDrainRuleDrainConfig{Behavior: clusterv1.MachineDrainRuleDrainBehaviorWaitCompleted},
+		Pods:  []clusterv1.MachineDrainRulePodSelector{{Selector: &metav1.LabelSelector{MatchLabels: job.Labels}}},
+	}}})
+
+	read := func(pod *corev1.Pod) error { return c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod) }
+
+	c.upgradeWorkers()
+	c.reports(controlplanev1.PlanOperationRunningReason, "waiting for pods to complete: default/job")
+	c.Eventually(read).WithArguments(evicted).Should(Satisfy(apierrors.IsNotFound))
+	c.Expect(read(job)).To(Succeed())
+	c.Expect(job.DeletionTimestamp).To(BeNil())
+	c.Expect(c.installs("w1")).To(BeZero())
+
+	c.Expect(c.kubernetes.Delete(c.Ctx, job)).To(Succeed())
+	c.upgraded(talos114, "w1")
+	c.Expect(read(skipped)).To(Succeed())
+	c.intact(sim)
+}
+
+// longhorn-manager exits at startup if the new image lacks iscsi-tools.
+func TestStorageNeverRecovers(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{workers: 2, full: true})
+	sim := c.installLonghorn()
+	c.addVolume(sim, "data", c.controlPlanes[0], c.controlPlanes[0], "w1")
+
+	c.Step("longhorn-manager does not start after the reboot", func() {
+		c.Expect(sim.SetFaults(c.Ctx, func(f *model.Faults) { f.NoISCSI["w1"] = true })).To(Succeed())
+		c.setTarget(nodeops.System{Version: talos114}, "w1")
+		c.atStep("w1", nodeops.StepHeal)
+		c.reports(controlplanev1.OperationStuckReason, "longhorn-manager", "system extensions", "abort the operation")
+	})
+	c.Step("the node dies and is remediated", func() {
+		check := builder.HealthCheck(scenario.Cluster, "impatient")
+		check[0].(*clusterv1.MachineHealthCheck).Spec.Selector = *named("w1")
+		c.Create(check)
+
+		c.Power("w1", "Off")
+		c.eventually(func(g Gomega) {
+			g.Expect(conditions.IsFalse(c.machine("w1"), clusterv1.MachineHealthCheckSucceededCondition)).To(BeTrue())
+			g.Expect(conditions.IsFalse(c.machine("w1"), clusterv1.MachineOwnerRemediatedCondition)).To(BeTrue())
+		})
+
+		// The Machine has no MachineSet, which would delete it now.
+		c.Delete(&clusterv1.Machine{}, "w1")
+		c.workers = []string{"w2"}
+		c.upToDate()
+		c.Expect(sim.Violations()).To(BeEmpty())
+	})
+}
+
+func TestEvictionWithoutProgress(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{workers: 1, full: true})
+	sim := c.installLonghorn()
+	c.addVolume(sim, "single", "", "w1")
+
+	storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
+	storage.Spec.ClusterName, storage.Spec.Preset = scenario.Cluster, bootstrapv1.StoragePresetLonghornV1
+	storage.Spec.Volume.Type, storage.Spec.Reboot.Strategy = bootstrapv1.StorageVolumeDirectory, bootstrapv1.StorageStrategyEvict
+	c.Create(builder.These{storage})
+	c.Says(storage, "longhorn", "Ready", metav1.ConditionTrue)
+
+	c.Expect(sim.SetFaults(c.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = true })).To(Succeed())
+	c.upgradeWorkers()
+	c.atStep("w1", nodeops.StepEvict)
+	c.reports(controlplanev1.OperationStuckReason, "default/single", "Longhorn makes no progress")
+	c.Expect(c.cordoned("w1")).To(BeFalse())
+
+	c.Expect(sim.SetFaults(c.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = false })).To(Succeed())
+	c.upgraded(talos114, "w1")
+	c.intact(sim)
 }
 
 func TestSingleNode(t *testing.T) {
