@@ -81,21 +81,25 @@ type assessor struct {
 	changes configchange.Changes
 }
 
-// Assess compares a node with its desired state. A config change goes before an upgrade, which may depend on it, for example on a
-// registry mirror. If the config is valid only for the new Talos version, the upgrade goes first.
-func Assess(subject Subject) Assessment {
+// newAssessor sets the Problem if the node's version or config cannot be parsed.
+func newAssessor(subject Subject) *assessor {
 	a := &assessor{Subject: subject, Assessment: Assessment{Current: subject.Node.System, Target: subject.Node.System, Goals: map[Kind]string{}}}
 
 	var err error
 	if a.running, err = version.ParseTalos(a.Node.Version); err != nil {
 		a.Problem = Blocked(controlplanev1.UpgradeUnsupportedReason, "the node runs an unsupported release; replace the Machine: %v", err)
-
-		return a.Assessment
+	} else if a.active, err = configchange.Parse(a.Node.Active); err != nil {
+		a.Problem = Blocked(controlplanev1.ConfigInvalidReason, "failed to read the node's config: %v", err)
 	}
 
-	if a.active, err = configchange.Parse(a.Node.Active); err != nil {
-		a.Problem = Blocked(controlplanev1.ConfigInvalidReason, "failed to read the node's config: %v", err)
+	return a
+}
 
+// Assess compares a node with its desired state. A config change goes before an upgrade, which may depend on it, for example on a
+// registry mirror. If the config is valid only for the new Talos version, the upgrade goes first.
+func Assess(subject Subject) Assessment {
+	a := newAssessor(subject)
+	if a.Problem.Blocks() {
 		return a.Assessment
 	}
 

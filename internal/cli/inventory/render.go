@@ -30,6 +30,9 @@ type Renderer struct {
 type Result struct {
 	machineconfig.Config
 
+	// Input is what the config was rendered from. It holds secrets.
+	Input machineconfig.Input
+
 	// ClusterConfig that targets the machine's Cluster, or nil.
 	ClusterConfig *bootstrapv1.TalosClusterConfig
 
@@ -119,6 +122,7 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	}
 
 	result.StandIns = append(result.StandIns, r.resolve(&input)...)
+	result.Input = input
 	result.Config, err = machineconfig.Render(input)
 
 	return result, err

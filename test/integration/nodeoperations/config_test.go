@@ -64,7 +64,7 @@ func TestConfigChanges(t *testing.T) {
 		c.tamper("w2", "262145", "1", machineapi.ApplyConfigurationRequest_STAGED)
 		c.reports(controlplanev1.PlanOnlyReason, "config drift at SysctlConfig:/params/vm.max_map_count")
 		c.applied("sysctl", 3)
-		c.Expect(c.run("diff")).To(MatchRegexp(`(?s)w1: Immediate\s+Modified SysctlConfig:/params/vm.max_map_count \(Immediate\)\s+\+ "262145".*1 of 5 change`))
+		c.Expect(c.run("diff")).To(MatchRegexp(`(?s)w1: Immediate\s+Modified SysctlConfig:/params/vm.max_map_count \(Immediate\)\s+\+ "262145".*w2: Immediate.*2 of 5 change`))
 		c.Expect(c.changes()).To(HaveLen(2))
 
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ApplyConfigChanges })

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"slices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// Forecast is what all operations together will do to a node, whereas an Assessment has only the next one.
+type Forecast struct {
+	// Target is the desired image, or the current one if the node needs no upgrade.
+	Target System
+
+	// Changes are the differences to the desired config.
+	Changes configchange.Changes
+
+	// Effect is the strongest effect of the changes and the upgrade. It is Impossible if there are Problems.
+	Effect configchange.Effect
+	Reboot bool
+
+	// Problems are the differences that no operation can remove.
+	Problems []Blocker
+}
+
+// ForecastOf makes the decisions of Assess for the config change and the upgrade, in the order in which they would run.
+func ForecastOf(subject Subject) Forecast {
+	a := newAssessor(subject)
+	if a.Problem.Blocks() {
+		return Forecast{Target: a.Current, Effect: configchange.Impossible, Problems: []Blocker{a.Problem}}
+	}
+
+	config, configProblem := a.config()
+	if config.Pending() {
+		a.KubeletVersion = a.Input.Machine.KubernetesVersion
+	}
+
+	upgrade, upgradeProblem := a.upgrade()
+
+	if needsNewTalos := upgrade.Pending() && configProblem.Reason == controlplanev1.ConfigInvalidReason; needsNewTalos {
+		a.running, _ = version.ParseTalos(a.Target.Version) // the upgrade has checked it
+		config, configProblem = a.config()
+	}
+
+	f := Forecast{Target: a.Current, Changes: a.changes, Effect: a.changes.Effect()}
+	f.Reboot = upgrade.Pending() || config.Pending() && f.Effect >= configchange.Reboot
+	f.Problems = slices.DeleteFunc([]Blocker{upgradeProblem, configProblem}, func(b Blocker) bool { return !b.Blocks() })
+
+	if a.Outdated() {
+		f.Target, f.Effect = a.Target, configchange.Reinstall
+	}
+
+	if len(f.Problems) > 0 {
+		f.Effect = configchange.Impossible
+	}
+
+	return f
+}
