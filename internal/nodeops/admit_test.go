@@ -20,6 +20,10 @@ var (
 
 	upgrade = nodeops.Work{Kind: nodeops.KindUpgrade, Goal: "goal", Key: "key", Signature: "upgrade", Reboot: true, Installer: "image", Target: target}
 	sysctl  = nodeops.Work{Kind: nodeops.KindConfig, Signature: "sysctl", Light: true}
+	restart = nodeops.Work{Kind: nodeops.KindConfig, Signature: "restart"}
+	reboot  = nodeops.Work{Kind: nodeops.KindReboot, Signature: "reboot", Reboot: true}
+
+	apiServerUpgrade = nodeops.Work{Kind: nodeops.KindConfig, Signature: "kubernetes", Component: "kube-apiserver"}
 )
 
 // fleet has the Machines cp1, cp2, a1, a2, b1 and b2. The workers are in the pools a and b, and need an upgrade.
@@ -58,6 +62,17 @@ func (f *fleet) needs(prefix string, work nodeops.Work) {
 			m.Assessment.Current = before
 		}
 	})
+}
+
+// only gives work to some Machines, and none to the others.
+func (f *fleet) only(prefix string, work nodeops.Work) {
+	f.needs("", nodeops.Work{})
+	f.needs(prefix, work)
+}
+
+func (f *fleet) disconnectBy(unavailable string) {
+	f.Disconnected = true
+	f.get(unavailable).Unavailable = true
 }
 
 func (f *fleet) finished(name string, work nodeops.Work) {
@@ -116,6 +131,35 @@ func TestAdmit(t *testing.T) {
 				return map[bool]nodeops.Blocker{true: blocked}[len(disrupted) == 2]
 			}
 		}, "a1 a2", ""},
+		"a deleted Machine gets no operation":  {func(f *fleet) { f.get("a1").Deleting = true }, "a2", ""},
+		"a lease holder gets no second entry":  {func(f *fleet) { f.allow("2"); f.get("a1").Leased = true }, "a2", ""},
+		"an upgrade delays no unproven config": {func(f *fleet) { f.get("a1").Leased = true; f.needs("b", sysctl) }, "b1", ""},
+		"a locked pool delays no later one": {func(f *fleet) {
+			f.needs("a", reboot)
+			f.needs("b", reboot)
+			f.each("a", func(m *nodeops.Machine) { m.Settings.Hold = blocked })
+			f.each("b", func(m *nodeops.Machine) { m.Settings.PoolRank = 1 })
+		}, "b1", ""},
+		"a light change leaves the budget to others": {func(f *fleet) { f.needs("a1", sysctl); f.get("a1").Leased = true }, "a2", ""},
+		"a light change ignores the control plane":   {func(f *fleet) { f.needs("a1", sysctl); f.get("cp2").Unavailable = true }, "a1", ""},
+		"a repair ignores the control plane":         {func(f *fleet) { f.get("b1").Unavailable, f.get("cp2").Unavailable = true, true }, "b1", ""},
+		"scaling holds a Kubernetes upgrade":         {func(f *fleet) { f.only("cp", apiServerUpgrade); f.ControlPlaneChanging = true }, "", "being added"},
+		"scaling holds no other live change":         {func(f *fleet) { f.only("cp", restart); f.ControlPlaneChanging = true }, "cp1", ""},
+		"a Kubernetes upgrade needs the snapshot":    {func(f *fleet) { f.only("cp", apiServerUpgrade); f.Checks.Snapshot = blocked }, "", "the blocker"},
+		"a config change needs no snapshot":          {func(f *fleet) { f.only("cp", restart); f.Checks.Snapshot = blocked }, "cp1", ""},
+		"a worker needs no snapshot":                 {func(f *fleet) { f.Checks.Snapshot = blocked }, "a1", ""},
+		"a gate holds a live change":                 {func(f *fleet) { f.only("a", restart); f.Checks.Gates = blocked }, "", "the blocker"},
+		"a gate holds the reboot of a tainted Node":  {func(f *fleet) { f.get("a1").Unavailable, f.Checks.Gates = true, blocked }, "", "the blocker"},
+		"disconnected, with a healthy control plane": {func(f *fleet) { f.only("cp", restart); f.Disconnected = true }, "", "is unreachable"},
+		"disconnected, with a broken control plane":  {func(f *fleet) { f.only("cp", restart); f.disconnectBy("cp2") }, "cp2", ""},
+		"disconnected, with a broken worker":         {func(f *fleet) { f.only("a", restart); f.disconnectBy("a1") }, "", "is unreachable"},
+		"disconnected, and a repair needs a drain":   {func(f *fleet) { f.only("cp", reboot); f.disconnectBy("cp2") }, "", "is unreachable"},
+		"an unused cluster needs no drain":           {func(f *fleet) { f.only("cp", reboot); f.disconnectBy("cp2"); f.Unused = true }, "cp2", ""},
+		"disconnected, with a worker that never joined": {func(f *fleet) {
+			f.only("a", restart)
+			f.disconnectBy("a1")
+			f.get("a1").Unjoined = true
+		}, "a1", ""},
 		"kubelets wait for all API servers": {func(f *fleet) {
 			f.needs("", nodeops.Work{Kind: nodeops.KindConfig, Component: "kubelet"})
 			f.each("", func(m *nodeops.Machine) { m.Assessment.Component = configchange.Kubelet })

@@ -5,6 +5,7 @@ package nodeops_test
 import (
 	"bytes"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -113,6 +114,63 @@ func TestAssess(t *testing.T) {
 
 		if got.Problem.Blocks() != (test.problem != "") || !strings.Contains(got.Problem.Message, test.problem) {
 			t.Errorf("%s: problem %q, want %q", name, got.Problem.Message, test.problem)
+		}
+	}
+}
+
+func TestAssessChoosesTheProcedure(t *testing.T) {
+	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
+
+	patch := func(document string) func(*nodeops.Subject) {
+		return func(s *nodeops.Subject) {
+			patch := bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Name: "patch"}}
+			must(0, yaml.UnmarshalStrict([]byte("{clusterName: c, layer: Cluster, documents: ["+document+"]}"), &patch.Spec))
+			s.Input.Patches = []*machineconfig.Patch{machineconfig.ParsePatch(&patch)}
+		}
+	}
+	raise := func(s *nodeops.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = target.Version }
+	raiseWithKernelArguments := func(s *nodeops.Subject) {
+		s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"}
+		s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+		raise(s)
+	}
+	requestReboot := func(s *nodeops.Subject) { s.Annotations = map[string]string{controlplanev1.RebootAnnotation: "once"} }
+
+	tests := map[string]struct {
+		change             func(*nodeops.Subject)
+		procedure, summary string
+	}{
+		"sysctl": {patch(`{kind: Config, config: {machine: {sysctls: {vm.swappiness: "1"}}}}`), "light", "/sysctls/vm.swappiness"},
+		"firewall": {
+			patch(`{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: accept}}, {kind: NetworkRuleConfig, networkRuleConfig:
+{name: kubelet, portSelector: {ports: [10250], protocol: tcp}, ingress: [{subnet: 10.0.0.0/8}]}}`), "try", "",
+		},
+		"file":                    {patch(`{kind: Config, config: {machine: {files: [{path: /var/x, op: create, content: x}]}}}`), "reboot", " with a reboot"},
+		"upgrade":                 {raise, "reboot", "upgrade Talos from v1.13.9 to v1.14.1"},
+		"with kernel arguments":   {raiseWithKernelArguments, "reboot legacy", ""},
+		"which a UKI ignores":     {func(s *nodeops.Subject) { raiseWithKernelArguments(s); s.Node.UKI = true }, "reboot", ""},
+		"of the same schematic":   {func(s *nodeops.Subject) { raise(s); s.Node.Schematic = strings.Repeat("a", 64) }, "reboot", "from v1.13.9 to v1.14.1"},
+		"requested reboot":        {requestReboot, "reboot", "reboot on request"},
+		"a request served before": {func(s *nodeops.Subject) { requestReboot(s); s.History.Rebooted = nodeops.Digest("once") }, "", ""},
+	}
+
+	for name, test := range tests {
+		subject := upToDate(bundle)
+		test.change(subject)
+
+		got := nodeops.Assess(*subject)
+
+		var flags []string
+
+		for flag, set := range map[string]bool{"light": got.Work.Light, "try": got.Work.Try, "reboot": got.Work.Reboot, "legacy": got.Work.Legacy} {
+			if set {
+				flags = append(flags, flag)
+			}
+		}
+
+		sameFlags := slices.Equal(slices.Sorted(slices.Values(flags)), slices.Sorted(strings.FieldsSeq(test.procedure)))
+		if !sameFlags || !strings.HasSuffix(got.Work.Summary, test.summary) {
+			t.Errorf("%s: got %v to %q with problem %q, want %q", name, flags, got.Work.Summary, got.Problem.Message, test.procedure)
 		}
 	}
 }

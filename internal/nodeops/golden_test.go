@@ -129,6 +129,12 @@ var stories = map[string]func(*cluster){
 		c.breakNode("w1", poweredOff, forever)
 		c.recovers(func() { c.deleteMachine("w1") })
 	},
+	"storage-nodes-reboot-one-at-a-time": func(c *cluster) {
+		c.maxUnavailable = 2
+		c.requestReboot("w1")
+		c.requestReboot("w3")
+		c.converge()
+	},
 	"replicas-are-evicted": func(c *cluster) {
 		c.rebootStrategy = bootstrapv1.StorageStrategyEvict
 		c.requestReboot("w2")

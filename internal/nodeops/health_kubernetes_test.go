@@ -39,3 +39,51 @@ func TestMirrorPodMustCarryEveryVersion(t *testing.T) {
 		t.Errorf("a current pod gives %+v", got)
 	}
 }
+
+func TestKubernetesChecks(t *testing.T) {
+	const apiServer = "kube-apiserver"
+
+	upgradeOf := func(component, image string) nodeops.Work {
+		return nodeops.Work{Component: component, Images: map[string]string{component: image}}
+	}
+	unchanged := func(*nodeops.Kubernetes) {}
+
+	for name, test := range map[string]struct {
+		change func(*nodeops.Kubernetes)
+		work   nodeops.Work
+		want   string
+	}{
+		"healthy":     {change: unchanged},
+		"missing pod": {change: func(k *nodeops.Kubernetes) { k.MirrorPods = nil }, want: "kube-apiserver has no pod"},
+		"unready pod": {
+			change: func(k *nodeops.Kubernetes) {
+				k.MirrorPods[apiServer].Status.Conditions[0].Status = corev1.ConditionFalse
+			}, want: "kube-apiserver is not ready",
+		},
+		"unready Node":       {change: func(k *nodeops.Kubernetes) { k.Node.Status.Conditions[0].Status = corev1.ConditionUnknown }, want: "its Node is not ready"},
+		"previous boot":      {change: func(k *nodeops.Kubernetes) { k.Node.Status.NodeInfo.BootID = "earlier" }, want: "its kubelet has not reported since the reboot"},
+		"missing Node":       {change: func(k *nodeops.Kubernetes) { k.Node = nil }, want: "its kubelet has not registered a Node"},
+		"previous image":     {change: unchanged, work: upgradeOf(apiServer, "new"), want: "kube-apiserver does not run new"},
+		"previous kubelet":   {change: unchanged, work: upgradeOf("kubelet", "kubelet:v1.35.41"), want: "its kubelet still runs v1.35.4"},
+		"variant of kubelet": {change: unchanged, work: upgradeOf("kubelet", "kubelet:v1.35.4-fat@sha256:0")},
+	} {
+		pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: "old"}}}}
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}, {Type: corev1.PodScheduled, Status: corev1.ConditionTrue}}
+
+		node := &corev1.Node{}
+		node.Status.NodeInfo = corev1.NodeSystemInfo{BootID: "boot", KubeletVersion: "v1.35.4"}
+		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+
+		found := nodeops.Kubernetes{Node: node, MirrorPods: map[string]*corev1.Pod{apiServer: pod}}
+		test.change(&found)
+
+		var got string
+		for _, check := range found.Checks("boot", map[string]nodeops.StaticPod{apiServer: {Image: "old"}}, test.work) {
+			got += check.Problem
+		}
+
+		if got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}

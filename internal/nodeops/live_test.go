@@ -201,6 +201,55 @@ var liveChanges = map[string]struct {
 		},
 		want: "Try at 2s, Undo at 284s, Failed", message: "has not reached the Kubernetes API",
 	},
+	"a component that was down must still get the change": {
+		world: func(l *liveChange) bool {
+			if l.trying() < 0 {
+				l.fails("kube-apiserver pod", "kube-apiserver is not ready", nodeops.Failing)
+			}
+
+			return restartsThen(serves)(l)
+		},
+		want: "Try at 2s, Confirm at 62s, Succeeded",
+	},
+	"a change does not wait for a kubelet that was down": {
+		world: func(l *liveChange) bool {
+			l.Health[0].Problem = "service kubelet is not running"
+			l.fails("kube-apiserver pod", "kube-apiserver still runs its previous config", nodeops.Outdated)
+
+			return true
+		},
+		holdsVIP: true, want: "Try at 2s, Confirm at 33s, Abandoned",
+	},
+	"the virtual IP stays on a node that does not serve": {
+		world: func(l *liveChange) bool {
+			if l.trying() < 0 {
+				l.Disruption.APIServers[0].NotReady = "it refuses connections"
+			}
+
+			return restartsThen(serves)(l)
+		},
+		holdsVIP: true, want: "Try at 2s, Confirm at 52s, Succeeded",
+	},
+	"the worst problem is reported, not the last": {
+		world: restartsThen(func(l *liveChange) {
+			if l.trying() < time.Minute {
+				l.fails("kube-scheduler", "it keeps exiting: unknown flag", nodeops.Restarting)
+			} else {
+				l.fails("kube-scheduler", "kube-scheduler is not running", nodeops.Failing)
+			}
+		}),
+		want: "Try at 2s, Undo at 284s, Failed", message: "unknown flag",
+	},
+	"a node that hides its persistent config is still confirmed": {
+		world: func(l *liveChange) bool {
+			if l.State.Record.Step == nodeops.StepTry && !l.undoAt.IsZero() {
+				l.Node.Persistent = nil
+			}
+
+			return restartsThen(serves)(l)
+		},
+		want: "Try at 2s, Confirm at 62s, Succeeded",
+	},
 	"nothing starts while another API server is down": {
 		world: func(l *liveChange) bool { l.Disruption.APIServers[2].NotReady = "it refuses connections"; return true },
 		want:  "Postponed",
@@ -260,6 +309,17 @@ func TestFailedActions(t *testing.T) {
 		if got, _ := describe(nodeops.Decision{State: after}); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
+	}
+}
+
+// A firewall can block new connections while the probes still pass.
+func TestFailedConfirmationIsRecordedAsHarm(t *testing.T) {
+	o := upgradeAt(nodeops.StepTry)
+	confirm := nodeops.Decision{State: o.State, Action: nodeops.Confirm{}}
+
+	o.State = nodeops.After(*o, confirm, nodeops.Result{Error: "first"})
+	if harm := nodeops.After(*o, confirm, nodeops.Result{Error: "second"}).Record.Harm; !strings.HasSuffix(harm.Problem, "confirmation: first") {
+		t.Errorf("got %q", harm.Problem)
 	}
 }
 

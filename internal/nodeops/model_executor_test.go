@@ -291,4 +291,3 @@ func (n *node) drain() string {
 
 	return ""
 }
-

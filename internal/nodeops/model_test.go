@@ -37,6 +37,10 @@ type cluster struct {
 	faults  faults
 
 	maxUnavailable int
+
+	// maxStorageDisruptions is the TalosStorage's maxConcurrentDisruptions.
+	maxStorageDisruptions int
+
 	rebootStrategy bootstrapv1.StorageStrategy
 	legacyUpgrades bool
 
@@ -53,7 +57,8 @@ type cluster struct {
 
 func newCluster() *cluster {
 	c := &cluster{
-		now: now, faults: faults{}, lease: map[string]string{}, maxUnavailable: 1, rebootStrategy: bootstrapv1.StorageStrategyWaitHealthy,
+		now: now, faults: faults{}, lease: map[string]string{},
+		maxUnavailable: 1, maxStorageDisruptions: 1, rebootStrategy: bootstrapv1.StorageStrategyWaitHealthy,
 		mishap: func(string) mishap { return noMishap },
 	}
 
@@ -208,7 +213,7 @@ func (n *node) disruption(work *nodeops.Work, reads nodeops.Reads, disrupted []s
 		Request: storage.Request{Node: n.name, Disrupted: disrupted, Policy: storage.PolicyOf(nil)},
 	}
 	d.Request.Policy.Reboot.Strategy = c.rebootStrategy
-	d.Request.Policy.MaxConcurrentDisruptions = c.maxUnavailable
+	d.Request.Policy.MaxConcurrentDisruptions = c.maxStorageDisruptions
 
 	if reads.Has(nodeops.ReadsStorage) && work.Reboot {
 		d.Storage = c.readLonghorn()

@@ -66,8 +66,19 @@ func members(states string) event {
 	}
 }
 
-func etcdStorage(version string) event { return func(o *nodeops.Operation) { o.EtcdStorage = version } }
-func downtime(o *nodeops.Operation)    { o.Disruption.Request.AllowDowntime = true }
+// healthyAfter starts the period for which the node must stay healthy, and lets ten seconds of it pass.
+func healthyAfter(delay time.Duration) event {
+	return func(o *nodeops.Operation) {
+		o.Disruption.APIServers = nodeops.APIServers{{Machine: "cp0", Responded: true}}
+		o.Now = o.Now.Add(delay)
+		o.State = nodeops.Next(*o).State
+		o.Now = o.Now.Add(10 * time.Second)
+	}
+}
+
+func etcdStorage(version string) event   { return func(o *nodeops.Operation) { o.EtcdStorage = version } }
+func deletionWaits(o *nodeops.Operation) { o.DeletionWaits = true }
+func downtime(o *nodeops.Operation)      { o.Disruption.Request.AllowDowntime = true }
 
 func upgradeAt(step nodeops.Step) *nodeops.Operation {
 	o := &nodeops.Operation{
@@ -109,10 +120,18 @@ func TestNext(t *testing.T) {
 		events        []event
 		want, message string
 	}{
-		"granted":                   {"", nil, "Pull", ""},
-		"granted for other work":    {"", []event{retargeted}, "", ""},
-		"grant already used":        {"", []event{func(o *nodeops.Operation) { o.State.History.Last = o.Granted }}, "", ""},
-		"rolled back later":         {"", []event{func(o *nodeops.Operation) { o.State.History.Upgraded = upgrade.Goal }}, "failed", "now runs v1.13.9"},
+		"granted":                {"", nil, "Pull", ""},
+		"granted for other work": {"", []event{retargeted}, "", ""},
+		"grant already used":     {"", []event{func(o *nodeops.Operation) { o.State.History.Last = o.Granted }}, "", ""},
+		"rolled back later":      {"", []event{func(o *nodeops.Operation) { o.State.History.Upgraded = upgrade.Goal }}, "failed", "now runs v1.13.9"},
+		"upgraded and still there": {"", []event{func(o *nodeops.Operation) {
+			o.State.History.Upgraded, o.Granted, o.Assessment.Current = upgrade.Goal, "", target
+		}}, "", ""},
+		"rebooted by other means":   {"Recheck", []event{upgraded}, "Verify", ""},
+		"rebooted during the drain": {"Drain", []event{upgraded}, "Restore", ""},
+		"withdrawn before reboot":   {"Recheck", []event{retargeted}, "Restore", ""},
+		"healthy just in time":      {"Verify", []event{upgraded, members("+++"), healthyAfter(20*time.Minute - time.Second)}, "Verify", "stays healthy"},
+		"healthy too late":          {"Verify", []event{upgraded, members("+++"), healthyAfter(20*time.Minute + time.Second)}, "Verify stuck", "stays healthy"},
 		"Longhorn unreadable":       {"Prepare", []event{unreadable}, "postponed", "forbidden"},
 		"draining":                  {"Drain", []event{undrained}, "Drain Drain()", "pod x"},
 		"drain times out":           {"Drain", []event{undrained, late}, "Restore postponed", "drain.timeoutSeconds"},
@@ -134,7 +153,7 @@ func TestNext(t *testing.T) {
 		"one member":                {"Recheck", []event{members("+")}, "Recheck", "allowDowntime"},
 		"one member with downtime":  {"Recheck", []event{members("+"), downtime}, "Reboot Reboot()", ""},
 		"manager's only node":       {"Recheck", []event{func(o *nodeops.Operation) { o.Disruption.SoleHost = true }}, "Recheck", "allowDowntime"},
-		"yields to a deletion":      {"Recheck", []event{members("++-"), soon, func(o *nodeops.Operation) { o.DeletionWaits = true }}, "Restore postponed", ""},
+		"yields to a deletion":      {"Recheck", []event{members("++-"), soon, deletionWaits}, "Restore postponed", ""},
 		"reboot call lost":          {"Reboot", []event{soon}, "Recheck", ""},
 		"never returns":             {"Reboot", []event{unreachable, late}, "Reboot stuck", "delete the Machine"},
 		"reboot hangs":              {"Reboot", []event{late, func(o *nodeops.Operation) { o.Node.GoingDown = true }}, "Reboot stuck", "power-cycle"},
@@ -145,6 +164,9 @@ func TestNext(t *testing.T) {
 		"never ready":               {"Verify", []event{upgraded, unhealthy, late}, "Rollback Rollback() failed", "Node is not ready"},
 		"withdrawn while unready":   {"Verify", []event{upgraded, unhealthy, retargeted, soon}, "Rollback Rollback() failed", ""},
 		"health unreadable":         {"Verify", []event{upgraded, late, func(o *nodeops.Operation) { o.Health = nodeops.Health{{Problem: "x", Severity: nodeops.Unreadable}} }}, "Verify stuck", ""},
+		"down after the upgrade":    {"Verify", []event{unreachable, late}, "Verify stuck", "delete the Machine"},
+		"wrong schematic":           {"Verify", []event{upgraded, unhealthy, late, func(o *nodeops.Operation) { o.State.Record.Work.Target.Schematic = "own" }}, "Verify stuck", ""},
+		"same etcd release":         {"Verify", []event{upgraded, unhealthy, late, members("-++"), func(o *nodeops.Operation) { o.State.Record.Before.System = target }}, "Rollback Rollback() failed", ""},
 		"etcd storage unchanged":    {"Verify", []event{upgraded, unhealthy, late, members("+++"), etcdStorage("3.6.0")}, "Rollback Rollback() failed", ""},
 		"etcd storage rose":         {"Verify", []event{upgraded, unhealthy, late, members("+++"), etcdStorage("3.7.0")}, "Verify stuck", "storage version"},
 		"etcd storage unknown":      {"Verify", []event{upgraded, unhealthy, late, members("-++")}, "Verify stuck", "storage version"},
@@ -154,6 +176,8 @@ func TestNext(t *testing.T) {
 		"container cannot reboot":   {"Prepare", []event{func(o *nodeops.Operation) { o.Node.Platform = "container" }}, "failed", "replace the Machine"},
 		"storage may still heal":    {"Heal", []event{hasStorage, unreadable, soon}, "Heal", "waiting for storage"},
 		"storage never heals":       {"Heal", []event{hasStorage, upgraded, unreadable, late}, "Heal stuck", "abort the operation"},
+		"a deletion may heal it":    {"Heal", []event{hasStorage, upgraded, unreadable, late, deletionWaits}, "failed", "did not recover"},
+		"but it waits for a while":  {"Heal", []event{hasStorage, upgraded, unreadable, soon, deletionWaits}, "Heal", "waiting for storage"},
 		"aborted":                   {"Reboot", []event{func(o *nodeops.Operation) { o.State.Abort = true }}, "Restore failed", "aborted at step Reboot"},
 		"desired state unreadable":  {"Recheck", []event{func(o *nodeops.Operation) { o.Unassessed, o.Assessment = "forbidden", nodeops.Assessment{} }}, "Recheck", "forbidden"},
 	}
@@ -166,6 +190,42 @@ func TestNext(t *testing.T) {
 
 		if got, message := describe(nodeops.Next(*o)); got != test.want || !strings.Contains(message, test.message) {
 			t.Errorf("%s: got %q with message %q, want %q and %q", name, got, message, test.want, test.message)
+		}
+	}
+}
+
+func TestPrepareRecordsNoBaselineWithoutLonghorn(t *testing.T) {
+	o := upgradeAt(nodeops.StepPrepare)
+	o.Disruption.Storage = storage.NotInstalled()
+
+	if record := nodeops.Next(*o).State.Record; record.Step != nodeops.StepDrain || record.Storage != nil {
+		t.Errorf("got %+v", record)
+	}
+}
+
+func TestTheFirstFailureOfAGoalStays(t *testing.T) {
+	for _, earlier := range []nodeops.Failure{
+		{Kind: nodeops.KindUpgrade, Goal: upgrade.Goal, Message: "earlier"},
+		{Kind: nodeops.KindUpgrade, Goal: "other", Message: "earlier"},
+		{Kind: nodeops.KindConfig, Goal: upgrade.Goal, Message: "earlier"},
+	} {
+		o := upgradeAt(nodeops.StepVerify)
+		o.State.Failure, o.State.Abort = earlier, true
+
+		sameGoal := earlier.Kind == upgrade.Kind && earlier.Goal == upgrade.Goal
+		if got := nodeops.Next(*o).State.Failure; (got == earlier) != sameGoal {
+			t.Errorf("after %+v: got %+v", earlier, got)
+		}
+	}
+}
+
+// A node that runs a config from Ichor has not drifted, even if the change is then reverted.
+func TestHistoryRecordsAConfigOnceItMayBeActive(t *testing.T) {
+	for step, want := range map[nodeops.Step]string{nodeops.StepApply: "", nodeops.StepDrain: "", nodeops.StepTry: "hash", nodeops.StepReboot: "hash"} {
+		state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}
+
+		if got := state.At(step, now).History.Applied; got != want {
+			t.Errorf("at %s: got %q, want %q", step, got, want)
 		}
 	}
 }

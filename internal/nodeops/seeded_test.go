@@ -56,6 +56,7 @@ func pick[T any](s sequence, choices ...T) T { return choices[s.IntN(len(choices
 func runSequence(seed uint64) *cluster {
 	s := sequence{newCluster(), rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // The runs must be reproducible.
 	s.maxUnavailable = pick(s, 1, 1, 2)
+	s.maxStorageDisruptions = pick(s, 1, 2)
 	s.rebootStrategy = pick(s, bootstrapv1.StorageStrategyWaitHealthy, bootstrapv1.StorageStrategyEvict)
 	s.legacyUpgrades = s.IntN(4) == 0
 	s.mishap = func(string) mishap {
