@@ -12,7 +12,6 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/etcd"
-	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // gate is a precondition of an action. m is the Machine to delete, or nil for a creation.
@@ -183,9 +182,10 @@ func (p *planner) operates(beside *Machine) *Decision {
 // othersHealthy requires all remaining Machines to be healthy. During remediation one complete Kubernetes control plane is
 // enough, or two simultaneous failures could never be repaired. A separate gate checks etcd.
 func othersHealthy(p *planner, m *Machine) *Decision {
-	var unwell []string
+	// The message names one cause. An unhealthy Machine takes precedence over one that is starting.
+	var unhealthy, starting string
 
-	serve, reason := false, controlplanev1.PlanWaitingForMachineReason
+	serve := false
 
 	// Keep the last Machine with healthy control-plane components until there is another, even if all are outdated.
 	last := m != nil && m.componentsHealthy() && !slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsHealthy() })
@@ -202,20 +202,23 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 			needs = required
 		}
 
-		if healthProblem := p.healthProblem(other, needs); healthProblem != "" {
-			unwell = append(unwell, healthProblem)
-
-			if other.NodeName != "" && !p.isStarting(other) {
-				reason = controlplanev1.PlanMachineUnhealthyReason
-			}
+		if other.NodeName == "" || p.isStarting(other) {
+			starting = cmp.Or(starting, p.healthProblem(other, needs))
+		} else {
+			unhealthy = cmp.Or(unhealthy, p.healthProblem(other, needs))
 		}
 	}
 
-	if len(unwell) == 0 || (m == nil && p.replaces() != nil && serve) {
+	switch {
+	case m == nil && p.replaces() != nil && serve:
+		return nil
+	case unhealthy != "":
+		return wait(controlplanev1.PlanMachineUnhealthyReason, "%s", unhealthy)
+	case starting != "":
+		return wait(controlplanev1.PlanWaitingForMachineReason, "%s", starting)
+	default:
 		return nil
 	}
-
-	return wait(reason, "%s", prose.InOrder(unwell))
 }
 
 func somebodyThere(p *planner, _ *Machine) *Decision {

@@ -240,3 +240,16 @@ func TestEachGate(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitingForHealthNamesOneMachine(t *testing.T) {
+	t.Parallel()
+
+	s, _ := open("creation")
+	s.ControlPlane.Spec.Replicas = new(int32(len(s.Machines) + 2))
+	s.Machines[0].NodeName = ""
+	s.Machines[1].Conditions, s.Machines[2].Conditions = unknown, unknown
+
+	if d := rollout.Plan(s); d.Reason != controlplanev1.PlanMachineUnhealthyReason || strings.Count(d.Message, "Machine cp") != 1 {
+		t.Errorf("got %s: %s", d.Reason, d.Message)
+	}
+}
