@@ -40,6 +40,21 @@ func (References) String() string { return "references(hidden)" }
 // GoString hides the values from %#v.
 func (References) GoString() string { return "references(hidden)" }
 
+// SecretValues returns the values of all referenced Secrets, so that they can be masked in other text.
+func (r References) SecretValues() []string {
+	var values []string
+
+	for key, object := range r.objects {
+		if key.Kind == machineconfigv1alpha1.SourceSecret {
+			for _, value := range object.data {
+				values = append(values, string(value))
+			}
+		}
+	}
+
+	return values
+}
+
 // ReferencedObjects returns the Secrets and ConfigMaps that a machine's patches reference, sorted by kind and name. It does
 // not need Input.References. If patch selection fails, it returns nil and Render reports the error.
 func ReferencedObjects(in Input) []ObjectKey {

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -78,7 +79,27 @@ func (s *session) redactor(ctx context.Context) (func(string) string, error) {
 		return nil, err
 	}
 
-	return merge.Redactor(config)
+	cluster := s.nodes.cluster
+	cluster.mu.Lock()
+	concealed := slices.Collect(maps.Keys(cluster.concealed))
+	cluster.mu.Unlock()
+
+	return merge.Redactor(config, concealed...)
+}
+
+// Conceal masks values in all errors that are quoted from now on. A node's config does not show which values came from Secrets, and a
+// failed container's log outlasts the config that was undone.
+func (n *Nodes) Conceal(values ...string) {
+	n.cluster.mu.Lock()
+	defer n.cluster.mu.Unlock()
+
+	if n.cluster.concealed == nil {
+		n.cluster.concealed = map[string]bool{}
+	}
+
+	for _, value := range values {
+		n.cluster.concealed[value] = true
+	}
 }
 
 // podLog returns the end of the log of a pod's last container that exited. The status is up to 15 seconds old, so the kubelet may have

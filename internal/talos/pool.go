@@ -142,6 +142,8 @@ type Cluster struct {
 	last map[string]candidate
 	// silences holds the Machines whose last observation timed out.
 	silences map[string]silence
+	// concealed holds the values of Conceal.
+	concealed map[string]bool
 }
 
 // connect returns a connection for a role, which the caller must release. Reader connections are shared; all others are

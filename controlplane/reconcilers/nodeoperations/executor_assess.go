@@ -128,6 +128,8 @@ func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error
 		return resolveErr
 	}
 
+	o.nodes.Conceal(input.References.SecretValues()...)
+
 	input.Bundle = o.credentials.Bundle
 	input.Contract, err = machineconfig.SelectContract(config, seen.ClusterConfig, machineconfig.Pins{Machine: config.Status.ConfigContract})
 	subject.Input, o.result.generations = input, seen.Generations

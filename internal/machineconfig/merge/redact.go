@@ -29,14 +29,18 @@ var (
 	userInfo = regexp.MustCompile(`://[^/@\s]+@`)
 )
 
-// Redactor returns a function that masks the secrets of a machine config in other text, such as a component's log.
-func Redactor(config []byte) (func(string) string, error) {
+// Redactor returns a function that masks the secrets of a machine config, and further values, in other text such as a component's log.
+func Redactor(config []byte, values ...string) (func(string) string, error) {
 	provider, err := configloader.NewFromBytes(config)
 	if err != nil {
 		return nil, errors.New("the machine config cannot be decoded") // The error may quote it.
 	}
 
 	var secrets []string
+
+	for _, value := range values {
+		secrets = append(secrets, spellings(value)...)
+	}
 
 	for _, document := range provider.Documents() {
 		for _, leaf := range LeavesOf(document) {
