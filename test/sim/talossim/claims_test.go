@@ -274,6 +274,7 @@ var conformance = map[string][]claim{
 	"upgrade failures":   upgradeFailureCases,
 	"config changes":     configChangeCases,
 	"encryption":         encryptionCases,
+	"static pods":        staticPodCases,
 	"etcd data":          etcdDataCases,
 	"Reboot": {
 		{
