@@ -186,9 +186,9 @@ LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/repor
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
 # Trade memory for CPU time in the compiler, the linker and the servers.
-test-unit test-integration test-live-changes: export GOGC ?= 300
+test-unit test-integration test-failures: export GOGC ?= 300
 # kubectl's libraries import kustomize, whose Go plugin support forces a slower external link.
-test-unit test-integration test-live-changes: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
+test-unit test-integration test-failures: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
 
 .PHONY: test
 test: ## Run the unit, integration and race tests
@@ -210,9 +210,22 @@ test-integration: test-tools ## Run the suites that start servers, one at a time
 test-race: ## Run the tests of RACE_PACKAGES with the race detector
 	CGO_ENABLED=1 $(GO_TEST) -race $(RACE_PACKAGES) $(TESTFLAGS)
 
-.PHONY: test-live-changes
-test-live-changes: test-tools ## Run the scenarios of harmful and valid config changes, with the delays of real nodes scaled down
-	ICHOR_TEST_LONG=1 $(GO_TEST) -timeout 20m ./test/integration/nodeoperations -run '^TestLiveChange' $(TESTFLAGS)
+# The scenarios of the long tier in which something fails or the manager restarts. Each name matches as a prefix.
+FAILURE_SCENARIOS = LiveChange ManagerKilled ManagerEvicted TwoManagers MoveDuring NodeNeverReturns RebootHangs CanaryNever \
+	RevertedSchematic NoRollback DrainAndStorageObstacles StorageNeverRecovers EvictionWithoutProgress ObstaclesAndQueue Remediation
+# The scenarios in which the scheduler, the executors and their background tasks run at once.
+RACE_SCENARIOS = TwoManagers MachineDeletedMidway ChangeThatCutsTheNodeOff
+tests-named = '^Test($(subst $() ,|,$(strip $(1))))'
+
+.PHONY: test-failures
+test-failures: export ICHOR_TEST_LONG = 1
+test-failures: test-tools ## Run the failure and restart scenarios of upgrades, config changes and evacuation
+	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m ./test/integration/nodeoperations ./test/integration/evacuation -run $(call tests-named,$(FAILURE_SCENARIOS)) $(TESTFLAGS)
+
+.PHONY: test-race-operations
+test-race-operations: export ICHOR_TEST_LONG = 1
+test-race-operations: test-tools ## Run node operations with the race detector
+	CGO_ENABLED=1 $(GO_TEST) -race -timeout 20m ./test/integration/nodeoperations -run $(call tests-named,$(RACE_SCENARIOS)) $(TESTFLAGS)
 
 .PHONY: test-long
 test-long: export ICHOR_TEST_LONG = 1

@@ -4,7 +4,6 @@ package nodeoperations_test
 
 import (
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -155,6 +154,8 @@ func TestLiveChangesKeepTheAPIAvailable(t *testing.T) {
 		t.Run(talos, func(t *testing.T) {
 			c := parallel(t, shape{controlPlanes: 3, talos: talos})
 
+			// The in-memory Kubernetes API cannot take kube-proxy's manifest, so its stage has to be skipped.
+			c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Network.KubeProxy = bootstrapv1.Disabled })
 			c.patchControlPlane("vip", `{kind: Layer2VIPConfig, layer2VIPConfig: {name: 192.0.2.100, link: eth0}}`)
 			c.applied("vip", 3)
 			c.upToDate()
@@ -173,7 +174,7 @@ func TestLiveChangesKeepTheAPIAvailable(t *testing.T) {
 				})).To(Equal(availability{fewestServing: 2, stopped: 3}), name)
 			}
 
-			c.Expect(c.availabilityDuring(c.upgradeStaticPods)).To(Equal(availability{fewestServing: 2, stopped: 3}), "Kubernetes upgrade")
+			c.Expect(c.availabilityDuring(c.upgradeKubernetes)).To(Equal(availability{fewestServing: 2, stopped: 3}), "Kubernetes upgrade")
 		})
 	}
 }
@@ -189,20 +190,12 @@ func (c *cluster) rejectsHarmfulChange(name, document, quoted string) {
 	c.Expect(c.changes()).To(HaveExactElements(HaveSuffix(" TRY"), HaveSuffix(" NO_REBOOT")), name)
 }
 
-// upgradeStaticPods runs the stages of a Kubernetes upgrade that restart static pods. The later ones need a full-fidelity API server.
-func (c *cluster) upgradeStaticPods() {
+func (c *cluster) upgradeKubernetes() {
 	tcp := &controlplanev1.TalosControlPlane{}
 	c.Patch(tcp, "cp", func() {
 		tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = nextKubernetes, controlplanev1.InPlaceRollout
 	})
-
-	for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
-		for _, name := range c.controlPlanes {
-			c.eventually(func(g Gomega) {
-				g.Expect(strings.Contains(string(c.Node(name).Config()), component+":"+nextKubernetes)).To(BeTrue(), "%s on %s", component, name)
-			})
-		}
-	}
+	c.eventually(func(g Gomega) { g.Expect(c.runKubernetes(nextKubernetes, c.controlPlanes...)).To(BeTrue()) })
 }
 
 // The only API server is down with the change, so the undo cannot depend on the workload cluster.
