@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -93,6 +95,41 @@ func TestMachineDeletedMidway(t *testing.T) {
 	c.workers = []string{"w2"}
 	c.upgraded(talos114, "w2")
 	c.Expect(c.changes()).To(Equal([]string{"w2 Reboot"}))
+}
+
+func TestAbortEndsARunningInstall(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{workers: 2})
+	c.first("w1")
+
+	c.Node("w1").SetFaults(talossim.Faults{InstallHeld: true})
+	c.upgradeWorkers()
+	c.atStep("w1", nodeops.StepInstall)
+	c.edit("w1", func(meta *metav1.ObjectMeta) { metav1.SetMetaDataAnnotation(meta, controlplanev1.AbortOperationAnnotation, "") })
+
+	c.reports(controlplanev1.OperationFailedReason, "aborted at step Install", "The rollout is stopped")
+	c.Expect(c.cordoned("w1")).To(BeFalse())
+	c.Expect(c.machine("w1").Annotations).NotTo(HaveKey(controlplanev1.AbortOperationAnnotation))
+	c.Expect(c.changes()).To(BeEmpty())
+
+	c.retry("w1", talossim.Faults{})
+	c.upgraded(talos114, c.workers...)
+}
+
+func TestUnreadableMachineDoesNotFreezeThePlan(t *testing.T) {
+	scenario.OnlyLong(t)
+
+	c := parallel(t, shape{workers: 2})
+	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.MaxUnavailableWorkers = new(intstr.FromInt32(2)) })
+
+	c.Delete(&bootstrapv1.TalosConfig{}, c.machine("w1").Spec.Bootstrap.ConfigRef.Name)
+	c.reports(controlplanev1.NodesUnknownReason, "Machine w1", "TalosConfig")
+
+	c.upgradeWorkers()
+	c.eventually(func(g Gomega) { g.Expect(c.Node("w2").Version()).To(Equal(talos114)) })
+	c.reports(controlplanev1.NodesUnknownReason, "Machine w1", "TalosConfig")
+	c.Expect(c.installs("w1")).To(BeZero())
 }
 
 func TestRebootHangs(t *testing.T) {
