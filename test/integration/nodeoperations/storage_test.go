@@ -156,7 +156,14 @@ func TestDrainAndStorageObstacles(t *testing.T) {
 		stall(true)
 		c.Expect(sim.FailReplica(c.Ctx, "data", "w2")).To(Succeed())
 		c.Node("w1").SetFaults(talossim.Faults{})
-		c.reports(controlplanev1.OperationPostponedReason, "the drain was undone", "the reboot is not safe", "default/data")
+
+		// The plan reports OperationPostponed only until the retry is due, whereas the Machine's history lasts.
+		c.eventually(func(g Gomega) {
+			state, err := nodeops.StateOf(c.machine("w1"))
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(state.Running()).To(BeFalse())
+			g.Expect(state.History.Postponed).To(HaveValue(HaveField("Message", MatchRegexp("the drain was undone: the reboot is not safe.*default/data"))))
+		})
 		c.Expect(c.cordoned("w1")).To(BeFalse())
 		c.Expect(c.installs("w1")).To(BeZero())
 	})
