@@ -212,7 +212,8 @@ test-race: ## Run the tests of RACE_PACKAGES with the race detector
 
 # The scenarios of the long tier in which something fails or the manager restarts. Each name matches as a prefix.
 FAILURE_SCENARIOS = LiveChange ManagerKilled ManagerEvicted TwoManagers MoveDuring NodeNeverReturns RebootHangs CanaryNever AbortEnds UnreadableMachine \
-	RevertedSchematic NoRollback DrainAndStorageObstacles StorageNeverRecovers EvictionWithoutProgress ObstaclesAndQueue Remediation
+	RevertedSchematic NoRollback DrainAndStorageObstacles StorageNeverRecovers EvictionWithoutProgress ObstaclesAndQueue Remediation \
+	ReplacementWithoutSpareHost
 # The scenarios in which the scheduler, the executors and their background tasks run at once.
 RACE_SCENARIOS = TwoManagers MachineDeletedMidway ChangeThatCutsTheNodeOff
 tests-named = '^Test($(subst $() ,|,$(strip $(1))))'

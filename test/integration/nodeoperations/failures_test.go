@@ -106,7 +106,9 @@ func TestAbortEndsARunningInstall(t *testing.T) {
 	c.Node("w1").SetFaults(talossim.Faults{InstallHeld: true})
 	c.upgradeWorkers()
 	c.atStep("w1", nodeops.StepInstall)
-	c.edit("w1", func(meta *metav1.ObjectMeta) { metav1.SetMetaDataAnnotation(meta, controlplanev1.AbortOperationAnnotation, "") })
+	c.edit("w1", func(meta *metav1.ObjectMeta) {
+		metav1.SetMetaDataAnnotation(meta, controlplanev1.AbortOperationAnnotation, "")
+	})
 
 	c.reports(controlplanev1.OperationFailedReason, "aborted at step Install", "The rollout is stopped")
 	c.Expect(c.cordoned("w1")).To(BeFalse())
