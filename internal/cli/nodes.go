@@ -4,7 +4,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -14,39 +13,20 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
 // connectNodes reaches a Cluster's nodes as the manager does, with short-lived certificates from the secrets bundle.
 func connectNodes(ctx context.Context, c client.Reader, pool *talos.Pool, cluster *clusterv1.Cluster) (*talos.Nodes, error) {
-	secret, configs, machines := &corev1.Secret{}, &bootstrapv1.TalosClusterConfigList{}, &clusterv1.MachineList{}
-
-	if err := errors.Join(
-		c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.BundleName(cluster.Name)}, secret),
-		c.List(ctx, configs, client.InNamespace(cluster.Namespace)),
-		c.List(ctx, machines, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}),
-	); err != nil {
-		return nil, fmt.Errorf("read the objects of Cluster %s: %w", cluster.Name, err)
-	}
-
-	bundle, _, bundleErr := secrets.FromSecret(secret, clock.RealClock{})
-	config, err := machineconfig.SelectClusterConfig(cluster, configs.Items)
-
-	if err := errors.Join(bundleErr, err); err != nil {
-		return nil, err
-	}
-
-	opened, err := pool.Open(client.ObjectKeyFromObject(cluster), talos.Credentials{Bundle: bundle})
+	bundle, err := readBundle(ctx, c, cluster)
 	if err != nil {
 		return nil, err
 	}
 
-	reach := talos.Reach{Endpoint: cluster.Spec.ControlPlaneEndpoint.Host}
-	if config != nil {
-		reach.API = config.Spec.TalosAPI
+	machines := &clusterv1.MachineList{}
+	if err := c.List(ctx, machines, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
+		return nil, fmt.Errorf("list the Machines of Cluster %s: %w", cluster.Name, err)
 	}
 
 	known := make([]talos.Machine, len(machines.Items))
@@ -57,7 +37,18 @@ func connectNodes(ctx context.Context, c client.Reader, pool *talos.Pool, cluste
 		}
 	}
 
-	return opened.Nodes(reach, known), nil
+	return pool.Connect(ctx, talos.Readers{Objects: c, Metadata: c, Live: c}, cluster, bundle, known)
+}
+
+func readBundle(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*secrets.Bundle, error) {
+	secret := &corev1.Secret{}
+	if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.BundleName(cluster.Name)}, secret); err != nil {
+		return nil, fmt.Errorf("read the secrets bundle of Cluster %s: %w", cluster.Name, err)
+	}
+
+	bundle, _, err := secrets.FromSecret(secret, clock.RealClock{})
+
+	return bundle, err
 }
 
 // infrastructureAddresses is for providers such as Metal3, whose Machines get addresses only once the API server runs. If they cannot

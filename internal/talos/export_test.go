@@ -2,6 +2,13 @@
 
 package talos
 
+import "k8s.io/apimachinery/pkg/types"
+
+// Open returns a cluster's client without reading its settings.
+func (p *Pool) Open(key types.NamespacedName, credentials Credentials) (*Cluster, error) {
+	return p.open(key, credentials)
+}
+
 // Connections counts those that are kept.
 func (c *Cluster) Connections() int {
 	c.mu.Lock()

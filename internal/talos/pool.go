@@ -12,6 +12,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/lru"
 )
 
 // DefaultTimeout limits the observation of one node. Nodes are observed concurrently.
@@ -32,6 +33,9 @@ type Pool struct {
 	clock   clock.PassiveClock
 	timeout time.Duration
 
+	// accepted caches the accepted CAs by the version of their Secret.
+	accepted *lru.Cache
+
 	mu       sync.Mutex
 	closed   bool
 	clusters map[types.NamespacedName]*Cluster
@@ -39,7 +43,7 @@ type Pool struct {
 
 // NewPool returns an empty Pool.
 func NewPool(options Options) *Pool {
-	p := &Pool{clock: options.Clock, timeout: options.Timeout, clusters: map[types.NamespacedName]*Cluster{}}
+	p := &Pool{clock: options.Clock, timeout: options.Timeout, accepted: lru.New(maxAcceptedCASecrets), clusters: map[types.NamespacedName]*Cluster{}}
 
 	if p.clock == nil {
 		p.clock = clock.RealClock{}
@@ -52,9 +56,9 @@ func NewPool(options Options) *Pool {
 	return p
 }
 
-// Open returns a cluster's client, reusing it while the credentials are unchanged and otherwise closing the old connections.
+// open returns a cluster's client, reusing it while the credentials are unchanged and otherwise closing the old connections.
 // Errors never quote the credentials.
-func (p *Pool) Open(key types.NamespacedName, credentials Credentials) (*Cluster, error) {
+func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster, error) {
 	fingerprint, err := credentials.fingerprint()
 	if err != nil {
 		return nil, fmt.Errorf("cluster %s: %w", key.Name, err)

@@ -130,7 +130,7 @@ func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error
 
 	o.nodes.Conceal(input.References.SecretValues()...)
 
-	input.Bundle = o.credentials.Bundle
+	input.Bundle = o.bundle
 	input.Contract, err = machineconfig.SelectContract(config, seen.ClusterConfig, machineconfig.Pins{Machine: config.Status.ConfigContract})
 	subject.Input, o.result.generations = input, seen.Generations
 

@@ -34,8 +34,8 @@ type scope struct {
 
 // connection is what the scheduler prepares once for the executors of all Machines of a Cluster. It is immutable.
 type connection struct {
-	nodes       *talos.Nodes
-	credentials talos.Credentials
+	nodes  *talos.Nodes
+	bundle *secrets.Bundle
 
 	// revision identifies the inputs that Machines share. referenced are the Secrets and ConfigMaps among them.
 	revision   string
@@ -127,19 +127,9 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 
 	c.revision = nodeops.Digest(c.revision, fmt.Sprint(s.cluster.Generation, s.cluster.Labels, s.tcp.Generation, inputs.ContentVersion(state.Bundle)))
 
-	config, err := s.clusterConfig(ctx)
-	if err != nil {
-		return nil, err
-	}
-
 	if s.connection != nil && s.revision == c.revision {
-		c.credentials = s.credentials
-	} else if c.credentials, err = s.readCredentials(ctx, state.Bundle, config.AcceptedCAsSecretRef); err != nil {
-		return nil, err
-	}
-
-	opened, err := s.Talos.Open(s.key, c.credentials)
-	if err != nil {
+		c.bundle = s.bundle
+	} else if c.bundle, err = s.Secrets.Read(state.Bundle); err != nil {
 		return nil, err
 	}
 
@@ -150,35 +140,10 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 		}
 	}
 
-	c.nodes = opened.Nodes(talos.Reach{API: config.TalosAPI, Endpoint: s.cluster.Spec.ControlPlaneEndpoint.Host}, known)
+	c.nodes, err = s.Talos.Connect(ctx, talos.Readers{Objects: s.Client, Metadata: s.Metadata, Live: s.APIReader}, s.cluster, c.bundle, known)
+	if err != nil {
+		return nil, err
+	}
 
 	return c, nil
-}
-
-func (s *scope) clusterConfig(ctx context.Context) (bootstrapv1.TalosClusterConfigSpec, error) {
-	list := &bootstrapv1.TalosClusterConfigList{}
-	if err := s.Client.List(ctx, list, client.InNamespace(s.key.Namespace)); err != nil {
-		return bootstrapv1.TalosClusterConfigSpec{}, err
-	}
-
-	config, err := machineconfig.SelectClusterConfig(s.cluster, list.Items)
-	if config == nil {
-		return bootstrapv1.TalosClusterConfigSpec{}, err
-	}
-
-	return config.Spec, err
-}
-
-func (s *scope) readCredentials(ctx context.Context, bundleSecret *corev1.Secret, acceptedCAs *corev1.LocalObjectReference) (talos.Credentials, error) {
-	bundle, err := s.Secrets.Read(bundleSecret)
-	if err != nil || acceptedCAs == nil {
-		return talos.Credentials{Bundle: bundle}, err
-	}
-
-	secret := &corev1.Secret{}
-	if err := s.APIReader.Get(ctx, client.ObjectKey{Namespace: s.key.Namespace, Name: acceptedCAs.Name}, secret); client.IgnoreNotFound(err) != nil {
-		return talos.Credentials{}, &secrets.ReadError{Object: "Secret " + acceptedCAs.Name, Err: err}
-	}
-
-	return talos.Credentials{Bundle: bundle, AcceptedCAs: secret.Data[bootstrapv1.TalosCAKey]}, nil
 }

@@ -7,14 +7,8 @@ import (
 	"errors"
 	"fmt"
 
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/targeting"
-	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) error {
@@ -52,32 +46,6 @@ func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) erro
 	return err
 }
 
-// clusterConfig returns the cluster's TalosClusterConfig, or nil. More than one is an error, because guessing could dial
-// wrong addresses or distrust valid nodes.
-func (r *Reconciler) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) (*bootstrapv1.TalosClusterConfig, error) {
-	list := &bootstrapv1.TalosClusterConfigList{}
-	if err := r.Client.List(ctx, list, client.InNamespace(cluster.Namespace)); err != nil {
-		return nil, fmt.Errorf("list TalosClusterConfigs: %w", err)
-	}
-
-	var found *bootstrapv1.TalosClusterConfig
-
-	for i := range list.Items {
-		if ok, err := targeting.Cluster(list.Items[i].Spec.ClusterTargeting, cluster.Namespace, cluster); !ok || err != nil {
-			continue
-		}
-
-		if found != nil {
-			return nil, fmt.Errorf("TalosClusterConfigs %s both target Cluster %s, so its Talos API settings are ambiguous: change or delete one",
-				prose.Names([]string{found.Name, list.Items[i].Name}), cluster.Name)
-		}
-
-		found = &list.Items[i]
-	}
-
-	return found, nil
-}
-
 // connect prepares the Talos connections if the secrets exist and the nodes are needed.
 func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 	if seen.cluster == nil || seen.bundle == nil || !seen.etcdMatters() {
@@ -87,27 +55,6 @@ func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 	bundle, err := seen.plane.bundle(seen.bundle, r.Secrets.Read)
 	if err != nil {
 		return nil //nolint:nilerr // observeSecrets already put this error in the snapshot.
-	}
-
-	config, err := r.clusterConfig(ctx, seen.cluster)
-	if err != nil {
-		return err
-	}
-
-	reach := talos.Reach{Endpoint: seen.cluster.Spec.ControlPlaneEndpoint.Host}
-	credentials := talos.Credentials{Bundle: bundle}
-
-	if config != nil {
-		reach.API = config.Spec.TalosAPI
-
-		if credentials.AcceptedCAs, err = r.acceptedCAs(ctx, config); err != nil {
-			return err
-		}
-	}
-
-	opened, err := r.Talos.Open(seen.plane.cluster, credentials)
-	if err != nil {
-		return fmt.Errorf("connect to the nodes: %w", err)
 	}
 
 	machines := make([]talos.Machine, len(seen.all))
@@ -123,7 +70,12 @@ func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 		}
 	}
 
-	seen.nodes = opened.Nodes(reach, machines)
+	nodes, err := r.Talos.Connect(ctx, talos.Readers{Objects: r.Client, Metadata: r.Metadata, Live: r.APIReader}, seen.cluster, bundle, machines)
+	if err != nil {
+		return err
+	}
+
+	seen.nodes = nodes
 
 	return nil
 }
@@ -131,14 +83,4 @@ func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 // etcdMatters is false once the control plane is being deleted and no workers depend on it.
 func (o *observation) etcdMatters() bool {
 	return !o.snapshot.ControlPlane.Deleting || (o.snapshot.Cluster != nil && len(o.snapshot.Workers) > 0)
-}
-
-// acceptedCAs returns the additional Talos CAs trusted during a rotation.
-func (r *Reconciler) acceptedCAs(ctx context.Context, config *bootstrapv1.TalosClusterConfig) ([]byte, error) {
-	ref := config.Spec.AcceptedCAsSecretRef
-	if ref == nil {
-		return nil, nil
-	}
-
-	return r.authorities.get(ctx, client.ObjectKey{Namespace: config.Namespace, Name: ref.Name})
 }

@@ -89,8 +89,6 @@ type Reconciler struct {
 	deferrer consistency.Deferrer
 	memory   *memory
 
-	authorities *authorityCache
-
 	// retries counts consecutive failures and computes their backoff.
 	retries workqueue.TypedRateLimiter[client.ObjectKey]
 }

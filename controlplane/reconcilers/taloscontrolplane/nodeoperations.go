@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -54,7 +55,7 @@ func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observatio
 // joinProblem reports a bootVersion whose etcd is too old for the cluster's data.
 func (r *Reconciler) joinProblem(ctx context.Context, seen *observation) string {
 	// The bootstrap provider reports invalid settings.
-	config, _ := r.clusterConfig(ctx, seen.cluster)
+	config, _ := talos.ClusterConfig(ctx, r.Client, seen.cluster)
 	settings, _ := machineconfig.TalosFor(config, labelsFor(seen.controlPlane, seen.clusterName))
 
 	boot, err := version.ParseTalos(settings.BootVersion)

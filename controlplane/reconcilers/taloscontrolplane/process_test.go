@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
-	"k8s.io/utils/lru"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
@@ -76,7 +75,6 @@ func newProcess(l *life, s *store, name string) *process {
 
 		deletions: capicontroller.NewClientWithDeleteResponseFromClient(cached), deferrer: p,
 		memory: newMemory(), retries: newRetries(pollPeriod),
-		authorities: &authorityCache{metadata: metadata, live: live, read: lru.New(maxAuthorities)},
 	}
 
 	return p

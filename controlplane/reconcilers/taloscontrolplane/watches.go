@@ -6,9 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/lru"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
@@ -25,6 +25,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
+	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
 
@@ -48,7 +49,6 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	}
 
 	r.memory, r.retries = newMemory(), newRetries(r.PollInterval)
-	r.authorities = &authorityCache{metadata: r.Metadata, live: r.APIReader, read: lru.New(maxAuthorities)}
 
 	var err error
 
@@ -187,3 +187,6 @@ func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object)
 
 	return requests
 }
+
+// isOwnSecret reports whether name is one of the cluster-level Secrets.
+func isOwnSecret(name, cluster string) bool { return slices.Contains(secrets.OwnNames(cluster), name) }
