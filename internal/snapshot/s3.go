@@ -3,7 +3,6 @@
 package snapshot
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,8 +37,9 @@ func NewBucket(target controlplanev1.S3Target, secret *corev1.Secret, cluster ty
 
 	scheme, host, _ := strings.Cut(target.Endpoint, "://")
 
+	// Without a region, the client takes it from an AWS host name, or else queries the bucket.
 	client, err := minio.New(host, &minio.Options{
-		Creds: credentials.NewStaticV4(id, key, ""), Secure: scheme == "https", Region: cmp.Or(target.Region, "us-east-1"), MaxRetries: 3,
+		Creds: credentials.NewStaticV4(id, key, ""), Secure: scheme == "https", Region: target.Region, MaxRetries: 3,
 	})
 	if err != nil {
 		return Bucket{}, fmt.Errorf("etcdSnapshot.s3.endpoint is invalid: %w", err)

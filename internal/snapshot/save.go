@@ -24,9 +24,9 @@ type Store interface {
 // Name returns the name of a snapshot that is taken at a time.
 func Name(taken time.Time) string { return taken.UTC().Format(nameLayout) }
 
-// Save verifies and stores a snapshot. Only then does it delete the oldest ones, until keep are left. Other files are ignored. If
-// only the deletion fails, it returns true and the error.
-func Save(ctx context.Context, store Store, name string, content io.Reader, keep int) (saved bool, err error) {
+// Save verifies and stores a snapshot. Only then does it delete the oldest ones, until keep are left. The pinned ones and other
+// files are neither deleted nor counted. If only the deletion fails, it returns true and the error.
+func Save(ctx context.Context, store Store, name string, content io.Reader, keep int, pinned ...string) (saved bool, err error) {
 	if err := store.Put(ctx, name, Verified(content)); err != nil {
 		return false, err
 	}
@@ -39,7 +39,7 @@ func Save(ctx context.Context, store Store, name string, content io.Reader, keep
 	names = slices.DeleteFunc(names, func(other string) bool {
 		_, err := time.Parse(nameLayout, other)
 
-		return err != nil || other == name
+		return err != nil || other == name || slices.Contains(pinned, other)
 	})
 	slices.Sort(names)
 

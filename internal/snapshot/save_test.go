@@ -45,6 +45,9 @@ func testStore(t *testing.T, store snapshot.Store, files string) {
 
 	g.Expect(store.List(t.Context())).To(ConsistOf("a-manual-backup", day(2), day(3)))
 	g.Expect(os.ReadFile(filepath.Join(files, "team", "c", day(3)))).To(WithTransform(sha256.Sum256, Equal(sha256.Sum256(content))))
+
+	g.Expect(snapshot.Save(t.Context(), store, day(5), bytes.NewReader(content), 1, day(2))).To(BeTrue())
+	g.Expect(store.List(t.Context())).To(ConsistOf("a-manual-backup", day(2), day(5)), "retention keeps a pinned snapshot")
 }
 
 func TestDirectory(t *testing.T) {

@@ -415,7 +415,7 @@ type S3Target struct {
 	// +kubebuilder:validation:MaxLength=63
 	Bucket string `json:"bucket,omitempty"`
 
-	// region of the bucket. Defaults to us-east-1.
+	// region of the bucket. Detected if unset.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63

@@ -81,6 +81,9 @@ spec:
           runAsUser: 65532
         terminationMessagePolicy: FallbackToLogsOnError
       securityContext:
+        # Makes a volume for etcd snapshots writable. OnRootMismatch keeps a restart from changing the modes of existing snapshots.
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
         runAsNonRoot: true
         seccompProfile:
           type: RuntimeDefault

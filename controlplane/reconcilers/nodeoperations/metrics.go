@@ -26,6 +26,11 @@ var (
 		Help: "Time of a Cluster's last successful etcd snapshot.",
 	}, []string{"namespace", "cluster"})
 
+	snapshotDueGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_etcd_snapshot_due_timestamp_seconds",
+		Help: "Time at which a Cluster's next scheduled etcd snapshot is or was due.",
+	}, []string{"namespace", "cluster"})
+
 	stepDuration = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "ichor_node_operation_step_duration_seconds",
 		Help:    "Duration of the steps of node operations.",
@@ -34,7 +39,7 @@ var (
 )
 
 func init() {
-	ctrlmetrics.Registry.MustRegister(nodesGauge, operationsCounter, snapshotGauge, stepDuration)
+	ctrlmetrics.Registry.MustRegister(nodesGauge, operationsCounter, snapshotGauge, snapshotDueGauge, stepDuration)
 }
 
 func recordPlan(cluster client.ObjectKey, plan nodeops.Plan) {

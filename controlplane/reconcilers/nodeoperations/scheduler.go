@@ -28,6 +28,7 @@ func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Resul
 		r.Talos.Forget(req.NamespacedName)
 		forgetMetrics(req.NamespacedName)
 		snapshotGauge.DeleteLabelValues(req.Namespace, req.Name)
+		snapshotDueGauge.DeleteLabelValues(req.Namespace, req.Name)
 
 		return ctrl.Result{}, nil
 	case s.paused():

@@ -53,12 +53,19 @@ func (s *scope) snapshotOnSchedule(ctx context.Context) {
 		snapshotGauge.WithLabelValues(s.key.Namespace, s.key.Name).Set(float64(max(record.LastSuccessTime.Unix(), 0)))
 	}
 
+	if due, scheduled := record.NextDue(s.tcp.Spec.NodeOperations.EtcdSnapshot.Schedule); scheduled {
+		snapshotDueGauge.WithLabelValues(s.key.Namespace, s.key.Name).Set(float64(max(due.Unix(), 0)))
+	} else {
+		snapshotDueGauge.DeleteLabelValues(s.key.Namespace, s.key.Name)
+	}
+
 	if s.connection != nil && conditions.IsTrue(s.tcp, controlplanev1.InitializedCondition) && record.Due(s.tcp.Spec.NodeOperations.EtcdSnapshot.Schedule, s.Clock.Now()) {
-		s.startSnapshot(ctx, record.Upgrade)
+		s.startSnapshot(ctx, "")
 	}
 }
 
-// startSnapshot leaves a gap between attempts, which limits retries and lets the cache catch up with the last record.
+// startSnapshot leaves a gap between attempts, which limits retries and lets the cache catch up with the last record. upgrade is empty
+// for a scheduled snapshot.
 func (s *scope) startSnapshot(ctx context.Context, upgrade string) {
 	if ended := s.shared.snapshotEnded.Load(); ended != nil && s.Clock.Since(*ended) < 3*s.PollInterval {
 		return
@@ -80,10 +87,11 @@ func (s *scope) startSnapshot(ctx context.Context, upgrade string) {
 
 func (s *scope) takeSnapshot(ctx context.Context, upgrade string) error {
 	record, now := nodeops.SnapshotRecordOf(s.tcp), s.Clock.Now()
+	next := record.With(snapshot.Name(now), now, upgrade)
 
-	saved, err := s.saveSnapshot(ctx, snapshot.Name(now))
+	saved, err := s.saveSnapshot(ctx, next)
 	if saved {
-		record.Name, record.LastSuccessTime, record.Failure, record.Upgrade = snapshot.Name(now), metav1.NewTime(now), "", upgrade
+		record = next
 		s.Recorder.Eventf(s.tcp, nil, corev1.EventTypeNormal, "EtcdSnapshotSaved", "Snapshot", "Saved etcd snapshot %s", record.Name)
 	}
 
@@ -103,7 +111,7 @@ func (s *scope) takeSnapshot(ctx context.Context, upgrade string) error {
 	return s.Client.Patch(ctx, changed, client.MergeFrom(s.tcp))
 }
 
-func (s *scope) saveSnapshot(ctx context.Context, name string) (bool, error) {
+func (s *scope) saveSnapshot(ctx context.Context, record nodeops.SnapshotRecord) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 
@@ -118,7 +126,9 @@ func (s *scope) saveSnapshot(ctx context.Context, name string) (bool, error) {
 	}
 	defer content.Close() //nolint:errcheck // Closing a pipe cannot fail.
 
-	return snapshot.Save(ctx, store, name, content, int(cmp.Or(s.tcp.Spec.NodeOperations.EtcdSnapshot.Retention, defaultRetention)))
+	retention := cmp.Or(s.tcp.Spec.NodeOperations.EtcdSnapshot.Retention, defaultRetention)
+
+	return snapshot.Save(ctx, store, record.Name, content, int(retention), record.Pinned...)
 }
 
 func (s *scope) snapshotStore(ctx context.Context) (snapshot.Store, error) {

@@ -470,7 +470,7 @@ spec:
                             minLength: 1
                             type: string
                           region:
-                            description: region of the bucket. Defaults to us-east-1.
+                            description: region of the bucket. Detected if unset.
                             maxLength: 63
                             minLength: 1
                             type: string
