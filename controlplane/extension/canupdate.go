@@ -11,11 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	hooksv1 "sigs.k8s.io/cluster-api/api/runtime/hooks/v1alpha1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
@@ -23,7 +20,7 @@ import (
 func (e *Extension) CanUpdateMachine(ctx context.Context, request *hooksv1.CanUpdateMachineRequest, response *hooksv1.CanUpdateMachineResponse) {
 	var current, desired bootstrapv1.TalosConfig
 
-	managed, err := e.manages(ctx, &request.Desired.Machine)
+	managed, err := e.accepts(ctx, &request.Desired.Machine, func(m *clusterv1.Machine) bool { return m.Name == request.Current.Machine.Name })
 	if managed {
 		err = errors.Join(json.Unmarshal(request.Current.BootstrapConfig.Raw, &current), json.Unmarshal(request.Desired.BootstrapConfig.Raw, &desired))
 	}
@@ -42,7 +39,7 @@ func (e *Extension) CanUpdateMachineSet(ctx context.Context, request *hooksv1.Ca
 	set := &request.Desired.MachineSet
 	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: set.Namespace, Labels: set.Spec.Template.Labels}, Spec: set.Spec.Template.Spec}
 
-	managed, err := e.manages(ctx, machine)
+	managed, err := e.accepts(ctx, machine, func(m *clusterv1.Machine) bool { return isOwnedBy(m, &request.Current.MachineSet) })
 	if managed {
 		err = errors.Join(
 			json.Unmarshal(request.Current.BootstrapConfigTemplate.Raw, &current), json.Unmarshal(request.Desired.BootstrapConfigTemplate.Raw, &desired))
@@ -56,24 +53,11 @@ func (e *Extension) CanUpdateMachineSet(ctx context.Context, request *hooksv1.Ca
 	respond(response, err)
 }
 
-// manages reports whether node operations are activated for a Machine and its pool is updated in place.
-func (e *Extension) manages(ctx context.Context, machine *clusterv1.Machine) (bool, error) {
-	if machine.Spec.Bootstrap.ConfigRef.APIGroup != bootstrapv1.GroupVersion.Group {
-		return false, nil
-	}
+// isOwnedBy compares names, because the objects in a request have no UID.
+func isOwnedBy(machine *clusterv1.Machine, set *clusterv1.MachineSet) bool {
+	owner := metav1.GetControllerOfNoCopy(machine)
 
-	cluster, tcp := &clusterv1.Cluster{}, &controlplanev1.TalosControlPlane{}
-
-	err := e.Client.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: machine.Spec.ClusterName}, cluster)
-	if err != nil || cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group {
-		return false, err
-	}
-
-	if err := e.Client.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp); err != nil {
-		return false, err
-	}
-
-	return tcp.NodeOperationsEnabled() && !nodeops.SettingsFor(tcp, machine).Replace, nil
+	return owner != nil && owner.Kind == "MachineSet" && owner.Name == set.Name
 }
 
 func patches(spec, version string, current, desired *bootstrapv1.TalosConfigSpec) (machine, config hooksv1.Patch, err error) {

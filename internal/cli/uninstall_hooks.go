@@ -36,6 +36,8 @@ func newUninstallHooksCommand(streams genericiooptions.IOStreams) *cobra.Command
 Run it after removing the control-plane provider, which would add the hooks again. Afterwards, deleting a Machine
 neither evacuates its volumes nor removes its etcd member.
 
+With --all-namespaces and without --cluster, it also deletes the ExtensionConfig of Ichor's runtime extension.
+
 Exit status: 0 done, 1 a Machine that is being deleted was skipped, 2 error.`,
 		Example: "  clusterctl ichor uninstall-hooks --all-namespaces --dry-run",
 		Args:    cobra.NoArgs,
@@ -58,6 +60,21 @@ func (u *uninstallHooks) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 
+	return u.uninstall(ctx, c, namespace, out)
+}
+
+func (u *uninstallHooks) uninstall(ctx context.Context, c client.Client, namespace string, out io.Writer) error {
+	// This goes first, because Machines cannot be changed while Cluster API's webhooks are down.
+	if u.allNamespaces && u.cluster == "" {
+		if err := u.unregisterExtension(ctx, c, out); err != nil {
+			return err
+		}
+	}
+
+	return u.removeAll(ctx, c, namespace, out)
+}
+
+func (u *uninstallHooks) removeAll(ctx context.Context, c client.Client, namespace string, out io.Writer) error {
 	scope := "namespace " + namespace
 	if u.allNamespaces {
 		namespace, scope = metav1.NamespaceAll, "any namespace"

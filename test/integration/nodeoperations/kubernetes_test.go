@@ -56,6 +56,11 @@ func (c *cluster) registerExtension() {
 		"url": "https://" + address.Host, "caBundle": base64.StdEncoding.EncodeToString(served.CABundle),
 	}
 	c.Expect(c.Apply(c.Ctx, config)).To(Succeed())
+
+	namespace := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"}, ObjectMeta: metav1.ObjectMeta{Name: c.Namespace}}
+	unlabeled := namespace.DeepCopy()
+	namespace.Labels = map[string]string{"controlplane.ichor.maesh.dev/in-place-updates": "Enabled"}
+	c.Expect(c.Client.Patch(c.Ctx, namespace, client.MergeFrom(unlabeled))).To(Succeed())
 }
 
 // runKubernetes reports whether the Machines have finished their update to a version.

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package extension
+
+import (
+	"context"
+	"slices"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// accepts reports whether node operations would bring the affected Machines to a desired state. Cluster API waits for an accepted update
+// without limit, and replaces the Machines otherwise.
+func (e *Extension) accepts(ctx context.Context, desired *clusterv1.Machine, affected func(*clusterv1.Machine) bool) (bool, error) {
+	if desired.Spec.Bootstrap.ConfigRef.APIGroup != bootstrapv1.GroupVersion.Group {
+		return false, nil
+	}
+
+	cluster, tcp := &clusterv1.Cluster{}, &controlplanev1.TalosControlPlane{}
+
+	err := e.Client.Get(ctx, client.ObjectKey{Namespace: desired.Namespace, Name: desired.Spec.ClusterName}, cluster)
+	if err != nil || cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group {
+		return false, err
+	}
+
+	err = e.Client.Get(ctx, client.ObjectKey{Namespace: desired.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp)
+	if err != nil || !appliesConfigs(tcp, desired) {
+		return false, err
+	}
+
+	machines := &clusterv1.MachineList{}
+	if err := e.Client.List(ctx, machines, client.InNamespace(cluster.Namespace),
+		client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}, client.UnsafeDisableDeepCopy); err != nil {
+		return false, err
+	}
+
+	plan, err := disruption.ReadPlan(ctx, e.Client, cluster)
+	if err != nil {
+		return false, err
+	}
+
+	rows := make(map[string]nodeops.Row, len(plan.Nodes))
+	for _, row := range plan.Nodes {
+		rows[row.Machine] = row
+	}
+
+	return !slices.ContainsFunc(machines.Items, func(m clusterv1.Machine) bool {
+		return affected(&m) && (!appliesConfigs(tcp, &m) || !canFollow(rows[m.Name], desired.Spec.Version))
+	}), nil
+}
+
+// appliesConfigs reports whether the settings let node operations change a Machine's config. A lock or a pause only delays that, and
+// must not get the Machine replaced.
+func appliesConfigs(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) bool {
+	settings := nodeops.SettingsFor(tcp, machine)
+	onlyReported := settings.ReportConfig || settings.Hold.Reason == controlplanev1.PlanOnlyReason
+
+	return tcp.NodeOperationsEnabled() && !onlyReported
+}
+
+// canFollow is false if a node accepts no config change at all, or will never run a Talos version that supports a Kubernetes version.
+func canFollow(node nodeops.Row, kubernetes string) bool {
+	if node.Reason == controlplanev1.ConfigNotApplicableReason {
+		return false
+	}
+
+	reachable := []string{node.Current.Version}
+	if node.Reason != controlplanev1.UpgradeUnsupportedReason {
+		reachable = append(reachable, node.Target.Version)
+	}
+
+	wanted, err := version.ParseKubernetes(kubernetes)
+	if err != nil || node.Current.Version == "" {
+		return true // there is nothing to compare
+	}
+
+	return slices.ContainsFunc(reachable, func(name string) bool {
+		talos, err := version.ParseTalos(name)
+
+		return err == nil && version.CheckKubernetes(talos, wanted) == nil
+	})
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/yaml"
+)
+
+func TestUninstallDeletesTheExtensionConfig(t *testing.T) {
+	for name, test := range map[string]struct {
+		command uninstallHooks
+		deleted bool
+	}{
+		"all namespaces": {uninstallHooks{allNamespaces: true}, true},
+		"a dry run":      {uninstallHooks{allNamespaces: true, dryRun: true}, false},
+		"one Cluster":    {uninstallHooks{allNamespaces: true, cluster: "c"}, false},
+		"one namespace":  {uninstallHooks{}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g, scheme := NewWithT(t), runtime.NewScheme()
+			g.Expect(clusterv1.AddToScheme(scheme)).To(Succeed())
+
+			manifest, err := os.ReadFile("../../config/extension/extensionconfig.yaml")
+			g.Expect(err).NotTo(HaveOccurred())
+
+			own, other := &unstructured.Unstructured{}, &unstructured.Unstructured{}
+			g.Expect(yaml.Unmarshal(manifest, own)).To(Succeed())
+			g.Expect(yaml.Unmarshal([]byte(strings.ReplaceAll(string(manifest), "ichor", "other")), other)).To(Succeed())
+
+			c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(own, other).Build()
+			exists := func(config *unstructured.Unstructured) bool {
+				return c.Get(t.Context(), client.ObjectKeyFromObject(config), config.DeepCopy()) == nil
+			}
+
+			g.Expect(test.command.uninstall(t.Context(), c, "team", &strings.Builder{})).To(Succeed())
+			g.Expect(exists(own)).To(Equal(!test.deleted))
+			g.Expect(exists(other)).To(BeTrue())
+		})
+	}
+}
