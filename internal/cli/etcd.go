@@ -39,17 +39,22 @@ func newEtcdCommand(streams genericiooptions.IOStreams) *cobra.Command {
 		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
 	}
 
-	command.AddCommand(
-		etcdSubcommand(streams, (*etcdCommand).snapshot, &cobra.Command{
-			Use: "snapshot FILE", Short: "Save a verified etcd snapshot to a new file",
-			Long: "Save an etcd snapshot to a new file and verify its checksum. The file holds all data of the cluster." + access,
-		}),
-		etcdSubcommand(streams, (*etcdCommand).restore, &cobra.Command{
-			Use: "restore FILE", Short: "Restore etcd after all control-plane Machines were lost",
-			Long: "Create a new control plane from an etcd snapshot. The Cluster must have no control-plane Machines left.\n" +
-				"If the command is interrupted, run it again." + access,
-		}),
-	)
+	var options restoreOptions
+
+	restore := etcdSubcommand(streams, func(e *etcdCommand, ctx context.Context, file string) error { return e.restore(ctx, file, options) }, &cobra.Command{
+		Use: "restore FILE", Short: "Replace the control plane with one that is restored from an etcd snapshot",
+		Long: `Create a new control plane from an etcd snapshot. Everything written after the snapshot is lost.
+
+If control-plane Machines exist, the command checks the snapshot, changes nothing and prints a value for --confirm.
+With that value, it deletes the Machines first. If the command is interrupted, run it again.` + access,
+	})
+	restore.Flags().StringVar(&options.confirm, "confirm", "", "delete all control-plane Machines; run the command without it to get the value")
+	restore.Flags().BoolVar(&options.skipCACheck, "skip-ca-check", false, "accept a snapshot in which the Cluster's Kubernetes CA is not found")
+
+	command.AddCommand(restore, etcdSubcommand(streams, (*etcdCommand).snapshot, &cobra.Command{
+		Use: "snapshot FILE", Short: "Save a verified etcd snapshot to a new file",
+		Long: "Save an etcd snapshot to a new file and verify its checksum. The file holds all data of the cluster." + access,
+	}))
 
 	return command
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -25,9 +26,29 @@ import (
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
-// restore declares etcd lost. The controller then creates a Machine and runs all its checks for a bootstrap, but leaves the call to this
-// command. The restore counts as done only when an API server serves the data.
-func (e *etcdCommand) restore(ctx context.Context, name string) error {
+type restoreOptions struct {
+	confirm     string
+	skipCACheck bool
+}
+
+// restoration is one run of etcd restore. Its progress is in EtcdRestoreAnnotation, so that another run can continue:
+//
+//   - With rollout.RestoreHold(checksum), the controller takes no action, and the command deletes the Machines.
+//   - With the checksum alone, the controller creates a Machine and runs all its checks for a bootstrap, but leaves the call to the command.
+//   - The command removes the annotation once an API server serves the data.
+type restoration struct {
+	*etcdCommand
+	restoreOptions
+
+	file     *os.File
+	size     int64
+	checksum string
+
+	// uploadedInBoot is the ID of the boot in which the node accepted the snapshot.
+	uploadedInBoot string
+}
+
+func (e *etcdCommand) restore(ctx context.Context, name string, options restoreOptions) error {
 	file, err := os.Open(name)
 	if err != nil {
 		return err
@@ -41,110 +62,169 @@ func (e *etcdCommand) restore(ctx context.Context, name string) error {
 		return fmt.Errorf("%s: %w; use another snapshot", name, err)
 	}
 
-	if err := e.beginRestore(ctx, hex.EncodeToString(hash.Sum(nil))); err != nil {
+	r := &restoration{etcdCommand: e, restoreOptions: options, file: file, size: size, checksum: hex.EncodeToString(hash.Sum(nil))}
+
+	if err := r.begin(ctx); err != nil {
 		return &findingError{err}
 	}
 
-	var uploadedInBoot string
-
-	err = wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
-		done, err := e.advanceRestore(ctx, io.NewSectionReader(file, 0, size), &uploadedInBoot)
-		if err != nil {
-			e.report("Retrying: %v", err)
-		}
-
-		return done, nil
-	})
-	if err != nil {
+	if err := r.poll(ctx, r.advance); err != nil {
 		return fmt.Errorf("the restore has not finished; check talosctl logs etcd, and run the command again: %w", err)
 	}
 
-	before := e.tcp.DeepCopy()
-	delete(e.tcp.Annotations, controlplanev1.EtcdRestoreAnnotation)
-	e.report("Restored etcd of Cluster %s. Delete the Node objects of the lost Machines", e.cluster.Name)
+	if err := r.setProgress(ctx, ""); err != nil {
+		return err
+	}
 
-	return e.client.Patch(ctx, e.tcp, client.MergeFrom(before))
+	r.report("Restored etcd of Cluster %s. Delete the Node objects of the old Machines", r.cluster.Name)
+
+	return nil
 }
 
-// beginRestore changes nothing unless etcd is lost, or the restore of the same snapshot was interrupted.
-func (e *etcdCommand) beginRestore(ctx context.Context, checksum string) error {
-	record, err := e.bootstrapRecord(ctx)
+func (r *restoration) content() io.Reader { return io.NewSectionReader(r.file, 0, r.size) }
+
+// begin leads to a control plane without its old Machines, whose etcd is declared lost.
+func (r *restoration) begin(ctx context.Context) error {
+	machines, err := r.controlPlaneMachines(ctx)
 	if err != nil {
 		return err
 	}
 
-	machines := &clusterv1.MachineList{}
-	if err := e.client.List(ctx, machines, client.InNamespace(e.cluster.Namespace),
-		client.MatchingLabels{clusterv1.ClusterNameLabel: e.cluster.Name}, client.HasLabels{clusterv1.MachineControlPlaneLabel}); err != nil {
+	switch {
+	case len(machines) > 0 && r.progress() == r.checksum:
+		return nil // an earlier run has already replaced the Machines
+	case len(machines) > 0:
+		if err := r.discardControlPlane(ctx, machines); err != nil {
+			return err
+		}
+	case r.apiServerResponds(ctx):
+		return fmt.Errorf("etcd of Cluster %s is alive: its API server responds, although it has no control-plane Machines. Nothing was changed", r.cluster.Name)
+	}
+
+	record, err := r.bootstrapRecord(ctx)
+	if err != nil {
 		return err
 	}
 
-	switch {
-	case len(machines.Items) > 0 && e.tcp.Annotations[controlplanev1.EtcdRestoreAnnotation] == checksum:
-		return nil
-	case workload.Answers(ctx, e.client, client.ObjectKeyFromObject(e.cluster)) == nil:
-		return fmt.Errorf("etcd of Cluster %s is alive: its API server responds. Nothing was changed", e.cluster.Name)
-	case len(machines.Items) > 0:
-		return fmt.Errorf("the snapshot is intact, but control-plane Machine %s may still hold etcd data. If etcd is beyond repair, delete all control-plane Machines first", machines.Items[0].Name)
-	}
+	before := r.tcp.DeepCopy()
+	metav1.SetMetaDataAnnotation(&r.tcp.ObjectMeta, controlplanev1.EtcdLostAnnotation, cmp.Or(record.Machine, r.tcp.Name))
+	metav1.SetMetaDataAnnotation(&r.tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, r.checksum)
 
-	before := e.tcp.DeepCopy()
-	metav1.SetMetaDataAnnotation(&e.tcp.ObjectMeta, controlplanev1.EtcdLostAnnotation, cmp.Or(record.Machine, e.tcp.Name))
-	metav1.SetMetaDataAnnotation(&e.tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, checksum)
-
-	return e.client.Patch(ctx, e.tcp, client.MergeFrom(before))
+	return r.client.Patch(ctx, r.tcp, client.MergeFrom(before))
 }
 
-// bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.
-func (e *etcdCommand) bootstrapRecord(ctx context.Context) (rollout.BootstrapRecord, error) {
-	secret := &corev1.Secret{}
-	if err := e.client.Get(ctx, client.ObjectKey{Namespace: e.cluster.Namespace, Name: secrets.BundleName(e.cluster.Name)}, secret); err != nil {
-		return rollout.BootstrapRecord{}, fmt.Errorf("read the secrets bundle, without which a snapshot cannot be used: %w", err)
-	}
-
-	value := cmp.Or(secret.Annotations[controlplanev1.BootstrapAnnotation], e.tcp.Annotations[controlplanev1.BootstrapAnnotation])
-
-	return rollout.ParseBootstrapMark(value, value != "").Record, nil
-}
-
-// advanceRestore uploads the snapshot once in each boot of the node, because a reboot loses an acknowledged request.
-func (e *etcdCommand) advanceRestore(ctx context.Context, content io.Reader, uploadedInBoot *string) (done bool, err error) {
-	if err := e.client.Get(ctx, client.ObjectKeyFromObject(e.tcp), e.tcp); err != nil {
+// advance uploads the snapshot once in each boot of the node, because a reboot loses an acknowledged request.
+func (r *restoration) advance(ctx context.Context) (done bool, err error) {
+	if err := r.refresh(ctx, r.checksum); err != nil {
 		return false, err
 	}
 
-	record, err := e.bootstrapRecord(ctx)
+	record, err := r.bootstrapRecord(ctx)
+	newRecord := record.Machine != "" && record.Machine != r.tcp.Annotations[controlplanev1.EtcdLostAnnotation]
 
-	switch {
+	switch plan := r.tcp.Status.Plan; {
 	case err != nil:
 		return false, err
-	case record.Done && record.Machine != e.tcp.Annotations[controlplanev1.EtcdLostAnnotation]:
+	case newRecord && record.Done:
 		return true, nil
-	case e.tcp.Status.Plan.Reason == controlplanev1.PlanControlPlaneLostReason:
-		return false, nil
-	case e.tcp.Status.Plan.Reason != controlplanev1.PlanWaitingForRestoreReason:
-		e.report("%s", e.tcp.Status.Plan.Message)
+	case plan.Reason == controlplanev1.PlanControlPlaneLostReason, plan.Reason == controlplanev1.PlanWaitingForRestoreReason && !newRecord:
+		return false, nil // the controller has not seen the annotations yet
+	case plan.Reason != controlplanev1.PlanWaitingForRestoreReason:
+		r.report("%s", plan.Message)
 
 		return false, nil
 	}
 
-	nodes, err := connectNodes(ctx, e.client, e.pool, e.cluster)
+	nodes, err := connectNodes(ctx, r.client, r.pool, r.cluster)
 	if err != nil {
 		return false, err
 	}
 
 	node, err := nodes.Probe(ctx, record.Machine)
-	if err != nil || node.BootID == *uploadedInBoot {
+	if err != nil || node.BootID == r.uploadedInBoot {
 		return false, err
 	}
 
-	if err := nodes.Recover(ctx, record.Machine, content); err != nil {
+	if err := nodes.Recover(ctx, record.Machine, r.content()); err != nil {
 		return false, err
 	}
 
-	*uploadedInBoot = node.BootID
-
-	e.report("Uploaded the snapshot to Machine %s", record.Machine)
+	r.uploadedInBoot = node.BootID
+	r.report("Uploaded the snapshot to Machine %s", record.Machine)
 
 	return false, nil
+}
+
+// poll repeats a step until it is done. It retries every error except errRestoreChanged.
+func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFunc) error {
+	return wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
+		done, err := step(ctx)
+		if errors.Is(err, errRestoreChanged) {
+			return false, err
+		}
+
+		if err != nil {
+			r.report("Retrying: %v", err)
+		}
+
+		return done && err == nil, nil
+	})
+}
+
+var errRestoreChanged = errors.New("the restore was canceled, or another command has taken it over")
+
+// refresh reads the TalosControlPlane, and verifies that the restore is still where this run left it.
+func (r *restoration) refresh(ctx context.Context, progress string) error {
+	current := &controlplanev1.TalosControlPlane{}
+	if err := r.client.Get(ctx, client.ObjectKeyFromObject(r.tcp), current); err != nil {
+		return err
+	}
+
+	if r.tcp = current; r.progress() != progress {
+		return fmt.Errorf("annotation %s of TalosControlPlane %s has changed: %w", controlplanev1.EtcdRestoreAnnotation, r.tcp.Name, errRestoreChanged)
+	}
+
+	return nil
+}
+
+func (r *restoration) progress() string {
+	return r.tcp.Annotations[controlplanev1.EtcdRestoreAnnotation]
+}
+
+// setProgress removes the annotation if the value is empty.
+func (r *restoration) setProgress(ctx context.Context, value string) error {
+	before := r.tcp.DeepCopy()
+	delete(r.tcp.Annotations, controlplanev1.EtcdRestoreAnnotation)
+
+	if value != "" {
+		metav1.SetMetaDataAnnotation(&r.tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, value)
+	}
+
+	return r.client.Patch(ctx, r.tcp, client.MergeFrom(before))
+}
+
+func (r *restoration) apiServerResponds(ctx context.Context) bool {
+	return workload.Answers(ctx, r.client, client.ObjectKeyFromObject(r.cluster)) == nil
+}
+
+func (r *restoration) controlPlaneMachines(ctx context.Context) ([]clusterv1.Machine, error) {
+	list := &clusterv1.MachineList{}
+	if err := r.client.List(ctx, list, client.InNamespace(r.cluster.Namespace),
+		client.MatchingLabels{clusterv1.ClusterNameLabel: r.cluster.Name}, client.HasLabels{clusterv1.MachineControlPlaneLabel}); err != nil {
+		return nil, fmt.Errorf("list the control-plane Machines: %w", err)
+	}
+
+	return list.Items, nil
+}
+
+// bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.
+func (r *restoration) bootstrapRecord(ctx context.Context) (rollout.BootstrapRecord, error) {
+	secret := &corev1.Secret{}
+	if err := r.client.Get(ctx, client.ObjectKey{Namespace: r.cluster.Namespace, Name: secrets.BundleName(r.cluster.Name)}, secret); err != nil {
+		return rollout.BootstrapRecord{}, fmt.Errorf("read the secrets bundle, without which a snapshot cannot be used: %w", err)
+	}
+
+	value := cmp.Or(secret.Annotations[controlplanev1.BootstrapAnnotation], r.tcp.Annotations[controlplanev1.BootstrapAnnotation])
+
+	return rollout.ParseBootstrapMark(value, value != "").Record, nil
 }

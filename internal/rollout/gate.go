@@ -227,7 +227,9 @@ func somebodyThere(p *planner, _ *Machine) *Decision {
 	}
 
 	return wait(controlplanev1.PlanControlPlaneLostReason,
-		"Etcd was bootstrapped, but Cluster %s has no control-plane Machines. If the nodes still run, move or restore their Machines. If all etcd data is lost, %s", p.Cluster.Name, p.etcdLostAdvice())
+		"Etcd was bootstrapped, but Cluster %s has no control-plane Machines. If the nodes still run, move or restore their Machines. "+
+			"Otherwise, restore a snapshot: clusterctl ichor etcd restore --cluster %[1]s FILE. If there is no snapshot, %s",
+		p.Cluster.Name, p.etcdLostAdvice())
 }
 
 func memberMayJoin(p *planner, _ *Machine) *Decision {

@@ -62,6 +62,7 @@ var steps = []step{
 	{"A paused control plane takes no action, including deletion.", (*planner).paused},
 	{"A deleted control plane waits for the workers, then removes its hooks and Machines regardless of health.", (*planner).deletion},
 	{"Without a Cluster nothing can be decided.", (*planner).clusterMissing},
+	{"While a restore deletes the Machines, none is replaced, protected or removed from etcd.", (*planner).restoreHold},
 	{"A control-plane Machine without an owner is adopted before it is counted.", (*planner).adopt},
 	{"Every Machine gets the etcd hook before anything may delete it.", (*planner).protect},
 	{"Member IDs are recorded while the node can still report them.", (*planner).recordMember},

@@ -80,6 +80,9 @@ type ControlPlane struct {
 	// Restoring is true while the etcd restore command is to bootstrap etcd.
 	Restoring bool
 
+	// HeldForRestore is true while that command deletes the Machines.
+	HeldForRestore bool
+
 	// JoinProblem is why a new Machine's etcd could not join, or empty.
 	JoinProblem string
 

@@ -335,6 +335,7 @@ func (o *observation) controlPlaneOf() rollout.ControlPlane {
 
 		TemplateProblem: o.missing,
 		Restoring:       metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation),
+		HeldForRestore:  rollout.IsRestoreHold(tcp.Annotations[controlplanev1.EtcdRestoreAnnotation]),
 	}
 
 	if o.cluster != nil {

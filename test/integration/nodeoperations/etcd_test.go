@@ -3,11 +3,8 @@
 package nodeoperations_test
 
 import (
-	"errors"
-	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,7 +12,6 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -63,7 +59,7 @@ func TestSnapshots(t *testing.T) {
 	c.Expect(c.ControlPlane().Status.EtcdSnapshot.Failure).To(BeEmpty())
 }
 
-func TestRestore(t *testing.T) {
+func TestRestoreAfterLosingAllNodes(t *testing.T) {
 	scenario.OnlyLong(t)
 
 	c := parallel(t, shape{controlPlanes: 3, talos: talos114, full: true})
@@ -72,38 +68,13 @@ func TestRestore(t *testing.T) {
 
 	c.Expect(c.kubernetes.Create(c.Ctx, written)).To(Succeed())
 	c.Expect(c.run("etcd", "snapshot", file)).To(HavePrefix("Saved"))
-	c.Expect(c.run("etcd", "restore", file)).To(ContainSubstring("is alive"))
 
 	for _, name := range c.controlPlanes {
 		c.Power(name, infrav1.PowerOff)
 	}
 
-	c.Expect(c.run("etcd", "restore", file)).To(ContainSubstring("delete all control-plane Machines first"))
-
-	// As the manual describes.
-	for _, name := range c.controlPlanes {
-		c.Expect(c.Client.Delete(c.Ctx, c.machine(name))).To(Succeed())
-	}
-
-	c.eventually(func(g Gomega) {
-		g.Expect(c.ControlPlane().Status.Plan.Reason).NotTo(Equal(controlplanev1.PlanUpToDateReason))
-	})
-
-	for _, name := range c.controlPlanes {
-		c.edit(name, func(meta *metav1.ObjectMeta) {
-			maps.DeleteFunc(meta.Annotations, func(key, _ string) bool { return strings.Contains(key, ".delete.hook.") })
-			meta.Annotations[clusterv1.ExcludeNodeDrainingAnnotation], meta.Annotations[clusterv1.ExcludeWaitForNodeVolumeDetachAnnotation] = "", ""
-		})
-	}
-
-	c.eventually(func(g Gomega) { g.Expect(c.ControlPlaneMachines()).To(BeEmpty()) })
-
-	content, err := os.ReadFile(file)
-	c.Expect(errors.Join(err, os.WriteFile(file+".cut", content[:len(content)-512], 0o600))).To(Succeed())
-	c.Expect(c.run("etcd", "restore", file+".cut")).To(ContainSubstring("truncated or corrupt"))
-	c.Expect(c.ControlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdLostAnnotation))
-
-	c.Expect(c.run("etcd", "restore", "--timeout=2m", file)).To(ContainSubstring("Restored etcd"))
+	_, confirmation, _ := strings.Cut(c.run("etcd", "restore", file), "--confirm=")
+	c.Expect(c.run("etcd", "restore", "--timeout=3m", "--confirm", strings.TrimSpace(confirmation), file)).To(ContainSubstring("Restored etcd"))
 	c.Settled(3)
 
 	read := &corev1.ConfigMap{}

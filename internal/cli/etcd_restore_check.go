@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/snapshot"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// checkRestorable returns an error if the restore is known to fail after the Machines have been deleted.
+func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.Machine) error {
+	if annotations.IsPaused(r.cluster, r.tcp) {
+		return fmt.Errorf("unpause Cluster %s and TalosControlPlane %s first", r.cluster.Name, r.tcp.Name)
+	}
+
+	bundle, err := readBundle(ctx, r.client, r.cluster)
+	if err != nil {
+		return err
+	}
+
+	if err := r.checkNotSelfHosted(ctx, bundle.Certs.K8s.Crt); err != nil {
+		return err
+	}
+
+	if err := r.checkOwnSnapshot(bundle.Certs.K8s.Crt); err != nil {
+		return err
+	}
+
+	return r.checkTalosAPI(ctx, machines)
+}
+
+// checkNotSelfHosted compares the Cluster's CA with the one that the management cluster publishes in every namespace.
+func (r *restoration) checkNotSelfHosted(ctx context.Context, ca []byte) error {
+	published := &corev1.ConfigMap{}
+	if err := r.client.Get(ctx, client.ObjectKey{Namespace: r.cluster.Namespace, Name: "kube-root-ca.crt"}, published); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("check whether Cluster %s manages itself: %w", r.cluster.Name, err)
+	}
+
+	same, err := snapshot.HasCA(strings.NewReader(published.Data["ca.crt"]), ca)
+	if same {
+		return fmt.Errorf("the management cluster is Cluster %s itself, and would be deleted with its Machines; use talosctl bootstrap --recover-from", r.cluster.Name)
+	}
+
+	return err
+}
+
+func (r *restoration) checkOwnSnapshot(ca []byte) error {
+	if r.skipCACheck {
+		return nil
+	}
+
+	own, err := snapshot.HasCA(r.content(), ca)
+	if own || err != nil {
+		return err
+	}
+
+	return fmt.Errorf("%s does not contain the Kubernetes CA of Cluster %s, so it is probably from another cluster; "+
+		"use another snapshot, or --skip-ca-check if the cluster encrypts ConfigMaps", r.file.Name(), r.cluster.Name)
+}
+
+// checkTalosAPI verifies that this host could upload the snapshot. That is possible only while the cluster is up: otherwise all nodes
+// may be off.
+func (r *restoration) checkTalosAPI(ctx context.Context, machines []clusterv1.Machine) error {
+	nodes, err := connectNodes(ctx, r.client, r.pool, r.cluster)
+	if err != nil || !r.apiServerResponds(ctx) {
+		return err
+	}
+
+	for i := range machines {
+		if _, err = nodes.Probe(ctx, machines[i].Name); err == nil {
+			return nil
+		}
+	}
+
+	return fmt.Errorf("run the command on a host that can reach the Talos API of the control-plane nodes: %w", err)
+}
+
+// checkConfirmed requires a value that depends on the snapshot and on the current etcd cluster. A finished restore invalidates it, so
+// repeating the command line cannot roll the cluster back again.
+func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.Machine) error {
+	record, err := r.bootstrapRecord(ctx)
+	if err != nil {
+		return err
+	}
+
+	confirmation := r.cluster.Name + "-" + nodeops.Digest(string(r.cluster.UID), record.Machine, r.checksum)[:8]
+	if r.confirm == confirmation {
+		return nil
+	}
+
+	var names, withStorage []string
+
+	for i := range machines {
+		names = append(names, machines[i].Name)
+
+		if metav1.HasAnnotation(machines[i].ObjectMeta, controlplanev1.StoragePreTerminateHookAnnotation) {
+			withStorage = append(withStorage, machines[i].Name)
+		}
+	}
+
+	r.report("The snapshot is intact. The restore deletes all control-plane Machines of Cluster %s without draining them: %s", r.cluster.Name, prose.Names(names))
+	r.report("The Kubernetes API is down until the restore ends, and everything written after the snapshot is lost")
+
+	if len(withStorage) > 0 {
+		r.report("Longhorn replicas on these Machines are destroyed without an evacuation: %s", prose.Names(withStorage))
+	}
+
+	return fmt.Errorf("to proceed, run the command again with --confirm=%s", confirmation)
+}

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"context"
+	"crypto/sha256"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// restoreTest is a Cluster with one control-plane Machine and without controllers.
+type restoreTest struct {
+	*WithT
+
+	t       *testing.T
+	client  client.Client
+	cluster *clusterv1.Cluster
+	ca      []byte
+	file    string
+	options restoreOptions
+}
+
+func newRestoreTest(t *testing.T, bundle *secrets.Bundle) *restoreTest {
+	t.Helper()
+
+	r := &restoreTest{WithT: NewWithT(t), t: t, ca: bundle.Certs.K8s.Crt, file: filepath.Join(t.TempDir(), "snapshot")}
+	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{
+		Namespace: "team", Name: "cp", Annotations: map[string]string{controlplanev1.BootstrapAnnotation: `{"machine":"old","done":true}`},
+	}}
+
+	r.client, r.cluster = newManagementCluster(r, bundle, tcp, newControlPlaneMachine("old"))
+	r.write(r.ca)
+
+	return r
+}
+
+func (r *restoreTest) write(content []byte) {
+	sum := sha256.Sum256(content)
+	r.Expect(os.WriteFile(r.file, slices.Concat(content, sum[:]), 0o600)).To(Succeed())
+}
+
+func (r *restoreTest) controlPlane() *controlplanev1.TalosControlPlane {
+	tcp := &controlplanev1.TalosControlPlane{}
+	r.Expect(r.client.Get(r.t.Context(), client.ObjectKey{Namespace: "team", Name: "cp"}, tcp)).To(Succeed())
+
+	return tcp
+}
+
+func (r *restoreTest) edit(change func(*controlplanev1.TalosControlPlane)) {
+	tcp := r.controlPlane()
+	change(tcp)
+	r.Expect(r.client.Update(r.t.Context(), tcp)).To(Succeed())
+}
+
+func (r *restoreTest) machines() []clusterv1.Machine {
+	list := &clusterv1.MachineList{}
+	r.Expect(r.client.List(r.t.Context(), list)).To(Succeed())
+
+	return list.Items
+}
+
+// run interrupts the command at its first wait.
+func (r *restoreTest) run() error {
+	ctx, cancel := context.WithTimeout(r.t.Context(), 50*time.Millisecond)
+	defer cancel()
+
+	e := &etcdCommand{client: r.client, pool: talos.NewPool(talos.Options{}), cluster: r.cluster, tcp: r.controlPlane(), out: &strings.Builder{}}
+	defer e.pool.Close()
+
+	return e.restore(ctx, r.file, r.options)
+}
+
+func (r *restoreTest) confirm() {
+	_, value, found := strings.Cut(r.run().Error(), "--confirm=")
+	r.Expect(found).To(BeTrue())
+
+	r.options.confirm = value
+}
+
+func (r *restoreTest) reportHold() {
+	r.edit(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Status.Plan.Reason = controlplanev1.PlanWaitingForRestoreReason
+	})
+}
+
+func TestRestoreChangesNothingUnlessItCanSucceed(t *testing.T) {
+	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
+
+	for name, test := range map[string]struct {
+		change func(*restoreTest)
+		want   string
+	}{
+		"no confirmation":             {func(r *restoreTest) { r.options.confirm = "" }, "--confirm=c-"},
+		"confirmed for another file":  {func(r *restoreTest) { r.write(append([]byte("x"), r.ca...)) }, "--confirm=c-"},
+		"a missing file":              {func(r *restoreTest) { r.file += ".missing" }, "no such file"},
+		"a truncated file":            {func(r *restoreTest) { r.Expect(os.Truncate(r.file, 100)).To(Succeed()) }, "truncated or corrupt"},
+		"another cluster's snapshot":  {func(r *restoreTest) { r.write([]byte("other")) }, "from another cluster"},
+		"the CA check can be skipped": {func(r *restoreTest) { r.write([]byte("other")); r.options.skipCACheck = true }, "--confirm=c-"},
+		"a paused Cluster":            {func(r *restoreTest) { r.cluster.Spec.Paused = new(true) }, "unpause"},
+		"confirmed before an earlier restore": {func(r *restoreTest) {
+			r.edit(func(tcp *controlplanev1.TalosControlPlane) {
+				tcp.Annotations[controlplanev1.BootstrapAnnotation] = `{"machine":"new","done":true}`
+			})
+		}, "--confirm=c-"},
+		"a self-hosted cluster": {func(r *restoreTest) {
+			r.Expect(r.client.Create(r.t.Context(), &corev1.ConfigMap{
+				ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "kube-root-ca.crt"}, Data: map[string]string{"ca.crt": string(r.ca)},
+			})).To(Succeed())
+		}, "is Cluster c itself"},
+		"the manager does not report the hold": {func(r *restoreTest) {
+			r.edit(func(tcp *controlplanev1.TalosControlPlane) {
+				tcp.Status.Plan.Reason = controlplanev1.PlanWaitingForTemplateReason
+			})
+		}, "no Machine was deleted"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRestoreTest(t, bundle)
+			r.reportHold()
+			r.confirm()
+			test.change(r)
+
+			r.Expect(r.run()).To(MatchError(ContainSubstring(test.want)))
+			r.Expect(r.machines()).To(HaveLen(1))
+			r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
+		})
+	}
+}
+
+func TestRestoreResumes(t *testing.T) {
+	const foreignHook = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/other"
+
+	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
+	old := &r.machines()[0]
+	old.Finalizers = []string{clusterv1.MachineFinalizer}
+	old.Annotations = map[string]string{controlplanev1.PreTerminateHookAnnotation: "", controlplanev1.StoragePreDrainHookAnnotation: "", foreignHook: ""}
+	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
+	r.reportHold()
+	r.confirm()
+
+	for range 2 {
+		r.Expect(r.run()).To(MatchError(ContainSubstring("not deleted yet")))
+		r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdRestoreAnnotation, HavePrefix("hold:")))
+		r.Expect(r.controlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdLostAnnotation))
+	}
+
+	old = &r.machines()[0]
+	r.Expect(ichorHooks(old)).To(BeEmpty())
+	r.Expect(old.Annotations).To(HaveKey(foreignHook))
+
+	old.Finalizers = nil
+	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
+	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
+	r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdLostAnnotation, "old"))
+
+	r.Expect(r.client.Create(t.Context(), newControlPlaneMachine("new"))).To(Succeed())
+	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
+
+	r.edit(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Annotations[controlplanev1.BootstrapAnnotation] = `{"machine":"new","done":true}`
+	})
+	r.Expect(r.run()).To(Succeed())
+	r.Expect(r.controlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdRestoreAnnotation))
+
+	r.Expect(r.run()).To(MatchError(ContainSubstring("--confirm=")), "the confirmation is used up")
+	r.Expect(r.machines()).To(ConsistOf(HaveField("Name", "new")))
+}

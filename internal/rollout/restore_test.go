@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rollout_test
+
+import (
+	"strings"
+	"testing"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/rollout"
+)
+
+func TestRestoreHold(t *testing.T) {
+	t.Parallel()
+
+	const waiting = controlplanev1.PlanWaitingForRestoreReason
+
+	for name, test := range map[string]struct {
+		change         func(*rollout.Snapshot)
+		action, reason string
+	}{
+		"a healthy control plane":       {func(*rollout.Snapshot) {}, "Wait", waiting},
+		"a missing replica":             {func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = new(int32(5)) }, "Wait", waiting},
+		"a removed hook":                {func(s *rollout.Snapshot) { s.Machines[0].Hook = false }, "Wait", waiting},
+		"a deleted Machine":             {func(s *rollout.Snapshot) { s.Machines[0].Deletion = &rollout.Deletion{AtHook: true} }, "Wait", waiting},
+		"an earlier loss of etcd":       {func(s *rollout.Snapshot) { s.Machines = nil; uninitialized(s) }, "Wait", waiting},
+		"no template for a new Machine": {func(s *rollout.Snapshot) { s.ControlPlane.TemplateProblem = "missing" }, "Wait", controlplanev1.PlanWaitingForTemplateReason},
+		"no secrets for a new Machine":  {func(s *rollout.Snapshot) { s.ControlPlane.SecretsProblem = "missing" }, "Wait", controlplanev1.PlanWaitingForSecretsReason},
+		"a paused control plane":        {func(s *rollout.Snapshot) { s.ControlPlane.Paused = true }, "Wait", controlplanev1.PlanPausedReason},
+		"the control plane is deleted":  {func(s *rollout.Snapshot) { s.ControlPlane.Deleting = true }, "ReleaseHooks", controlplanev1.PlanDeletingReason},
+	} {
+		s := settled(3)
+		test.change(&s)
+		s.ControlPlane.Restoring, s.ControlPlane.HeldForRestore = true, true
+
+		if d := rollout.Plan(s); rollout.Name(d.Action) != test.action || d.Reason != test.reason {
+			t.Errorf("%s: got %s %s, want %s %s: %s", name, rollout.Name(d.Action), d.Reason, test.action, test.reason, d.Message)
+		}
+	}
+}
+
+func TestLostControlPlaneOffersRestoreFirst(t *testing.T) {
+	t.Parallel()
+
+	s := settled(3)
+	s.Machines = nil
+	d := rollout.Plan(s)
+
+	_, after, _ := strings.Cut(d.Message, "clusterctl ichor etcd restore --cluster demo FILE")
+	if d.Reason != controlplanev1.PlanControlPlaneLostReason || !strings.Contains(after, "empty etcd") {
+		t.Errorf("got %s: %s", d.Reason, d.Message)
+	}
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane_test
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+)
+
+func TestRollBackToSnapshot(t *testing.T) {
+	onlyLong(t)
+
+	const slowHook = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/slow"
+
+	s := newScenario(t)
+	t.Parallel()
+
+	s.Create(clusterOf(infrav1.FidelityFull, 3))
+
+	old, file := names(s.settled(3)), filepath.Join(t.TempDir(), "snapshot")
+	etcd := func(exit int, args ...string) string {
+		streams, _, out, messages := genericiooptions.NewTestIOStreams()
+		args = slices.Concat([]string{"clusterctl-ichor", "etcd"}, args, []string{file, "--kubeconfig", s.KubeconfigPath(), "-n", s.namespace})
+		s.Expect(cli.Main(args, "test", streams)).To(Equal(exit), "%s%s", out, messages)
+
+		return out.String() + messages.String()
+	}
+
+	kubernetes, err := stage.Kubernetes(s.ctx, s.Client, s.key("c"))
+	s.Expect(err).NotTo(HaveOccurred())
+
+	before := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "before"}}
+	after := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "after"}}
+
+	s.Expect(kubernetes.Create(s.ctx, before)).To(Succeed())
+	etcd(cli.ExitFine, "snapshot")
+	s.Expect(kubernetes.Create(s.ctx, after)).To(Succeed())
+
+	_, confirmation, _ := strings.Cut(strings.TrimSpace(etcd(cli.ExitFindings, "restore")), "again with ")
+	s.Expect(confirmation).To(HavePrefix("--confirm="))
+	s.Expect(s.controlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdRestoreAnnotation))
+
+	// The restore discards etcd, and all nodes with it.
+	for _, invariant := range []invariants.Invariant{invariants.Quorum, invariants.Disturbances, invariants.Bootstrap, invariants.Leaves} {
+		s.Watch.Pause(invariant)
+	}
+
+	slow := &clusterv1.Machine{}
+
+	s.Step("the command is interrupted while one Machine is left", func() {
+		s.Patch(slow, old[0], func() { slow.Annotations[slowHook] = "" })
+		s.Expect(etcd(cli.ExitFindings, "restore", confirmation, "--timeout=15s")).To(ContainSubstring("not deleted yet"))
+		s.Eventually(func() []string { return names(s.machineList()) }).Should(Equal(old[:1]))
+		s.Plans(controlplanev1.PlanWaitingForRestoreReason, "run it again")
+	})
+
+	s.Step("the same command line finishes the restore", func() {
+		s.Patch(slow, old[0], func() { delete(slow.Annotations, slowHook) })
+		s.Expect(etcd(cli.ExitFine, "restore", confirmation, "--timeout=3m")).To(ContainSubstring("Restored etcd"))
+		s.Expect(names(s.Settled(3))).NotTo(ContainElement(BeElementOf(old)))
+	})
+
+	s.Eventually(func() error { return kubernetes.Get(s.ctx, client.ObjectKeyFromObject(before), before) }).Should(Succeed())
+	s.Expect(kubernetes.Get(s.ctx, client.ObjectKeyFromObject(after), after)).To(MatchError(apierrors.IsNotFound, "IsNotFound"))
+	s.Expect(etcd(cli.ExitFindings, "restore", confirmation)).To(ContainSubstring("again with --confirm="), "the confirmation is used up")
+	s.deleteCluster()
+}
