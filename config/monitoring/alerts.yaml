@@ -63,3 +63,39 @@ spec:
         severity: warning
       annotations:
         summary: Node operations in Cluster {{ $labels.cluster }} are blocked ({{ $labels.reason }}). Run clusterctl ichor plan.
+    - alert: IchorBootstrapManagerAbsent
+      expr: absent(up{job="bootstrap-ichor"} == 1)
+      for: 10m
+      labels:
+        severity: critical
+      annotations:
+        summary: No bootstrap manager can be scraped. While it is down, new machines get no config. Check the Pods in ichor-bootstrap-system.
+    - alert: IchorControlPlaneManagerAbsent
+      expr: absent(up{job="control-plane-ichor"} == 1)
+      for: 10m
+      labels:
+        severity: critical
+      annotations:
+        summary: No control-plane manager can be scraped. While it is down, nothing is repaired or backed up. Check the Pods in ichor-controlplane-system.
+    # The reason is OperationRunning during each retry, so the rule looks back further than an attempt takes.
+    - alert: IchorNodeOperationPostponed
+      expr: max by (namespace, cluster) (max_over_time(ichor_nodes{reason="OperationPostponed"}[1h])) > 0
+      for: 2h
+      labels:
+        severity: warning
+      annotations:
+        summary: A node operation in Cluster {{ $labels.cluster }} keeps being undone and retried. Run clusterctl ichor plan.
+    - alert: IchorEvacuationStalled
+      expr: sum by (namespace, cluster) (ichor_storage_evacuations{reason=~"EvacuationStalled|EvacuationBlocked|WaitingForCapacity|StorageUnknown"}) > 0
+      for: 15m
+      labels:
+        severity: warning
+      annotations:
+        summary: A deleted Machine of Cluster {{ $labels.cluster }} cannot be evacuated. Check its StorageEvacuated condition.
+    - alert: IchorEtcdSnapshotStale
+      expr: time() - max by (namespace, cluster) (ichor_etcd_snapshot_due_timestamp_seconds) > 3600
+      for: 15m
+      labels:
+        severity: warning
+      annotations:
+        summary: A scheduled etcd snapshot of Cluster {{ $labels.cluster }} is overdue. Check status.etcdSnapshot of its TalosControlPlane.

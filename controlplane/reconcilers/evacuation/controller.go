@@ -67,6 +67,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if err := r.Client.Get(ctx, request.NamespacedName, cluster); err != nil {
 		r.memos.Delete(request.NamespacedName)
 		r.evacuating.Delete(request.NamespacedName)
+		recordEvacuations(request.NamespacedName, nil)
 
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
@@ -79,6 +80,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if err != nil {
 		return ctrl.Result{}, err
 	}
+
+	recordEvacuations(seen.key, seen.deleted)
 
 	err = r.syncHooks(ctx, seen)
 	if cluster.DeletionTimestamp.IsZero() {

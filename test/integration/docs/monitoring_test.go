@@ -4,6 +4,7 @@ package docs_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -20,13 +21,13 @@ import (
 
 var (
 	descriptor  = regexp.MustCompile(`fqName: "(\w+)".*variableLabels: \{(.*?)\}`)
-	queryMetric = regexp.MustCompile(`(ichor_\w+?)(?:_bucket)?\b`)
+	queryMetric = regexp.MustCompile(`\b(ichor_\w+?|up)(?:_bucket)?\b`)
 	queryLabels = regexp.MustCompile(`by \((.*?)\)|(\w+)(?:=~?|!=)"`)
 )
 
 // exportedMetrics returns the labels of each metric of both managers.
 func exportedMetrics(g Gomega) map[string][]string {
-	labels := map[string][]string{}
+	labels := map[string][]string{"up": {"job"}} // from Prometheus itself
 
 	for _, metric := range metrics.Table() {
 		labels[metric.Name] = nil
@@ -83,12 +84,47 @@ func TestMonitoringUsesExistingMetrics(t *testing.T) {
 		g.Expect(queries).NotTo(BeEmpty(), file)
 
 		for _, query := range queries {
-			name := queryMetric.FindStringSubmatch(query.Expr)[1]
-			g.Expect(exported).To(HaveKey(name), file)
+			labels := []string{"le"}
+
+			used := queryMetric.FindAllStringSubmatch(query.Expr, -1)
+			g.Expect(used).NotTo(BeEmpty(), query.Expr)
+
+			for _, match := range used {
+				g.Expect(exported).To(HaveKey(match[1]), file)
+				labels = append(labels, exported[match[1]]...)
+			}
 
 			for _, match := range queryLabels.FindAllStringSubmatch(query.Expr, -1) {
-				g.Expect(append(exported[name], "le")).To(ContainElements(strings.Split(match[1]+match[2], ", ")), query.Expr)
+				g.Expect(labels).To(ContainElements(strings.Split(match[1]+match[2], ", ")), query.Expr)
 			}
 		}
+	}
+}
+
+func TestAlerts(t *testing.T) {
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("promtool is not on the PATH; Debian's package prometheus has it")
+	}
+
+	g, directory := NewWithT(t), t.TempDir()
+
+	content, err := os.ReadFile(filepath.Join(root, "config", "monitoring", "alerts.yaml"))
+	g.Expect(err).NotTo(HaveOccurred())
+
+	var prometheusRule struct{ Spec any }
+
+	g.Expect(yaml.Unmarshal(content, &prometheusRule)).To(Succeed())
+
+	rules, err := yaml.Marshal(prometheusRule.Spec)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(os.WriteFile(filepath.Join(directory, "rules.yaml"), rules, 0o600)).To(Succeed())
+	g.Expect(os.CopyFS(directory, os.DirFS("testdata"))).To(Succeed())
+
+	for _, args := range [][]string{
+		{"check", "rules", filepath.Join(directory, "rules.yaml")},
+		{"test", "rules", filepath.Join(directory, "alerts_test.yaml")},
+	} {
+		output, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput()
+		g.Expect(err).NotTo(HaveOccurred(), "%s", output)
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"crypto/tls"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,28 +19,17 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// The ServiceAccount that the role of docs/observability.md is for.
-const monitoring, prometheus = "monitoring", "prometheus"
+// The ServiceAccount whose token Prometheus sends.
+const monitoring, prometheus = "monitoring", "ichor-metrics-reader"
 
-// newScraper gives a ServiceAccount the right to read metrics with the role that the documentation has, and returns a token.
+// newScraper applies the shipped RBAC objects for Prometheus, and returns a token that can read metrics.
 func newScraper(t *testing.T) string {
 	t.Helper()
 
 	g := NewWithT(t)
 	g.Expect(client.IgnoreAlreadyExists(admin.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: monitoring}}))).To(Succeed())
 
-	page, err := os.ReadFile(filepath.Join(root, "docs", "observability.md"))
-	g.Expect(err).NotTo(HaveOccurred())
-
-	_, after, found := strings.Cut(string(page), "```yaml\n")
-	g.Expect(found).To(BeTrue())
-
-	manifest, _, found := strings.Cut(after, "```\n")
-	g.Expect(found).To(BeTrue())
-
-	roles, err := harness.DecodeYAML([]byte(manifest))
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(cluster.Apply(t.Context(), roles...)).To(Succeed())
+	g.Expect(cluster.Apply(t.Context(), shipped(g, "monitoring/rbac.yaml")...)).To(Succeed())
 
 	return token(t, prometheus)
 }

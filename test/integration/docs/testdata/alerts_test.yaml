@@ -1,0 +1,102 @@
+# Unit tests for promtool. TestAlerts extracts rules.yaml from config/monitoring/alerts.yaml.
+rule_files: [rules.yaml]
+evaluation_interval: 1m
+tests:
+- name: a manager is down, while one replica of the other is enough
+  interval: 1m
+  input_series:
+  - series: up{job="bootstrap-ichor",instance="1"}
+    values: 1x10 0x30
+  - series: up{job="control-plane-ichor",instance="1"}
+    values: 0x40
+  - series: up{job="control-plane-ichor",instance="2"}
+    values: 1x40
+  alert_rule_test:
+  - {eval_time: 15m, alertname: IchorBootstrapManagerAbsent, exp_alerts: []}
+  - eval_time: 25m
+    alertname: IchorBootstrapManagerAbsent
+    exp_alerts:
+    - exp_labels: {severity: critical}
+      exp_annotations:
+        summary: No bootstrap manager can be scraped. While it is down, new machines get no config. Check the Pods in ichor-bootstrap-system.
+  - {eval_time: 25m, alertname: IchorControlPlaneManagerAbsent, exp_alerts: []}
+
+- name: a manager has no Pod
+  interval: 1m
+  input_series:
+  - series: up{job="bootstrap-ichor"}
+    values: 1x20
+  alert_rule_test:
+  - {eval_time: 15m, alertname: IchorBootstrapManagerAbsent, exp_alerts: []}
+  - eval_time: 15m
+    alertname: IchorControlPlaneManagerAbsent
+    exp_alerts:
+    - exp_labels: {severity: critical}
+      exp_annotations:
+        summary: No control-plane manager can be scraped. While it is down, nothing is repaired or backed up. Check the Pods in ichor-controlplane-system.
+
+- name: an operation is stuck
+  interval: 1m
+  input_series:
+  - series: ichor_nodes{namespace="team",cluster="a",reason="OperationStuck"}
+    values: 1x10
+  - series: ichor_nodes{namespace="team",cluster="b",reason="OperationRunning"}
+    values: 1x10
+  alert_rule_test:
+  - {eval_time: 4m, alertname: IchorNodeOperationFailed, exp_alerts: []}
+  - eval_time: 6m
+    alertname: IchorNodeOperationFailed
+    exp_alerts:
+    - exp_labels: {severity: critical, namespace: team, cluster: a, reason: OperationStuck}
+      exp_annotations:
+        summary: A node operation in Cluster a has failed or is stuck. Run clusterctl ichor plan.
+
+- name: an operation is postponed after every drain, and another only once
+  interval: 1m
+  input_series:
+  - series: ichor_nodes{namespace="team",cluster="a",reason="OperationPostponed"}
+    values: 1x4 stale _x29 1x4 stale _x29 1x4 stale _x29 1x4 stale _x29
+  - series: ichor_nodes{namespace="team",cluster="b",reason="OperationPostponed"}
+    values: 1x4 stale
+  alert_rule_test:
+  - {eval_time: 110m, alertname: IchorNodeOperationPostponed, exp_alerts: []}
+  - eval_time: 125m
+    alertname: IchorNodeOperationPostponed
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: team, cluster: a}
+      exp_annotations:
+        summary: A node operation in Cluster a keeps being undone and retried. Run clusterctl ichor plan.
+
+- name: an evacuation stalls, and another advances
+  interval: 1m
+  input_series:
+  - series: ichor_storage_evacuations{namespace="team",cluster="a",reason="EvacuationStalled"}
+    values: 1x20 stale
+  - series: ichor_storage_evacuations{namespace="team",cluster="b",reason="Evacuating"}
+    values: 1x30
+  alert_rule_test:
+  - {eval_time: 10m, alertname: IchorEvacuationStalled, exp_alerts: []}
+  - eval_time: 20m
+    alertname: IchorEvacuationStalled
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: team, cluster: a}
+      exp_annotations:
+        summary: A deleted Machine of Cluster a cannot be evacuated. Check its StorageEvacuated condition.
+  - {eval_time: 25m, alertname: IchorEvacuationStalled, exp_alerts: []}
+
+- name: a snapshot is overdue until it succeeds, and a daily one is not due yet
+  interval: 1m
+  input_series:
+  - series: ichor_etcd_snapshot_due_timestamp_seconds{namespace="team",cluster="a"}
+    values: 600x100 21600x20
+  - series: ichor_etcd_snapshot_due_timestamp_seconds{namespace="team",cluster="b"}
+    values: 86400x120
+  alert_rule_test:
+  - {eval_time: 80m, alertname: IchorEtcdSnapshotStale, exp_alerts: []}
+  - eval_time: 90m
+    alertname: IchorEtcdSnapshotStale
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: team, cluster: a}
+      exp_annotations:
+        summary: A scheduled etcd snapshot of Cluster a is overdue. Check status.etcdSnapshot of its TalosControlPlane.
+  - {eval_time: 110m, alertname: IchorEtcdSnapshotStale, exp_alerts: []}
