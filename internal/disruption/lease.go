@@ -69,6 +69,27 @@ func Read(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster)
 	return lease, nil
 }
 
+// Granted returns the Machines whose entry was added or replaced between two versions of an object. It returns none unless the object
+// is a lease.
+func Granted(before, after client.Object) []string {
+	previous, previousOK := before.(*corev1.ConfigMap)
+	current, currentOK := after.(*corev1.ConfigMap)
+
+	if !previousOK || !currentOK || current.Name != Name(current.Labels[clusterv1.ClusterNameLabel]) {
+		return nil
+	}
+
+	var machines []string
+
+	for machine, entry := range current.Data {
+		if entry != previous.Data[machine] {
+			machines = append(machines, machine)
+		}
+	}
+
+	return machines
+}
+
 // NewConfigMap returns an empty ConfigMap that the Cluster owns and the control-plane manager caches.
 func NewConfigMap(cluster *clusterv1.Cluster, name string) *corev1.ConfigMap {
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{

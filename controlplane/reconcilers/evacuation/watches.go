@@ -5,6 +5,7 @@ package evacuation
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -41,7 +42,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 
 	err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(options).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(edited)).
-		Watches(&clusterv1.Machine{}, byLabel, builder.WithPredicates(predicate.Or(edited, predicate.Funcs{UpdateFunc: machineAdvanced}))).
+		Watches(&clusterv1.Machine{}, byLabel, builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
 		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(edited)).
 		Watches(&corev1.ConfigMap{}, byLabel).
 		Watches(&bootstrapv1.TalosStorage{}, handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace), builder.WithPredicates(edited)).
@@ -54,11 +55,28 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	return nil
 }
 
-func machineAdvanced(e event.UpdateEvent) bool {
+// machineChanged ignores the steps of node operations, because each reconcile reads all Machines. The lease reports their start and end.
+func machineChanged(e event.UpdateEvent) bool {
 	before, _ := e.ObjectOld.(*clusterv1.Machine)
 	after, _ := e.ObjectNew.(*clusterv1.Machine)
 
-	return before.Status.NodeRef != after.Status.NodeRef || deletionStage(before) != deletionStage(after)
+	edited := before.Generation != after.Generation || !maps.Equal(before.Labels, after.Labels) ||
+		!maps.Equal(withoutOperation(before.Annotations), withoutOperation(after.Annotations))
+
+	return edited || before.Status.NodeRef != after.Status.NodeRef || deletionStage(before) != deletionStage(after)
+}
+
+func withoutOperation(annotations map[string]string) map[string]string {
+	rest := maps.Clone(annotations)
+
+	for _, name := range []string{
+		controlplanev1.OperationAnnotation, controlplanev1.OperationHistoryAnnotation, clusterv1.MachineSkipRemediationAnnotation,
+		bootstrapv1.RunningInputsAnnotation, bootstrapv1.RunningHashAnnotation, bootstrapv1.RunningFingerprintAnnotation,
+	} {
+		delete(rest, name)
+	}
+
+	return rest
 }
 
 func labeledCluster(_ context.Context, object client.Object) []reconcile.Request {

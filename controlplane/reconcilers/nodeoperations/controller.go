@@ -32,6 +32,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -118,10 +119,27 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	executorErr := ctrl.NewControllerManagedBy(mgr).Named(executorName).WithOptions(options()).
 		For(&clusterv1.Machine{}, machineChanged).
 		Owns(&bootstrapv1.TalosConfig{}).
+		Watches(&corev1.ConfigMap{}, handler.Funcs{
+			CreateFunc: func(_ context.Context, e event.CreateEvent, queue requestQueue) {
+				wakeGranted(queue, &corev1.ConfigMap{}, e.Object)
+			},
+			UpdateFunc: func(_ context.Context, e event.UpdateEvent, queue requestQueue) {
+				wakeGranted(queue, e.ObjectOld, e.ObjectNew)
+			},
+		}).
 		WatchesRawSource(&r.executor).
 		Complete(reconcile.Func(r.operate))
 
 	return errors.Join(schedulerErr, executorErr, mgr.Add(r.tasks))
+}
+
+type requestQueue = workqueue.TypedRateLimitingInterface[reconcile.Request]
+
+// wakeGranted enqueues the Machines that have a new lease entry.
+func wakeGranted(queue requestQueue, before, after client.Object) {
+	for _, machine := range disruption.Granted(before, after) {
+		queue.Add(reconcile.Request{NamespacedName: client.ObjectKey{Namespace: after.GetNamespace(), Name: machine}})
+	}
 }
 
 // machineChanged ignores the many status updates that do not concern node operations.

@@ -21,8 +21,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// batchDelay lets the scheduler handle the results of many executors in one pass.
-const batchDelay = 50 * time.Millisecond
+const (
+	// batchDelay lets the scheduler handle the results of many executors in one pass.
+	batchDelay = 50 * time.Millisecond
+
+	// finalProbeLifetime is how long the probe that ended an operation counts as current.
+	finalProbeLifetime = time.Second
+)
 
 // probe reads the node, assesses it, and hands the result to the scheduler. It does that after any failure too, because the scheduler
 // waits for a result from every node.
@@ -34,7 +39,7 @@ func (o *operation) probe(ctx context.Context) {
 
 	var err error
 
-	if o.Node, err = o.nodes.Probe(ctx, o.machine.Name); err != nil {
+	if o.Node, err = o.readNode(ctx); err != nil {
 		o.Unreachable = "the node is unreachable: " + messageOf(err)
 		o.result = unknownResult(o.Unreachable)
 	} else if err := o.assess(ctx); err != nil {
@@ -48,11 +53,32 @@ func (o *operation) probe(ctx context.Context) {
 
 	o.Assessment = o.result.Assessment
 	o.result.ready = o.Unreachable == "" && o.Node.NotReady == ""
+	o.result.finalProbe = nil
 	o.result.revision = o.revision
 	o.result.last = o.State.History.Last
 
 	if o.shared.remember(o.machine.Name, o.result) {
 		o.scheduler.add(o.key, batchDelay)
+	}
+}
+
+// readNode reuses the probe that has just ended an operation, unless another operation may start.
+func (o *operation) readNode(ctx context.Context) (nodeops.Node, error) {
+	final := o.shared.result(o.machine.Name).finalProbe
+	idle := !o.State.Running() && (o.Granted == "" || o.Granted == o.State.History.Last)
+
+	if idle && final != nil && o.Now.Sub(final.time) < finalProbeLifetime {
+		return final.node, nil
+	}
+
+	return o.nodes.Probe(ctx, o.machine.Name)
+}
+
+// keepFinalProbe stores the probe for the reconcile that the end of an operation triggers.
+func (o *operation) keepFinalProbe() {
+	if o.Unreachable == "" && !o.Deleting {
+		o.result.finalProbe = &timedProbe{node: o.Node, time: o.Now}
+		o.shared.remember(o.machine.Name, o.result)
 	}
 }
 
@@ -75,7 +101,8 @@ func (o *operation) assess(ctx context.Context) error {
 	}
 
 	reboot, rebootRequested := o.machine.Annotations[controlplanev1.RebootAnnotation]
-	key := nodeops.Digest(o.revision, string(o.Node.Active), string(o.Node.Persistent), fmt.Sprint(
+	node := o.assessedNode()
+	key := nodeops.Digest(o.revision, string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
 		o.State.History.Booted, o.Node.Facts()))
@@ -86,7 +113,7 @@ func (o *operation) assess(ctx context.Context) error {
 
 	o.result = result{key: key}
 	subject := nodeops.Subject{
-		Node: o.Node, History: o.State.History, Revision: o.revision, Annotations: o.machine.Annotations,
+		Node: node, History: o.State.History, Revision: o.revision, Annotations: o.machine.Annotations,
 		KubeletVersion: nodeInfo(o.machine).KubeletVersion, ReportConfig: o.Settings.ReportConfig,
 	}
 
@@ -102,6 +129,18 @@ func (o *operation) assess(ctx context.Context) error {
 	o.result.Assessment, o.result.fingerprint = nodeops.Assess(subject), subject.Fingerprint
 
 	return nil
+}
+
+// assessedNode leaves out a light change until it is confirmed, so that the assessment from before the change stays valid in try mode.
+func (o *operation) assessedNode() nodeops.Node {
+	node, record := o.Node, &o.State.Record
+
+	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light && nodeops.Hash(node.Active) == record.Work.ConfigHash
+	if tryingLightChange && nodeops.Hash(node.Persistent) == record.Before.ConfigHash {
+		node.Active = node.Persistent
+	}
+
+	return node
 }
 
 // unknownResult is the result for a node that cannot be assessed. Nothing starts on it, and a running operation waits.

@@ -30,8 +30,14 @@ import (
 func (o *operation) execute(ctx context.Context, decision nodeops.Decision) error {
 	switch decision.Action.(type) {
 	case nil:
+		wasRunning := o.State.Running()
+
 		if err := o.save(ctx, decision.State); err != nil || decision.State.Running() {
 			return err
+		}
+
+		if wasRunning {
+			o.keepFinalProbe()
 		}
 
 		return errors.Join(o.completeUpdate(ctx), o.releaseNode(ctx))
@@ -106,7 +112,7 @@ func (o *operation) perform(ctx context.Context, decision nodeops.Decision) erro
 	case nodeops.Try:
 		return o.try(ctx, next, action.Timeout)
 	case nodeops.Confirm:
-		return o.nodes.Confirm(ctx, name, o.Node.Active)
+		return o.confirm(ctx)
 	case nodeops.Undo:
 		return o.nodes.Apply(ctx, name, o.Node.Persistent)
 	case nodeops.EvictReplicas:
@@ -143,6 +149,16 @@ func (o *operation) try(ctx context.Context, next nodeops.State, timeout time.Du
 	}
 
 	return o.nodes.Try(ctx, o.machine.Name, o.Assessment.Config, previous, timeout, o.once(next))
+}
+
+// confirm requeues the Machine, because a confirmation changes nothing that a watch reports.
+func (o *operation) confirm(ctx context.Context) error {
+	err := o.nodes.Confirm(ctx, o.machine.Name, o.Node.Active)
+	if err == nil {
+		o.executor.add(client.ObjectKeyFromObject(o.machine), batchDelay)
+	}
+
+	return err
 }
 
 func (o *operation) pull(ctx context.Context) error {

@@ -81,7 +81,7 @@ func (o *operation) observeInstaller(ctx context.Context) {
 func (o *operation) observeDisruption(ctx context.Context, reads nodeops.Reads) error {
 	record := &o.State.Record
 
-	machines, err := o.machines(ctx)
+	machines, err := o.relevantMachines(ctx, reads)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (o *operation) observeDisruption(ctx context.Context, reads nodeops.Reads) 
 
 		o.DeletionWaits = o.DeletionWaits || !leased && (deleted || conditions.IsFalse(m, clusterv1.MachineOwnerRemediatedCondition))
 
-		if leased && (deleted || !interruptsNothing(m, entry.Operation)) {
+		if leased && (deleted || !o.interruptsNothing(m, entry.Operation)) {
 			disrupted = append(disrupted, entry.Node)
 		}
 	}
@@ -120,9 +120,20 @@ func (o *operation) observeDisruption(ctx context.Context, reads nodeops.Reads) 
 	return nil
 }
 
+// relevantMachines lists the other Machines only if the step depends on them: on their leases and deletions for a storage verdict, on
+// their etcd members, or on their Nodes to know whether the cluster has served.
+func (o *operation) relevantMachines(ctx context.Context, reads nodeops.Reads) ([]clusterv1.Machine, error) {
+	joinedWorker := o.machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(o.machine)
+	if joinedWorker && !reads.Has(nodeops.ReadsStorage) {
+		return []clusterv1.Machine{*o.machine}, nil
+	}
+
+	return o.machines(ctx)
+}
+
 // interruptsNothing reports whether a lease holder's operation has ended or needs no reboot.
-func interruptsNothing(holder *clusterv1.Machine, id string) bool {
-	state, err := nodeops.StateOf(holder)
+func (o *operation) interruptsNothing(holder *clusterv1.Machine, id string) bool {
+	state, err := o.shared.stateOf(holder)
 
 	return err == nil && (state.History.Last == id || state.Record.ID == id && !state.Record.Work.Reboot)
 }

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"k8s.io/client-go/util/workqueue"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -40,12 +39,19 @@ type clusterMemory struct {
 	// unjoined holds what Cluster API does not know yet about the nodes of Machines without a Node.
 	unjoined map[string]unjoinedNode
 
-	// The rest belongs to the scheduler.
-	published   time.Time
-	managerNode string
+	// states holds the decoded annotations of the Machines.
+	states map[string]decodedState
 
-	// woken holds the last granted operation that each executor was woken for.
-	woken map[string]string
+	// The rest belongs to the scheduler.
+	published, nextPass time.Time
+	managerNode         string
+}
+
+// decodedState is the state of one version of a Machine.
+type decodedState struct {
+	nodeops.State
+
+	resourceVersion string
 }
 
 // result is the executor's last assessment of a node.
@@ -66,6 +72,14 @@ type result struct {
 
 	// serviceError describes a failing service of a Machine without a Node.
 	serviceError string
+
+	// finalProbe is the probe that ended an operation. It spares the reconcile that follows another one.
+	finalProbe *timedProbe
+}
+
+type timedProbe struct {
+	node nodeops.Node
+	time time.Time
 }
 
 type unjoinedNode struct {
@@ -78,7 +92,7 @@ func (m *memory) of(cluster client.ObjectKey) *clusterMemory {
 	defer m.mu.Unlock()
 
 	if m.clusters[cluster] == nil {
-		m.clusters[cluster] = &clusterMemory{results: map[string]result{}, unjoined: map[string]unjoinedNode{}, woken: map[string]string{}}
+		m.clusters[cluster] = &clusterMemory{results: map[string]result{}, unjoined: map[string]unjoinedNode{}, states: map[string]decodedState{}}
 	}
 
 	return m.clusters[cluster]
@@ -126,6 +140,23 @@ func (c *clusterMemory) remember(machine string, now result) bool {
 		before.serviceError != now.serviceError
 }
 
+// stateOf is nodeops.StateOf for callers that read many Machines. They must not modify the state.
+func (c *clusterMemory) stateOf(machine *clusterv1.Machine) (nodeops.State, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if known, ok := c.states[machine.Name]; ok && known.resourceVersion == machine.ResourceVersion {
+		return known.State, nil
+	}
+
+	state, err := nodeops.StateOf(machine)
+	if err == nil {
+		c.states[machine.Name] = decodedState{state, machine.ResourceVersion}
+	}
+
+	return state, err
+}
+
 func (c *clusterMemory) unjoinedNode(machine string) unjoinedNode {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -147,17 +178,18 @@ func (c *clusterMemory) resultsOf(machines map[string]bool) map[string]result {
 
 	maps.DeleteFunc(c.results, func(name string, _ result) bool { return !machines[name] })
 	maps.DeleteFunc(c.unjoined, func(name string, _ unjoinedNode) bool { return !machines[name] })
+	maps.DeleteFunc(c.states, func(name string, _ decodedState) bool { return !machines[name] })
 
 	return maps.Clone(c.results)
 }
 
 // trigger is a source through which one controller enqueues work for the other.
 type trigger struct {
-	queue atomic.Pointer[workqueue.TypedRateLimitingInterface[reconcile.Request]]
+	queue atomic.Pointer[requestQueue]
 }
 
 // Start implements source.Source.
-func (t *trigger) Start(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+func (t *trigger) Start(_ context.Context, queue requestQueue) error {
 	t.queue.Store(&queue)
 
 	return nil

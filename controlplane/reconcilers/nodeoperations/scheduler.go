@@ -3,8 +3,10 @@
 package nodeoperations
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -15,6 +17,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
+
+// restPerMachine sets the delay between two passes of the scheduler. A pass reads all Machines, so a delay that grows with their number
+// keeps its share of the CPU constant, however many of them change.
+const restPerMachine = 250 * time.Microsecond
 
 // schedule reconciles one Cluster.
 func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -33,6 +39,10 @@ func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Resul
 		return ctrl.Result{}, nil
 	case s.paused():
 		return ctrl.Result{}, nil
+	}
+
+	if rest := time.Until(s.shared.nextPass); rest > 0 {
+		return ctrl.Result{RequeueAfter: rest}, nil
 	}
 
 	return retryConflict(s.schedule(ctx))
@@ -57,11 +67,9 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 		return poll, err
 	}
 
-	if err := s.holdDeletions(ctx, v); err != nil || s.deleting() {
-		return poll, err
-	}
+	defer func() { s.shared.nextPass = time.Now().Add(time.Duration(len(v.all)) * restPerMachine) }()
 
-	if err := v.lease.Release(ctx, s.Client, v.finished...); err != nil {
+	if err := s.holdDeletions(ctx, v); err != nil || s.deleting() {
 		return poll, err
 	}
 
@@ -71,29 +79,31 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 		s.executor.add(client.ObjectKey{Namespace: s.key.Namespace, Name: machine}, 0)
 	}
 
+	admissions, admitErr := s.admit(ctx, v)
+
+	if err := cmp.Or(v.lease.Replace(ctx, s.Client, v.finished, grantsOf(admissions)), admitErr); err != nil {
+		return poll, err
+	}
+
 	switch {
 	case v.problem != nil:
 		return poll, s.publish(ctx, nodeops.Plan{Nodes: []nodeops.Row{}, Summary: nodeops.Summary{
 			Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
 		}})
 	case v.stale:
-		return poll, nil // otherwise, a worker that was assessed first would overtake the control plane
+		return poll, nil
+	default:
+		return poll, s.report(ctx, v, nodeops.NewPlan(admissions))
 	}
-
-	admissions, err := s.admit(ctx, v)
-	if err != nil {
-		return poll, err
-	}
-
-	if err := s.grant(ctx, v.lease, admissions); err != nil {
-		return poll, err
-	}
-
-	return poll, s.report(ctx, v, nodeops.NewPlan(admissions))
 }
 
 // admit reads gates, etcd and Longhorn only if an operation would otherwise start, and takes a snapshot only if it still would.
 func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission, error) {
+	// Otherwise, a worker that was assessed first would overtake the control plane.
+	if v.stale || v.problem != nil {
+		return nil, nil
+	}
+
 	admissions := nodeops.Admit(v.Cluster)
 	if !slices.ContainsFunc(admissions, func(a nodeops.Admission) bool { return a.Granted }) {
 		return admissions, nil
@@ -142,7 +152,7 @@ func (s *scope) checkGates(ctx context.Context, gates []controlplanev1.Gate) nod
 	return workload.CheckGates(ctx, live, gates)
 }
 
-func (s *scope) grant(ctx context.Context, lease *disruption.Lease, admissions []nodeops.Admission) error {
+func grantsOf(admissions []nodeops.Admission) map[string]disruption.Entry {
 	entries := map[string]disruption.Entry{}
 
 	for _, admission := range admissions {
@@ -151,5 +161,5 @@ func (s *scope) grant(ctx context.Context, lease *disruption.Lease, admissions [
 		}
 	}
 
-	return lease.Acquire(ctx, s.Client, entries)
+	return entries
 }

@@ -29,7 +29,7 @@ type clusterView struct {
 	objects map[string]*clusterv1.Machine
 	lease   *disruption.Lease
 
-	// finished names the Machines whose lease entries can be released, and wake those whose executor has something to do.
+	// finished names the Machines whose lease entries can be released, and wake those whose inputs have changed.
 	finished, wake []string
 
 	// stale is true if a node's assessment is out of date.
@@ -84,6 +84,8 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 		available[nodes[i].Name], down[nodes[i].Name] = workload.NodeAvailable(&nodes[i]), !workload.NodeReady(&nodes[i])
 	}
 
+	v.Machines = make([]nodeops.Machine, 0, len(v.all))
+
 	kubelets := map[string]bool{}
 	for i := range v.all {
 		kubelets[nodeInfo(&v.all[i]).KubeletVersion] = true
@@ -121,7 +123,7 @@ func (v *clusterView) markManager(node string) {
 }
 
 func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result) nodeops.Machine {
-	state, err := nodeops.StateOf(object)
+	state, err := s.shared.stateOf(object)
 	v.problem = cmp.Or(v.problem, err)
 
 	entry, leased := v.lease.Entries[object.Name]
@@ -151,10 +153,6 @@ func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result
 		v.wake = append(v.wake, m.Name)
 	case newOperation:
 		v.stale = v.stale || hasNode // the change of the Machine wakes its executor
-	case leased && !state.Running() && s.shared.woken[m.Name] != entry.Operation:
-		s.shared.woken[m.Name], v.wake = entry.Operation, append(v.wake, m.Name)
-	case !leased:
-		delete(s.shared.woken, m.Name)
 	}
 
 	return m

@@ -18,8 +18,9 @@ import (
 )
 
 const (
-	// publishInterval limits how often the plan is written while only its details change.
+	// publishInterval limits how often the plan is written while only its details change. A large plan gets publishPerNode for each row.
 	publishInterval = time.Second
+	publishPerNode  = 10 * time.Millisecond
 
 	// maxEventNote is the API server's limit.
 	maxEventNote = 1024
@@ -65,7 +66,8 @@ func (s *scope) publish(ctx context.Context, plan nodeops.Plan) error {
 		return err
 	}
 
-	if wait := publishInterval - s.Clock.Since(s.shared.published); wait > 0 && summary.Reason == plan.Reason {
+	interval := max(publishInterval, time.Duration(len(plan.Nodes))*publishPerNode)
+	if wait := interval - s.Clock.Since(s.shared.published); wait > 0 && summary.Reason == plan.Reason {
 		s.scheduler.add(s.key, wait)
 
 		return nil
@@ -73,8 +75,7 @@ func (s *scope) publish(ctx context.Context, plan nodeops.Plan) error {
 
 	recordPlan(s.key, plan)
 
-	// A plan that cannot be decoded is overwritten.
-	if stored, err := disruption.ReadPlan(ctx, s.Client, s.cluster); err == nil && reflect.DeepEqual(stored, plan) {
+	if reflect.DeepEqual(summary, plan.Summary) && s.isPublished(ctx, plan) {
 		return nil
 	}
 
@@ -89,6 +90,13 @@ func (s *scope) publish(ctx context.Context, plan nodeops.Plan) error {
 	}
 
 	return nil
+}
+
+// isPublished is false if the stored plan cannot be decoded, so that it is overwritten.
+func (s *scope) isPublished(ctx context.Context, plan nodeops.Plan) bool {
+	stored, err := disruption.ReadPlan(ctx, s.Client, s.cluster)
+
+	return err == nil && reflect.DeepEqual(stored, plan)
 }
 
 // eventTypeOf returns no type for states that pass by themselves. The executor reports progress on the Machines.
