@@ -21,8 +21,10 @@ const (
 	// readerLife is the lifetime of a read-only certificate. Connections are reused for half of it.
 	readerLife = time.Hour
 
-	// adminLife is the lifetime of a privileged certificate, which is issued for one operation.
-	adminLife = 10 * time.Minute
+	// adminLife is the lifetime of a privileged certificate. The calls of adminReuse share one, because issuing it costs as much as a
+	// handshake.
+	adminLife  = 10 * time.Minute
+	adminReuse = 10 * time.Second
 )
 
 // Credentials holds what is needed to connect to a cluster's nodes.
@@ -58,7 +60,7 @@ type authority struct {
 	clock   clock.PassiveClock
 
 	mu     sync.Mutex
-	reader issued
+	issued map[role.Role]issued
 }
 
 // issued is a certificate and the time to stop using it.
@@ -77,7 +79,7 @@ func newAuthority(cluster string, credentials Credentials, clock clock.PassiveCl
 		return nil, errors.New("accepted CAs: no PEM certificate found")
 	}
 
-	a := &authority{cluster: cluster, bundle: credentials.Bundle, roots: roots, clock: clock}
+	a := &authority{cluster: cluster, bundle: credentials.Bundle, roots: roots, clock: clock, issued: map[role.Role]issued{}}
 
 	// Fail once here, instead of for each node, if the bundle cannot sign.
 	_, err := a.certificate(role.Reader)
@@ -85,28 +87,27 @@ func newAuthority(cluster string, credentials Credentials, clock clock.PassiveCl
 	return a, err
 }
 
-// certificate returns a certificate for a role. The reader certificate is reused for half its lifetime.
+// certificate returns a certificate for a role, which it reuses for a part of its lifetime.
 func (a *authority) certificate(of role.Role) (issued, error) {
-	if of != role.Reader {
-		return a.issue(of, adminLife)
-	}
-
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	if a.reader.certificate != nil && a.clock.Now().Before(a.reader.until) {
-		return a.reader, nil
+	if known := a.issued[of]; a.clock.Now().Before(known.until) {
+		return known, nil
 	}
 
-	made, err := a.issue(of, readerLife)
-	if err == nil {
-		a.reader = made
-	}
+	made, err := a.issue(of)
+	a.issued[of] = made
 
 	return made, err
 }
 
-func (a *authority) issue(of role.Role, life time.Duration) (issued, error) {
+func (a *authority) issue(of role.Role) (issued, error) {
+	life, reuse := adminLife, adminReuse
+	if of == role.Reader {
+		life, reuse = readerLife, readerLife/2
+	}
+
 	now := a.clock.Now()
 
 	pair, err := secrets.ClientCertificate(a.bundle, a.cluster, role.MakeSet(of), life, now)
@@ -120,7 +121,7 @@ func (a *authority) issue(of role.Role, life time.Duration) (issued, error) {
 		return issued{}, fmt.Errorf("client certificate for cluster %s: cannot be read back", a.cluster)
 	}
 
-	return issued{certificate: &certificate, until: now.Add(life / 2)}, nil
+	return issued{certificate: &certificate, until: now.Add(reuse)}, nil
 }
 
 // config returns a mutual TLS config. The node's certificate must come from a trusted CA and cover the dialed address.
