@@ -45,7 +45,7 @@ type sizes struct {
 	volumes, storageRounds int
 	storageWait            time.Duration
 
-	// workers and fleet are the node counts of the "operations" and "fleet" parts.
+	// workers is the node count of the "operations" part, and fleet that of the "rollouts" and "fleet" parts.
 	workers, fleet int
 
 	// The "clusters" part observes its idle clusters for steadyIntervals health intervals. Zero skips that step.
@@ -58,7 +58,7 @@ type sizes struct {
 	// scenarioRounds is the number of runs in the "scenario" part.
 	scenarioRounds int
 
-	// profiles is the directory for heap profiles from the "memory" part. Empty disables them.
+	// profiles is the directory for heap profiles from the "memory" part and CPU profiles from "rollouts". Empty disables them.
 	profiles string
 }
 
@@ -78,6 +78,7 @@ var parts = []part{
 	{"storage-reads", measureStorageReads},
 	{"admit", measureAdmit},
 	{"operations", measureOperations},
+	{"rollouts", measureRollouts},
 	{"fleet", measureFleet},
 	{"snapshot", measureSnapshot},
 	{"clusters", measureClusters},
@@ -103,7 +104,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, admit, operations, fleet, snapshot, clusters, nodes, scenario")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, admit, operations, rollouts, fleet, snapshot, clusters, nodes, scenario")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -113,14 +114,14 @@ func main() {
 	flag.IntVar(&s.configs, "configs", 10_000, "memory: number of TalosConfigs")
 	flag.IntVar(&s.hostileTries, "tries", 3, "hostile: number of requests per patch")
 	flag.DurationVar(&s.settling, "settling", 10*time.Second, "how long memory must be stable before a process counts as idle")
-	flag.StringVar(&s.profiles, "profiles", "", "memory: directory to write pprof heap profiles to")
+	flag.StringVar(&s.profiles, "profiles", "", "memory, rollouts: directory to write pprof profiles to")
 	flag.IntVar(&s.planMachines, "plan-machines", 1000, "plan, admit: number of Machines")
 	flag.IntVar(&s.planRounds, "plan-rounds", 25, "plan, admit: number of rounds")
 	flag.IntVar(&s.volumes, "volumes", storageVolumes, "storage-reads: number of Longhorn volumes")
 	flag.IntVar(&s.storageRounds, "storage-rounds", 3, "storage-reads: number of interleaved rounds")
 	flag.DurationVar(&s.storageWait, "storage-wait", healthInterval, "storage-reads: how long to observe the waiting controllers")
 	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
-	flag.IntVar(&s.fleet, "fleet", 1000, "fleet: number of nodes")
+	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, fleet: number of nodes")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")
 	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip)")
 	flag.IntVar(&s.lightNodes, "nodes", 200, "nodes: number of light nodes")

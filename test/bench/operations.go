@@ -3,16 +3,12 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
-	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
-	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -26,14 +22,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 const (
 	maxSecondsPerUpgrade = 2
-	maxPatchRatio        = 3
 
-	operationsTimeout = 20 * time.Minute
+	operationsTimeout = 30 * time.Minute
+
+	sysctlValue = "262145"
 )
 
 // operations is one cluster with the in-memory Kubernetes API, and the control-plane manager as a process with its default flags.
@@ -51,7 +49,10 @@ func withOperations(ctx context.Context, workers int, measure func(*operations) 
 	}
 
 	o := &operations{key: client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "c"}}
-	if o.Stage, err = stage.Start(ctx, stage.Options{Audit: true, ControlPlaneProgram: program}); err != nil {
+
+	// The Nodes of light workers have no heartbeat.
+	options := stage.Options{Audit: true, ControlPlaneProgram: program, Machines: machines.Options{NodeMonitorGrace: time.Hour}}
+	if o.Stage, err = stage.Start(ctx, options); err != nil {
 		return nil, err
 	}
 
@@ -124,87 +125,37 @@ func (o *operations) awaitWorkers(ctx context.Context, reached func(*talossim.No
 	return took, errors.Join(err, o.awaitPlan(ctx, func(s nodeops.Summary) bool { return s.UpToDate == s.Total }))
 }
 
-func measureOperations(ctx context.Context, s sizes) ([]result, error) {
-	return withOperations(ctx, s.workers, func(o *operations) ([]result, error) {
-		patch, err := o.measurePatch(ctx)
-		if err != nil {
-			return nil, err
-		}
-
-		progress("the patch took %s", patch.note)
-
-		upgrade, err := o.measureUpgrade(ctx)
-
-		return []result{patch, upgrade}, err
-	})
-}
-
 func (o *operations) sysctlPatch() []client.Object {
-	return builder.Patch(o.key.Name, "sysctl", builder.Sysctl("vm.max_map_count", "262145")).Role(bootstrapv1.MachineRoleWorker).Objects()
+	return builder.Patch(o.key.Name, "sysctl", builder.Sysctl("vm.max_map_count", sysctlValue)).Role(bootstrapv1.MachineRoleWorker).Objects()
 }
 
-func (o *operations) measurePatch(ctx context.Context) (result, error) {
-	if err := o.create(ctx, o.sysctlPatch()...); err != nil {
-		return result{}, err
-	}
-
-	took, err := o.awaitWorkers(ctx, func(n *talossim.Node) bool { return bytes.Contains(n.Config(), []byte("262145")) })
-	if err != nil {
-		return result{}, err
-	}
-
-	bare, err := o.bareApply(ctx)
-
-	return limited(fmt.Sprintf("patch on %d workers", len(o.workers)), float64(took)/float64(bare), times, maxPatchRatio,
-		fmt.Sprintf("%v, bare apply loop %v", took.Round(time.Millisecond), bare.Round(time.Millisecond))), err
-}
-
-// bareApply connects to each worker and applies its config, with the manager's concurrency.
-func (o *operations) bareApply(ctx context.Context) (time.Duration, error) {
-	clients := make([]*talosclient.Client, len(o.workers))
-
-	for i, node := range o.workers {
-		var err error
-		if clients[i], err = stage.Talos(ctx, o.Client, o.key, node.Address()); err != nil {
-			return 0, err
-		}
-	}
-
-	var group errgroup.Group
-
-	group.SetLimit(nodeops.MaxLightOperations)
-
-	begin := time.Now()
-
-	for i, node := range o.workers {
-		group.Go(func() error {
-			_, err := clients[i].ApplyConfiguration(ctx, &machineapi.ApplyConfigurationRequest{Data: node.Config(), Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT})
-
-			return errors.Join(err, clients[i].Close())
-		})
-	}
-
-	err := group.Wait()
-
-	return time.Since(begin), err
-}
-
-// measureUpgrade upgrades one worker at a time. The result includes the simulated nodes' own time, so it is an upper bound.
-func (o *operations) measureUpgrade(ctx context.Context) (result, error) {
+// upgradeWorkers returns the time until all workers run the new version.
+func (o *operations) upgradeWorkers(ctx context.Context) (time.Duration, error) {
 	const (
 		version = "v1.14.2"
 		pool    = `{"spec":{"talos":{"pools":[{"name":"workers","machineSelector":{"matchLabels":{"role":"worker"}},"version":"` + version + `"}]}}}`
 	)
 
-	before, err := scale.ProcessorTime(o.ControlPlane.PID())
-	if err := errors.Join(err, o.Client.Patch(ctx, &bootstrapv1.TalosClusterConfig{ObjectMeta: o.meta()}, client.RawPatch(types.MergePatchType, []byte(pool)))); err != nil {
-		return result{}, err
+	if err := o.Client.Patch(ctx, &bootstrapv1.TalosClusterConfig{ObjectMeta: o.meta()}, mergePatch(pool)); err != nil {
+		return 0, err
 	}
 
-	took, waitErr := o.awaitWorkers(ctx, func(n *talossim.Node) bool { return n.Version() == version })
-	after, err := scale.ProcessorTime(o.ControlPlane.PID())
-	count := float64(len(o.workers))
+	return o.awaitWorkers(ctx, func(n *talossim.Node) bool { return n.Version() == version })
+}
 
-	return limited(fmt.Sprintf("upgrade of %d workers, per node", len(o.workers)), took.Seconds()/count, second, maxSecondsPerUpgrade,
-		fmt.Sprintf("%.2f s of the manager's CPU time", (after-before).Seconds()/count)), errors.Join(waitErr, err)
+func mergePatch(patch string) client.Patch {
+	return client.RawPatch(types.MergePatchType, []byte(patch))
+}
+
+// measureOperations upgrades one worker at a time. The result includes the simulated nodes' own time, so it is an upper bound.
+func measureOperations(ctx context.Context, s sizes) ([]result, error) {
+	return withOperations(ctx, s.workers, func(o *operations) ([]result, error) {
+		before, beforeErr := scale.ProcessorTime(o.ControlPlane.PID())
+		took, upgradeErr := o.upgradeWorkers(ctx)
+		after, err := scale.ProcessorTime(o.ControlPlane.PID())
+		count := float64(len(o.workers))
+
+		return []result{limited(fmt.Sprintf("upgrade of %d workers, per node", len(o.workers)), took.Seconds()/count, second, maxSecondsPerUpgrade,
+			fmt.Sprintf("%.2f s of the manager's CPU time", (after-before).Seconds()/count))}, errors.Join(beforeErr, upgradeErr, err)
+	})
 }

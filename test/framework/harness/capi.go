@@ -4,6 +4,7 @@ package harness
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -105,7 +106,27 @@ func (mc *ManagementCluster) applyCAPICore(ctx context.Context, core *capiCore) 
 	return mc.apply(ctx, core.components.objects...)
 }
 
-func (mc *ManagementCluster) startCAPICore(ctx context.Context, core *capiCore) error {
+// IdleCAPICore restarts Cluster API's core manager for its own namespace only. Its webhooks keep serving all namespaces, but its
+// controllers no longer reconcile the objects of a test.
+func (mc *ManagementCluster) IdleCAPICore(ctx context.Context) error {
+	mc.mu.Lock()
+	i := slices.IndexFunc(mc.processes, func(p *process) bool { return p.name == tools.CAPICore })
+	if i < 0 {
+		mc.mu.Unlock()
+		return errors.New("the core manager runs only with Options.CAPICore")
+	}
+	running := mc.processes[i]
+	mc.processes = slices.Delete(mc.processes, i, i+1)
+	mc.mu.Unlock()
+
+	if err := running.stop(); err != nil {
+		return err
+	}
+	return mc.startCAPICore(ctx, mc.core, "--namespace="+capiNamespace)
+}
+
+func (mc *ManagementCluster) startCAPICore(ctx context.Context, core *capiCore, args ...string) error {
+	mc.core = core
 	// Without its rights, which the controller manager puts together, the core manager would begin with a series of
 	// refusals and long waits.
 	if err := mc.WaitForAggregatedRole(ctx, capiAggregatedRole); err != nil {
@@ -122,7 +143,7 @@ func (mc *ManagementCluster) startCAPICore(ctx context.Context, core *capiCore) 
 	}
 	return mc.run(ctx, program{
 		name: tools.CAPICore, path: mc.paths[tools.CAPICoreFastRetry], grace: componentGrace,
-		args: []string{
+		args: append([]string{
 			"--kubeconfig=" + kubeconfig,
 			"--leader-elect=false",
 			"--diagnostics-address=127.0.0.1:0",
@@ -131,7 +152,7 @@ func (mc *ManagementCluster) startCAPICore(ctx context.Context, core *capiCore) 
 			"--webhook-port=" + strconv.Itoa(core.webhooks.Port),
 			"--webhook-cert-dir=" + core.webhooks.CertDir,
 			"--feature-gates=" + featureGates(mc.options.CAPIFeatureGates),
-		},
+		}, args...),
 		env:   []string{"POD_NAMESPACE=" + capiNamespace, "POD_NAME=" + tools.CAPICore},
 		ready: answers("http://"+loopbackAddress(healthPort)+"/readyz", nil),
 	})

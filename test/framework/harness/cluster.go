@@ -85,6 +85,7 @@ type ManagementCluster struct {
 
 	egress *egress
 	pods   *pods.Runner
+	core   *capiCore
 
 	mu        sync.Mutex
 	processes []*process
