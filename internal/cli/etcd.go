@@ -50,6 +50,7 @@ With that value, it deletes the Machines first. If the command is interrupted, r
 	})
 	restore.Flags().StringVar(&options.confirm, "confirm", "", "delete all control-plane Machines; run the command without it to get the value")
 	restore.Flags().BoolVar(&options.skipCACheck, "skip-ca-check", false, "accept a snapshot in which the Cluster's Kubernetes CA is not found")
+	restore.Flags().BoolVar(&options.acceptVolumeLoss, "accept-volume-loss", false, "proceed although Longhorn volumes are stored only on control-plane nodes")
 
 	command.AddCommand(restore, etcdSubcommand(streams, (*etcdCommand).snapshot, &cobra.Command{
 		Use: "snapshot FILE", Short: "Save a verified etcd snapshot to a new file",

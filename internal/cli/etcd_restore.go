@@ -27,8 +27,9 @@ import (
 )
 
 type restoreOptions struct {
-	confirm     string
-	skipCACheck bool
+	confirm          string
+	skipCACheck      bool
+	acceptVolumeLoss bool
 }
 
 // restoration is one run of etcd restore. Its progress is in EtcdRestoreAnnotation, so that another run can continue:
@@ -76,9 +77,13 @@ func (e *etcdCommand) restore(ctx context.Context, name string, options restoreO
 		return err
 	}
 
-	r.report("Restored etcd of Cluster %s. Delete the Node objects of the old Machines", r.cluster.Name)
+	if r.uploadedInBoot == "" {
+		r.report("An earlier run had already uploaded this snapshot, so nothing was rolled back now")
+	}
 
-	return nil
+	r.report("Restored etcd of Cluster %s. Delete the Node objects of the old Machines, and restart the workers' kubelets", r.cluster.Name)
+
+	return r.reportProtectedWorkers(ctx)
 }
 
 func (r *restoration) content() io.Reader { return io.NewSectionReader(r.file, 0, r.size) }
@@ -99,6 +104,10 @@ func (r *restoration) begin(ctx context.Context) error {
 		}
 	case r.apiServerResponds(ctx):
 		return fmt.Errorf("etcd of Cluster %s is alive: its API server responds, although it has no control-plane Machines. Nothing was changed", r.cluster.Name)
+	}
+
+	if err := r.protectWorkers(ctx); err != nil {
+		return err
 	}
 
 	record, err := r.bootstrapRecord(ctx)

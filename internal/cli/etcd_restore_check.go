@@ -8,15 +8,15 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/snapshot"
+	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 // checkRestorable returns an error if the restore is known to fail after the Machines have been deleted.
@@ -38,7 +38,26 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 		return err
 	}
 
-	return r.checkTalosAPI(ctx, machines)
+	if err := r.checkTalosAPI(ctx, machines); err != nil {
+		return err
+	}
+
+	return r.checkVolumesSurvive(workload.ReadStorage(ctx, r.client, client.ObjectKeyFromObject(r.cluster)), machines)
+}
+
+// checkVolumesSurvive finds nothing if Longhorn cannot be read, as without quorum. The confirmation warns of that case.
+func (r *restoration) checkVolumesSurvive(state *storage.State, machines []clusterv1.Machine) error {
+	var nodes []string
+	for i := range machines {
+		nodes = append(nodes, machines[i].Status.NodeRef.Name)
+	}
+
+	if lost := state.LostWith(nodes); len(lost) > 0 && !r.acceptVolumeLoss {
+		return fmt.Errorf("the restore would destroy all data of the Longhorn volumes that only control-plane nodes store: %s; "+
+			"back them up or move their replicas to workers, or pass --accept-volume-loss", prose.Names(lost))
+	}
+
+	return nil
 }
 
 // checkNotSelfHosted compares the Cluster's CA with the one that the management cluster publishes in every namespace.
@@ -100,22 +119,15 @@ func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.M
 		return nil
 	}
 
-	var names, withStorage []string
-
+	var names []string
 	for i := range machines {
 		names = append(names, machines[i].Name)
-
-		if metav1.HasAnnotation(machines[i].ObjectMeta, controlplanev1.StoragePreTerminateHookAnnotation) {
-			withStorage = append(withStorage, machines[i].Name)
-		}
 	}
 
 	r.report("The snapshot is intact. The restore deletes all control-plane Machines of Cluster %s without draining them: %s", r.cluster.Name, prose.Names(names))
 	r.report("The Kubernetes API is down until the restore ends, and everything written after the snapshot is lost")
-
-	if len(withStorage) > 0 {
-		r.report("Longhorn replicas on these Machines are destroyed without an evacuation: %s", prose.Names(withStorage))
-	}
+	r.report("Volumes that only these Machines store are lost for good. Longhorn also forgets every replica that it created after the snapshot")
+	r.report("Check that new Machines boot a Talos image whose etcd is at least as recent as the snapshot's")
 
 	return fmt.Errorf("to proceed, run the command again with --confirm=%s", confirmation)
 }

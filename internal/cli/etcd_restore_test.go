@@ -19,7 +19,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
@@ -178,4 +180,43 @@ func TestRestoreResumes(t *testing.T) {
 
 	r.Expect(r.run()).To(MatchError(ContainSubstring("--confirm=")), "the confirmation is used up")
 	r.Expect(r.machines()).To(ConsistOf(HaveField("Name", "new")))
+}
+
+func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
+	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
+
+	for name, value := range map[string]string{"idle": "", "operating": nodeops.RemediationSuspended, "pinned": "by the user"} {
+		worker := newControlPlaneMachine(name)
+		delete(worker.Labels, clusterv1.MachineControlPlaneLabel)
+
+		if value != "" {
+			worker.Annotations = map[string]string{clusterv1.MachineSkipRemediationAnnotation: value}
+		}
+
+		r.Expect(r.client.Create(t.Context(), worker)).To(Succeed())
+	}
+
+	r.Expect(r.client.Delete(t.Context(), newControlPlaneMachine("old"))).To(Succeed())
+	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
+
+	skipped := map[string]string{}
+	for _, m := range r.machines() {
+		skipped[m.Name] = m.Annotations[clusterv1.MachineSkipRemediationAnnotation]
+	}
+
+	r.Expect(skipped).To(Equal(map[string]string{"idle": skippedForRestore, "operating": skippedForRestore, "pinned": "by the user"}))
+}
+
+func TestRestoreNeedsConsentToDestroyAVolume(t *testing.T) {
+	volume, replica := storage.Volume{Metadata: storage.Metadata{Name: "data"}}, storage.Replica{}
+	replica.Spec.VolumeName, replica.Spec.NodeID, replica.Spec.HealthyAt = "data", "node", "earlier"
+	state := storage.NewState(&storage.Objects{Volumes: []storage.Volume{volume}, Replicas: []storage.Replica{replica}})
+
+	machines := []clusterv1.Machine{{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: "node"}}}}
+	g, r := NewWithT(t), &restoration{}
+
+	g.Expect(r.checkVolumesSurvive(state, machines)).To(MatchError(ContainSubstring("store: data; back them up")))
+
+	r.acceptVolumeLoss = true
+	g.Expect(r.checkVolumesSurvive(state, machines)).To(Succeed())
 }

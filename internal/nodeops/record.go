@@ -219,8 +219,8 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 	return state, nil
 }
 
-// suspended is the value of Cluster API's skip-remediation annotation that tells Ichor's from the user's.
-const suspended = "ichor-node-operation"
+// RemediationSuspended is the value of Cluster API's skip-remediation annotation that tells Ichor's from the user's.
+const RemediationSuspended = "ichor-node-operation"
 
 // Store writes the state into a Machine's annotations. Remediation is suspended while an operation runs, until the node is back in service.
 func (s State) Store(annotations map[string]string) error {
@@ -247,8 +247,8 @@ func (s State) Store(annotations map[string]string) error {
 
 	switch value, set := annotations[clusterv1.MachineSkipRemediationAnnotation]; {
 	case suspend && !set:
-		annotations[clusterv1.MachineSkipRemediationAnnotation] = suspended
-	case !suspend && value == suspended:
+		annotations[clusterv1.MachineSkipRemediationAnnotation] = RemediationSuspended
+	case !suspend && value == RemediationSuspended:
 		delete(annotations, clusterv1.MachineSkipRemediationAnnotation)
 	}
 

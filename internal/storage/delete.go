@@ -26,6 +26,29 @@ func (s *State) Evacuation(request Request) Verdict {
 	return s.removal(&request, true, "reboot")
 }
 
+// LostWith names the volumes that would not survive the loss of several nodes at once.
+func (s *State) LostWith(nodes []string) []string {
+	var lost []string
+
+	for i := range s.volumes {
+		if v := &s.volumes[i]; v.used() && !v.deleting() && slices.ContainsFunc(nodes, v.storedOn) && !v.survivesWithout(nodes) {
+			lost = append(lost, v.Name)
+		}
+	}
+
+	return lost
+}
+
+func (v *volumeState) survivesWithout(nodes []string) bool {
+	if v.sharded() && v.group != nil {
+		remaining := slices.DeleteFunc(slices.Clone(v.shards), func(shard *Shard) bool { return slices.Contains(nodes, shard.Spec.NodeID) })
+
+		return len(remaining) >= v.group.Spec.DataChunks
+	}
+
+	return slices.ContainsFunc(v.replicas, func(r *Replica) bool { return v.healthy(r) && !slices.Contains(nodes, r.Spec.NodeID) })
+}
+
 // removal evaluates the loss of one node's disks.
 type removal struct {
 	state   *State

@@ -135,3 +135,22 @@ func TestDeleteWithBackingImage(t *testing.T) {
 		"loss accepted":         {given{here, down("a"), acceptLoss("base")}, "ok", "was accepted"},
 	})
 }
+
+func TestLostWithSeveralNodes(t *testing.T) {
+	for name, test := range map[string]struct {
+		given given
+		lost  bool
+	}{
+		"all replicas":            {given{data("a b")}, true},
+		"one replica remains":     {given{data("a b c")}, false},
+		"only a failed one":       {given{data("a b c"), failed("c")}, true},
+		"already lost elsewhere":  {given{data("c"), failed("c")}, false},
+		"never written":           {given{data("a"), empty("a")}, false},
+		"more shards than parity": {given{sharded("a b c", 1)}, true},
+		"as many as parity":       {given{sharded("a b c", 2)}, false},
+	} {
+		if got := test.given.build().state().LostWith([]string{"a", "b"}); (len(got) > 0) != test.lost {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

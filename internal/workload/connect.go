@@ -19,6 +19,10 @@ func Connect(ctx context.Context, management client.Reader, clients Clients, clu
 		return c, nil
 	}
 
+	return connectDirectly(ctx, management, cluster)
+}
+
+func connectDirectly(ctx context.Context, management client.Reader, cluster client.ObjectKey) (client.Client, error) {
 	config, err := restConfig(ctx, management, cluster)
 	if err != nil {
 		return nil, err

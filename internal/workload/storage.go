@@ -3,6 +3,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 
 	corev1 "k8s.io/api/core/v1"
@@ -45,6 +46,18 @@ func (s Storage) Fresh(ctx context.Context, namespace string) *storage.State {
 	}
 
 	return source.Read(ctx, namespace)
+}
+
+// ReadStorage reads the storage of a workload cluster once, for a command.
+func ReadStorage(ctx context.Context, management client.Reader, cluster client.ObjectKey) *storage.State {
+	reader, readerErr := connectDirectly(ctx, management, cluster)
+	config, configErr := restConfig(ctx, management, cluster)
+
+	if err := cmp.Or(readerErr, configErr); err != nil {
+		return storage.Unreadable(err)
+	}
+
+	return longhorn.Source{Reader: reader, Config: config}.Read(ctx, storage.LonghornDefaultNamespace)
 }
 
 // Nodes returns the cluster's Nodes, from the ClusterCache if that is connected. They must not be modified.

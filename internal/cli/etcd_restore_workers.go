@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// skippedForRestore is the value of Cluster API's skip-remediation annotation that a restore sets.
+const skippedForRestore = "ichor-etcd-restore"
+
+// protectWorkers suspends the remediation of all workers. One that joined after the snapshot has no Node in the restored etcd, so a
+// MachineHealthCheck would delete it at once. The storage hooks would allow that, because Longhorn has forgotten its replicas too.
+func (r *restoration) protectWorkers(ctx context.Context) error {
+	workers, err := r.workers(ctx)
+	if err != nil {
+		return err
+	}
+
+	for i := range workers {
+		worker := &workers[i]
+
+		// A node operation removes its own value when it ends.
+		if value, set := worker.Annotations[clusterv1.MachineSkipRemediationAnnotation]; set && value != nodeops.RemediationSuspended {
+			continue
+		}
+
+		before := worker.DeepCopy()
+		metav1.SetMetaDataAnnotation(&worker.ObjectMeta, clusterv1.MachineSkipRemediationAnnotation, skippedForRestore)
+
+		if err := r.client.Patch(ctx, worker, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("suspend the remediation of Machine %s: %w", worker.Name, err)
+		}
+	}
+
+	return nil
+}
+
+func (r *restoration) reportProtectedWorkers(ctx context.Context) error {
+	workers, err := r.workers(ctx)
+
+	var protected []string
+
+	for i := range workers {
+		if workers[i].Annotations[clusterv1.MachineSkipRemediationAnnotation] == skippedForRestore {
+			protected = append(protected, workers[i].Name)
+		}
+	}
+
+	if len(protected) > 0 {
+		r.report("Remediation of the workers is suspended. Once their Nodes and volumes are back, run: kubectl annotate -n %s machines.%s %s %s-",
+			r.cluster.Namespace, clusterv1.GroupVersion.Group, strings.Join(protected, " "), clusterv1.MachineSkipRemediationAnnotation)
+	}
+
+	return err
+}
+
+func (r *restoration) workers(ctx context.Context) ([]clusterv1.Machine, error) {
+	list := &clusterv1.MachineList{}
+	if err := r.client.List(ctx, list, client.InNamespace(r.cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: r.cluster.Name}); err != nil {
+		return nil, fmt.Errorf("list the workers: %w", err)
+	}
+
+	return slices.DeleteFunc(list.Items, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) }), nil
+}
