@@ -13,7 +13,6 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
-	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // accepts reports whether node operations would bring the affected Machines to a desired state. Cluster API waits for an accepted update
@@ -46,13 +45,14 @@ func (e *Extension) accepts(ctx context.Context, desired *clusterv1.Machine, aff
 		return false, err
 	}
 
-	rows := make(map[string]nodeops.Row, len(plan.Nodes))
+	// A Talos version that is too old is no reason to decline: it may be about to be raised, and a replacement would have it too.
+	unchangeable := map[string]bool{}
 	for _, row := range plan.Nodes {
-		rows[row.Machine] = row
+		unchangeable[row.Machine] = row.Reason == controlplanev1.ConfigNotApplicableReason
 	}
 
 	return !slices.ContainsFunc(machines.Items, func(m clusterv1.Machine) bool {
-		return affected(&m) && (!appliesConfigs(tcp, &m) || !canFollow(rows[m.Name], desired.Spec.Version))
+		return affected(&m) && (!appliesConfigs(tcp, &m) || unchangeable[m.Name])
 	}), nil
 }
 
@@ -63,27 +63,4 @@ func appliesConfigs(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Ma
 	onlyReported := settings.ReportConfig || settings.Hold.Reason == controlplanev1.PlanOnlyReason
 
 	return tcp.NodeOperationsEnabled() && !onlyReported
-}
-
-// canFollow is false if a node accepts no config change at all, or will never run a Talos version that supports a Kubernetes version.
-func canFollow(node nodeops.Row, kubernetes string) bool {
-	if node.Reason == controlplanev1.ConfigNotApplicableReason {
-		return false
-	}
-
-	reachable := []string{node.Current.Version}
-	if node.Reason != controlplanev1.UpgradeUnsupportedReason {
-		reachable = append(reachable, node.Target.Version)
-	}
-
-	wanted, err := version.ParseKubernetes(kubernetes)
-	if err != nil || node.Current.Version == "" {
-		return true // there is nothing to compare
-	}
-
-	return slices.ContainsFunc(reachable, func(name string) bool {
-		talos, err := version.ParseTalos(name)
-
-		return err == nil && version.CheckKubernetes(talos, wanted) == nil
-	})
 }

@@ -69,11 +69,11 @@ func TestAcceptsOnlyUpdatesThatWillBeApplied(t *testing.T) {
 		change   func(*situation)
 		accepted bool
 	}{
-		"the defaults":          {func(*situation) {}, true},
-		"a locked Machine":      {func(s *situation) { s.machine.Labels[controlplanev1.LockLabel] = "" }, true},
-		"a closed window":       {func(s *situation) { s.row.Reason = controlplanev1.OutsideWindowReason }, true},
-		"an unassessed node":    {func(s *situation) { s.row = nodeops.Row{} }, true},
-		"a Talos upgrade first": {func(s *situation) { s.row.Current.Version, s.row.Target.Version = oldTalos, "v1.13.9" }, true},
+		"the defaults":       {func(*situation) {}, true},
+		"a locked Machine":   {func(s *situation) { s.machine.Labels[controlplanev1.LockLabel] = "" }, true},
+		"a closed window":    {func(s *situation) { s.row.Reason = controlplanev1.OutsideWindowReason }, true},
+		"an unassessed node": {func(s *situation) { s.row = nodeops.Row{} }, true},
+		"an outdated plan":   {func(s *situation) { s.row.Current.Version, s.row.Target.Version = oldTalos, oldTalos }, true},
 		"another Machine is blocked": {func(s *situation) {
 			s.row.Machine, s.row.Reason = "other", controlplanev1.ConfigNotApplicableReason
 		}, true},
@@ -86,10 +86,6 @@ func TestAcceptsOnlyUpdatesThatWillBeApplied(t *testing.T) {
 		"a pool with PlanOnly":       {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{Mode: planOnly}) }, false},
 		"a pool with Replace":        {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{Strategy: controlplanev1.ReplacePool}) }, false},
 		"an impossible change":       {func(s *situation) { s.row.Reason = controlplanev1.ConfigNotApplicableReason }, false},
-		"Talos is too old":           {func(s *situation) { s.row.Current.Version, s.row.Target.Version = oldTalos, oldTalos }, false},
-		"Talos cannot be upgraded": {func(s *situation) {
-			s.row.Current.Version, s.row.Reason = oldTalos, controlplanev1.UpgradeUnsupportedReason
-		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, s := NewWithT(t), newSituation()
