@@ -3,6 +3,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,10 +23,14 @@ import (
 // partSize is the upload buffer. With S3's limit of 10,000 parts, it allows snapshots of 80 GB.
 const partSize = 8 << 20
 
+const defaultRegion = "us-east-1"
+
 // Bucket is a Store in an S3 bucket.
 type Bucket struct {
-	client       *minio.Client
 	name, prefix string
+
+	// detecting looks the region up. It is nil if one is configured.
+	client, detecting *minio.Client
 }
 
 // NewBucket returns the Store PREFIX/NAMESPACE/CLUSTER in the target's bucket.
@@ -37,20 +42,38 @@ func NewBucket(target controlplanev1.S3Target, secret *corev1.Secret, cluster ty
 
 	scheme, host, _ := strings.Cut(target.Endpoint, "://")
 
-	// Without a region, the client takes it from an AWS host name, or else queries the bucket.
-	client, err := minio.New(host, &minio.Options{
-		Creds: credentials.NewStaticV4(id, key, ""), Secure: scheme == "https", Region: target.Region, MaxRetries: 3,
-	})
+	clientIn := func(region string) (*minio.Client, error) {
+		return minio.New(host, &minio.Options{Creds: credentials.NewStaticV4(id, key, ""), Secure: scheme == "https", Region: region, MaxRetries: 3})
+	}
+
+	bucket := Bucket{name: target.Bucket, prefix: path.Join("/", target.Prefix, cluster.Namespace, cluster.Name)[1:] + "/"}
+
+	var err error
+	if bucket.client, err = clientIn(cmp.Or(target.Region, defaultRegion)); err == nil && target.Region == "" {
+		bucket.detecting, err = clientIn("")
+	}
+
 	if err != nil {
 		return Bucket{}, fmt.Errorf("etcdSnapshot.s3.endpoint is invalid: %w", err)
 	}
 
-	return Bucket{client, target.Bucket, path.Join("/", target.Prefix, cluster.Namespace, cluster.Name)[1:] + "/"}, nil
+	return bucket, nil
+}
+
+// inRegion takes the region from an AWS host name, or else queries the bucket. Not every S3 service implements that query.
+func (b Bucket) inRegion(ctx context.Context) *minio.Client {
+	if b.detecting != nil {
+		if _, err := b.detecting.GetBucketLocation(ctx, b.name); err == nil {
+			return b.detecting
+		}
+	}
+
+	return b.client
 }
 
 // Put implements Store. The server verifies each part against its MD5 sum.
 func (b Bucket) Put(ctx context.Context, name string, content io.Reader) error {
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, content, -1, minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true})
+	_, err := b.inRegion(ctx).PutObject(ctx, b.name, b.prefix+name, content, -1, minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true})
 
 	return b.describe(err)
 }
@@ -59,7 +82,7 @@ func (b Bucket) Put(ctx context.Context, name string, content io.Reader) error {
 func (b Bucket) List(ctx context.Context) ([]string, error) {
 	var names []string
 
-	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix}) {
+	for object := range b.inRegion(ctx).ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix}) {
 		if object.Err != nil {
 			return nil, b.describe(object.Err)
 		}
@@ -72,7 +95,7 @@ func (b Bucket) List(ctx context.Context) ([]string, error) {
 
 // Delete implements Store.
 func (b Bucket) Delete(ctx context.Context, name string) error {
-	return b.describe(b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
+	return b.describe(b.inRegion(ctx).RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }
 
 // describe drops the server's message, which may quote credentials, and the URL, which differs for each attempt.

@@ -19,18 +19,21 @@ import (
 func TestRegion(t *testing.T) {
 	for name, test := range map[string]struct {
 		// configured is the region in the spec, and actual the only one that the server accepts.
-		configured, actual string
-		mayQuery           bool
+		configured, actual    string
+		mayQuery, unsupported bool
 	}{
 		"detected":                       {actual: "eu-central-1", mayQuery: true},
 		"configured":                     {configured: "eu-central-1", actual: "eu-central-1"},
 		"no permission for the location": {actual: "us-east-1"},
+		"no support for the location":    {actual: "us-east-1", unsupported: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				switch location := r.URL.Query().Has("location"); {
 				case location && test.mayQuery:
 					_, _ = io.WriteString(w, "<LocationConstraint>"+test.actual+"</LocationConstraint>")
+				case location && test.unsupported:
+					http.Error(w, "<Error><Code>MethodNotAllowed</Code></Error>", http.StatusMethodNotAllowed)
 				case location:
 					http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
 				case !strings.Contains(r.Header.Get("Authorization"), "/"+test.actual+"/s3/"):
