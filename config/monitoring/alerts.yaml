@@ -63,6 +63,13 @@ spec:
         severity: warning
       annotations:
         summary: Node operations in Cluster {{ $labels.cluster }} are blocked ({{ $labels.reason }}). Run clusterctl ichor plan.
+    - alert: IchorNodesUnknown
+      expr: sum by (namespace, cluster) (ichor_nodes{reason="NodesUnknown"}) > 0
+      for: 30m
+      labels:
+        severity: warning
+      annotations:
+        summary: Nodes of Cluster {{ $labels.cluster }} cannot be assessed, so their operations do not advance. Run clusterctl ichor plan.
     - alert: IchorBootstrapManagerAbsent
       expr: absent(up{job="bootstrap-ichor"} == 1)
       for: 10m

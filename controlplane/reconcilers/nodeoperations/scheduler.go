@@ -87,9 +87,7 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 
 	switch {
 	case v.problem != nil:
-		return poll, s.publish(ctx, nodeops.Plan{Nodes: []nodeops.Row{}, Summary: nodeops.Summary{
-			Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
-		}})
+		return poll, s.reportProblem(ctx, v)
 	case v.stale:
 		return poll, nil
 	default:

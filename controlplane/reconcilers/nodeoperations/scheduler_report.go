@@ -92,6 +92,17 @@ func (s *scope) publish(ctx context.Context, plan nodeops.Plan) error {
 	return nil
 }
 
+// reportProblem publishes a plan without rows. The metric still counts the nodes, because no deadline runs and an alert has to.
+func (s *scope) reportProblem(ctx context.Context, v *clusterView) error {
+	err := s.publish(ctx, nodeops.Plan{Nodes: []nodeops.Row{}, Summary: nodeops.Summary{
+		Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
+	}})
+
+	nodesGauge.WithLabelValues(s.key.Namespace, s.key.Name, "", controlplanev1.NodesUnknownReason).Set(float64(len(v.all)))
+
+	return err
+}
+
 // isPublished is false if the stored plan cannot be decoded, so that it is overwritten.
 func (s *scope) isPublished(ctx context.Context, plan nodeops.Plan) bool {
 	stored, err := disruption.ReadPlan(ctx, s.Client, s.cluster)

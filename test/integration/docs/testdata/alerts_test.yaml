@@ -51,6 +51,20 @@ tests:
       exp_annotations:
         summary: A node operation in Cluster a has failed or is stuck. Run clusterctl ichor plan.
 
+- name: no node can be assessed
+  interval: 1m
+  input_series:
+  - series: ichor_nodes{namespace="team",cluster="a",reason="NodesUnknown"}
+    values: 5x40
+  alert_rule_test:
+  - {eval_time: 20m, alertname: IchorNodesUnknown, exp_alerts: []}
+  - eval_time: 35m
+    alertname: IchorNodesUnknown
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: team, cluster: a}
+      exp_annotations:
+        summary: Nodes of Cluster a cannot be assessed, so their operations do not advance. Run clusterctl ichor plan.
+
 - name: an operation is postponed after every drain, and another only once
   interval: 1m
   input_series:
