@@ -3,6 +3,7 @@
 package nodeoperations_test
 
 import (
+	"bytes"
 	"fmt"
 	"sync"
 	"testing"
@@ -190,12 +191,22 @@ func (c *cluster) rejectsHarmfulChange(name, document, quoted string) {
 	c.Expect(c.changes()).To(HaveExactElements(HaveSuffix(" TRY"), HaveSuffix(" NO_REBOOT")), name)
 }
 
+// upgradeKubernetes runs an upgrade through all static pods and the first kubelet. The manifests that follow need a full-fidelity API server.
 func (c *cluster) upgradeKubernetes() {
 	tcp := &controlplanev1.TalosControlPlane{}
 	c.Patch(tcp, "cp", func() {
 		tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = nextKubernetes, controlplanev1.InPlaceRollout
 	})
-	c.eventually(func(g Gomega) { g.Expect(c.runKubernetes(nextKubernetes, c.controlPlanes...)).To(BeTrue()) })
+
+	for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
+		for _, name := range c.controlPlanes {
+			c.eventually(func(g Gomega) {
+				g.Expect(bytes.Contains(c.Node(name).Config(), []byte(component+":"+nextKubernetes))).To(BeTrue(), "%s on %s", component, name)
+			})
+		}
+	}
+
+	c.reports(controlplanev1.PlanOperationRunningReason, "upgrade kubelet", "step SyncManifests")
 }
 
 // The only API server is down with the change, so the undo cannot depend on the workload cluster.
