@@ -81,7 +81,7 @@ func TestReleasedRecordsResume(t *testing.T) {
 		},
 	}
 
-	for _, step := range strings.Fields("Pull Prepare EvictReplicas Drain StopStorage Install Recheck Reboot Verify Restore Heal") {
+	for step := range strings.FieldsSeq("Pull Prepare EvictReplicas Drain StopStorage Install Recheck Reboot Verify Restore Heal") {
 		tests[step+" of an upgrade"] = resumption{change: toImage(goodImage), step: nodeops.Step(step), reboots: 1}
 	}
 

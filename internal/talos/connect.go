@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -94,10 +95,10 @@ func (p *Pool) acceptedCAs(ctx context.Context, from Readers, config *bootstrapv
 	metadata := &metav1.PartialObjectMetadata{}
 	metadata.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
 
-	if err := from.Metadata.Get(ctx, key, metadata); client.IgnoreNotFound(err) != nil {
-		return nil, &secrets.ReadError{Object: "Secret " + ref.Name, Err: err}
-	} else if err != nil {
+	if err := from.Metadata.Get(ctx, key, metadata); apierrors.IsNotFound(err) {
 		return nil, nil
+	} else if err != nil {
+		return nil, &secrets.ReadError{Object: "Secret " + ref.Name, Err: err}
 	}
 
 	version := string(metadata.UID) + "/" + metadata.ResourceVersion

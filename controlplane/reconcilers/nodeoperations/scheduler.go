@@ -99,7 +99,7 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission, error) {
 	// Otherwise, a worker that was assessed first would overtake the control plane.
 	if v.stale || v.problem != nil {
-		return nil, nil
+		return nil, nil //nolint:nilerr // The plan reports the problem.
 	}
 
 	admissions := nodeops.Admit(v.Cluster)
