@@ -25,6 +25,9 @@ type audit struct {
 	// rollbacks counts the calls in the current operation.
 	rollbacks int
 
+	// cordonAbandoned is true if the user aborted step Restore, and no operation has completed that step since.
+	cordonAbandoned bool
+
 	// healthyBeforeTry is true if nothing was wrong with the node when it last got a config in try mode.
 	healthyBeforeTry bool
 
@@ -139,7 +142,11 @@ func (n *node) checkTransition(previous nodeops.State) {
 	endedByUser := (previous.Abort || n.deleting) && (to == nodeops.StepRestore || to == nodeops.StepEnd)
 	c.never(!endedByUser && !slices.Contains(nodeops.RulesOf(from).Next, to), "the table of steps has no transition from %s to %q", from, to)
 
-	if !n.state.Running() && !previous.Abort && !n.deleting {
+	if from == nodeops.StepRestore {
+		n.audit.cordonAbandoned = previous.Abort
+	}
+
+	if !n.state.Running() && !previous.Abort && !n.deleting && !n.audit.cordonAbandoned {
 		c.never(n.cordoned, "the operation on %s leaves it cordoned", n.name)
 	}
 }

@@ -230,7 +230,9 @@ func (o *Operation) abort() State {
 	switch s.Record.Step {
 	case StepTry:
 		return s.At(StepUndo, o.Now)
-	case StepRestore, StepHeal:
+	case StepRestore:
+		return s.failed("the operation was aborted at step %s; uncordon the Node yourself", StepRestore).end()
+	case StepHeal:
 		return s.end()
 	case StepInstall:
 		return s.installed(o.Now, false).abandon(o.Now) // the installer may still arm the next boot

@@ -151,6 +151,13 @@ func (s sequence) followAdvice() {
 		}
 
 		s.retry("")
+
+		for _, n := range s.nodes {
+			if n.audit.cordonAbandoned {
+				s.uncordon(n.name)
+			}
+		}
+
 		s.runFor(6 * time.Minute) // longer than the retry delay
 		s.settle()
 
