@@ -459,6 +459,8 @@ func TestGaps(t *testing.T) {
 	w.Expect(node.Etcd.Data).To(Equal(etcd.DataPresent), "its disk says so")
 	w.Expect(node.Etcd.Problem).To(Equal("its node did not report the state of etcd"))
 
+	// The wanted pods and the running pods are listed concurrently.
+	w.nodes[0].FailNext("State/List", status.Error(codes.Internal, "no"))
 	w.nodes[0].FailNext("State/List", status.Error(codes.Internal, "no"))
 	node = w.observe(w.nodes[0])
 	w.Expect(node.PodsKnown).To(BeFalse())
