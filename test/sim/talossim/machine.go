@@ -31,6 +31,10 @@ type machineService struct {
 }
 
 func (s *machineService) Version(context.Context, *emptypb.Empty) (*machine.VersionResponse, error) {
+	// Source: Talos 1.12, internal/app/maintenance/server.go, assertAdminRole.
+	if s.boot.config() == nil && !s.boot.image.version.Contract().AtLeast(13) {
+		return nil, status.Error(codes.Unimplemented, "API is not implemented in maintenance mode")
+	}
 	return &machine.VersionResponse{Messages: []*machine.Version{{
 		Version: &machine.VersionInfo{
 			Tag: s.boot.image.version.String(), Sha: "simulated", GoVersion: runtime.Version(), Os: "linux", Arch: "amd64",

@@ -127,6 +127,9 @@ func (n *Node) Name() string { return n.options.Name }
 // Address is the machine's only address; its API listens on port 50000 of it.
 func (n *Node) Address() string { return n.address }
 
+// UUID is the machine's SMBIOS UUID.
+func (n *Node) UUID() string { return n.uuid }
+
 // SetUserData sets what the platform hands to a machine that has no configuration on its disk.
 func (n *Node) SetUserData(config []byte) {
 	n.mu.Lock()

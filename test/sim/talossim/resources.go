@@ -19,6 +19,9 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/secrets"
 	"github.com/siderolabs/talos/pkg/machinery/resources/time"
 	"github.com/siderolabs/talos/pkg/machinery/resources/v1alpha1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/schematic"
 )
 
 // resources are what the node shows now, but for the static pods.
@@ -169,7 +172,8 @@ func (b *boot) extensions() []resource.Resource {
 		return nil
 	}
 	var all []resource.Resource
-	layers := []extensions.Metadata{{Name: "schematic", Version: id}}
+	content := schematic.Canonical(&bootstrapv1.Schematic{Extensions: b.node.world.options.Schematics[id]})
+	layers := []extensions.Metadata{{Name: "schematic", Version: id, ExtraInfo: string(content)}}
 	for _, name := range b.node.world.options.Schematics[id] {
 		layers = append(layers, extensions.Metadata{Name: shortName(name), Version: b.image.version.String()})
 	}
@@ -179,9 +183,9 @@ func (b *boot) extensions() []resource.Resource {
 		all = append(all, r)
 	}
 	if b.image.version.Contract().AtLeast(14) {
-		schematic := runtime.NewImageFactorySchematic(runtime.NamespaceName, runtime.ImageFactorySchematicID)
-		schematic.TypedSpec().SchematicID = id
-		all = append(all, schematic)
+		status := runtime.NewImageFactorySchematic(runtime.NamespaceName, runtime.ImageFactorySchematicID)
+		status.TypedSpec().SchematicID = id
+		all = append(all, status)
 	}
 	return all
 }

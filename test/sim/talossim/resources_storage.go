@@ -24,6 +24,9 @@ func (b *boot) storageResources() []resource.Resource {
 		spec.SetSize(disk.Size)
 		spec.IOSize, spec.SectorSize = sectorSize, sectorSize
 		spec.Model, spec.Serial, spec.Transport, spec.Rotational = disk.Model, disk.Serial, disk.Transport, disk.Rotational
+		if disk.Serial != "" {
+			spec.Symlinks = []string{"/dev/disk/by-id/" + disk.Transport + "-" + disk.Serial}
+		}
 		all = append(all, r, discoveredDisk(disk))
 	}
 	n.mu.Lock()
@@ -52,6 +55,9 @@ func discoveredDisk(disk Disk) resource.Resource {
 	spec.DevPath, spec.Type = "/dev/"+disk.Name, "disk"
 	spec.SetSize(disk.Size)
 	spec.Name, spec.SectorSize, spec.IOSize = "gpt", sectorSize, sectorSize
+	if disk.ISO {
+		spec.Name, spec.Label = "iso9660", "TALOS"
+	}
 	return r
 }
 

@@ -29,6 +29,9 @@ type Disk struct {
 	Model      string
 	Serial     string
 	Rotational bool
+
+	// ISO is true for a disk that holds Talos' ISO image, such as a USB stick.
+	ISO bool
 }
 
 // gib is 2 to the power of 30.
