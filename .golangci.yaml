@@ -90,7 +90,10 @@ linters:
           list-mode: strict
           files:
             - "${base-path}/internal/etcd/**"
+            - "${base-path}/internal/hosts/**"
             - "${base-path}/internal/rollout/**"
+            - "${base-path}/internal/schematic/**"
+            - "${base-path}/internal/cli/scaffold/**"
             - "${base-path}/internal/nodeops/**"
             - "${base-path}/internal/text/suggest/**"
             - "${base-path}/internal/text/yamlsyntax/**"
@@ -106,9 +109,11 @@ linters:
             - github.com/maesh-dev/ichor/internal/configchange
             - github.com/maesh-dev/ichor/internal/etcd
             - github.com/maesh-dev/ichor/internal/expression
+            - github.com/maesh-dev/ichor/internal/hosts
             - github.com/maesh-dev/ichor/internal/machineconfig
             - github.com/maesh-dev/ichor/internal/text/prose
             - github.com/maesh-dev/ichor/internal/rollout
+            - github.com/maesh-dev/ichor/internal/schematic
             - github.com/maesh-dev/ichor/internal/secrets
             - github.com/maesh-dev/ichor/internal/storage
             - github.com/maesh-dev/ichor/internal/targeting
@@ -153,6 +158,7 @@ linters:
             - github.com/maesh-dev/ichor/internal/expression
             - github.com/maesh-dev/ichor/internal/machineconfig
             - github.com/maesh-dev/ichor/internal/text/prose
+            - github.com/maesh-dev/ichor/internal/schematic
             - github.com/maesh-dev/ichor/internal/secrets
             - github.com/maesh-dev/ichor/internal/storage
             - github.com/maesh-dev/ichor/internal/text/suggest
@@ -239,6 +245,7 @@ linters:
           files:
             - "${base-path}/internal/controller/clustersecrets/**"
             - "${base-path}/internal/controller/inputs/**"
+            - "${base-path}/internal/imagefactory/**"
             - "${base-path}/internal/longhorn/**"
             - "${base-path}/internal/disruption/**"
             - "${base-path}/internal/snapshot/**"
@@ -248,6 +255,7 @@ linters:
             - {pkg: "github.com/maesh-dev/ichor/bootstrap", desc: "an adapter does not know its callers"}
             - {pkg: "github.com/maesh-dev/ichor/cmd", desc: "an adapter does not know its callers"}
             - {pkg: "github.com/maesh-dev/ichor/controlplane", desc: "an adapter does not know its callers"}
+            - {pkg: "github.com/maesh-dev/ichor/infrastructure", desc: "an adapter does not know its callers"}
             - {pkg: "github.com/maesh-dev/ichor/internal/codegen", desc: "the generator runs at build time"}
 
         bootstrap:
@@ -265,6 +273,14 @@ linters:
             - {pkg: "github.com/maesh-dev/ichor/bootstrap", desc: "the two providers never import each other"}
             - {pkg: "github.com/maesh-dev/ichor/cmd", desc: "imports run one way"}
             - {pkg: "github.com/maesh-dev/ichor/internal/codegen", desc: "the generator runs at build time"}
+
+        infrastructure:
+          list-mode: lax
+          files: ["${base-path}/infrastructure/**"]
+          deny:
+            - {pkg: "github.com/maesh-dev/ichor/bootstrap", desc: "the providers never import each other"}
+            - {pkg: "github.com/maesh-dev/ichor/cmd", desc: "imports run one way"}
+            - {pkg: "github.com/maesh-dev/ichor/controlplane", desc: "the providers never import each other"}
 
         # The generator must run even if its output does not compile.
         codegen:
@@ -331,6 +347,7 @@ linters:
       alias:
         - {pkg: "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1", alias: bootstrapv1}
         - {pkg: "github.com/maesh-dev/ichor/api/controlplane/v1alpha1", alias: controlplanev1}
+        - {pkg: "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1", alias: infrastructurev1}
         - {pkg: "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1", alias: machineconfigv1alpha1}
         - {pkg: "k8s.io/api/apps/v1", alias: appsv1}
         - {pkg: "k8s.io/api/core/v1", alias: corev1}
@@ -437,7 +454,7 @@ linters:
       - (^|/)testdata/
     rules:
       # Hand-written kinds only: api/machineconfig mirrors Talos' documents and follows their style.
-      - path-except: ^api/(bootstrap|controlplane)/
+      - path-except: ^api/(bootstrap|controlplane|infrastructure)/
         linters: [kubeapilinter]
       # Booleans defined by Talos or by the Cluster API contract.
       - path: ^api/bootstrap/
@@ -446,17 +463,21 @@ linters:
       - path: ^api/controlplane/
         linters: [kubeapilinter]
         text: "^nobools: field (TalosControlPlaneInitializationStatus.ControlPlaneInitialized|NodeOperationsSpec.AllowDowntime) "
+      # Cluster API's contract defines the boolean. A host has a life cycle, which its phase names.
+      - path: ^api/infrastructure/
+        linters: [kubeapilinter]
+        text: "^(nobools: field TalosHostMachineInitializationStatus.Provisioned|nophase: .* field TalosHostStatus.Phase)"
       # External types: omitzero omits empty values, which either mean unset or are rejected by the type's markers.
       - path: ^api/controlplane/
         linters: [kubeapilinter]
         text: "^(optional|required)fields: field (RolloutSpec.After|LastRemediationStatus.Time|PlanStatus.Since|EtcdSnapshotStatus.LastSuccessTime|\\w+.TalosConfigSpec|\\w+.InfrastructureRef) has a valid zero value"
       # An empty spec or metadata means unset, and omitzero omits it. The linter cannot see the markers on Cluster API's ObjectMeta.
-      - path: ^api/(bootstrap|controlplane)/
+      - path: ^api/(bootstrap|controlplane|infrastructure)/
         linters: [kubeapilinter]
         text: "^(optional|required)fields: field \\w+\\.(ObjectMeta|Spec) has a valid zero value"
       - path: _test\.go$
         linters: [kubeapilinter, funlen, gocyclo, unparam]
-      - path-except: ^internal/(cli/convert|configchange|etcd|machineconfig|nodeops|text/prose|rollout|secrets|storage|targeting|version)/
+      - path-except: ^internal/(cli/convert|cli/scaffold|configchange|etcd|hosts|machineconfig|nodeops|text/prose|rollout|schematic|secrets|storage|targeting|version)/
         linters: [forbidigo]
         text: "pure:"
       # Comments on grouped constants and getters need not start with the name.

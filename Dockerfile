@@ -4,7 +4,7 @@
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
 WORKDIR /src
 COPY . .
-# bootstrap or controlplane
+# bootstrap, controlplane or infrastructure
 ARG PROVIDER=bootstrap
 ARG VERSION=unknown
 ARG TARGETARCH

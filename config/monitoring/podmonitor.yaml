@@ -6,7 +6,7 @@ metadata:
   namespace: monitoring
 spec:
   namespaceSelector:
-    matchNames: [ichor-bootstrap-system, ichor-controlplane-system]
+    matchNames: [ichor-bootstrap-system, ichor-controlplane-system, ichor-infrastructure-system]
   selector:
     matchLabels:
       control-plane: controller-manager

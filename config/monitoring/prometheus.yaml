@@ -10,7 +10,7 @@ scrape_configs:
   kubernetes_sd_configs:
   - role: pod
     namespaces:
-      names: [ichor-bootstrap-system, ichor-controlplane-system]
+      names: [ichor-bootstrap-system, ichor-controlplane-system, ichor-infrastructure-system]
   relabel_configs:
   - action: keep
     source_labels: [__meta_kubernetes_pod_label_control_plane, __meta_kubernetes_pod_container_port_name]

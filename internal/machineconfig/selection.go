@@ -14,6 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/schematic"
 	"github.com/maesh-dev/ichor/internal/targeting"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -155,6 +156,19 @@ type talosSettings struct {
 	version, schematicID string
 	installer            bootstrapv1.InstallerSpec
 	source               Source
+
+	// schematic is nil unless schematicID was computed from it.
+	schematic *bootstrapv1.Schematic
+}
+
+// useSchematic replaces the schematic if either form is set.
+func (s *talosSettings) useSchematic(id string, content *bootstrapv1.Schematic) {
+	switch {
+	case id != "":
+		s.schematicID, s.schematic = id, nil
+	case !content.IsZero():
+		s.schematicID, s.schematic = schematic.ID(content), content
+	}
 }
 
 func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[string]string) (talosSettings, error) {
@@ -162,10 +176,16 @@ func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[strin
 		return talosSettings{}, nil
 	}
 
-	spec := config.Spec.Talos
+	spec := &config.Spec.Talos
 	settings := talosSettings{
-		version: spec.Version, bootVersion: spec.BootVersion, schematicID: spec.SchematicID, installer: spec.Installer,
+		version: spec.Version, bootVersion: spec.BootVersion, installer: spec.Installer,
 		source: Source{Layer: LayerSystem, Kind: KindTalosClusterConfig, Name: config.Name, Path: "spec.talos"},
+	}
+
+	settings.useSchematic(spec.SchematicID, &spec.Schematic)
+
+	if _, host, found := strings.Cut(spec.ImageFactory.URL, "://"); found && settings.installer.Registry == "" {
+		settings.installer.Registry = host
 	}
 
 	for i := range spec.Pools {
@@ -186,7 +206,7 @@ func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[strin
 
 		settings.version = cmp.Or(pool.Version, settings.version)
 		settings.bootVersion = cmp.Or(pool.BootVersion, settings.bootVersion)
-		settings.schematicID = cmp.Or(pool.SchematicID, settings.schematicID)
+		settings.useSchematic(pool.SchematicID, &pool.Schematic)
 		settings.installer.Registry = cmp.Or(pool.Installer.Registry, settings.installer.Registry)
 		settings.installer.Platform = cmp.Or(pool.Installer.Platform, settings.installer.Platform)
 		settings.installer.SecureBoot = cmp.Or(pool.Installer.SecureBoot, settings.installer.SecureBoot)

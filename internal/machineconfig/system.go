@@ -94,7 +94,7 @@ func (s *system) collect(settings talosSettings) error {
 	s.nodeLabels()
 	s.taints()
 
-	return s.storage()
+	return s.storage(settings)
 }
 
 func (s *system) clusterConfigSource(config *bootstrapv1.TalosClusterConfig, path string) Source {
@@ -179,7 +179,7 @@ func (s *system) nodeDocument(labels, annotations map[string]string) config.Docu
 }
 
 // storage applies the node preparation of the machine's TalosStorage.
-func (s *system) storage() error {
+func (s *system) storage(settings talosSettings) error {
 	governing, err := storage.Select(s.in.Cluster, s.in.Storages, s.in.Machine.Labels)
 	if err != nil {
 		return storageError(err)
@@ -200,6 +200,10 @@ func (s *system) storage() error {
 
 	if len(preparation.NodeLabels)+len(preparation.NodeAnnotations) > 0 {
 		s.put(source, s.nodeDocument(preparation.NodeLabels, preparation.NodeAnnotations))
+	}
+
+	if problem := storage.SchematicProblem(settings.schematic); problem != "" {
+		s.warn(source, "%s in TalosClusterConfig %s", problem, settings.source.Name)
 	}
 
 	for _, warning := range preparation.Warnings {

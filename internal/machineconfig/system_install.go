@@ -12,6 +12,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/expression"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -28,7 +29,7 @@ const (
 func (s *system) install(settings talosSettings) error {
 	install := s.in.TalosConfig.Spec.Install
 	if install.Disk == "" && install.DiskSelector == "" {
-		return nil
+		return s.installerOfHost(settings)
 	}
 
 	source := Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: s.in.TalosConfig.Name, Path: "spec.install"}
@@ -43,6 +44,37 @@ func (s *system) install(settings talosSettings) error {
 	}
 
 	return s.legacyInstall(source, install, image)
+}
+
+// installerOfHost sets only the installer image for a Metal machine on a TalosHost, whose own patch specifies the disk.
+func (s *system) installerOfHost(settings talosSettings) error {
+	if s.in.Machine.Labels[infrastructurev1.HostLabel] == "" || s.in.TalosConfig.Spec.Platform != bootstrapv1.PlatformMetal {
+		return nil
+	}
+
+	source := Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: s.in.TalosConfig.Name, Path: "spec.platform"}
+
+	image, err := installerImage(bootstrapv1.InstallSpec{}, settings)
+	if err != nil {
+		return &Error{Reason: ReasonRenderFailed, Source: source, Err: err}
+	}
+
+	if s.in.Contract.Machinery().UnattendedInstallConfig() {
+		s.put(source, unattendedInstall(image, false))
+	} else {
+		s.put(source, legacy(func(machine *v1alpha1.MachineConfig, _ *v1alpha1.ClusterConfig) {
+			machine.MachineInstall = &v1alpha1.InstallConfig{InstallImage: image, InstallWipe: new(false)}
+		}))
+	}
+
+	return nil
+}
+
+func unattendedInstall(image string, wipe bool) *runtime.UnattendedInstallConfigV1Alpha1 {
+	document := runtime.NewUnattendedInstallConfigV1Alpha1()
+	document.Installer.Image, document.ProvisioningSpec.Wipe = image, &wipe
+
+	return document
 }
 
 // installerImage returns the explicit installer image, or the Image Factory image for the version, schematic and platform.
@@ -92,10 +124,8 @@ func (s *system) unattendedInstall(source Source, install bootstrapv1.InstallSpe
 		return &Error{Reason: ReasonRenderFailed, Source: source, Field: field, Err: notExpression(err)}
 	}
 
-	document := runtime.NewUnattendedInstallConfigV1Alpha1()
-	document.Installer.Image = image
+	document := unattendedInstall(image, install.Wipe != nil && *install.Wipe)
 	document.ProvisioningSpec.DiskSelector.Match = match
-	document.ProvisioningSpec.Wipe = new(install.Wipe != nil && *install.Wipe)
 	s.put(source, document)
 
 	return nil
@@ -135,5 +165,5 @@ func noExpressions(contract version.Contract) error {
 }
 
 func noKernelArgs(contract version.Contract) error {
-	return fmt.Errorf("config contract %s does not support kernel arguments: put them into the Image Factory schematic, whose ID is spec.talos.schematicID of the TalosClusterConfig", contract)
+	return fmt.Errorf("config contract %s does not support kernel arguments: put them into spec.talos.schematic.extraKernelArgs of the TalosClusterConfig", contract)
 }

@@ -15,13 +15,16 @@ const VanillaSchematic = vanillaSchematic
 type Talos struct {
 	Version, BootVersion, SchematicID string
 	Installer                         bootstrapv1.InstallerSpec
+
+	// Schematic is nil unless SchematicID was computed from it.
+	Schematic *bootstrapv1.Schematic
 }
 
 // TalosFor returns the settings for a machine with the given labels. The config may be nil.
 func TalosFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[string]string) (Talos, error) {
 	s, err := settingsFor(config, machineLabels)
 
-	return Talos{Version: s.version, BootVersion: s.bootVersion, SchematicID: s.schematicID, Installer: s.installer}, err
+	return Talos{Version: s.version, BootVersion: s.bootVersion, SchematicID: s.schematicID, Installer: s.installer, Schematic: s.schematic}, err
 }
 
 // InstallerImage returns the Image Factory installer for the settings. It fails without a version or a platform.

@@ -30,9 +30,9 @@ type Cluster struct {
 	Checks Checks
 }
 
-// Checks are the verdicts of the user's gates, the etcd snapshot, etcd and Longhorn.
+// Checks are the verdicts of the Image Factory, the user's gates, the etcd snapshot, etcd and Longhorn.
 type Checks struct {
-	Gates, Snapshot Blocker
+	Schematics, Gates, Snapshot Blocker
 
 	// Safety returns the verdict on disrupting a Machine while other nodes are disrupted.
 	Safety func(m *Machine, disrupted []string) Blocker

@@ -147,6 +147,8 @@ func TestAdmit(t *testing.T) {
 		"scaling holds no other live change":         {func(f *fleet) { f.only("cp", restart); f.ControlPlaneChanging = true }, "cp1", ""},
 		"a Kubernetes upgrade needs the snapshot":    {func(f *fleet) { f.only("cp", apiServerUpgrade); f.Checks.Snapshot = blocked }, "", "the blocker"},
 		"a config change needs no snapshot":          {func(f *fleet) { f.only("cp", restart); f.Checks.Snapshot = blocked }, "cp1", ""},
+		"an upgrade needs its schematic":             {func(f *fleet) { f.Checks.Schematics = blocked }, "", "the blocker"},
+		"a config change needs no schematic":         {func(f *fleet) { f.only("a", restart); f.Checks.Schematics = blocked }, "a1", ""},
 		"a worker needs no snapshot":                 {func(f *fleet) { f.Checks.Snapshot = blocked }, "a1", ""},
 		"a gate holds a live change":                 {func(f *fleet) { f.only("a", restart); f.Checks.Gates = blocked }, "", "the blocker"},
 		"a gate holds the reboot of a tainted Node":  {func(f *fleet) { f.get("a1").Unavailable, f.Checks.Gates = true, blocked }, "", "the blocker"},

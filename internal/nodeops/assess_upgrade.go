@@ -119,7 +119,7 @@ func (a *assessor) installer(config []byte, target *System) (string, error) {
 		// Every Secure Boot image that Sidero signs comes from the Image Factory, and so has a schematic.
 		return "", errors.New("the node uses Secure Boot with its own keys and would not boot Sidero's installer; set install.image to an installer signed with those keys")
 	case target.Schematic == "" && a.Node.HasExtensions:
-		return "", errors.New("the node has system extensions but no schematic, and would lose them; set spec.talos.schematicID in the TalosClusterConfig")
+		return "", errors.New("the node has system extensions but no schematic, and would lose them; set spec.talos.schematic or schematicID in the TalosClusterConfig")
 	}
 
 	settings.Version, settings.SchematicID, settings.Installer.Platform = target.Version, target.Schematic, a.Node.Platform

@@ -5,9 +5,13 @@ package nodeops
 import (
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/schematic"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -25,6 +29,7 @@ var gates = []struct {
 	{"Without the Kubernetes API, only a config change that may repair the control plane starts.", (*scheduler).connected},
 	{"An operation that was undone is not retried at once.", (*scheduler).notPostponed},
 	{"Operations on a node that has joined start only in a maintenance window.", (*scheduler).inWindow},
+	{"The Image Factory serves an installer only for a schematic that it knows.", (*scheduler).schematicRegistered},
 	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
 	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
 	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
@@ -78,6 +83,32 @@ func (s *scheduler) inWindow(m queued) Blocker {
 	}
 
 	return blocker
+}
+
+func (s *scheduler) schematicRegistered(m queued) Blocker {
+	if m.Work().Kind == KindUpgrade {
+		return s.Checks.Schematics
+	}
+
+	return Blocker{}
+}
+
+// CheckSchematics blocks until the schematics of a TalosClusterConfig's current generation are registered. The config may be nil.
+func CheckSchematics(config *bootstrapv1.TalosClusterConfig) Blocker {
+	if config == nil || len(schematic.ToRegister(&config.Spec.Talos)) == 0 {
+		return Blocker{}
+	}
+
+	registered := meta.FindStatusCondition(config.Status.Conditions, bootstrapv1.SchematicsRegisteredCondition)
+
+	switch {
+	case registered == nil || registered.ObservedGeneration != config.Generation:
+		return Blocked(controlplanev1.WaitingForSchematicReason, "the schematics of TalosClusterConfig %s are being registered", config.Name)
+	case registered.Status != metav1.ConditionTrue:
+		return Blocked(controlplanev1.WaitingForSchematicReason, "TalosClusterConfig %s: %s", config.Name, registered.Message)
+	default:
+		return Blocker{}
+	}
 }
 
 func (s *scheduler) componentInOrder(m queued) Blocker {

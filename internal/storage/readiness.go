@@ -20,17 +20,30 @@ const (
 	longhornDevice = "/dev/disk/by-partlabel/" + constants.RawVolumePrefix + longhornName
 )
 
+// Extensions returns the official system extensions that Longhorn needs.
+func Extensions() []string { return []string{"siderolabs/iscsi-tools", "siderolabs/util-linux-tools"} }
+
 // ExtensionsProblem names the system extensions that Longhorn needs and the node lacks, or returns "". Talos publishes the installed
 // extensions as Node labels.
 func ExtensionsProblem(node *corev1.Node) string {
-	var missing []string
+	return missingExtensions(func(name string) bool {
+		_, found := node.Labels[constants.K8sExtensionPrefix+path.Base(name)]
 
-	for _, name := range []string{"iscsi-tools", "util-linux-tools"} {
-		if _, found := node.Labels[constants.K8sExtensionPrefix+name]; !found {
-			missing = append(missing, "siderolabs/"+name)
-		}
+		return found
+	})
+}
+
+// SchematicProblem is ExtensionsProblem for a schematic. It returns "" for nil, which is a schematic of unknown content.
+func SchematicProblem(schematic *bootstrapv1.Schematic) string {
+	if schematic == nil {
+		return ""
 	}
 
+	return missingExtensions(func(name string) bool { return slices.Contains(schematic.Extensions, name) })
+}
+
+func missingExtensions(present func(name string) bool) string {
+	missing := slices.DeleteFunc(Extensions(), present)
 	if len(missing) == 0 {
 		return ""
 	}

@@ -91,6 +91,15 @@ func Reason(err error) string {
 	return reasons[ErrFailed]
 }
 
+// Message returns an error's message without the name of the Machine.
+func Message(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Message
+	}
+
+	return err.Error()
+}
+
 // nodeError is an Error without a Machine.
 type nodeError struct {
 	class   error

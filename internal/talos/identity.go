@@ -45,7 +45,7 @@ func (n *Nodes) prove(m *Machine, f facts) (proof, error) {
 			"Node %q responded, but the Machine's Node is %q: either another machine now has the address, or the hostname was changed and must be "+
 				"changed back, because Kubernetes treats it as a different Node",
 			f.nodeName, m.NodeName)}
-	case sameUUID(m.SystemUUID, f.uuid):
+	case SameUUID(m.SystemUUID, f.uuid):
 		return byUUID, nil
 	case m.NodeName != "":
 		// It has just booted, and does not know its name yet.
@@ -107,8 +107,8 @@ func (n *Nodes) ownerOfMember(m *Machine, member etcd.MemberID) string {
 	return ""
 }
 
-// sameUUID compares UUIDs of systems. Firmware and kernel do not agree on the order of the bytes in the first three groups.
-func sameUUID(a, b string) bool {
+// SameUUID compares UUIDs of systems. Firmware and kernel do not agree on the order of the bytes in the first three groups.
+func SameUUID(a, b string) bool {
 	one, errOne := uuid.Parse(a)
 	two, errTwo := uuid.Parse(b)
 

@@ -156,12 +156,16 @@ func (n *Nodes) ShutDown(ctx context.Context, machine string) error {
 			return err
 		}
 
-		return s.call(ctx, operationBound, func(ctx context.Context) error {
-			// Without Force, Talos would wait to cordon and drain a Node that never joined Kubernetes.
-			_, err := s.conn.machine.Shutdown(ctx, &machineapi.ShutdownRequest{Force: true})
+		return s.shutDown(ctx)
+	})
+}
 
-			return err
-		})
+func (s *session) shutDown(ctx context.Context) error {
+	return s.call(ctx, operationBound, func(ctx context.Context) error {
+		// Without Force, Talos would wait to cordon and drain a Node that may not exist.
+		_, err := s.conn.machine.Shutdown(ctx, &machineapi.ShutdownRequest{Force: true})
+
+		return err
 	})
 }
 

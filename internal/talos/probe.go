@@ -153,7 +153,9 @@ func (s *session) failedKeySyncs(ctx context.Context) (map[string]int, error) {
 	})
 }
 
-// readExtensions reads the schematic, which the Image Factory adds as the version of a virtual extension.
+// schematicExtension is the virtual extension that the Image Factory adds. Its version is the schematic's ID.
+const schematicExtension = "schematic"
+
 func (s *session) readExtensions(ctx context.Context, node *nodeops.Node) error {
 	return s.ask(ctx, func(ctx context.Context) error {
 		extensions, err := safe.StateListAll[*runtimeres.ExtensionStatus](ctx, s.conn.state)
@@ -162,7 +164,7 @@ func (s *session) readExtensions(ctx context.Context, node *nodeops.Node) error 
 		}
 
 		for extension := range extensions.All() {
-			if metadata := extension.TypedSpec().Metadata; metadata.Name == "schematic" {
+			if metadata := extension.TypedSpec().Metadata; metadata.Name == schematicExtension {
 				node.Schematic = metadata.Version
 			} else {
 				node.HasExtensions = true

@@ -26,14 +26,19 @@ type Once struct {
 	Claim func(context.Context) error
 }
 
-func (o Once) claim(ctx context.Context, s *session) error {
-	id, err := s.bootID(ctx)
-
-	switch {
-	case err != nil:
-		return err
-	case id != o.BootID || s.facts.goingDown():
+// requireBoot fails unless the node is still in the given boot.
+func (s *session) requireBoot(ctx context.Context, bootID string) error {
+	current, err := s.bootID(ctx)
+	if err == nil && (current != bootID || s.facts.goingDown()) {
 		return &nodeError{ErrNotReady, "the node is rebooting or has rebooted"}
+	}
+
+	return err
+}
+
+func (o Once) claim(ctx context.Context, s *session) error {
+	if err := s.requireBoot(ctx, o.BootID); err != nil {
+		return err
 	}
 
 	if err := o.Claim(ctx); err != nil {

@@ -54,6 +54,9 @@ const (
 
 	// TalosConfigWaitingForControlPlaneEndpointReason is the reason while the Cluster has no control-plane endpoint.
 	TalosConfigWaitingForControlPlaneEndpointReason = "WaitingForControlPlaneEndpoint"
+
+	// TalosConfigWaitingForHostReason is the reason while the Machine has not claimed a TalosHost.
+	TalosConfigWaitingForHostReason = "WaitingForHost"
 )
 
 // TalosConfig's SecretsBundleAvailable condition and its reasons. TalosClusterConfig has the same condition.
@@ -143,6 +146,19 @@ const (
 
 	// RegistriesInvalidReason is the reason when a Secret is missing or lacks a key, or an endpoint cannot be used.
 	RegistriesInvalidReason = "Invalid"
+)
+
+// The SchematicsRegistered condition of a TalosClusterConfig exists only if there is a schematic to register. Upgrades wait until it is
+// true, but rendering does not.
+const (
+	// SchematicsRegisteredCondition is true when the Image Factory knows every schematic, and offers its extensions.
+	SchematicsRegisteredCondition = "SchematicsRegistered"
+
+	// SchematicsRegisteredReason is the reason when all schematics are registered. The message lists their IDs.
+	SchematicsRegisteredReason = "Registered"
+
+	// SchematicsNotRegisteredReason is the reason when the factory is unreachable, rejects a schematic, or lacks an extension.
+	SchematicsNotRegisteredReason = "NotRegistered"
 )
 
 // Reasons of a TalosClusterConfig's SecretsBundleAvailable condition beside those of a TalosConfig's. Neither keeps it from being ready.

@@ -100,6 +100,7 @@ const (
 // TalosSpec specifies which Talos the nodes of a cluster run.
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="has(self.version) || !has(self.pools) || !self.pools.exists(pool, has(pool.version))",message="a pool version requires spec.talos.version, which determines the config contract"
+// +kubebuilder:validation:XValidation:rule="!has(self.schematic) || !has(self.schematicID)",message="schematic and schematicID exclude each other"
 type TalosSpec struct {
 	// version is the Talos version that every node of the cluster should run, for example "v1.14.1".
 	// +optional
@@ -130,6 +131,15 @@ type TalosSpec struct {
 	// +kubebuilder:validation:MinLength=64
 	// +kubebuilder:validation:MaxLength=64
 	SchematicID string `json:"schematicID,omitempty"`
+
+	// schematic lists the system extensions and other contents of the nodes' image, as an alternative to schematicID. Any change,
+	// including one of order, upgrades the nodes.
+	// +optional
+	Schematic Schematic `json:"schematic,omitempty,omitzero"`
+
+	// imageFactory specifies the Image Factory that builds the installer images.
+	// +optional
+	ImageFactory ImageFactorySpec `json:"imageFactory,omitempty,omitzero"`
 
 	// installer specifies where installer images come from.
 	// +optional
@@ -165,7 +175,7 @@ const (
 // <registry>/<platform>-installer[-secureboot]/<schematic>:<version>.
 // +kubebuilder:validation:MinProperties=1
 type InstallerSpec struct {
-	// registry of the installer images, with an optional path. Defaults to factory.talos.dev.
+	// registry of the installer images, with an optional path. Defaults to the host of spec.talos.imageFactory.url.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._-]+)*$`
 	// +kubebuilder:validation:MinLength=1
@@ -186,6 +196,7 @@ type InstallerSpec struct {
 }
 
 // TalosPool overrides the cluster's Talos settings for selected machines.
+// +kubebuilder:validation:XValidation:rule="!has(self.schematic) || !has(self.schematicID)",message="schematic and schematicID exclude each other"
 type TalosPool struct {
 	// name of the pool.
 	// +required
@@ -217,6 +228,10 @@ type TalosPool struct {
 	// +kubebuilder:validation:MinLength=64
 	// +kubebuilder:validation:MaxLength=64
 	SchematicID string `json:"schematicID,omitempty"`
+
+	// schematic replaces the cluster's schematic or schematicID as a whole.
+	// +optional
+	Schematic Schematic `json:"schematic,omitempty,omitzero"`
 
 	// installer overrides individual fields of the cluster's installer.
 	// +optional
@@ -382,7 +397,7 @@ type TalosAPISpec struct {
 // TalosClusterConfigStatus is the observed state of a TalosClusterConfig.
 // +kubebuilder:validation:MinProperties=1
 type TalosClusterConfigStatus struct {
-	// conditions of the TalosClusterConfig: Ready, RegistriesResolved, SecretsBundleAvailable, Movable, Paused.
+	// conditions of the TalosClusterConfig: Ready, RegistriesResolved, SecretsBundleAvailable, SchematicsRegistered, Movable, Paused.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

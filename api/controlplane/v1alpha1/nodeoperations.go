@@ -101,6 +101,9 @@ const (
 
 	// WaitingForSnapshotReason means that the etcd snapshot before the upgrade has not succeeded.
 	WaitingForSnapshotReason = "WaitingForSnapshot"
+
+	// WaitingForSchematicReason means that a schematic of the TalosClusterConfig is not registered with the Image Factory.
+	WaitingForSchematicReason = "WaitingForSchematic"
 )
 
 // NodesStatus summarizes the nodes of the Cluster, workers included.

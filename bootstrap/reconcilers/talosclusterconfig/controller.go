@@ -106,6 +106,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	r.failing.Passed(config.UID)
 	report(config, seen, found)
 
+	registered := registerSchematics(ctx, config)
+
 	movable, labelErr := r.label(ctx, seen)
 	if movable = orNotCreatable(config, movable); movable != nil {
 		conditions.Set(config, *movable)
@@ -115,7 +117,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 	// A labeling failure must not block the status update.
 	result, err := r.writer.Write(ctx, before, config)
-	if result.IsZero() && (!found.notices.Empty() || slices.ContainsFunc(found.bundles, func(finding bundleFinding) bool { return finding.again })) {
+	if result.IsZero() && (!registered || !found.notices.Empty() || slices.ContainsFunc(found.bundles, func(finding bundleFinding) bool { return finding.again })) {
 		result.RequeueAfter = lookAgain
 	}
 

@@ -127,6 +127,12 @@ func unready(seen observation) wait {
 			bootstrapv1.TalosConfigWaitingForControlPlaneEndpointReason,
 			fmt.Sprintf("Waiting for Cluster %s to have a control-plane endpoint (spec.controlPlaneEndpoint)", cluster.Name),
 		}
+
+	case owner.needsHost:
+		return wait{
+			bootstrapv1.TalosConfigWaitingForHostReason,
+			fmt.Sprintf("Waiting for %s to claim a TalosHost, whose patches are part of its config", owner),
+		}
 	}
 
 	return wait{}

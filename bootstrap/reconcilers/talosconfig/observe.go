@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
@@ -63,6 +64,9 @@ type owner struct {
 
 	// provisioned means that the machine exists and may have joined, even if its status does not show that.
 	provisioned bool
+
+	// needsHost means that the machine runs on a TalosHost, and has not claimed one yet.
+	needsHost bool
 }
 
 // String returns the kind and name, such as "Machine w-1".
@@ -147,6 +151,9 @@ func (r *Reconciler) owner(ctx context.Context, config *bootstrapv1.TalosConfig)
 }
 
 func machineOwner(machine *clusterv1.Machine) *owner {
+	infrastructure := machine.Spec.InfrastructureRef
+	onHost := infrastructure.APIGroup == infrastructurev1.GroupVersion.Group && infrastructure.Kind == infrastructurev1.TalosHostMachineKind
+
 	return &owner{
 		object:         machine,
 		machine:        machineconfig.NewMachine(machine),
@@ -154,6 +161,7 @@ func machineOwner(machine *clusterv1.Machine) *owner {
 		dataSecretName: ptr.Deref(machine.Spec.Bootstrap.DataSecretName, ""),
 		joined:         machine.Status.NodeRef.IsDefined(),
 		provisioned:    machine.Spec.ProviderID != "",
+		needsHost:      onHost && machine.Labels[infrastructurev1.HostLabel] == "",
 	}
 }
 

@@ -32,6 +32,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -45,9 +46,6 @@ import (
 const (
 	schedulerName = "nodeoperations-scheduler"
 	executorName  = "nodeoperations-executor"
-
-	// conflictDelay gives the cache time to catch up after a write conflict.
-	conflictDelay = 100 * time.Millisecond
 
 	reconcileTimeout = 2 * time.Minute
 )
@@ -95,7 +93,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	options := func() controller.Options {
 		return controller.Options{
 			MaxConcurrentReconciles: concurrency, ReconciliationTimeout: reconcileTimeout,
-			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](conflictDelay, r.PollInterval),
+			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](retry.ConflictDelay, r.PollInterval),
 		}
 	}
 	machineChanged := builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/workload"
@@ -64,7 +65,7 @@ func (r *Reconciler) operate(ctx context.Context, req ctrl.Request) (ctrl.Result
 	case annotations.HasPaused(o.machine):
 		return result, nil
 	case cancelTask == nil:
-		return retryConflict(result, client.IgnoreNotFound(o.execute(ctx, decision)))
+		return retry.OnConflict(result, client.IgnoreNotFound(o.execute(ctx, decision)))
 	case !decision.State.Running() || decision.State.Record.Step == nodeops.StepRestore:
 		cancelTask()
 	}

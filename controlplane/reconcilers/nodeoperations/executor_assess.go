@@ -40,7 +40,7 @@ func (o *operation) probe(ctx context.Context) {
 	var err error
 
 	if o.Node, err = o.readNode(ctx); err != nil {
-		o.Unreachable = "the node is unreachable: " + messageOf(err)
+		o.Unreachable = "the node is unreachable: " + talos.Message(err)
 		o.result = unknownResult(o.Unreachable)
 	} else if err := o.assess(ctx); err != nil {
 		o.Unassessed = "failed to read the node's desired state: " + err.Error()
@@ -80,15 +80,6 @@ func (o *operation) keepFinalProbe() {
 		o.result.finalProbe = &timedProbe{node: o.Node, time: o.Now}
 		o.shared.remember(o.machine.Name, o.result)
 	}
-}
-
-// messageOf leaves out the Machine's name, which every report already has.
-func messageOf(err error) string {
-	if nodeErr, ok := errors.AsType[*talos.Error](err); ok {
-		return nodeErr.Message
-	}
-
-	return err.Error()
 }
 
 // assess reuses the last assessment while nothing that it depends on has changed, so that nothing is read live or rendered at rest.

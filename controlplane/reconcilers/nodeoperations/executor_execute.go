@@ -78,7 +78,7 @@ func (o *operation) act(ctx context.Context, decision nodeops.Decision) error {
 
 	var result nodeops.Result
 	if err != nil {
-		result = nodeops.Result{Error: messageOf(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err)}
+		result = nodeops.Result{Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err)}
 	}
 
 	o.Now = o.Clock.Now()
@@ -175,7 +175,7 @@ func (o *operation) pull(ctx context.Context) error {
 
 	for _, image := range slices.Sorted(maps.Keys(system)) {
 		if err := o.nodes.Pull(ctx, o.machine.Name, image, system[image]); err != nil {
-			return fmt.Errorf("failed to pull %s; check that the image exists and that the node has access to the registry: %s", image, messageOf(err))
+			return fmt.Errorf("failed to pull %s; check that the image exists and that the node has access to the registry: %s", image, talos.Message(err))
 		}
 	}
 

@@ -8,13 +8,14 @@ import (
 	"slices"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -45,18 +46,7 @@ func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Resul
 		return ctrl.Result{RequeueAfter: rest}, nil
 	}
 
-	return retryConflict(s.schedule(ctx))
-}
-
-func retryConflict(result ctrl.Result, err error) (ctrl.Result, error) {
-	switch {
-	case apierrors.IsConflict(err):
-		return ctrl.Result{RequeueAfter: conflictDelay}, nil
-	case err != nil:
-		return ctrl.Result{}, err
-	default:
-		return result, nil
-	}
+	return retry.OnConflict(s.schedule(ctx))
 }
 
 func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
@@ -101,6 +91,13 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission,
 	if v.stale || v.problem != nil {
 		return nil, nil //nolint:nilerr // The plan reports the problem.
 	}
+
+	config, err := talos.ClusterConfig(ctx, s.Client, s.cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	v.Checks.Schematics = nodeops.CheckSchematics(config)
 
 	admissions := nodeops.Admit(v.Cluster)
 	if !slices.ContainsFunc(admissions, func(a nodeops.Admission) bool { return a.Granted }) {

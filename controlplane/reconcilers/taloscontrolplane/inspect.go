@@ -26,6 +26,7 @@ type nodes interface {
 	LeaveEtcd(ctx context.Context, machine string, member etcd.MemberID) error
 	RemoveEtcdMember(ctx context.Context, through string, member etcd.MemberID) error
 	ShutDown(ctx context.Context, machine string) error
+	ResetUnjoined(ctx context.Context, machine string, disks []string) error
 }
 
 // inspect adds node state to the snapshot. It probes when forced, due, or when a starting node changed, and otherwise

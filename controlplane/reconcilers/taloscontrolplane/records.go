@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -179,6 +180,18 @@ func (r *Reconciler) shutDownNode(ctx context.Context, seen *observation, machin
 
 	if _, tried := seen.plane.shutdowns[m.object.UID]; !tried {
 		seen.plane.shutdowns[m.object.UID] = r.Clock.Now()
+	}
+
+	// Nothing can power a TalosHost on again, so it gets the reset that its release would bring.
+	if name := m.object.Labels[infrastructurev1.HostLabel]; name != "" {
+		host := &infrastructurev1.TalosHost{}
+		if err := r.APIReader.Get(ctx, client.ObjectKey{Namespace: m.object.Namespace, Name: name}, host); err != nil {
+			return fmt.Errorf("read TalosHost %s: %w", name, err)
+		}
+
+		if release := host.Spec.Release; release.Policy != infrastructurev1.ReleaseRetain {
+			return seen.nodes.ResetUnjoined(ctx, machine, release.WipeDisks)
+		}
 	}
 
 	return seen.nodes.ShutDown(ctx, machine)

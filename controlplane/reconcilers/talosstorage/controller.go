@@ -77,6 +77,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	return ctrl.NewControllerManagedBy(mgr).Named("talosstorage").WithOptions(options).
 		For(&bootstrapv1.TalosStorage{}, builder.WithPredicates(predicate.Or[client.Object](
 			predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
+		Watches(&bootstrapv1.TalosClusterConfig{}, handler.EnqueueRequestsFromMapFunc(r.inNamespace), builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&clusterv1.Machine{}, handler.Funcs{
 			CreateFunc: func(ctx context.Context, e event.CreateEvent, q queue) { r.enqueue(ctx, e.Object, q) },
 			DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q queue) { r.enqueue(ctx, e.Object, q) },
@@ -97,14 +98,26 @@ func convergence(object client.Object) [2]string {
 }
 
 func (r *Reconciler) enqueue(ctx context.Context, machine client.Object, q queue) {
-	storages := &bootstrapv1.TalosStorageList{}
-	if err := r.Client.List(ctx, storages, client.InNamespace(machine.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Failed to list the TalosStorages of a Machine")
-	}
-
-	for i := range storages.Items {
-		if name := storages.Items[i].Spec.ClusterName; name == "" || name == machine.GetLabels()[clusterv1.ClusterNameLabel] {
-			q.AddAfter(reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&storages.Items[i])}, coalesce)
+	for _, storage := range r.storages(ctx, machine.GetNamespace()) {
+		if name := storage.Spec.ClusterName; name == "" || name == machine.GetLabels()[clusterv1.ClusterNameLabel] {
+			q.AddAfter(reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&storage)}, coalesce)
 		}
 	}
+}
+
+func (r *Reconciler) inNamespace(ctx context.Context, changed client.Object) (requests []reconcile.Request) {
+	for _, storage := range r.storages(ctx, changed.GetNamespace()) {
+		requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&storage)})
+	}
+
+	return requests
+}
+
+func (r *Reconciler) storages(ctx context.Context, namespace string) []bootstrapv1.TalosStorage {
+	list := &bootstrapv1.TalosStorageList{}
+	if err := r.Client.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to list the TalosStorages that a change affects")
+	}
+
+	return list.Items
 }

@@ -15,7 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/targeting"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -27,6 +29,9 @@ type cluster struct {
 
 	// state is nil if no governed Machine has a Node.
 	state *storage.State
+
+	// schematicProblem names the extensions that the schematic of a governed Machine lacks.
+	schematicProblem string
 
 	// nodesErr is set if the Nodes could not be read.
 	nodesErr error
@@ -83,6 +88,7 @@ func (r *Reconciler) observe(ctx context.Context, object *bootstrapv1.TalosStora
 		}
 
 		slices.SortFunc(c.machines, func(a, b machine) int { return cmp.Compare(a.Name, b.Name) })
+		r.observeSchematics(ctx, &c, target)
 		r.observeWorkload(ctx, &c, object)
 		observed = append(observed, c)
 	}
@@ -90,6 +96,21 @@ func (r *Reconciler) observe(ctx context.Context, object *bootstrapv1.TalosStora
 	slices.SortFunc(observed, func(a, b cluster) int { return cmp.Compare(a.name, b.name) })
 
 	return observed, nil
+}
+
+// observeSchematics needs no node, so it warns before the first one boots. The TalosClusterConfig reports its own errors.
+func (r *Reconciler) observeSchematics(ctx context.Context, c *cluster, target *clusterv1.Cluster) {
+	config, _ := talos.ClusterConfig(ctx, r.Client, target)
+
+	for _, m := range c.machines {
+		settings, _ := machineconfig.TalosFor(config, m.Labels)
+
+		if problem := storage.SchematicProblem(settings.Schematic); problem != "" {
+			c.schematicProblem = problem + " in TalosClusterConfig " + config.Name
+
+			return
+		}
+	}
 }
 
 // converged reports whether the node is known to run a config that contains this generation of the TalosStorage.

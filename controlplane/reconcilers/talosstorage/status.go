@@ -62,6 +62,10 @@ func setStatus(object *bootstrapv1.TalosStorage, clusters []cluster) {
 	s := survey{object: object}
 
 	for _, c := range clusters {
+		if c.schematicProblem != "" {
+			s.extensions.record("Cluster "+c.name, c.schematicProblem)
+		}
+
 		if c.state != nil {
 			s.checkPreparation(c)
 			s.checkVolumes(c)

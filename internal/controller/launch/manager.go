@@ -81,6 +81,10 @@ func (m Manager) New(ctx context.Context, restConfig *rest.Config, options *Opti
 		return nil, fmt.Errorf("readiness check: %w", err)
 	}
 
+	if options.WithoutWebhooks {
+		return mgr, nil
+	}
+
 	// Keep traffic away until the webhooks are served, or the API server would reject user writes.
 	if err := mgr.AddHealthzCheck("webhook", mgr.GetWebhookServer().StartedChecker()); err != nil {
 		return nil, fmt.Errorf("health check of the webhooks: %w", err)

@@ -41,6 +41,9 @@ type Options struct {
 	// HealthAddress serves /healthz and /readyz.
 	HealthAddress string
 
+	// WithoutWebhooks is set by a manager that serves none. It then has no flags for them, and needs no certificate.
+	WithoutWebhooks bool
+
 	// WebhookPort serves the webhooks, with the certificate and key in two files of WebhookCertDir.
 	WebhookPort                     int
 	WebhookCertDir                  string
@@ -105,14 +108,9 @@ func (o *Options) AddFlags(set *pflag.FlagSet, kinds string) {
 	set.StringVar(&o.HealthAddress, "health-addr", o.HealthAddress,
 		"Bind address for /healthz and /readyz.")
 
-	set.IntVar(&o.WebhookPort, "webhook-port", o.WebhookPort,
-		"Webhook server port.")
-	set.StringVar(&o.WebhookCertDir, "webhook-cert-dir", o.WebhookCertDir,
-		"Directory containing the webhook certificate and key, which are reloaded when they change.")
-	set.StringVar(&o.WebhookCertName, "webhook-cert-name", o.WebhookCertName,
-		"Certificate file name in --webhook-cert-dir.")
-	set.StringVar(&o.WebhookKeyName, "webhook-key-name", o.WebhookKeyName,
-		"Key file name in --webhook-cert-dir.")
+	if !o.WithoutWebhooks {
+		o.addWebhookFlags(set)
+	}
 
 	set.Float32Var(&o.KubeAPIQPS, "kube-api-qps", o.KubeAPIQPS,
 		"Maximum requests per second to the API server.")
@@ -121,6 +119,17 @@ func (o *Options) AddFlags(set *pflag.FlagSet, kinds string) {
 
 	flags.AddManagerOptions(set, &o.Diagnostics)
 	feature.MutableGates.AddFlag(set)
+}
+
+func (o *Options) addWebhookFlags(set *pflag.FlagSet) {
+	set.IntVar(&o.WebhookPort, "webhook-port", o.WebhookPort,
+		"Webhook server port.")
+	set.StringVar(&o.WebhookCertDir, "webhook-cert-dir", o.WebhookCertDir,
+		"Directory containing the webhook certificate and key, which are reloaded when they change.")
+	set.StringVar(&o.WebhookCertName, "webhook-cert-name", o.WebhookCertName,
+		"Certificate file name in --webhook-cert-dir.")
+	set.StringVar(&o.WebhookKeyName, "webhook-key-name", o.WebhookKeyName,
+		"Key file name in --webhook-cert-dir.")
 }
 
 // Validate reports invalid settings by flag name.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package retry caps the backoff of failed reconciles. Both providers use it.
+// Package retry caps the backoff of failed reconciles. All providers use it.
 //
 // The work queue's own backoff grows to about 16 minutes, and Cluster API's controller builder overrides custom rate
 // limiters. No watch reports that an API server or an RBAC permission is back, so recovery would take that long.

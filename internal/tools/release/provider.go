@@ -63,6 +63,11 @@ var providers = []Provider{
 		Package: "controlplane",
 	},
 	{
+		Label: "infrastructure-ichor", Name: "ichor", Type: "InfrastructureProvider",
+		Kustomization: "config/infrastructure/default", ComponentsFile: "infrastructure-components.yaml", Image: "ichor-infrastructure-manager",
+		Package: "infrastructure", Templates: []string{"cluster-template-hosts.yaml"},
+	},
+	{
 		Label: "infrastructure-sim", Name: "sim", Type: "InfrastructureProvider",
 		Kustomization: "test/sim/infrastructure/config/default", ComponentsFile: "infrastructure-components.yaml", Image: "ichor-sim-manager",
 		Package: "test/sim/infrastructure", RepositoryOnly: true,

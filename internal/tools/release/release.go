@@ -64,11 +64,6 @@ func Write(ctx context.Context, o Options) error {
 // WriteRepository writes a clusterctl repository, with a directory per provider and version, and a configuration that points
 // to it. Other versions in the output directory are kept.
 func WriteRepository(ctx context.Context, o Options) error {
-	files, err := o.files(ctx, func(Provider) bool { return true })
-	if err != nil {
-		return err
-	}
-
 	output, err := filepath.Abs(o.Output)
 	if err != nil {
 		return err
@@ -82,7 +77,13 @@ func WriteRepository(ctx context.Context, o Options) error {
 	entries := make([]Entry, len(found))
 
 	for i, provider := range found {
-		own := slices.DeleteFunc(slices.Clone(files), func(f file) bool { return !provider.has(f.name) })
+		// The components files of the infrastructure providers have the same name.
+		files, err := o.files(ctx, func(p Provider) bool { return p.Label == provider.Label })
+		if err != nil {
+			return err
+		}
+
+		own := slices.DeleteFunc(files, func(f file) bool { return !provider.has(f.name) })
 
 		if err := writeAll(filepath.Join(output, provider.Label, o.Version), own); err != nil {
 			return err

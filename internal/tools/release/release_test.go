@@ -70,6 +70,7 @@ func TestFiles(t *testing.T) {
 
 	for file, image := range map[string]string{
 		"bootstrap-components.yaml": "ichor-bootstrap-manager", "control-plane-components.yaml": "ichor-controlplane-manager",
+		"infrastructure-components.yaml": "ichor-infrastructure-manager",
 	} {
 		components := read(t, options.Output, file)
 		if !strings.Contains(components, "image: registry.example.com/ichor/"+image+":v0.1.0\n") || strings.Contains(components, "controller:latest") {
@@ -86,10 +87,6 @@ func TestFiles(t *testing.T) {
 		}
 	}
 
-	if _, err := os.Stat(filepath.Join(options.Output, "infrastructure-components.yaml")); !os.IsNotExist(err) {
-		t.Errorf("a release has the simulated provider: %v", err)
-	}
-
 	checkSums(t, options.Output)
 
 	options.Output = filepath.Join(output, "repository")
@@ -100,7 +97,9 @@ func TestFiles(t *testing.T) {
 	}
 
 	for _, version := range []string{"v0.1.0", "v0.1.1"} {
-		for label, image := range map[string]string{"bootstrap-ichor": "ichor-bootstrap-manager", "control-plane-ichor": "ichor-controlplane-manager"} {
+		for label, image := range map[string]string{
+			"bootstrap-ichor": "ichor-bootstrap-manager", "control-plane-ichor": "ichor-controlplane-manager", "infrastructure-ichor": "ichor-infrastructure-manager",
+		} {
 			file := strings.TrimSuffix(label, "-ichor") + "-components.yaml"
 			if got := read(t, options.Output, label, version, file); !strings.Contains(got, image+":"+version+"\n") {
 				t.Errorf("the repository does not have version %s of %s", version, label)
@@ -108,6 +107,7 @@ func TestFiles(t *testing.T) {
 		}
 
 		// clusterctl looks for templates with the infrastructure provider.
+		read(t, options.Output, "infrastructure-ichor", version, "cluster-template-hosts.yaml")
 		read(t, options.Output, "infrastructure-sim", version, "cluster-template.yaml")
 		read(t, options.Output, "infrastructure-sim", version, "clusterclass-ichor.yaml")
 
@@ -125,6 +125,7 @@ func TestFiles(t *testing.T) {
 	want := []Entry{
 		{Name: "ichor", Type: "BootstrapProvider", URL: url("bootstrap-ichor", "bootstrap-components.yaml")},
 		{Name: "ichor", Type: "ControlPlaneProvider", URL: url("control-plane-ichor", "control-plane-components.yaml")},
+		{Name: "ichor", Type: "InfrastructureProvider", URL: url("infrastructure-ichor", "infrastructure-components.yaml")},
 		{Name: "sim", Type: "InfrastructureProvider", URL: url("infrastructure-sim", "infrastructure-components.yaml")},
 	}
 

@@ -66,8 +66,10 @@ func TestTemplates(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "templates", "cluster-template*.yaml"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
-	// No Talos runs on CAPD. The e2e suite creates a cluster from its template.
-	files = slices.DeleteFunc(files, func(file string) bool { return strings.HasSuffix(file, "-capd.yaml") })
+	// No Talos runs on CAPD. The e2e suite creates a cluster from its template, and the hosts suite from that for TalosHosts.
+	files = slices.DeleteFunc(files, func(file string) bool {
+		return strings.HasSuffix(file, "-capd.yaml") || strings.HasSuffix(file, "-hosts.yaml")
+	})
 	NewWithT(t).Expect(files).To(HaveLen(len(templateVariables)))
 
 	for _, file := range files {

@@ -380,6 +380,26 @@ spec:
                     minLength: 4
                     pattern: ^v1\.[0-9]{1,3}$
                     type: string
+                  imageFactory:
+                    description: imageFactory specifies the Image Factory that builds
+                      the installer images.
+                    minProperties: 1
+                    properties:
+                      registration:
+                        description: |-
+                          registration specifies whether the bootstrap manager sends each schematic to the factory, which serves no images for an unknown
+                          one. Disable it if the installer images are already in a mirror. Defaults to Enabled.
+                        enum:
+                        - Enabled
+                        - Disabled
+                        type: string
+                      url:
+                        description: url of the factory. Defaults to https://factory.talos.dev.
+                        maxLength: 253
+                        minLength: 8
+                        pattern: ^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?$
+                        type: string
+                    type: object
                   installer:
                     description: installer specifies where installer images come from.
                     minProperties: 1
@@ -394,7 +414,7 @@ spec:
                         type: string
                       registry:
                         description: registry of the installer images, with an optional
-                          path. Defaults to factory.talos.dev.
+                          path. Defaults to the host of spec.talos.imageFactory.url.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._-]+)*$
@@ -436,7 +456,7 @@ spec:
                               type: string
                             registry:
                               description: registry of the installer images, with
-                                an optional path. Defaults to factory.talos.dev.
+                                an optional path. Defaults to the host of spec.talos.imageFactory.url.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._-]+)*$
@@ -501,6 +521,63 @@ spec:
                           maxLength: 63
                           minLength: 1
                           type: string
+                        schematic:
+                          description: schematic replaces the cluster's schematic
+                            or schematicID as a whole.
+                          minProperties: 1
+                          properties:
+                            extensions:
+                              description: extensions are the names of official system
+                                extensions, for example "siderolabs/iscsi-tools".
+                              items:
+                                maxLength: 128
+                                minLength: 3
+                                pattern: ^[a-z0-9._-]+(/[a-z0-9._-]+)+$
+                                type: string
+                              maxItems: 64
+                              minItems: 1
+                              type: array
+                              x-kubernetes-list-type: set
+                            extraKernelArgs:
+                              description: extraKernelArgs are appended to the kernel
+                                command line.
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 64
+                              minItems: 1
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            overlay:
+                              description: overlay adds the firmware and boot loader
+                                of a single-board computer.
+                              properties:
+                                image:
+                                  description: image holds the overlay, for example
+                                    "siderolabs/sbc-raspberrypi".
+                                  maxLength: 128
+                                  minLength: 3
+                                  pattern: ^[a-z0-9._-]+(/[a-z0-9._-]+)+$
+                                  type: string
+                                name:
+                                  description: name of the overlay, for example "rpi_generic".
+                                  maxLength: 128
+                                  minLength: 1
+                                  type: string
+                                options:
+                                  additionalProperties:
+                                    type: string
+                                  description: options are passed to the overlay,
+                                    for example configTxtAppend.
+                                  maxProperties: 16
+                                  minProperties: 1
+                                  type: object
+                              required:
+                              - image
+                              - name
+                              type: object
+                          type: object
                         schematicID:
                           description: schematicID is the Image Factory schematic
                             of the pool.
@@ -518,12 +595,72 @@ spec:
                       - machineSelector
                       - name
                       type: object
+                      x-kubernetes-validations:
+                      - message: schematic and schematicID exclude each other
+                        rule: '!has(self.schematic) || !has(self.schematicID)'
                     maxItems: 64
                     minItems: 1
                     type: array
                     x-kubernetes-list-map-keys:
                     - name
                     x-kubernetes-list-type: map
+                  schematic:
+                    description: |-
+                      schematic lists the system extensions and other contents of the nodes' image, as an alternative to schematicID. Any change,
+                      including one of order, upgrades the nodes.
+                    minProperties: 1
+                    properties:
+                      extensions:
+                        description: extensions are the names of official system extensions,
+                          for example "siderolabs/iscsi-tools".
+                        items:
+                          maxLength: 128
+                          minLength: 3
+                          pattern: ^[a-z0-9._-]+(/[a-z0-9._-]+)+$
+                          type: string
+                        maxItems: 64
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-type: set
+                      extraKernelArgs:
+                        description: extraKernelArgs are appended to the kernel command
+                          line.
+                        items:
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        maxItems: 64
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      overlay:
+                        description: overlay adds the firmware and boot loader of
+                          a single-board computer.
+                        properties:
+                          image:
+                            description: image holds the overlay, for example "siderolabs/sbc-raspberrypi".
+                            maxLength: 128
+                            minLength: 3
+                            pattern: ^[a-z0-9._-]+(/[a-z0-9._-]+)+$
+                            type: string
+                          name:
+                            description: name of the overlay, for example "rpi_generic".
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          options:
+                            additionalProperties:
+                              type: string
+                            description: options are passed to the overlay, for example
+                              configTxtAppend.
+                            maxProperties: 16
+                            minProperties: 1
+                            type: object
+                        required:
+                        - image
+                        - name
+                        type: object
+                    type: object
                   schematicID:
                     description: 'schematicID is the Image Factory schematic of the
                       nodes: 64 hex digits.'
@@ -544,6 +681,8 @@ spec:
                     the config contract
                   rule: has(self.version) || !has(self.pools) || !self.pools.exists(pool,
                     has(pool.version))
+                - message: schematic and schematicID exclude each other
+                  rule: '!has(self.schematic) || !has(self.schematicID)'
               talosAPI:
                 description: talosAPI specifies how the controllers reach the Talos
                   API of nodes.
@@ -607,7 +746,7 @@ spec:
             properties:
               conditions:
                 description: 'conditions of the TalosClusterConfig: Ready, RegistriesResolved,
-                  SecretsBundleAvailable, Movable, Paused.'
+                  SecretsBundleAvailable, SchematicsRegistered, Movable, Paused.'
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

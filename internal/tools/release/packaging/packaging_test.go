@@ -58,7 +58,7 @@ func TestImages(t *testing.T) {
 	g.Expect(WriteImages(t.Context(), binaries, o, true)).To(MatchError(ContainSubstring("set REGISTRY")))
 	g.Expect(WriteImages(t.Context(), binaries, o, false)).To(MatchError(ContainSubstring("build it first")))
 
-	providers := []string{"bootstrap", "controlplane"}
+	providers := []string{"bootstrap", "controlplane", "infrastructure"}
 	for _, provider := range providers {
 		manager, err := harness.BuildProviderVersion(t.Context(), o.Root, provider, o.Version)
 		g.Expect(err).NotTo(HaveOccurred())

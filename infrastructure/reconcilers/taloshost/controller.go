@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package taloshost probes TalosHosts, sends them their first config, and resets them. Package hosts makes the decisions.
+package taloshost
+
+import (
+	"context"
+	"time"
+
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
+	"k8s.io/utils/lru"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshosts,verbs=list;watch;patch
+// +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshosts/status,verbs=patch
+// +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshostmachines,verbs=get;list;watch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machines,verbs=get;list;watch
+// +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanes,verbs=get
+// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosclusterconfigs,verbs=list;watch
+// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch
+// +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
+
+// Reconciler runs the life cycle of TalosHosts.
+type Reconciler struct {
+	// Client reads from the cache and writes. APIReader reads live.
+	Client    client.Client
+	APIReader client.Reader
+
+	Recorder events.EventRecorder
+	Talos    *talos.Pool
+	Clock    clock.PassiveClock
+
+	// WatchFilter is the value of the watch-filter label on the TalosHosts to reconcile. Empty selects all.
+	WatchFilter string
+
+	// HealthInterval is how often a ready host is probed, and PollInterval how often any other.
+	HealthInterval, PollInterval time.Duration
+
+	Timing hosts.Timing
+
+	// bundles caches the decoded secrets bundles by the version of their Secret.
+	bundles *lru.Cache
+}
+
+// Reconcile takes the next step of one host.
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+	host := &infrastructurev1.TalosHost{}
+	if err := r.Client.Get(ctx, request.NamespacedName, host); err != nil {
+		readyGauge.DeleteLabelValues(request.Namespace, request.Name)
+
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+
+	if r.WatchFilter != "" && host.Labels[clusterv1.WatchLabel] != r.WatchFilter {
+		return ctrl.Result{}, nil
+	}
+
+	result, err := r.reconcile(ctx, &scope{Reconciler: r, host: host})
+
+	return retry.OnConflict(result, client.IgnoreNotFound(err))
+}
+
+func (r *Reconciler) reconcile(ctx context.Context, s *scope) (_ ctrl.Result, err error) {
+	if s.Record, err = hosts.RecordOf(s.host); err != nil {
+		return ctrl.Result{}, s.report(ctx, hosts.Status{Reason: infrastructurev1.InvalidRecordReason, Message: err.Error()})
+	}
+
+	decision, err := s.decide(ctx)
+
+	switch {
+	case err != nil:
+		return ctrl.Result{}, err
+	case s.paused:
+		return ctrl.Result{}, s.report(ctx, hosts.Status{})
+	}
+
+	if err := s.execute(ctx, decision); err != nil {
+		return ctrl.Result{}, err
+	}
+
+	result := ctrl.Result{RequeueAfter: r.PollInterval}
+	if decision.Ready() {
+		result.RequeueAfter = r.HealthInterval
+	}
+
+	return result, s.report(ctx, decision.Status)
+}
+
+// decide repeats any decision that changes a claimed host with live reads. A stale cache must neither reset nor free a host.
+func (s *scope) decide(ctx context.Context) (hosts.Decision, error) {
+	if err := s.observeClaimant(ctx, s.Client); err != nil || s.paused {
+		return hosts.Decision{}, err
+	}
+
+	if err := s.observeHost(ctx); err != nil {
+		return hosts.Decision{}, err
+	}
+
+	decision := hosts.Next(s.Snapshot)
+	if decision.Record == s.Record {
+		return decision, nil
+	}
+
+	err := s.observeClaimant(ctx, s.APIReader)
+
+	return hosts.Next(s.Snapshot), err
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloshost
+
+import (
+	"cmp"
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// execute stores the decision's record, and then makes its call.
+func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error) {
+	var config []byte
+
+	if decision.Call == hosts.ApplyConfig {
+		if config, err = s.bootstrapData(ctx); err != nil {
+			return err
+		}
+	}
+
+	if err := s.save(ctx, decision.Record); err != nil {
+		return err
+	}
+
+	switch decision.Call {
+	case hosts.ApplyConfig:
+		err = talos.ApplyInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, config)
+	case hosts.Reset:
+		err = s.nodes.Reset(ctx, s.machine.Name, s.Node.Boot, s.Spec.Release.WipeDisks)
+	case hosts.Reboot:
+		err = s.nodes.Restart(ctx, s.machine.Name, s.Node.Boot)
+	case hosts.ShutDown:
+		err = s.nodes.Stop(ctx, s.machine.Name, s.Node.Boot)
+	default:
+		return nil
+	}
+
+	callsCounter.WithLabelValues(string(decision.Call), cmp.Or(talos.Reason(err), "Succeeded")).Inc()
+
+	var rejection string
+
+	if talos.Rejected(err) {
+		rejection = talos.Message(err)
+	} else if err != nil {
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to call the host", "call", decision.Call)
+	}
+
+	return s.save(ctx, decision.After(rejection))
+}
+
+// save stores the record, unless the host has changed since it was read.
+func (s *scope) save(ctx context.Context, record hosts.Record) error {
+	changed := s.host.DeepCopy()
+
+	if record != s.Record {
+		if err := record.Store(changed); err != nil {
+			return err
+		}
+	}
+
+	if record.Holder() == "" || s.Claimant.HostMachine == hosts.Missing && !changed.DeletionTimestamp.IsZero() {
+		controllerutil.RemoveFinalizer(changed, infrastructurev1.Finalizer)
+	}
+
+	if equality.Semantic.DeepEqual(changed.ObjectMeta, s.host.ObjectMeta) {
+		return nil
+	}
+
+	if err := s.Client.Patch(ctx, changed, client.MergeFromWithOptions(s.host, client.MergeFromWithOptimisticLock{})); err != nil {
+		return err
+	}
+
+	if record.Phase != s.Record.Phase {
+		machine := s.Record.Claim.MachineName
+
+		ctrl.LoggerFrom(ctx).Info("Host entered a new phase", "phase", record.Phase, "Machine", machine)
+		s.Recorder.Eventf(changed, nil, corev1.EventTypeNormal, string(record.Phase), "Reconcile", "Phase changed from %s to %s (Machine %s)",
+			s.Record.Phase, record.Phase, machine)
+	}
+
+	s.host, s.Record = changed, record
+
+	return nil
+}

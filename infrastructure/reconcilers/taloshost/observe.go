@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloshost
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// scope is one host during one reconcile.
+type scope struct {
+	*Reconciler
+	hosts.Snapshot
+
+	host   *infrastructurev1.TalosHost
+	paused bool
+
+	// cluster and machine are those of the claim. They are empty if they do not exist.
+	cluster *clusterv1.Cluster
+	machine *clusterv1.Machine
+
+	// nodes is set if the host was queried with its cluster's credentials.
+	nodes *talos.Nodes
+}
+
+// observeClaimant reads the objects that the claim names.
+func (s *scope) observeClaimant(ctx context.Context, reader client.Reader) error {
+	s.paused = hosts.Paused(s.host)
+
+	claim := s.Record.Claim
+	if claim == (infrastructurev1.HostClaim{}) {
+		return nil
+	}
+
+	hostMachine := &infrastructurev1.TalosHostMachine{}
+	s.cluster, s.machine = &clusterv1.Cluster{}, &clusterv1.Machine{}
+
+	// The Cluster is read last: a deletion or a pause that explains the state of the others is then visible.
+	for _, each := range []struct {
+		name   string
+		object client.Object
+	}{{claim.HostMachineName, hostMachine}, {claim.MachineName, s.machine}, {claim.ClusterName, s.cluster}} {
+		if err := reader.Get(ctx, s.key(each.name), each.object); client.IgnoreNotFound(err) != nil {
+			return err
+		}
+	}
+
+	s.paused = s.paused || ptr.Deref(s.cluster.Spec.Paused, false) || hosts.Paused(hostMachine)
+	s.Claimant = hosts.Claimant{
+		HostMachine: presenceOf(hostMachine), Machine: presenceOf(s.machine), Host: s.machine.Labels[infrastructurev1.HostLabel],
+		HasBootstrapData: s.machine.Spec.Bootstrap.DataSecretName != nil, Drained: drained(s.machine), DrainSkipped: drainSkipped(s.machine),
+		Teardown: presenceOf(s.cluster) != hosts.Present,
+	}
+
+	return s.observeControlPlane(ctx)
+}
+
+// observeControlPlane notices the deletion of a whole control plane, which removes no etcd member.
+func (s *scope) observeControlPlane(ctx context.Context) error {
+	ref := s.cluster.Spec.ControlPlaneRef
+	if s.Claimant.Machine != hosts.Deleting || !util.IsControlPlaneMachine(s.machine) || ref.APIGroup != controlplanev1.GroupVersion.Group {
+		return nil
+	}
+
+	controlPlane := &metav1.PartialObjectMetadata{}
+	controlPlane.SetGroupVersionKind(controlplanev1.GroupVersion.WithKind(ref.Kind))
+
+	if err := s.APIReader.Get(ctx, s.key(ref.Name), controlPlane); client.IgnoreNotFound(err) != nil {
+		return err
+	}
+
+	s.Claimant.Teardown = s.Claimant.Teardown || presenceOf(controlPlane) != hosts.Present
+
+	return nil
+}
+
+func (s *scope) key(name string) client.ObjectKey {
+	return client.ObjectKey{Namespace: s.host.Namespace, Name: name}
+}
+
+func presenceOf(object client.Object) hosts.Presence {
+	switch {
+	case object.GetUID() == "":
+		return hosts.Missing
+	case object.GetDeletionTimestamp().IsZero():
+		return hosts.Present
+	default:
+		return hosts.Deleting
+	}
+}
+
+// drained relies on Cluster API, which deletes the infrastructure only after the drain and all hooks. The deletion of a TalosHostMachine
+// alone proves nothing, because a user or the garbage collector may delete it earlier.
+func drained(machine *clusterv1.Machine) bool {
+	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition) == clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason
+}
+
+func drainSkipped(machine *clusterv1.Machine) bool {
+	_, excluded := machine.Annotations[clusterv1.ExcludeNodeDrainingAnnotation]
+	started := machine.Status.Deletion != nil && !machine.Status.Deletion.NodeDrainStartTime.IsZero()
+
+	return machine.Status.NodeRef.IsDefined() && !excluded && !started
+}
+
+// observeHost probes the host. An unreachable host is data, not an error.
+func (s *scope) observeHost(ctx context.Context) (err error) {
+	if s.Duplicate, err = s.duplicate(ctx); err != nil {
+		return err
+	}
+
+	s.Now = s.Clock.Now().UTC().Round(0)
+	s.Name, s.Spec, s.Snapshot.Timing = s.host.Name, s.host.Spec, s.Reconciler.Timing
+	s.Node = s.probe(ctx)
+
+	return nil
+}
+
+// duplicate returns the first other host, in any namespace, that has one of this host's addresses.
+func (s *scope) duplicate(ctx context.Context) (first string, _ error) {
+	for _, address := range index.Addresses(s.host) {
+		sharing, err := index.Hosts(ctx, s.Client, metav1.NamespaceAll, index.Address, address)
+		if err != nil {
+			return "", err
+		}
+
+		for _, other := range sharing {
+			if name := client.ObjectKeyFromObject(other).String(); other.UID != s.host.UID {
+				first = min(cmp.Or(first, name), name)
+			}
+		}
+	}
+
+	return first, nil
+}
+
+func (s *scope) probe(ctx context.Context) hosts.Node {
+	if !s.Record.MayBeNode() {
+		return talos.InspectMaintenance(ctx, s.Spec.AddressInMaintenance())
+	}
+
+	member := s.probeMember(ctx)
+	if member.Mode == hosts.Member {
+		return member
+	}
+
+	if unconfigured := talos.InspectMaintenance(ctx, s.Spec.AddressInMaintenance()); unconfigured.Mode == hosts.Maintenance {
+		return unconfigured
+	}
+
+	return member
+}
+
+func (s *scope) probeMember(ctx context.Context) hosts.Node {
+	if presenceOf(s.cluster) == hosts.Missing || s.Claimant.Machine == hosts.Missing {
+		return hosts.Node{Problem: "its Cluster or Machine does not exist"}
+	}
+
+	machine := talos.MachineOf(s.machine)
+	machine.Addresses = []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: s.Spec.Address}}
+
+	bundle, err := s.bundle(ctx)
+	if err == nil {
+		readers := talos.Readers{Objects: s.Client, Metadata: s.APIReader, Live: s.APIReader}
+		s.nodes, err = s.Talos.Connect(ctx, readers, s.cluster, bundle, []talos.Machine{machine})
+	}
+
+	if err != nil {
+		return hosts.Node{Problem: "failed to read its cluster's credentials: " + err.Error()}
+	}
+
+	return s.nodes.InspectHost(ctx, machine.Name)
+}
+
+func (s *scope) bundle(ctx context.Context) (*secrets.Bundle, error) {
+	secret := &corev1.Secret{}
+	if err := s.Client.Get(ctx, s.key(secrets.BundleName(s.cluster.Name)), secret); err != nil {
+		return nil, err
+	}
+
+	version := string(secret.UID) + "/" + secret.ResourceVersion
+
+	cached, _ := s.bundles.Get(version)
+	if bundle, found := cached.(*secrets.Bundle); found {
+		return bundle, nil
+	}
+
+	bundle, _, err := secrets.FromSecret(secret, s.Clock)
+	if err == nil {
+		s.bundles.Add(version, bundle)
+	}
+
+	return bundle, err
+}
+
+// bootstrapData reads the Machine's config live, because the cache holds no configs.
+func (s *scope) bootstrapData(ctx context.Context) ([]byte, error) {
+	name, secret := ptr.Deref(s.machine.Spec.Bootstrap.DataSecretName, ""), &corev1.Secret{}
+
+	err := s.APIReader.Get(ctx, s.key(name), secret)
+	if err == nil && len(secret.Data["value"]) == 0 {
+		err = errors.New(`it has no key "value"`)
+	}
+
+	if err != nil {
+		// The error must not match NotFound, which means that the host is gone.
+		return nil, fmt.Errorf("read bootstrap data Secret %s: %s", name, err.Error())
+	}
+
+	return secret.Data["value"], nil
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloshost
+
+import (
+	"context"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/hosts"
+)
+
+// report writes the status if it has changed. A paused host keeps its last observations.
+func (s *scope) report(ctx context.Context, ready hosts.Status) error {
+	updated := s.host.DeepCopy()
+	status := &updated.Status
+
+	status.Phase, status.Claim = s.Record.Phase, s.Record.Claim
+	conditions.Set(updated, hosts.PausedCondition(s.paused))
+
+	if !s.paused {
+		status.ObservedGeneration = updated.Generation
+		conditions.Set(updated, ready.Condition())
+		recordReadiness(updated, ready.Ready())
+	}
+
+	if s.Node.Mode == hosts.Maintenance || s.Node.Mode == hosts.Member {
+		status.TalosVersion, status.SystemUUID = s.Node.Version, s.Node.SystemUUID
+	}
+
+	if s.Node.Mode == hosts.Maintenance {
+		status.Disks, status.Links = s.Node.Disks, s.Node.Links
+	}
+
+	if equality.Semantic.DeepEqual(updated.Status, s.host.Status) {
+		return nil
+	}
+
+	return s.Client.Status().Patch(ctx, updated, client.MergeFromWithOptions(s.host, client.MergeFromWithOptimisticLock{}))
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package taloshostmachine claims a TalosHost for each Machine, reports it to Cluster API, and gives its Node a provider ID. It never
+// contacts a host.
+package taloshostmachine
+
+import (
+	"context"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
+	"github.com/maesh-dev/ichor/internal/hosts"
+)
+
+// +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshosts;taloshostmachines,verbs=list;watch;patch
+// +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=taloshostmachines/status,verbs=patch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machines,verbs=list;watch;patch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters,verbs=list;watch
+// +kubebuilder:rbac:groups="",resources=secrets,verbs=get
+
+// Reconciler binds TalosHostMachines to TalosHosts.
+type Reconciler struct {
+	// Client reads from the cache and writes. APIReader reads live.
+	Client    client.Client
+	APIReader client.Reader
+
+	// WatchFilter is the value of the watch-filter label on the TalosHostMachines to reconcile. Empty selects all.
+	WatchFilter string
+
+	// PollInterval is how often a Node is looked for.
+	PollInterval time.Duration
+}
+
+// scope is one TalosHostMachine during one reconcile.
+type scope struct {
+	*Reconciler
+
+	object *infrastructurev1.TalosHostMachine
+
+	// machine is nil while no Machine owns the object.
+	machine *clusterv1.Machine
+	paused  bool
+
+	// host is nil unless the object holds one. It must not be modified.
+	host   *infrastructurev1.TalosHost
+	record hosts.Record
+
+	// problem is why there is no host, and link the state of the Node.
+	problem, link hosts.Status
+}
+
+// Reconcile takes the next step of one TalosHostMachine.
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+	s := &scope{Reconciler: r, object: &infrastructurev1.TalosHostMachine{}}
+	if err := r.Client.Get(ctx, request.NamespacedName, s.object); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+
+	if r.WatchFilter != "" && s.object.Labels[clusterv1.WatchLabel] != r.WatchFilter {
+		return ctrl.Result{}, nil
+	}
+
+	err := s.observe(ctx)
+	if err == nil && !s.paused {
+		err = s.act(ctx)
+	}
+
+	if err == nil {
+		err = s.report(ctx)
+	}
+
+	var result ctrl.Result
+	if s.link.Reason != "" && s.link.Reason != infrastructurev1.NodeLinkedReason {
+		result.RequeueAfter = r.PollInterval
+	}
+
+	return retry.OnConflict(result, client.IgnoreNotFound(err))
+}
+
+func (s *scope) observe(ctx context.Context) (err error) {
+	if s.machine, err = util.GetOwnerMachine(ctx, s.Client, s.object.ObjectMeta); client.IgnoreNotFound(err) != nil {
+		return err
+	}
+
+	cluster := &clusterv1.Cluster{}
+	if err := s.Client.Get(ctx, s.key(s.object.Labels[clusterv1.ClusterNameLabel]), cluster); client.IgnoreNotFound(err) != nil {
+		return err
+	}
+
+	s.paused = hosts.Paused(s.object) || ptr.Deref(cluster.Spec.Paused, false)
+
+	held, err := index.Hosts(ctx, s.Client, s.object.Namespace, index.Holder, s.object.Name)
+
+	// After a race for two hosts, the Machine's label decides, and the other host frees itself.
+	for _, host := range held {
+		if name := s.labeledHost(); name == "" || name == host.Name {
+			s.hold(host)
+		}
+	}
+
+	return err
+}
+
+func (s *scope) act(ctx context.Context) error {
+	switch {
+	case !s.object.DeletionTimestamp.IsZero():
+		return s.release(ctx)
+	case s.machine == nil:
+		s.problem = hosts.Status{Reason: infrastructurev1.WaitingForOwnerReason, Message: "Waiting for a Machine to own the TalosHostMachine"}
+
+		return nil
+	case !s.machine.DeletionTimestamp.IsZero():
+		return nil
+	}
+
+	if err := s.patch(ctx, func(m *infrastructurev1.TalosHostMachine) { controllerutil.AddFinalizer(m, infrastructurev1.Finalizer) }); err != nil {
+		return err
+	}
+
+	if err := s.bind(ctx); err != nil || s.record.Phase != infrastructurev1.HostProvisioned {
+		return err
+	}
+
+	providerID := s.linkNode(ctx)
+
+	return s.patch(ctx, func(m *infrastructurev1.TalosHostMachine) { m.Spec.ProviderID = providerID })
+}
+
+// release lets the deletion finish once the host has been reset or retained.
+func (s *scope) release(ctx context.Context) error {
+	if s.host != nil {
+		return nil
+	}
+
+	return s.patch(ctx, func(m *infrastructurev1.TalosHostMachine) {
+		controllerutil.RemoveFinalizer(m, infrastructurev1.Finalizer)
+	})
+}
+
+// patch writes a change of the TalosHostMachine, if it is one.
+func (s *scope) patch(ctx context.Context, change func(*infrastructurev1.TalosHostMachine)) error {
+	changed := s.object.DeepCopy()
+	change(changed)
+
+	if equality.Semantic.DeepEqual(changed, s.object) {
+		return nil
+	}
+
+	err := s.Client.Patch(ctx, changed, unlessChanged(s.object))
+	if err == nil {
+		s.object = changed
+	}
+
+	return err
+}
+
+// unlessChanged makes a patch fail with a conflict if the object has changed since it was read.
+func unlessChanged(before client.Object) client.Patch {
+	return client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})
+}
+
+func (s *scope) key(name string) client.ObjectKey {
+	return client.ObjectKey{Namespace: s.object.Namespace, Name: name}
+}

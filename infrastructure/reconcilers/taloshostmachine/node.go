@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloshostmachine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/cluster-api/util/kubeconfig"
+	ctrl "sigs.k8s.io/controller-runtime"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+const workloadTimeout = 5 * time.Second
+
+// linked reports whether Cluster API has found the Machine's Node. A Node that registers again has no provider ID, and counts as deleted.
+func linked(machine *clusterv1.Machine) bool {
+	return machine.Status.NodeRef.IsDefined() && conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) != clusterv1.MachineNodeDeletedReason
+}
+
+// linkNode gives the host's Node a provider ID if it has none, and returns the ID to report. It connects to the workload cluster only
+// while Cluster API cannot find the Node.
+func (s *scope) linkNode(ctx context.Context) string {
+	providerID := cmp.Or(s.object.Spec.ProviderID, hosts.ProviderID(s.host))
+
+	s.link = hosts.Status{Reason: infrastructurev1.NodeLinkedReason}
+	if linked(s.machine) {
+		return providerID
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, workloadTimeout)
+	defer cancel()
+
+	nodes, node, err := s.readNode(ctx)
+
+	switch {
+	case err != nil:
+	case s.belongsToAnother(node):
+		s.link = hosts.Status{Reason: infrastructurev1.NodeConflictReason, Message: fmt.Sprintf(
+			"Node %s belongs to another machine than TalosHost %s; give each host its own hostname, or delete the stale Node", node.Name, s.host.Name)}
+	case node.Spec.ProviderID != "":
+		return node.Spec.ProviderID
+	default:
+		patch := fmt.Appendf(nil, `{"spec":{"providerID":%q}}`, providerID)
+		_, err = nodes.Patch(ctx, node.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+	}
+
+	if err != nil {
+		ctrl.LoggerFrom(ctx).V(4).Info("Failed to link the Node; retrying", "err", err)
+
+		s.link = hosts.Status{Reason: infrastructurev1.WaitingForNodeReason, Message: s.waitingForNode(err)}
+	}
+
+	return providerID
+}
+
+// waitingForNode does not quote the error, which would change with every attempt.
+func (s *scope) waitingForNode(err error) string {
+	if s.record.NodeName == "" || apierrors.IsNotFound(err) {
+		return fmt.Sprintf("Waiting for the kubelet of TalosHost %s to register its Node", s.host.Name)
+	}
+
+	return fmt.Sprintf("Waiting for the Kubernetes API of Cluster %s to respond", s.machine.Spec.ClusterName)
+}
+
+func (s *scope) readNode(ctx context.Context) (corev1client.NodeInterface, *corev1.Node, error) {
+	if s.record.NodeName == "" {
+		return nil, nil, errors.New("the host has not reported its Node name")
+	}
+
+	content, err := kubeconfig.FromSecret(ctx, s.APIReader, s.key(s.machine.Spec.ClusterName))
+	if err != nil {
+		return nil, nil, err
+	}
+
+	config, err := clientcmd.RESTConfigFromKubeConfig(content)
+	if err != nil {
+		return nil, nil, errors.New("the kubeconfig is invalid") // The parser's error may quote it.
+	}
+
+	core, err := corev1client.NewForConfig(config)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	node, err := core.Nodes().Get(ctx, s.record.NodeName, metav1.GetOptions{})
+
+	return core.Nodes(), node, err
+}
+
+func (s *scope) belongsToAnother(node *corev1.Node) bool {
+	if id := node.Spec.ProviderID; strings.HasPrefix(id, hosts.ProviderIDPrefix) {
+		return id != hosts.ProviderID(s.host)
+	}
+
+	reported, expected := node.Status.NodeInfo.SystemUUID, cmp.Or(s.host.Spec.SystemUUID, s.record.SystemUUID)
+	if reported == "" || expected == "" {
+		return false
+	}
+
+	return !strings.EqualFold(reported, expected) && !talos.SameUUID(reported, expected)
+}

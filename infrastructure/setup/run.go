@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package setup builds the infrastructure manager from its flags. Tests and benchmarks import it to run with the production caches.
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/clock"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshost"
+	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshostmachine"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// RBAC permissions to authenticate and authorize requests to the diagnostics endpoint.
+//
+// +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
+// +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
+
+const (
+	// managerName is the manager's name in user agents, events and leases.
+	managerName = "ichor-infrastructure-manager"
+
+	// concurrency is high because each unreachable host occupies a worker for seconds.
+	concurrency = 50
+
+	reconcileTimeout = time.Minute
+)
+
+// Options holds the manager's flags.
+type Options struct {
+	launch.Options
+
+	// HealthInterval is how often a ready host is probed, and PollInterval how often anything that waits is checked.
+	HealthInterval, PollInterval time.Duration
+
+	Timing hosts.Timing
+}
+
+// NewOptions returns the defaults.
+func NewOptions() *Options {
+	options := &Options{Options: *launch.NewOptions(), HealthInterval: time.Minute, PollInterval: 10 * time.Second, Timing: hosts.DefaultTiming()}
+	options.Concurrency, options.WithoutWebhooks = concurrency, true
+
+	return options
+}
+
+// AddFlags adds a flag for each setting.
+func (o *Options) AddFlags(set *pflag.FlagSet) {
+	o.Options.AddFlags(set, "TalosHosts and TalosHostMachines")
+
+	set.DurationVar(&o.HealthInterval, "health-interval", o.HealthInterval, "Interval between probes of a ready host.")
+	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval, "Interval between probes of any other host, and between attempts to link a Node.")
+	set.DurationVar(&o.Timing.ReleaseTimeout, "release-timeout", o.Timing.ReleaseTimeout,
+		"How long the deletion of a Machine waits for its host to return to maintenance mode. The host is then retained.")
+}
+
+// Validate reports invalid settings by flag name.
+func (o *Options) Validate() error {
+	atLeast := func(flag string, value, least time.Duration) error {
+		if value < least {
+			return fmt.Errorf("--%s is %s: set at least %s", flag, value, least)
+		}
+
+		return nil
+	}
+
+	return errors.Join(o.Options.Validate(),
+		atLeast("health-interval", o.HealthInterval, time.Second),
+		atLeast("poll-interval", o.PollInterval, time.Second),
+		atLeast("release-timeout", o.Timing.ReleaseTimeout, 2*o.Timing.Retry))
+}
+
+// Run runs the manager with command-line arguments until ctx is done. Help goes to out.
+func Run(ctx context.Context, version string, args []string, out io.Writer) error {
+	options := NewOptions()
+
+	return launch.Program{
+		Name: managerName, Options: &options.Options, AddFlags: options.AddFlags, Validate: options.Validate,
+		NewManager: func(ctx context.Context, config *rest.Config) (ctrl.Manager, error) {
+			return NewManager(ctx, config, options)
+		},
+	}.Run(ctx, version, args, out)
+}
+
+// NewManager returns a manager with both reconcilers, ready to start. The change functions may modify the controller-runtime options.
+func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
+	definition := launch.Manager{
+		Name: managerName, Scheme: newScheme(), Kind: &infrastructurev1.TalosHost{},
+		Objects: map[client.Object]cache.ByObject{&corev1.Secret{}: launch.Secrets(isOfCluster), &infrastructurev1.TalosHostMachine{}: {}},
+	}
+
+	mgr, err := definition.New(ctx, restConfig, &options.Options, change...)
+	if err != nil {
+		return nil, err
+	}
+
+	nodes := talos.NewPool(talos.Options{})
+	if err := errors.Join(mgr.Add(nodes), index.Add(ctx, mgr.GetFieldIndexer())); err != nil {
+		return nil, err
+	}
+
+	hostReconciler := &taloshost.Reconciler{
+		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Recorder: mgr.GetEventRecorder(managerName), Talos: nodes, Clock: clock.RealClock{},
+		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval, Timing: options.Timing,
+	}
+	machineReconciler := &taloshostmachine.Reconciler{
+		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), WatchFilter: options.WatchFilter, PollInterval: options.PollInterval,
+	}
+
+	return mgr, errors.Join(
+		hostReconciler.SetupWithManager(mgr, options.controller()),
+		machineReconciler.SetupWithManager(ctx, mgr, options.controller()))
+}
+
+func (o *Options) controller() controller.Options {
+	return controller.Options{
+		MaxConcurrentReconciles: o.Concurrency, ReconciliationTimeout: reconcileTimeout,
+		RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](retry.ConflictDelay, o.PollInterval),
+	}
+}
+
+func newScheme() *runtime.Scheme {
+	scheme := runtime.NewScheme()
+
+	utilruntime.Must(clientgoscheme.AddToScheme(scheme))
+	utilruntime.Must(clusterv1.AddToScheme(scheme))
+	utilruntime.Must(bootstrapv1.AddToScheme(scheme))
+	utilruntime.Must(infrastructurev1.AddToScheme(scheme))
+
+	return scheme
+}
+
+// isOfCluster selects the Secrets that are cached with their values, among them the secrets bundles.
+func isOfCluster(name string) bool {
+	_, ok := secrets.ClusterOf(name)
+
+	return ok
+}

@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+)
+
+// Call is a call that changes a host.
+type Call string
+
+// The calls that change a host.
+const (
+	ApplyConfig Call = "ApplyConfig"
+	Reset       Call = "Reset"
+	Reboot      Call = "Reboot"
+	ShutDown    Call = "ShutDown"
+)
+
+// Decision is the next step of a host. The record is stored first, and the call is made only if that succeeds.
+type Decision struct {
+	Record Record
+
+	// Call is empty if there is nothing to do.
+	Call Call
+
+	Status
+}
+
+// After returns the record that follows the call. rejection is empty unless the host rejected it. The next probe shows the effect of
+// any other outcome.
+func (d Decision) After(rejection string) Record {
+	if d.Call != ShutDown {
+		d.Record.Problem = rejection
+	}
+
+	return d.Record
+}
+
+var handlers = map[infrastructurev1.HostPhase]func(Snapshot) Decision{
+	infrastructurev1.HostAvailable:    Snapshot.available,
+	infrastructurev1.HostClaimed:      Snapshot.claimed,
+	infrastructurev1.HostProvisioning: Snapshot.provisioning,
+	infrastructurev1.HostProvisioned:  Snapshot.provisioned,
+	infrastructurev1.HostReleasing:    Snapshot.releasing,
+	infrastructurev1.HostRetained:     Snapshot.retained,
+}
+
+// Next returns the next step of a host. Only Claim takes a host out of phase Available.
+func Next(s Snapshot) Decision { return handlers[s.Record.Phase](s) }
+
+func (s Snapshot) available() Decision {
+	if problem := s.notConfigurable(); problem.isSet() {
+		return s.stay(problem)
+	}
+
+	s.Record.SystemUUID = s.Node.SystemUUID
+
+	return s.stay(Status{Reason: infrastructurev1.AvailableReason})
+}
+
+func (s Snapshot) claimed() Decision {
+	hasOtherHost := s.Claimant.Host != "" && s.Claimant.Host != s.Name
+	if !s.Claimant.wantsHost() || hasOtherHost {
+		return s.free()
+	}
+
+	if problem := s.notConfigurable(); problem.isSet() {
+		return s.stay(problem)
+	}
+
+	if s.Claimant.Host == "" || !s.Claimant.HasBootstrapData {
+		return s.stay(s.status(infrastructurev1.WaitingForBootstrapDataReason,
+			"is waiting for the bootstrap data of Machine %s; if this lasts, see its TalosConfig", s.Record.Claim.MachineName))
+	}
+
+	s.Record.Phase, s.Record.SystemUUID = infrastructurev1.HostProvisioning, s.Node.SystemUUID
+
+	return s.call(ApplyConfig, s.starting())
+}
+
+func (s Snapshot) provisioning() Decision {
+	if s.Claimant.HostMachine != Present {
+		return s.release()
+	}
+
+	if s.Node.Mode == Member && s.Node.Installed && !s.Node.Busy && !s.wrongUUID().isSet() {
+		s.Record.Phase, s.Record.Problem = infrastructurev1.HostProvisioned, ""
+
+		return s.provisioned()
+	}
+
+	if s.Node.Mode != Maintenance || !s.settled() || !s.Claimant.wantsHost() {
+		return s.stay(cmp.Or(s.wrongUUID(), s.starting()))
+	}
+
+	// The call was lost or rejected, or the installation failed and the host booted its medium again.
+	if problem := s.notConfigurable(); problem.isSet() {
+		return s.stay(problem)
+	}
+
+	return s.call(ApplyConfig, s.starting())
+}
+
+// starting describes a host that has been sent its config.
+func (s Snapshot) starting() Status {
+	switch {
+	case s.Record.Problem != "":
+		return s.status(infrastructurev1.ConfigRejectedReason, "is not configured: %s; correct the config, then delete Machine %s",
+			s.Record.Problem, s.Record.Claim.MachineName)
+	case s.Node.Mode != Unreachable && s.Node.Problem != "":
+		return s.status(infrastructurev1.ProvisioningReason, "has been sent its config, but %s", s.Node.Problem)
+	default:
+		return s.status(infrastructurev1.ProvisioningReason, "has been sent its config and is starting. A worker responds only once the "+
+			"control plane runs. If this lasts, check the console, and that the host has address %s", s.Spec.Address)
+	}
+}
+
+func (s Snapshot) provisioned() Decision {
+	if s.Claimant.HostMachine != Present {
+		return s.release()
+	}
+
+	// A config is never sent again, because the bootstrap data may be outdated, and etcd still lists the old member.
+	if s.Node.Mode == Maintenance {
+		return s.stay(s.status(infrastructurev1.ConfigLostReason,
+			"is in maintenance mode again; delete Machine %s to release the host", s.Record.Claim.MachineName))
+	}
+
+	if problem := cmp.Or(s.duplicate(), s.notIn(Member), s.wrongUUID()); problem.isSet() {
+		return s.stay(problem)
+	}
+
+	s.Record.NodeName = cmp.Or(s.Node.NodeName, s.Record.NodeName)
+
+	return s.stay(Status{Reason: infrastructurev1.ProvisionedReason})
+}
+
+// notConfigurable returns why the host must not receive a config, if it must not.
+func (s Snapshot) notConfigurable() Status {
+	return cmp.Or(s.duplicate(), s.notIn(Maintenance), s.wrongUUID(), s.wrongFingerprint())
+}
+
+func (s Snapshot) duplicate() Status {
+	if s.Duplicate == "" {
+		return Status{}
+	}
+
+	return s.status(infrastructurev1.DuplicateAddressReason, "shares an address with TalosHost %s; correct or delete one of them", s.Duplicate)
+}
+
+func (s Snapshot) notIn(mode Mode) Status {
+	switch {
+	case s.Node.Mode == mode:
+		return Status{}
+	case s.Node.Mode == Unreachable:
+		return s.status(infrastructurev1.UnreachableReason, "is unreachable: %s", s.Node.Problem)
+	case mode == Maintenance:
+		return s.status(infrastructurev1.AlreadyConfiguredReason, "already has a config, and may belong to another cluster; correct its "+
+			"address (%s), or reset the machine to maintenance mode", s.Spec.AddressInMaintenance())
+	default:
+		return s.status(infrastructurev1.IdentityMismatchReason, "does not respond as the node of Machine %s: %s", s.Record.Claim.MachineName, s.Node.Problem)
+	}
+}
+
+func (s Snapshot) wrongUUID() Status {
+	expected := cmp.Or(s.Spec.SystemUUID, s.Record.SystemUUID)
+	identified := s.Node.Mode == Maintenance || s.Node.Mode == Member
+
+	if !identified || expected == "" || strings.EqualFold(expected, s.Node.SystemUUID) {
+		return Status{}
+	}
+
+	return s.status(infrastructurev1.IdentityMismatchReason, "reports system UUID %q instead of %s; correct its address, or set spec.systemUUID "+
+		"if the hardware was replaced", s.Node.SystemUUID, expected)
+}
+
+func (s Snapshot) wrongFingerprint() Status {
+	if expected := s.Spec.CertificateFingerprint; expected == "" || expected == s.Node.Boot {
+		return Status{}
+	}
+
+	return s.status(infrastructurev1.IdentityMismatchReason,
+		"has another certificate than expected; it changes at each boot, so copy spec.certificateFingerprint from the console again")
+}
+
+// settled reports whether the last call has had time to take effect.
+func (s Snapshot) settled() bool { return s.Now.Sub(s.Record.LastCall) >= s.Timing.Retry }
+
+func (s Snapshot) status(reason, format string, args ...any) Status {
+	return Status{Reason: reason, Message: "TalosHost " + s.Name + " " + fmt.Sprintf(format, args...)}
+}
+
+func (s Snapshot) stay(status Status) Decision { return Decision{Record: s.Record, Status: status} }
+
+func (s Snapshot) call(call Call, status Status) Decision {
+	s.Record.LastCall = s.Now
+
+	return Decision{Record: s.Record, Call: call, Status: status}
+}
+
+func (s Snapshot) free() Decision {
+	s.Record = s.Record.freed()
+
+	return s.available()
+}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+)
+
+// Record is a host's claim and progress. It is stored in an annotation before each call that changes the host, so its JSON names are a
+// stored format.
+type Record struct {
+	Phase infrastructurev1.HostPhase `json:"phase"`
+	Claim infrastructurev1.HostClaim `json:"claim,omitzero"`
+
+	// SystemUUID is the one that the host reported when it was last available. It outlives claims.
+	SystemUUID string `json:"systemUUID,omitempty"`
+
+	// NodeName is the name under which the host's kubelet registers.
+	NodeName string `json:"nodeName,omitempty"`
+
+	// LastCall is when a config or a reset was last sent, and Released when the release began.
+	LastCall time.Time `json:"lastCall,omitzero"`
+	Released time.Time `json:"released,omitzero"`
+
+	// Wiped is true once a releasing host has been seen in maintenance mode.
+	Wiped bool `json:"wiped,omitempty"`
+
+	// Problem is why the host rejected the last call, or why it is retained.
+	Problem string `json:"problem,omitempty"`
+}
+
+// RecordOf returns a host's record. A host without one is available.
+func RecordOf(host *infrastructurev1.TalosHost) (Record, error) {
+	encoded, found := host.Annotations[infrastructurev1.RecordAnnotation]
+	if !found {
+		return Record{Phase: infrastructurev1.HostAvailable}, nil
+	}
+
+	var record Record
+	if err := json.Unmarshal([]byte(encoded), &record); err != nil || handlers[record.Phase] == nil {
+		return Record{}, fmt.Errorf("annotation %s of TalosHost %s is invalid: remove it", infrastructurev1.RecordAnnotation, host.Name)
+	}
+
+	return record, nil
+}
+
+// Store writes the record into the host's annotations.
+func (r Record) Store(host *infrastructurev1.TalosHost) error {
+	encoded, err := json.Marshal(r)
+	if err != nil {
+		return fmt.Errorf("encode the record of TalosHost %s: %w", host.Name, err)
+	}
+
+	metav1.SetMetaDataAnnotation(&host.ObjectMeta, infrastructurev1.RecordAnnotation, string(encoded))
+
+	return nil
+}
+
+// Holder returns the name of the TalosHostMachine that holds the host, or "". Its deletion waits until it no longer does.
+func (r Record) Holder() string {
+	if r.Wiped || r.Phase == infrastructurev1.HostRetained {
+		return ""
+	}
+
+	return r.Claim.HostMachineName
+}
+
+// MayBeNode reports whether the host may run with the config of its claim, and is therefore queried with its cluster's credentials.
+func (r Record) MayBeNode() bool { return r.Holder() != "" && r.Phase != infrastructurev1.HostClaimed }
+
+// freed returns the record without its claim.
+func (r Record) freed() Record {
+	return Record{Phase: infrastructurev1.HostAvailable, SystemUUID: r.SystemUUID}
+}

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts
+
+import (
+	"cmp"
+	"fmt"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+)
+
+// resetCommand returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and without the
+// address, the default nodes of the user's talosconfig.
+const resetCommand = "talosctl reset --nodes %[1]s --endpoints %[1]s --graceful=false --reboot --system-labels-to-wipe STATE,EPHEMERAL"
+
+// release handles a host that may be a node, and whose TalosHostMachine is being deleted or is gone.
+func (s Snapshot) release() Decision {
+	claim := s.Record.Claim
+
+	switch {
+	case s.Claimant.HostMachine == Missing && s.wiped():
+		return s.free()
+	case s.Claimant.HostMachine == Missing:
+		// The record stays, because a move or a restore may create the TalosHostMachine after its host.
+		return s.stay(s.retainedBecause("TalosHostMachine " + claim.HostMachineName + " does not exist"))
+	case s.Claimant.Machine != Missing && !s.Claimant.Drained:
+		return s.stay(s.status(infrastructurev1.WaitingForMachineDeletionReason,
+			"is released only at the end of the deletion of Machine %s; drain its Node and delete it, or see its Deleting condition", claim.MachineName))
+	}
+
+	s.Record.Phase, s.Record.Released, s.Record.Problem = infrastructurev1.HostReleasing, s.Now, ""
+
+	return s.releasing()
+}
+
+func (s Snapshot) releasing() Decision {
+	if s.Record.Wiped || s.wiped() {
+		return s.freeAfterMachine()
+	}
+
+	if why := s.whyRetain(); why != "" {
+		return s.retain(why)
+	}
+
+	obstacle := cmp.Or(s.duplicate(), s.wrongUUID())
+
+	// A host that returns later is not reset, because its data may then be needed for a recovery.
+	if s.Now.Sub(s.Record.Released) >= s.Timing.ReleaseTimeout {
+		return s.retain(fmt.Sprintf("it did not return to maintenance mode within %s (%s)", s.Timing.ReleaseTimeout,
+			cmp.Or(obstacle.Message, s.Record.Problem, s.Node.Problem, "it is still running or rebooting")))
+	}
+
+	if obstacle.isSet() {
+		return s.stay(obstacle)
+	}
+
+	status := s.status(infrastructurev1.ReleasingReason, "is being reset to maintenance mode")
+	if s.Record.Problem != "" {
+		status = s.status(infrastructurev1.ReleasingReason, "cannot be reset: %s", s.Record.Problem)
+	}
+
+	if s.Node.Mode != Member || s.Node.Busy || !s.settled() {
+		return s.stay(status)
+	}
+
+	// Left running, a container could keep the virtual IP, or serve an etcd that a restore has replaced.
+	if s.Node.InContainer() {
+		decision := s.retain("Talos cannot wipe a container, and only shuts it down")
+		decision.Call = ShutDown
+
+		return decision
+	}
+
+	// Without an installation, the config is only in memory, and there is nothing that Talos could wipe.
+	if !s.Node.Installed {
+		return s.call(Reboot, status)
+	}
+
+	return s.call(Reset, status)
+}
+
+// whyRetain returns why the host must not be reset, or "". It is checked again before every attempt.
+func (s Snapshot) whyRetain() string {
+	switch policy := s.Spec.Release.Policy; {
+	case policy == infrastructurev1.ReleaseRetain:
+		return "spec.release.policy is Retain"
+	case s.Claimant.Machine != Deleting:
+		return "Machine " + s.Record.Claim.MachineName + " was removed before its deletion had finished"
+	case s.Claimant.Teardown && policy != infrastructurev1.ReleaseReset:
+		return "Cluster " + s.Record.Claim.ClusterName + " or its control plane was deleted"
+	case s.Claimant.DrainSkipped && !s.Claimant.Teardown:
+		return "Cluster API did not drain Machine " + s.Record.Claim.MachineName + ", as happens if its TalosHostMachine is deleted first"
+	default:
+		return ""
+	}
+}
+
+func (s Snapshot) retain(why string) Decision {
+	s.Record.Phase, s.Record.Problem = infrastructurev1.HostRetained, why
+
+	return s.stay(s.retainedBecause(why))
+}
+
+func (s Snapshot) retained() Decision {
+	if s.wiped() && s.Claimant.Machine != Deleting {
+		return s.free()
+	}
+
+	return s.stay(cmp.Or(s.wrongUUID(), s.retainedBecause(s.Record.Problem)))
+}
+
+func (s Snapshot) retainedBecause(why string) Status {
+	return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, erase them with: %s",
+		why, fmt.Sprintf(resetCommand, s.Spec.Address))
+}
+
+// wiped reports whether the host itself is in maintenance mode, and no config is on its way.
+func (s Snapshot) wiped() bool {
+	return s.Node.Mode == Maintenance && s.settled() && !s.wrongUUID().isSet()
+}
+
+// freeAfterMachine waits until Cluster API has deleted the old Node, whose name the next Machine would reuse.
+func (s Snapshot) freeAfterMachine() Decision {
+	if s.Claimant.Machine != Deleting {
+		return s.free()
+	}
+
+	s.Record.Wiped = true
+
+	return s.stay(s.status(infrastructurev1.ReleasingReason, "has been reset, and becomes available when Machine %s is gone", s.Record.Claim.MachineName))
+}

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts
+
+import (
+	"time"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+)
+
+// Snapshot is everything that the next step of a host depends on.
+type Snapshot struct {
+	Now    time.Time
+	Timing Timing
+
+	Name   string
+	Spec   infrastructurev1.TalosHostSpec
+	Record Record
+
+	// Duplicate names another TalosHost with one of this host's addresses, or is empty.
+	Duplicate string
+
+	Claimant Claimant
+	Node     Node
+}
+
+// Timing holds the delays of the life cycle.
+type Timing struct {
+	// Retry is how long a call is given to take effect. Until then, it is not repeated, and maintenance mode proves nothing.
+	Retry time.Duration
+
+	// ReleaseTimeout is how long a Machine's deletion waits for the reset of its host. After it, the host is retained.
+	ReleaseTimeout time.Duration
+}
+
+// DefaultTiming suits physical servers.
+func DefaultTiming() Timing { return Timing{Retry: 30 * time.Second, ReleaseTimeout: 5 * time.Minute} }
+
+// Claimant is the state of the objects that a record's claim names.
+type Claimant struct {
+	HostMachine, Machine Presence
+
+	// Host is the value of the Machine's host label. A Machine that raced for two hosts keeps this one.
+	Host string
+
+	HasBootstrapData bool
+
+	// Drained is true once Cluster API is past the Machine's drain and all its deletion hooks. Those hooks evacuate the volumes and
+	// remove the etcd member.
+	Drained bool
+
+	// DrainSkipped is true if the Machine has a Node that was neither drained nor excluded from draining. Cluster API skips the drain if
+	// the TalosHostMachine is deleted first.
+	DrainSkipped bool
+
+	// Teardown is true if the Cluster, or the control plane of a control-plane Machine, is being deleted or is gone. Nothing is then
+	// evacuated, and the host may hold the only copy of the data.
+	Teardown bool
+}
+
+// Presence is the state of an object.
+type Presence int
+
+// The states of an object.
+const (
+	Missing Presence = iota
+	Present
+	Deleting
+)
+
+// wantsHost reports whether neither the Machine nor its TalosHostMachine is being deleted or gone.
+func (c Claimant) wantsHost() bool { return c.HostMachine == Present && c.Machine == Present }
+
+// Mode is how a host responded.
+type Mode int
+
+const (
+	// Unreachable means that no Talos API responded.
+	Unreachable Mode = iota
+
+	// Maintenance means that the host has no config.
+	Maintenance
+
+	// Member means that the host responded as the node of its Machine.
+	Member
+
+	// Foreign means that the host has a config, but did not respond as the node of its Machine.
+	Foreign
+)
+
+// Node is what a host reports about itself.
+type Node struct {
+	Mode Mode
+
+	// Problem explains the modes Unreachable and Foreign, and why a member is not installed.
+	Problem string
+
+	Version, Platform, SystemUUID string
+
+	// Boot identifies the current boot: by the certificate fingerprint in maintenance mode, and by the boot ID otherwise. A call is made
+	// only to the boot that it was decided for.
+	Boot string
+
+	// The schematic that the host booted, its Secure Boot state, and its disks and links are set in maintenance mode.
+	SchematicID, SchematicYAML string
+	SecureBoot                 bool
+	Disks                      []infrastructurev1.HostDisk
+	Links                      []infrastructurev1.HostLink
+
+	// The rest is set for a member. Installed is false until Talos is on a disk. Busy is true while it installs, reboots or resets.
+	NodeName        string
+	Installed, Busy bool
+}
+
+// InContainer reports whether Talos runs in a container, which has no disks.
+func (n Node) InContainer() bool { return n.Platform == "container" }

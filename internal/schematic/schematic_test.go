@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package schematic_test
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/schematic"
+)
+
+// The IDs are those that the Image Factory publishes for these schematics.
+func TestIDMatchesTheFactory(t *testing.T) {
+	for want, content := range map[string]bootstrapv1.Schematic{
+		"376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba": {},
+		"9cba8e32753f91a16c1837ab8abf356af021706ef284aef07380780177d9a06c": {ExtraKernelArgs: []string{"noapic", "nolapic"}},
+		"613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245": {Extensions: []string{"siderolabs/iscsi-tools", "siderolabs/util-linux-tools"}},
+		"ee21ef4a5ef808a9b7484cc0dda0f25075021691c8c09a276591eedb638ea1f9": {Overlay: bootstrapv1.SchematicOverlay{Image: "siderolabs/sbc-raspberrypi", Name: "rpi_generic"}},
+	} {
+		if got := schematic.ID(&content); got != want {
+			t.Errorf("ID of\n%sis %s, want %s", schematic.Canonical(&content), got, want)
+		}
+	}
+}
+
+// A change of this form, for example by a new YAML library, would upgrade every node.
+func TestCanonicalFormIsStable(t *testing.T) {
+	got := schematic.Canonical(&bootstrapv1.Schematic{
+		Extensions:      []string{"siderolabs/zfs", "siderolabs/btrfs"},
+		ExtraKernelArgs: []string{"console=ttyS0,115200", "-quiet", "true", "dyndbg=\"file drivers/usb/core/hub.c +p; file drivers/usb/core/message.c +p; module nvme +p\""},
+		Overlay:         bootstrapv1.SchematicOverlay{Image: "siderolabs/sbc-raspberrypi", Name: "rpi_generic", Options: map[string]string{"configTxtAppend": "a=1\nb=2"}},
+	})
+
+	const want = `overlay:
+    image: siderolabs/sbc-raspberrypi
+    name: rpi_generic
+    options:
+        configTxtAppend: |-
+            a=1
+            b=2
+customization:
+    extraKernelArgs:
+        - console=ttyS0,115200
+        - -quiet
+        - "true"
+        - dyndbg="file drivers/usb/core/hub.c +p; file drivers/usb/core/message.c +p; module nvme +p"
+    systemExtensions:
+        officialExtensions:
+            - siderolabs/zfs
+            - siderolabs/btrfs
+`
+
+	if diff := cmp.Diff(want, string(got)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestToRegister(t *testing.T) {
+	zfs := bootstrapv1.Schematic{Extensions: []string{"siderolabs/zfs"}}
+	spec := &bootstrapv1.TalosSpec{Version: "v1.14.1", Schematic: zfs, Pools: []bootstrapv1.TalosPool{
+		{Name: "same"},
+		{Name: "older", Version: "v1.13.9"},
+		{Name: "by-id", Version: "v1.13.8", SchematicID: "0"},
+		{Name: "own", Schematic: zfs},
+	}}
+
+	want := []schematic.Use{
+		{Field: "spec.talos.schematic", Schematic: &zfs, Version: "v1.14.1"},
+		{Field: "spec.talos.schematic", Schematic: &zfs, Version: "v1.13.9"},
+		{Field: "spec.talos.pools[own].schematic", Schematic: &zfs, Version: "v1.14.1"},
+	}
+	if diff := cmp.Diff(want, schematic.ToRegister(spec)); diff != "" {
+		t.Error(diff)
+	}
+
+	spec.ImageFactory.Registration = bootstrapv1.Disabled
+	if got := schematic.ToRegister(spec); got != nil {
+		t.Errorf("with registration disabled, got %v", got)
+	}
+}

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cosi-project/runtime/pkg/safe"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/resources/block"
+	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
+
+	"github.com/maesh-dev/ichor/internal/hosts"
+)
+
+// InspectHost describes the host of a Machine, as seen with its cluster's credentials.
+func (n *Nodes) InspectHost(ctx context.Context, machine string) hosts.Node {
+	var node hosts.Node
+
+	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) (err error) {
+		node = hosts.Node{
+			Mode: hosts.Member, Version: reportable(s.facts.version), Platform: s.facts.platform, SystemUUID: reportable(s.facts.uuid), NodeName: s.facts.nodeName,
+		}
+
+		if node.Boot, err = s.bootID(ctx); err != nil {
+			return err
+		}
+
+		node.Installed, node.Busy = node.InContainer(), s.facts.goingDown()
+
+		if err := read(ctx, s, block.NewSystemDisk(block.NamespaceName, block.SystemDiskID), func(*block.SystemDisk) { node.Installed = true }); err != nil {
+			return err
+		}
+
+		if !node.Installed {
+			node.Problem = s.installProblem(ctx)
+		}
+
+		return nil
+	})
+
+	switch {
+	case err == nil:
+		return node
+	case errors.Is(err, ErrForeign), errors.Is(err, ErrAnotherNode), errors.Is(err, ErrRefused), errors.Is(err, ErrClock), errors.Is(err, ErrNoAddress):
+		return hosts.Node{Mode: hosts.Foreign, Problem: Message(err)}
+	default:
+		return hosts.Node{Problem: Message(err)}
+	}
+}
+
+// installProblem returns why Talos 1.14 does not install itself, or "". The installer's own error is left out, because it may quote a
+// registry's response.
+func (s *session) installProblem(ctx context.Context) (problem string) {
+	// Earlier versions lack the resource, and reboot after a failure.
+	_ = read(ctx, s, runtimeres.NewUnattendedInstallStatus(), func(r *runtimeres.UnattendedInstallStatus) {
+		switch spec := r.TypedSpec(); {
+		case spec.Phase == runtimeres.UnattendedInstallPhaseFailed:
+			problem = "its installation failed; see talosctl get unattendedinstallstatuses, correct the config, and delete the Machine"
+		case spec.Phase == runtimeres.UnattendedInstallPhasePending && spec.Error != "":
+			problem = "no disk matches its install selector; correct the selector, and delete the Machine"
+		}
+	})
+
+	return problem
+}
+
+// separateVolumes are directories of EPHEMERAL, unless Talos 1.14 gives them a partition.
+var separateVolumes = []string{constants.EtcdDataVolumeID, constants.CRIContainerdVolumeID, constants.KubeletDataVolumeID, constants.LogVolumeID}
+
+// Reset wipes a node's config and ephemeral data, and the named disks, and reboots it into maintenance mode. Talos stays installed. The
+// node must already be drained and out of etcd. The call is made only during the given boot, and returns before the wipe.
+func (n *Nodes) Reset(ctx context.Context, machine, bootID string, disks []string) error {
+	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.reset(ctx, disks) })
+}
+
+// ResetUnjoined is ShutDown for a host that nothing could power on again. It resets the node instead, unless that is a container.
+func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []string) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := s.proveEmpty(ctx); err != nil {
+			return err
+		}
+
+		if (hosts.Node{Platform: s.facts.platform}).InContainer() {
+			return s.shutDown(ctx)
+		}
+
+		return s.reset(ctx, disks)
+	})
+}
+
+// Stop shuts down a node that is already drained and out of etcd. The call is made only during the given boot.
+func (n *Nodes) Stop(ctx context.Context, machine, bootID string) error {
+	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.shutDown(ctx) })
+}
+
+// Restart reboots a node whose installation has failed. It then forgets its config. The call is made only during the given boot.
+func (n *Nodes) Restart(ctx context.Context, machine, bootID string) error {
+	return n.Reboot(ctx, machine, RebootOptions{}, Once{BootID: bootID, Claim: func(context.Context) error { return nil }})
+}
+
+func (n *Nodes) inBoot(ctx context.Context, machine, bootID string, do func(context.Context, *session) error) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := s.requireBoot(ctx, bootID); err != nil {
+			return err
+		}
+
+		return do(ctx, s)
+	})
+}
+
+func (s *session) reset(ctx context.Context, disks []string) (err error) {
+	request := &machineapi.ResetRequest{Reboot: true, Mode: machineapi.ResetRequest_SYSTEM_DISK}
+
+	if request.SystemPartitionsToWipe, err = s.systemPartitions(ctx); err != nil {
+		return err
+	}
+
+	if len(disks) > 0 {
+		request.Mode = machineapi.ResetRequest_ALL
+
+		if request.UserDisksToWipe, err = s.devicePaths(ctx, disks); err != nil {
+			return err
+		}
+	}
+
+	return s.call(ctx, operationBound, func(ctx context.Context) error {
+		_, err := s.conn.machine.Reset(ctx, request)
+
+		return err
+	})
+}
+
+// systemPartitions is never empty, because Talos would then wipe the whole system disk.
+func (s *session) systemPartitions(ctx context.Context) ([]*machineapi.ResetPartitionSpec, error) {
+	partitions := []*machineapi.ResetPartitionSpec{
+		{Label: constants.StatePartitionLabel, Wipe: true},
+		{Label: constants.EphemeralPartitionLabel, Wipe: true},
+	}
+
+	err := s.ask(ctx, func(ctx context.Context) error {
+		volumes, err := safe.StateListAll[*block.VolumeStatus](ctx, s.conn.state)
+		if err != nil {
+			return err
+		}
+
+		for volume := range volumes.All() {
+			if id := volume.Metadata().ID(); slices.Contains(separateVolumes, id) && volume.TypedSpec().Location != "" {
+				partitions = append(partitions, &machineapi.ResetPartitionSpec{Label: id, Wipe: true})
+			}
+		}
+
+		return nil
+	})
+
+	return partitions, err
+}
+
+// devicePaths resolves links below /dev/disk, which Talos does not accept in a reset.
+func (s *session) devicePaths(ctx context.Context, names []string) ([]string, error) {
+	var paths []string
+
+	err := s.ask(ctx, func(ctx context.Context) error {
+		disks, err := safe.StateListAll[*block.Disk](ctx, s.conn.state)
+		if err != nil {
+			return err
+		}
+
+		for _, name := range names {
+			disk, found := disks.Find(func(disk *block.Disk) bool {
+				return disk.TypedSpec().DevPath == name || slices.Contains(disk.TypedSpec().Symlinks, name)
+			})
+			if !found {
+				return &nodeError{ErrNotFound, fmt.Sprintf("it has no disk %s; correct spec.release.wipeDisks", name)}
+			}
+
+			paths = append(paths, disk.TypedSpec().DevPath)
+		}
+
+		return nil
+	})
+
+	return paths, err
+}
