@@ -24,9 +24,16 @@ type ImagesResult struct {
 
 	// Warnings name what the list may lack.
 	Warnings []string `json:"warnings,omitempty"`
+
+	// Unavailable lists the images that no mirror serves. It is set only with --check.
+	Unavailable []images.Unavailable `json:"unavailable,omitempty"`
 }
 
-type imagesOptions struct{ renderOptions }
+type imagesOptions struct {
+	renderOptions
+
+	check bool
+}
 
 func newImagesCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &imagesOptions{}
@@ -37,8 +44,12 @@ func newImagesCommand(streams genericiooptions.IOStreams) *cobra.Command {
 		Long: `List the container images that the machines need: the Talos installer, Kubernetes, etcd, CoreDNS, the pause image, Flannel,
 and the images of static pods and inline manifests. Warnings name what cannot be listed.
 
+With --check, it lists only the images that the machines' mirrors do not serve, and exits with 1 if there are any. It queries the mirrors
+from this computer, with the credentials and TLS settings of the machine configs.
+
 ` + filesHelp,
-		Example: `  clusterctl ichor images -f cluster/ > images.txt`,
+		Example: `  clusterctl ichor images -f cluster/ > images.txt
+  clusterctl ichor images -f cluster/ --check`,
 		RunE: func(command *cobra.Command, args []string) error {
 			o.complete(args)
 
@@ -52,6 +63,7 @@ and the images of static pods and inline manifests. Warnings name what cannot be
 
 	o.addTo(command)
 	o.output.addTo(command)
+	command.Flags().BoolVar(&o.check, "check", false, "report the images that the configured mirrors lack")
 
 	return command
 }
@@ -62,13 +74,13 @@ func (o *imagesOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	list, renderer := images.NewList(), inventory.NewRenderer(found.set)
+	list, checker, renderer := images.NewList(), &images.Checker{}, inventory.NewRenderer(found.set)
 	renderer.StandIns = true
 
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, false)
 		if err == nil {
-			err = list.Add(rendered.Bytes, rendered.ClusterConfig, subject.Machine.Labels)
+			err = o.add(list, checker, subject, rendered)
 		}
 
 		if err != nil {
@@ -76,6 +88,10 @@ func (o *imagesOptions) run(ctx context.Context) error {
 		}
 
 		for _, skipped := range rendered.StandIns {
+			if o.check && skipped.Ref.Kind == machineconfig.KindTalosClusterConfig {
+				return usagef("--check needs the registry credentials, but %s %s", skipped.Ref, skipped.Message)
+			}
+
 			if skipped.Ref.Kind == machineconfig.KindTalosConfigPatch {
 				list.Warnings.Insert(fmt.Sprintf("%s: %s: %s", skipped.Ref, skipped.Field, skipped.Message))
 			}
@@ -86,14 +102,54 @@ func (o *imagesOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	result := ImagesResult{Images: sets.List(list.Images), Warnings: sets.List(list.Warnings)}
+	return o.print(ImagesResult{Images: sets.List(list.Images), Warnings: sets.List(list.Warnings), Unavailable: checker.Run(ctx)})
+}
+
+// add adds the images of one machine to the list and, with --check, to the checker.
+func (o *imagesOptions) add(list images.List, checker *images.Checker, subject *inventory.Subject, rendered inventory.Result) error {
+	own := images.List{Images: sets.New[string](), Warnings: list.Warnings}
+	if err := own.Add(rendered.Bytes, rendered.ClusterConfig, subject.Machine.Labels); err != nil {
+		return err
+	}
+
+	list.Images.Insert(own.Images.UnsortedList()...)
+
+	if !o.check {
+		return nil
+	}
+
+	registries, err := images.RegistriesOf(rendered.Bytes)
+	if err == nil {
+		checker.Add(registries, own.Images.UnsortedList())
+	}
+
+	return err
+}
+
+func (o *imagesOptions) print(result ImagesResult) error {
 	for _, warning := range result.Warnings {
 		o.tell("warning", warning)
 	}
 
-	return o.output.write(o.Out, result, func(out io.Writer) error {
-		_, err := fmt.Fprintln(out, strings.Join(result.Images, "\n"))
+	lines := result.Images
+
+	if o.check {
+		lines = nil
+		for _, each := range result.Unavailable {
+			lines = append(lines, each.Image+": "+each.Problem)
+		}
+
+		lines = append(lines, fmt.Sprintf("%s checked, %d unavailable", plural(len(result.Images), "image"), len(result.Unavailable)))
+	}
+
+	err := o.output.write(o.Out, result, func(out io.Writer) error {
+		_, err := fmt.Fprintln(out, strings.Join(lines, "\n"))
 
 		return err
 	})
+	if err == nil && len(result.Unavailable) > 0 {
+		return errFindings
+	}
+
+	return err
 }

@@ -15,6 +15,7 @@ import (
 
 	bootstrapcrd "github.com/maesh-dev/ichor/config/bootstrap/crd"
 	controlplanecrd "github.com/maesh-dev/ichor/config/controlplane/crd"
+	infrastructurecrd "github.com/maesh-dev/ichor/config/infrastructure/crd"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -22,9 +23,10 @@ import (
 
 const filesHelp = `FILE is a manifest with one or more YAML or JSON documents, a directory of them, or "-" for standard input. These kinds
 are read: Cluster, Machine, MachinePool, MachineDeployment and MachineSet of Cluster API; TalosConfig, TalosConfigTemplate,
-TalosClusterConfig, TalosConfigPatch, TalosStorage and TalosControlPlane; Secret and ConfigMap. A TalosControlPlane, MachineDeployment or
-MachineSet represents the machine that it would create, named NAME-template; a TalosControlPlaneTemplate is checked by itself. In messages,
-documents are counted from 0.
+TalosClusterConfig, TalosConfigPatch, TalosStorage, TalosControlPlane, TalosHost and TalosHostMachineTemplate; Secret and ConfigMap.
+A TalosControlPlane, MachineDeployment or MachineSet represents the machine that it would create, named NAME-template, or one machine for
+each TalosHost that it can claim, named after the host. A TalosControlPlaneTemplate is checked by itself. In messages, documents are
+counted from 0.
 
 Without -f, these kinds are read from a namespace of the management cluster, selected with kubectl's flags.`
 
@@ -80,7 +82,7 @@ func (o *inputOptions) validate(command *cobra.Command, args []string) error {
 
 // loadRules compiles the embedded CRDs once, because that is expensive.
 var loadRules = sync.OnceValues(func() (*admission.Rules, error) {
-	return admission.Load(bootstrapcrd.Bases(), controlplanecrd.Bases())
+	return admission.Load(bootstrapcrd.Bases(), controlplanecrd.Bases(), infrastructurecrd.Bases())
 })
 
 // load reads the files, or the live cluster if there are none. It returns an error only for unreadable input; invalid

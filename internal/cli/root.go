@@ -113,6 +113,7 @@ Secrets are never shown unless --show-secrets is given.`,
 	})
 
 	command.AddCommand(
+		newInitCommand(streams),
 		newRenderCommand(streams),
 		newExplainCommand(streams),
 		newValidateCommand(streams),

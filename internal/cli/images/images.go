@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package images finds the container images that a machine config needs. It does no I/O, and only the CLI imports it.
+// Package images finds the container images that a machine config needs, and looks them up in its mirrors. Only the CLI imports it.
 package images
 
 import (
@@ -29,9 +29,9 @@ func NewList() List { return List{sets.New[string](), sets.New[string]()} }
 
 // Add adds the images of a rendered config, for the Talos version that the machine boots and the one that it should run.
 func (l List) Add(rendered []byte, cluster *bootstrapv1.TalosClusterConfig, machineLabels map[string]string) error {
-	c, err := configloader.NewFromBytes(rendered)
+	c, err := load(rendered)
 	if err != nil {
-		return errors.New("the rendered config cannot be loaded") // The loader's error may quote secrets.
+		return err
 	}
 
 	talos, err := machineconfig.TalosFor(cluster, machineLabels)
@@ -65,6 +65,15 @@ func (l List) Add(rendered []byte, cluster *bootstrapv1.TalosClusterConfig, mach
 	l.Images.Delete("")
 
 	return nil
+}
+
+func load(rendered []byte) (config.Provider, error) {
+	c, err := configloader.NewFromBytes(rendered)
+	if err != nil {
+		return nil, errors.New("the rendered config cannot be loaded") // The loader's error may quote secrets.
+	}
+
+	return c, nil
 }
 
 func (l List) addNode(c config.Provider) {

@@ -31,7 +31,7 @@ const (
 // Subject is a machine that a config can be rendered for: a Machine, a MachinePool, or the Machine that a TalosControlPlane,
 // MachineDeployment or MachineSet would create.
 type Subject struct {
-	// Ref is the Machine or MachinePool, or the object that would create the machine.
+	// Ref is the Machine or MachinePool, the object that would create the machine, or the TalosHost that it would run on.
 	Ref manifest.Ref
 
 	// Machine holds the render inputs. A machine derived from a template is named "<owner>-template".
@@ -45,6 +45,9 @@ type Subject struct {
 
 	// Template is the name of the source TalosConfigTemplate, if any.
 	Template string
+
+	// owner is the object that has the machine's fields. It equals Ref, unless that is a TalosHost.
+	owner manifest.Ref
 }
 
 // MissingError reports a referenced object that is not in the input.
@@ -72,6 +75,10 @@ type origin struct {
 
 	// config is set if the owner embeds the TalosConfig spec.
 	config *bootstrapv1.TalosConfigSpec
+
+	// infrastructure and failureDomain are set for a template.
+	infrastructure clusterv1.ContractVersionedObjectReference
+	failureDomain  string
 }
 
 // Subjects returns the set's machines, sorted by namespace, kind and name. Machines that Ichor does not configure are
@@ -94,10 +101,10 @@ func Subjects(set *manifest.Set) (subjects []*Subject, others []manifest.Ref, er
 			continue
 		}
 
-		subjects = append(subjects, subject)
+		subjects = append(subjects, each.onHosts(set, subject)...)
 	}
 
-	slices.SortFunc(subjects, func(a, b *Subject) int {
+	slices.SortStableFunc(subjects, func(a, b *Subject) int {
 		return cmp.Or(cmp.Compare(a.Ref.Namespace, b.Ref.Namespace), cmp.Compare(a.Ref.Kind, b.Ref.Kind), cmp.Compare(a.Ref.Name, b.Ref.Name))
 	})
 
@@ -175,6 +182,7 @@ func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster stri
 	return origin{
 		ref:         manifest.Ref{Kind: KindTalosControlPlane, Namespace: controlPlane.Namespace, Name: controlPlane.Name},
 		clusterName: cluster, machine: machineconfig.NewMachine(machine), config: &controlPlane.Spec.TalosConfigSpec,
+		infrastructure: controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef,
 	}
 }
 
@@ -190,7 +198,7 @@ func templated(kind string, owner metav1.ObjectMeta, clusterName string, templat
 	return origin{
 		ref:         manifest.Ref{Kind: kind, Namespace: owner.Namespace, Name: owner.Name},
 		clusterName: clusterName, field: "spec.template.spec.bootstrap.configRef", bootstrap: template.Spec.Bootstrap,
-		machine: machineconfig.NewMachine(machine),
+		machine: machineconfig.NewMachine(machine), infrastructure: template.Spec.InfrastructureRef, failureDomain: template.Spec.FailureDomain,
 	}
 }
 
@@ -218,7 +226,7 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 		return nil, missing("spec.clusterName", machineconfig.KindCluster, o.clusterName)
 	}
 
-	subject := &Subject{Ref: o.ref, Machine: o.machine, Cluster: cluster}
+	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster}
 	ref := o.bootstrap.ConfigRef
 
 	if o.config != nil {
@@ -302,12 +310,12 @@ func (s *Subject) Object(source machineconfig.Source) (ref manifest.Ref, path st
 	ref = manifest.Ref{Kind: source.Kind, Namespace: s.Ref.Namespace, Name: source.Name}
 
 	switch {
-	case s.Ref.Kind == KindTalosControlPlane && source.Name == s.Machine.Name && source.Kind == machineconfig.KindTalosConfig:
-		ref, path = s.Ref, strings.Replace(source.Path, "spec", "spec.talosConfigSpec", 1)
-	case s.Ref.Kind == KindTalosControlPlane && source.Name == s.Machine.Name && source.Kind == s.Machine.Kind:
-		ref, path = s.Ref, inControlPlane(source.Path)
+	case s.owner.Kind == KindTalosControlPlane && source.Name == s.Machine.Name && source.Kind == machineconfig.KindTalosConfig:
+		ref, path = s.owner, strings.Replace(source.Path, "spec", "spec.talosConfigSpec", 1)
+	case s.owner.Kind == KindTalosControlPlane && source.Name == s.Machine.Name && source.Kind == s.Machine.Kind:
+		ref, path = s.owner, inControlPlane(source.Path)
 	case source.Kind == s.Machine.Kind && source.Name == s.Machine.Name:
-		ref, path = s.Ref, source.Path
+		ref, path = s.owner, source.Path
 		if ref.Kind != source.Kind || ref.Kind == machineconfig.KindMachinePool {
 			path = inTemplate(path)
 		}

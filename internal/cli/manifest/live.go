@@ -16,6 +16,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 )
 
 // liveKinds are the kinds that machine configs are rendered from.
@@ -26,6 +27,7 @@ var liveKinds = []struct {
 	{clusterv1.GroupVersion, []string{"Cluster", "Machine", "MachinePool", "MachineSet", "MachineDeployment"}},
 	{bootstrapv1.GroupVersion, []string{"TalosConfig", "TalosConfigTemplate", "TalosClusterConfig", "TalosConfigPatch", "TalosStorage"}},
 	{controlplanev1.GroupVersion, []string{"TalosControlPlane", "TalosControlPlaneTemplate"}},
+	{infrastructurev1.GroupVersion, []string{"TalosHost", "TalosHostMachineTemplate"}},
 	{corev1.SchemeGroupVersion, []string{"Secret", "ConfigMap"}},
 }
 
@@ -41,6 +43,8 @@ func LoadLive(ctx context.Context, c client.Reader, namespace string, note func(
 			switch err := c.List(ctx, list, client.InNamespace(namespace)); {
 			case meta.IsNoMatchError(err) && group.version == controlplanev1.GroupVersion:
 				// The control-plane provider is optional.
+			case (meta.IsNoMatchError(err) || apierrors.IsForbidden(err)) && group.version == infrastructurev1.GroupVersion:
+				// So is the infrastructure provider. Existing Machines name their hosts in a label.
 			case apierrors.IsForbidden(err) && kind == "Secret":
 				note("no permission to list Secrets in namespace " + namespace + ": continuing without them")
 			case err != nil:

@@ -17,6 +17,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
@@ -47,6 +48,9 @@ type Set struct {
 
 	TalosControlPlanes         []*controlplanev1.TalosControlPlane
 	TalosControlPlaneTemplates []*controlplanev1.TalosControlPlaneTemplate
+
+	TalosHosts                []*infrastructurev1.TalosHost
+	TalosHostMachineTemplates []*infrastructurev1.TalosHostMachineTemplate
 
 	Secrets []*corev1.Secret
 
@@ -161,40 +165,56 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 	return nil
 }
 
+// kind describes how the objects of one kind are read.
+type kind struct {
+	empty func() metav1.Object
+
+	// keep adds an object that empty returned to the set.
+	keep func(*Set, metav1.Object)
+
+	// strict is true for Ichor's kinds.
+	strict bool
+}
+
+func kindIn[S any, T interface {
+	*S
+	metav1.Object
+}](strict bool, list func(*Set) *[]T) kind {
+	return kind{
+		strict: strict,
+		empty:  func() metav1.Object { return T(new(S)) },
+		keep:   func(s *Set, object metav1.Object) { *list(s) = append(*list(s), object.(T)) },
+	}
+}
+
+// kinds are those that affect machine configs.
+var kinds = map[schema.GroupVersionKind]kind{
+	clusterv1.GroupVersion.WithKind("Cluster"):                         kindIn(false, func(s *Set) *[]*clusterv1.Cluster { return &s.Clusters }),
+	clusterv1.GroupVersion.WithKind("Machine"):                         kindIn(false, func(s *Set) *[]*clusterv1.Machine { return &s.Machines }),
+	clusterv1.GroupVersion.WithKind("MachinePool"):                     kindIn(false, func(s *Set) *[]*clusterv1.MachinePool { return &s.MachinePools }),
+	clusterv1.GroupVersion.WithKind("MachineSet"):                      kindIn(false, func(s *Set) *[]*clusterv1.MachineSet { return &s.MachineSets }),
+	clusterv1.GroupVersion.WithKind("MachineDeployment"):               kindIn(false, func(s *Set) *[]*clusterv1.MachineDeployment { return &s.MachineDeployments }),
+	bootstrapv1.GroupVersion.WithKind("TalosConfig"):                   kindIn(true, func(s *Set) *[]*bootstrapv1.TalosConfig { return &s.TalosConfigs }),
+	bootstrapv1.GroupVersion.WithKind("TalosConfigTemplate"):           kindIn(true, func(s *Set) *[]*bootstrapv1.TalosConfigTemplate { return &s.TalosConfigTemplates }),
+	bootstrapv1.GroupVersion.WithKind("TalosClusterConfig"):            kindIn(true, func(s *Set) *[]*bootstrapv1.TalosClusterConfig { return &s.TalosClusterConfigs }),
+	bootstrapv1.GroupVersion.WithKind("TalosConfigPatch"):              kindIn(true, func(s *Set) *[]*bootstrapv1.TalosConfigPatch { return &s.TalosConfigPatches }),
+	bootstrapv1.GroupVersion.WithKind("TalosStorage"):                  kindIn(true, func(s *Set) *[]*bootstrapv1.TalosStorage { return &s.TalosStorages }),
+	controlplanev1.GroupVersion.WithKind("TalosControlPlane"):          kindIn(true, func(s *Set) *[]*controlplanev1.TalosControlPlane { return &s.TalosControlPlanes }),
+	controlplanev1.GroupVersion.WithKind("TalosControlPlaneTemplate"):  kindIn(true, func(s *Set) *[]*controlplanev1.TalosControlPlaneTemplate { return &s.TalosControlPlaneTemplates }),
+	infrastructurev1.GroupVersion.WithKind("TalosHost"):                kindIn(true, func(s *Set) *[]*infrastructurev1.TalosHost { return &s.TalosHosts }),
+	infrastructurev1.GroupVersion.WithKind("TalosHostMachineTemplate"): kindIn(true, func(s *Set) *[]*infrastructurev1.TalosHostMachineTemplate { return &s.TalosHostMachineTemplates }),
+	corev1.SchemeGroupVersion.WithKind("Secret"):                       kindIn(false, func(s *Set) *[]*corev1.Secret { return &s.Secrets }),
+	corev1.SchemeGroupVersion.WithKind("ConfigMap"):                    kindIn(false, func(s *Set) *[]*corev1.ConfigMap { return &s.ConfigMaps }),
+}
+
 // target returns an empty object to decode into, or nil for an irrelevant kind. strict is true for Ichor's kinds.
 func (s *Set) target(object *Object) (into metav1.Object, strict bool) {
-	switch object.GVK {
-	case clusterv1.GroupVersion.WithKind("Cluster"):
-		return &clusterv1.Cluster{}, false
-	case clusterv1.GroupVersion.WithKind("Machine"):
-		return &clusterv1.Machine{}, false
-	case clusterv1.GroupVersion.WithKind("MachinePool"):
-		return &clusterv1.MachinePool{}, false
-	case clusterv1.GroupVersion.WithKind("MachineSet"):
-		return &clusterv1.MachineSet{}, false
-	case clusterv1.GroupVersion.WithKind("MachineDeployment"):
-		return &clusterv1.MachineDeployment{}, false
-	case bootstrapv1.GroupVersion.WithKind("TalosConfig"):
-		return &bootstrapv1.TalosConfig{}, true
-	case bootstrapv1.GroupVersion.WithKind("TalosConfigTemplate"):
-		return &bootstrapv1.TalosConfigTemplate{}, true
-	case bootstrapv1.GroupVersion.WithKind("TalosClusterConfig"):
-		return &bootstrapv1.TalosClusterConfig{}, true
-	case bootstrapv1.GroupVersion.WithKind("TalosConfigPatch"):
-		return &bootstrapv1.TalosConfigPatch{}, true
-	case bootstrapv1.GroupVersion.WithKind("TalosStorage"):
-		return &bootstrapv1.TalosStorage{}, true
-	case controlplanev1.GroupVersion.WithKind("TalosControlPlane"):
-		return &controlplanev1.TalosControlPlane{}, true
-	case controlplanev1.GroupVersion.WithKind("TalosControlPlaneTemplate"):
-		return &controlplanev1.TalosControlPlaneTemplate{}, true
-	case corev1.SchemeGroupVersion.WithKind("Secret"):
-		return &corev1.Secret{}, false
-	case corev1.SchemeGroupVersion.WithKind("ConfigMap"):
-		return &corev1.ConfigMap{}, false
-	default:
+	k, relevant := kinds[object.GVK]
+	if !relevant {
 		return nil, false
 	}
+
+	return k.empty(), k.strict
 }
 
 // decode converts the object to its Go type. It keeps the decoder's message only if that cannot contain a secret.
@@ -236,41 +256,11 @@ func (s *Set) decode(object *Object, into metav1.Object, strict bool) {
 		return
 	}
 
-	s.keep(into)
-}
-
-func (s *Set) keep(object metav1.Object) {
-	switch object := object.(type) {
-	case *clusterv1.Cluster:
-		s.Clusters = append(s.Clusters, object)
-	case *clusterv1.Machine:
-		s.Machines = append(s.Machines, object)
-	case *clusterv1.MachinePool:
-		s.MachinePools = append(s.MachinePools, object)
-	case *clusterv1.MachineSet:
-		s.MachineSets = append(s.MachineSets, object)
-	case *clusterv1.MachineDeployment:
-		s.MachineDeployments = append(s.MachineDeployments, object)
-	case *bootstrapv1.TalosConfig:
-		s.TalosConfigs = append(s.TalosConfigs, object)
-	case *bootstrapv1.TalosConfigTemplate:
-		s.TalosConfigTemplates = append(s.TalosConfigTemplates, object)
-	case *bootstrapv1.TalosClusterConfig:
-		s.TalosClusterConfigs = append(s.TalosClusterConfigs, object)
-	case *bootstrapv1.TalosConfigPatch:
-		s.TalosConfigPatches = append(s.TalosConfigPatches, object)
-	case *bootstrapv1.TalosStorage:
-		s.TalosStorages = append(s.TalosStorages, object)
-	case *controlplanev1.TalosControlPlane:
-		s.TalosControlPlanes = append(s.TalosControlPlanes, object)
-	case *controlplanev1.TalosControlPlaneTemplate:
-		s.TalosControlPlaneTemplates = append(s.TalosControlPlaneTemplates, object)
-	case *corev1.Secret:
-		mergeStringData(object)
-		s.Secrets = append(s.Secrets, object)
-	case *corev1.ConfigMap:
-		s.ConfigMaps = append(s.ConfigMaps, object)
+	if secret, isSecret := into.(*corev1.Secret); isSecret {
+		mergeStringData(secret)
 	}
+
+	kinds[object.GVK].keep(s, into)
 }
 
 // mergeStringData does what the API server does when it stores a Secret.

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package images
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	checkTimeout     = 20 * time.Second
+	concurrentChecks = 8
+)
+
+var manifestTypes = []string{string(types.OCIImageIndex), string(types.OCIManifestSchema1), string(types.DockerManifestList), string(types.DockerManifestSchema2)}
+
+// Unavailable is an image that no configured mirror serves.
+type Unavailable struct {
+	Image string `json:"image"`
+
+	// Problem states what each mirror responded, or that there is none.
+	Problem string `json:"problem"`
+}
+
+// Checker looks images up in mirrors. It queries each image once for each distinct list of mirrors.
+type Checker struct {
+	queued  map[string]bool
+	lookups []lookup
+}
+
+type lookup struct {
+	image      string
+	registries Registries
+}
+
+// Add queues the images of one machine.
+func (c *Checker) Add(registries Registries, images []string) {
+	if c.queued == nil {
+		c.queued = map[string]bool{}
+	}
+
+	for _, image := range images {
+		key := image
+		if reference, err := name.ParseReference(image); err == nil {
+			key = fmt.Sprint(image, registries.endpoints(hostOf(reference)))
+		}
+
+		if !c.queued[key] {
+			c.queued[key], c.lookups = true, append(c.lookups, lookup{image, registries})
+		}
+	}
+}
+
+// Run returns the unavailable images, sorted. It downloads no image, and never contacts a registry that is not configured.
+func (c *Checker) Run(ctx context.Context) []Unavailable {
+	results := make([]Unavailable, len(c.lookups))
+
+	var group errgroup.Group
+
+	group.SetLimit(concurrentChecks)
+
+	for i, each := range c.lookups {
+		group.Go(func() error {
+			results[i] = Unavailable{each.image, each.problem(ctx)}
+
+			return nil
+		})
+	}
+
+	_ = group.Wait() // No lookup returns an error.
+
+	results = slices.DeleteFunc(results, func(result Unavailable) bool { return result.Problem == "" })
+	slices.SortFunc(results, func(a, b Unavailable) int {
+		return cmp.Or(cmp.Compare(a.Image, b.Image), cmp.Compare(a.Problem, b.Problem))
+	})
+
+	return results
+}
+
+// problem returns "" if any mirror has the image.
+func (l lookup) problem(ctx context.Context) string {
+	image, err := name.ParseReference(l.image)
+	if err != nil {
+		return "it is not a valid image reference"
+	}
+
+	var problems []string
+
+	for _, endpoint := range l.registries.endpoints(hostOf(image)) {
+		err := l.find(ctx, endpoint, image)
+		if err == nil {
+			return ""
+		}
+
+		problems = append(problems, fmt.Sprintf("%s %v", endpoint, err))
+	}
+
+	return cmp.Or(strings.Join(problems, "; "), "no mirror is configured for "+hostOf(image))
+}
+
+func (l lookup) find(ctx context.Context, endpoint *url.URL, image name.Reference) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+
+	status, err := l.head(ctx, endpoint, image)
+
+	// The library's error quotes the response, which could repeat the credentials.
+	if rejected, ok := errors.AsType[*transport.Error](err); ok {
+		status, err = rejected.StatusCode, nil
+	}
+
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot be queried: %w", err)
+	case status == http.StatusOK:
+		return nil
+	case status == http.StatusNotFound:
+		return errors.New("lacks it")
+	case status == http.StatusUnauthorized || status == http.StatusForbidden:
+		return fmt.Errorf("denies access (status %d): check the credentials of host %s", status, endpoint.Host)
+	default:
+		return fmt.Errorf("responds with status %d", status)
+	}
+}
+
+// head requests an image's manifest as containerd does, and returns the HTTP status.
+func (l lookup) head(ctx context.Context, endpoint *url.URL, image name.Reference) (int, error) {
+	tlsConfig, tlsErr := l.registries.tlsConfig(endpoint.Host)
+	registry, err := name.NewRegistry(endpoint.Host, name.Insecure)
+
+	if err := errors.Join(tlsErr, err); err != nil {
+		return 0, err
+	}
+
+	base := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig}
+	defer base.CloseIdleConnections()
+
+	_, project, _ := strings.Cut(endpoint.Path, "/v2/")
+	scope := registry.Repo(path.Join(project, image.Context().RepositoryStr())).Scope(transport.PullScope)
+
+	authorized, err := transport.NewWithContext(ctx, registry, l.registries.authenticator(endpoint.Host), atEndpoint{endpoint, base}, []string{scope})
+	if err != nil {
+		return 0, err
+	}
+
+	manifest := endpoint.JoinPath(image.Context().RepositoryStr(), "manifests", image.Identifier())
+	manifest.RawQuery = url.Values{"ns": {hostOf(image)}}.Encode()
+
+	request, err := http.NewRequestWithContext(ctx, http.MethodHead, manifest.String(), nil)
+	if err != nil {
+		return 0, err
+	}
+
+	request.Header.Set("Accept", strings.Join(manifestTypes, ", "))
+
+	response, err := (&http.Client{Transport: authorized}).Do(request)
+	if err != nil {
+		return 0, err
+	}
+
+	return response.StatusCode, response.Body.Close()
+}
+
+// atEndpoint keeps the library to the configured scheme and API root. It would otherwise fall back to HTTP, and probe /v2/.
+type atEndpoint struct {
+	endpoint *url.URL
+	next     http.RoundTripper
+}
+
+func (t atEndpoint) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.URL.Host != t.endpoint.Host {
+		return t.next.RoundTrip(request)
+	}
+
+	request = request.Clone(request.Context())
+	request.URL.Scheme = t.endpoint.Scheme
+
+	if prefix, _, found := strings.Cut(t.endpoint.Path, "/v2"); found && request.URL.Path == "/v2/" {
+		request.URL.Path = prefix + "/v2/"
+	}
+
+	return t.next.RoundTrip(request)
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"encoding/pem"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+)
+
+const mirroredCluster = `
+{apiVersion: cluster.x-k8s.io/v1beta2, kind: Cluster, metadata: {name: c}, spec: {controlPlaneEndpoint: {host: 192.0.2.1, port: 6443}}}
+---
+{apiVersion: cluster.x-k8s.io/v1beta2, kind: Machine, metadata: {name: w}, spec: {clusterName: c, version: v1.36.1,
+ bootstrap: {configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfig, name: w}}}}
+---
+{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfig, metadata: {name: w}, spec: {platform: Cloud}}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosClusterConfig
+metadata: {name: c}
+spec:
+  clusterName: c
+  talos: {version: v1.14.1, installer: {platform: metal}}
+  registries:
+  - {host: ghcr.io, endpoints: [{url: "https://%[1]s/v2/github", overridePath: true}]}
+  - {host: registry.k8s.io, endpoints: [{url: "https://%[1]s"}]}
+  - {host: "%[1]s", username: robot, authSecretRef: {name: mirror}, tls: {caSecretRef: {name: mirror}}}
+`
+
+const mirrorSecret = "---\n{apiVersion: v1, kind: Secret, metadata: {name: mirror}, stringData: {password: %q, ca.crt: %q}}\n"
+
+// startMirror serves the kubelet's image to the holder of a token, which it issues for one password.
+func startMirror(t *testing.T) *httptest.Server {
+	t.Helper()
+
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		_, password, _ := request.BasicAuth()
+
+		switch {
+		case request.URL.Path == "/token" && password == "right-password":
+			_, _ = io.WriteString(w, `{"token": "granted"}`)
+		case request.URL.Path == "/token":
+			http.Error(w, "wrong password "+password, http.StatusUnauthorized)
+		case request.Header.Get("Authorization") != "Bearer granted":
+			w.Header().Set("WWW-Authenticate", `Bearer realm="https://`+request.Host+`/token",service="mirror"`)
+			w.WriteHeader(http.StatusUnauthorized)
+		case request.URL.Path != "/v2/github/siderolabs/kubelet/manifests/v1.36.1":
+			w.WriteHeader(http.StatusNotFound)
+		}
+	}))
+	t.Cleanup(server.Close)
+
+	return server
+}
+
+func TestImagesCheck(t *testing.T) {
+	g, mirror := NewWithT(t), startMirror(t)
+	host, ca := mirror.Listener.Addr().String(), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: mirror.Certificate().Raw})
+
+	check := func(secret string, exit int) string {
+		streams, in, out, messages := genericiooptions.NewTestIOStreams()
+		in.WriteString(fmt.Sprintf(mirroredCluster, host) + secret)
+		g.Expect(Main([]string{"clusterctl-ichor", "images", "--check", "-f", "-"}, "test", streams)).To(Equal(exit), "%s%s", out, messages)
+
+		return out.String() + messages.String()
+	}
+
+	g.Expect(strings.Split(check(fmt.Sprintf(mirrorSecret, "right-password", ca), ExitFindings), "\n")).To(HaveExactElements(
+		MatchRegexp("^factory.talos.dev/metal-installer/.*: no mirror is configured for factory.talos.dev$"),
+		MatchRegexp("^registry.k8s.io/pause:.*: https://%s/v2 lacks it$", host),
+		"3 images checked, 2 unavailable", ""))
+
+	g.Expect(check(fmt.Sprintf(mirrorSecret, "stale-password", ca), ExitFindings)).To(And(
+		ContainSubstring("check the credentials of host "+host), Not(ContainSubstring("stale-password"))))
+
+	g.Expect(check("", ExitUsage)).To(ContainSubstring("--check needs the registry credentials"))
+}

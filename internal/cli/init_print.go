@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/dustin/go-humanize"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/scaffold"
+)
+
+var diskUses = map[infrastructurev1.DiskUse]string{
+	"":                              "empty",
+	infrastructurev1.DiskSystem:     "has Talos installed",
+	infrastructurev1.DiskBootMedium: "boot medium",
+	infrastructurev1.DiskData:       "HAS DATA",
+}
+
+// printHosts prints the disks and links of each host.
+func printHosts(out io.Writer, found []scaffold.Host) error {
+	var text strings.Builder
+
+	for _, host := range found {
+		fmt.Fprintf(&text, "%s: Talos %s on %s\n", host.Address, host.Version, host.Platform)
+
+		for _, disk := range host.Disks {
+			fmt.Fprintf(&text, "  disk\t%s\t%s\t%s\t%s\t%s\n", disk.Path, humanize.Bytes(uint64(disk.SizeBytes)), cmp.Or(disk.Transport, "-"),
+				cmp.Or(strings.TrimSpace(disk.Model+" "+disk.Serial), "-"), diskUses[disk.Use])
+		}
+
+		for _, link := range host.Links {
+			fmt.Fprintf(&text, "  link\t%s\t%s  %s\n", link.Name, link.HardwareAddress, strings.Join(link.Addresses, ", "))
+		}
+
+		text.WriteString("\n")
+	}
+
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	if _, err := io.WriteString(table, text.String()); err != nil {
+		return err
+	}
+
+	return table.Flush()
+}
+
+// asker returns a function that repeats a question until the answer is one of its choices.
+func asker(in *bufio.Reader, out io.Writer) func(scaffold.Question) (string, error) {
+	return func(question scaffold.Question) (string, error) {
+		for {
+			if _, err := fmt.Fprintf(out, "Choose %s (%s): ", question.Subject, strings.Join(question.Choices, ", ")); err != nil {
+				return "", err
+			}
+
+			line, err := in.ReadString('\n')
+			if answer := strings.TrimSpace(line); slices.Contains(question.Choices, answer) {
+				return answer, nil
+			}
+
+			if err != nil {
+				return "", fmt.Errorf("%s was not chosen: %w", question.Subject, err)
+			}
+		}
+	}
+}

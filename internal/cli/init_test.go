@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"bufio"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"github.com/maesh-dev/ichor/internal/cli/scaffold"
+)
+
+func TestInitRejectsFlagsBeforeContactingHosts(t *testing.T) {
+	occupied := t.TempDir()
+	NewWithT(t).Expect(os.WriteFile(filepath.Join(occupied, "cluster.yaml"), nil, 0o600)).To(Succeed())
+
+	for args, want := range map[string]string{
+		"lab":                           "--control-plane is required",
+		"--control-plane 127.0.0.1":     "specify the name",
+		"Lab --control-plane 127.0.0.1": "lowercase",
+		"lab --control-plane node1":     "must be an IP address",
+		"lab --control-plane 127.0.0.1 --worker 127.0.0.1":                 "listed twice",
+		"lab --control-plane 127.0.0.1 --encrypt yes":                      "node-id or tpm",
+		"lab --control-plane 127.0.0.1 --endpoint api:6443":                "without a port",
+		"lab --control-plane 127.0.0.1 --extension zfs":                    "full names",
+		"lab --control-plane 127.0.0.1 --install-disk 127.0.0.2=/dev/sda":  "127.0.0.2, which is not one of the hosts",
+		"lab --control-plane 127.0.0.1 --longhorn-disk 127.0.0.1=/dev/sda": "not a host that --longhorn prepares",
+		"lab --control-plane 127.0.0.1 --output-dir " + occupied:           "is not empty",
+	} {
+		g := NewWithT(t)
+		streams, _, _, messages := genericiooptions.NewTestIOStreams()
+
+		g.Expect(Main(append([]string{"clusterctl-ichor", "init"}, strings.Fields(args)...), "test", streams)).To(Equal(ExitUsage), args)
+		g.Expect(messages.String()).To(ContainSubstring(want))
+	}
+}
+
+func TestQuestionIsRepeatedUntilAnswered(t *testing.T) {
+	g, question := NewWithT(t), scaffold.Question{Subject: "the disk", Choices: []string{"/dev/sda", "/dev/sdb"}}
+	ask := asker(bufio.NewReader(strings.NewReader("\nsdb\n/dev/sdb\n")), io.Discard)
+
+	g.Expect(ask(question)).To(Equal("/dev/sdb"))
+	g.Expect(ask(question)).Error().To(MatchError(io.EOF))
+}

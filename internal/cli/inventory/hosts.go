@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package inventory
+
+import (
+	"maps"
+	"slices"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/hosts"
+)
+
+// onHosts returns a template's machine once for each TalosHost that it can claim, because patches differ by host. It returns the machine
+// unchanged if the input has no matching host.
+func (o origin) onHosts(set *manifest.Set, subject *Subject) []*Subject {
+	matching := o.matchingHosts(set)
+	if len(matching) == 0 {
+		return []*Subject{subject}
+	}
+
+	var subjects []*Subject
+
+	for _, host := range matching {
+		claimed := slices.ContainsFunc(set.Machines, func(machine *clusterv1.Machine) bool {
+			return machine.Namespace == host.Namespace && machine.Labels[infrastructurev1.HostLabel] == host.Name
+		})
+		if claimed {
+			continue
+		}
+
+		onHost := *subject
+		onHost.Ref = manifest.Ref{Kind: infrastructurev1.TalosHostKind, Namespace: host.Namespace, Name: host.Name}
+		onHost.Machine.Name, onHost.Machine.Labels = host.Name, maps.Clone(subject.Machine.Labels)
+		onHost.Machine.Labels[infrastructurev1.HostLabel] = host.Name
+		onHost.TalosConfig = subject.TalosConfig.DeepCopy()
+		onHost.TalosConfig.Name = host.Name
+
+		subjects = append(subjects, &onHost)
+	}
+
+	return subjects
+}
+
+func (o origin) matchingHosts(set *manifest.Set) []*infrastructurev1.TalosHost {
+	template := find(set.TalosHostMachineTemplates, o.ref.Namespace, o.infrastructure.Name)
+	if template == nil || o.infrastructure.Kind != infrastructurev1.TalosHostMachineTemplateKind {
+		return nil
+	}
+
+	// An invalid selector matches no host.
+	matching, _ := hosts.Request{HostSelection: template.Spec.Template.Spec, FailureDomain: o.failureDomain}.Matching(set.TalosHosts)
+
+	return slices.DeleteFunc(matching, func(host *infrastructurev1.TalosHost) bool { return host.Namespace != o.ref.Namespace })
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scaffold
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+)
+
+// SystemDisk is the choice that keeps Longhorn's data on the system disk.
+const SystemDisk = "system"
+
+// Question is a choice that the hardware of a host does not settle.
+type Question struct {
+	// Subject is what is chosen, such as "the install disk of host 192.0.2.10".
+	Subject string
+
+	Choices []string
+}
+
+// choose returns the flag's value, or else the obvious choice, or else the user's answer.
+func (h *host) choose(flag string, values map[string]string, obvious string, question Question) (string, error) {
+	question.Subject += " of host " + h.Address
+	choices := strings.Join(question.Choices, ", ")
+
+	switch value, given := values[h.Address]; {
+	case len(question.Choices) == 0:
+		return "", fmt.Errorf("there is no candidate for %s", question.Subject)
+	case given && !slices.Contains(question.Choices, value):
+		return "", fmt.Errorf("--%s: %s cannot be %s; choose one of %s", flag, value, question.Subject, choices)
+	case given:
+		return value, nil
+	case obvious != "":
+		return obvious, nil
+	case h.Cluster.Ask != nil:
+		return h.Cluster.Ask(question)
+	default:
+		return "", fmt.Errorf("choose %s with --%s %s=VALUE, where VALUE is one of %s", question.Subject, flag, h.Address, choices)
+	}
+}
+
+func (h *host) chooseDisks() error {
+	if h.InContainer() {
+		return nil
+	}
+
+	disks := slices.DeleteFunc(slices.Clone(h.Disks), func(d infrastructurev1.HostDisk) bool { return d.Use == infrastructurev1.DiskBootMedium })
+	candidates, obvious := disks, ""
+
+	// Talos never installs itself again, so the disk that it is on is the only choice. A USB disk may be a boot medium.
+	if i := slices.IndexFunc(disks, isSystemDisk); i >= 0 {
+		candidates, obvious = disks[i:i+1], disks[i].Path
+	} else if len(disks) == 1 && disks[0].Transport != "usb" {
+		obvious = disks[0].Path
+	}
+
+	install, err := h.choose("install-disk", h.Cluster.InstallDisks, obvious, Question{"the install disk", pathsOf(candidates)})
+	if err != nil {
+		return err
+	}
+
+	h.InstallDisk = h.selectorFor(install)
+
+	// Before Talos 1.14, an install selector never matches a disk without a transport, such as a RAID volume.
+	if h.diskAt(install).Transport == "" && !h.Cluster.Contract.AtLeast(14) {
+		h.InstallDisk = &diskSelector{"dev_path", install}
+	}
+
+	if !h.Longhorn {
+		return nil
+	}
+
+	return h.chooseLonghornDisk(slices.DeleteFunc(disks, func(d infrastructurev1.HostDisk) bool { return d.Path == install }))
+}
+
+func (h *host) chooseLonghornDisk(disks []infrastructurev1.HostDisk) error {
+	obvious := ""
+
+	switch {
+	case len(disks) == 0:
+		obvious = SystemDisk
+	case len(disks) == 1 && disks[0].Use == "" && disks[0].Transport != "usb":
+		obvious = disks[0].Path
+	}
+
+	chosen, err := h.choose("longhorn-disk", h.Cluster.LonghornDisks, obvious, Question{"the Longhorn disk", append(pathsOf(disks), SystemDisk)})
+	if err == nil && chosen != SystemDisk {
+		h.LonghornDisk = h.selectorFor(chosen)
+	}
+
+	return err
+}
+
+func isSystemDisk(disk infrastructurev1.HostDisk) bool {
+	return disk.Use == infrastructurev1.DiskSystem
+}
+
+func (h *host) diskAt(path string) infrastructurev1.HostDisk {
+	return h.Disks[slices.IndexFunc(h.Disks, func(d infrastructurev1.HostDisk) bool { return d.Path == path })]
+}
+
+func pathsOf(disks []infrastructurev1.HostDisk) (paths []string) {
+	for _, disk := range disks {
+		paths = append(paths, disk.Path)
+	}
+
+	return paths
+}
+
+// diskSelector identifies one disk of a host by a field of Talos' disk object.
+type diskSelector struct{ Field, Value string }
+
+// Expression returns the selector in CEL.
+func (s diskSelector) Expression() string { return fmt.Sprintf("disk.%s == %q", s.Field, s.Value) }
+
+// selectorFor prefers a unique serial number or WWID, because device paths can change at boot.
+func (h *host) selectorFor(path string) *diskSelector {
+	identifiers := func(d infrastructurev1.HostDisk) []diskSelector {
+		return []diskSelector{{"serial", d.Serial}, {"wwid", d.WWID}}
+	}
+
+	for _, selector := range identifiers(h.diskAt(path)) {
+		shared := slices.ContainsFunc(h.Disks, func(d infrastructurev1.HostDisk) bool {
+			return d.Path != path && slices.Contains(identifiers(d), selector)
+		})
+
+		// Before Talos 1.14, an install selector is a glob pattern. A backslash shows that the value was escaped for display.
+		if selector.Value != "" && !shared && !strings.ContainsAny(selector.Value, `*\`) {
+			return &selector
+		}
+	}
+
+	return &diskSelector{"dev_path", path}
+}
+
+func (h *host) chooseLink() (err error) {
+	vip := h.Cluster.VIP
+	if !h.ControlPlane || !vip.IsValid() {
+		return nil
+	}
+
+	var names []string
+
+	for _, link := range h.Links {
+		inSubnet := slices.ContainsFunc(link.Addresses, func(address string) bool {
+			prefix, err := netip.ParsePrefix(address)
+
+			return err == nil && prefix.Contains(vip)
+		})
+		if inSubnet {
+			names = append(names, link.Name)
+		}
+	}
+
+	obvious := ""
+
+	switch len(names) {
+	case 0:
+		return fmt.Errorf("--vip: %s is in no subnet of host %s; choose a free address in the subnet of the control-plane hosts", vip, h.Address)
+	case 1:
+		obvious = names[0]
+	}
+
+	h.VIPLink, err = h.choose("link", h.Cluster.Links, obvious, Question{"the link for the virtual IP", names})
+
+	return err
+}

@@ -1,0 +1,181 @@
+{{- define "platform"}}{{if .Container}}Container{{else}}Metal{{end}}{{end -}}
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: Cluster
+metadata:
+  name: {{quote .Name}}
+  namespace: {{quote .Namespace}}
+spec:
+  clusterNetwork:
+    pods:
+      cidrBlocks: [10.244.0.0/16]
+    services:
+      cidrBlocks: [10.96.0.0/12]
+  controlPlaneEndpoint:
+    host: {{quote .Endpoint}}
+    port: 6443
+  controlPlaneRef:
+    apiGroup: controlplane.ichor.maesh.dev
+    kind: TalosControlPlane
+    name: {{.Name}}-control-plane
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosClusterConfig
+metadata:
+  name: {{quote .Name}}
+  namespace: {{quote .Namespace}}
+spec:
+  clusterName: {{quote .Name}}
+  talos:
+    # Changing the version or the schematic upgrades the nodes in place.
+    version: {{.TalosVersion}}
+{{- if .BootVersion}}
+    # Some hosts have this version installed. Remove the line once they are upgraded.
+    bootVersion: {{.BootVersion}}
+{{- end}}
+    configContract: {{.Contract}}
+{{- if .SchematicID}}
+    schematicID: {{quote .SchematicID}}
+{{- else if not .Schematic.IsZero}}
+    schematic:
+{{- with .Schematic.Extensions}}
+      extensions:
+{{- range .}}
+      - {{quote .}}
+{{- end}}
+{{- end}}
+{{- with .Schematic.ExtraKernelArgs}}
+      extraKernelArgs: {{flow .}}
+{{- end}}
+{{- if .Schematic.Overlay.Name}}
+      overlay: {{flow .Schematic.Overlay}}
+{{- end}}
+{{- end}}
+{{- with .ImageFactory}}
+    imageFactory:
+      url: {{quote .}}
+{{- end}}
+{{- if not .Container}}
+    installer:
+      platform: {{quote .Platform}}
+{{- if .SecureBoot}}
+      secureBoot: Enabled
+{{- end}}
+{{- end}}
+{{- if not .Workers}}
+  allowSchedulingOnControlPlanes: Enabled
+{{- end}}
+{{- if .ProxyTalosAPI}}
+  # Ichor does not dial the control-plane endpoint unless it is listed here.
+  talosAPI:
+    endpoints: [{{quote .Endpoint}}]
+{{- end}}
+{{- if .Encryption}}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata:
+  name: {{.Name}}-encryption
+  namespace: {{quote .Namespace}}
+spec:
+  layer: Cluster
+  clusterName: {{quote .Name}}
+  documents:
+{{- range list "STATE" "EPHEMERAL"}}
+  - kind: VolumeConfig
+    volumeConfig:
+      name: {{.}}
+      encryption:
+        provider: luks2
+        keys:
+        - slot: 0
+          {{if eq $.Encryption "TPM"}}tpm{{else}}nodeID{{end}}: {}
+{{- end}}
+{{- end}}
+---
+apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+kind: TalosControlPlane
+metadata:
+  name: {{.Name}}-control-plane
+  namespace: {{quote .Namespace}}
+spec:
+  replicas: {{.ControlPlanes}}
+  version: {{.KubernetesVersion}}
+  machineTemplate:
+    spec:
+      infrastructureRef:
+        apiGroup: infrastructure.ichor.maesh.dev
+        kind: TalosHostMachineTemplate
+        name: {{.Name}}-control-plane
+  talosConfigSpec:
+    platform: {{template "platform" .}}
+  # Needs no spare host.
+  rollout:
+    strategy:
+      type: InPlace
+---
+apiVersion: infrastructure.ichor.maesh.dev/v1alpha1
+kind: TalosHostMachineTemplate
+metadata:
+  name: {{.Name}}-control-plane
+  namespace: {{quote .Namespace}}
+spec:
+  template:
+    spec:
+      hostSelector:
+        matchLabels:
+          cluster: {{quote .Name}}
+          role: control-plane
+{{- if .Workers}}
+---
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: MachineDeployment
+metadata:
+  name: {{.Name}}-workers
+  namespace: {{quote .Namespace}}
+spec:
+  clusterName: {{quote .Name}}
+  replicas: {{.Workers}}
+  # Needs no spare host: a Machine that must be replaced is deleted first, and its host is reset and claimed again.
+  rollout:
+    strategy:
+      type: RollingUpdate
+      rollingUpdate:
+        maxSurge: 0
+        maxUnavailable: 1
+  template:
+    spec:
+      clusterName: {{quote .Name}}
+      version: {{.KubernetesVersion}}
+      bootstrap:
+        configRef:
+          apiGroup: bootstrap.ichor.maesh.dev
+          kind: TalosConfigTemplate
+          name: {{.Name}}-workers
+      infrastructureRef:
+        apiGroup: infrastructure.ichor.maesh.dev
+        kind: TalosHostMachineTemplate
+        name: {{.Name}}-workers
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigTemplate
+metadata:
+  name: {{.Name}}-workers
+  namespace: {{quote .Namespace}}
+spec:
+  template:
+    spec:
+      platform: {{template "platform" .}}
+---
+apiVersion: infrastructure.ichor.maesh.dev/v1alpha1
+kind: TalosHostMachineTemplate
+metadata:
+  name: {{.Name}}-workers
+  namespace: {{quote .Namespace}}
+spec:
+  template:
+    spec:
+      hostSelector:
+        matchLabels:
+          cluster: {{quote .Name}}
+          role: worker
+{{- end}}
