@@ -20,6 +20,11 @@ TESTFLAGS ?=
 BENCHFLAGS ?=
 SEEDS ?= 5
 TURMOIL ?= 3m
+# The addresses of the machines for make test-real, a free address in their subnet, and more flags. ERASE=true confirms the run.
+HOSTS ?=
+VIP ?=
+ERASE ?= false
+REALFLAGS ?=
 # How many control-plane machines make demo begins with: 1 or 3.
 DEMO_CONTROL_PLANES ?= 1
 # How many random control-plane life cycles make test-long runs.
@@ -35,7 +40,7 @@ VERSION ?= $(shell git describe --tags --always --dirty --match 'v*' 2>/dev/null
 LDFLAGS = -s -w -X main.version=$(VERSION)
 
 # A provider takes part in generation once its types, manager and webhooks exist.
-PROVIDERS := $(foreach p,bootstrap controlplane,$(if $(wildcard api/$(p)/v1alpha1/*.go),$(p)))
+PROVIDERS := $(foreach p,bootstrap controlplane infrastructure,$(if $(wildcard api/$(p)/v1alpha1/*.go),$(p)))
 MANAGERS := $(foreach p,$(PROVIDERS),$(if $(wildcard $(p)/main.go),$(p)))
 WEBHOOKS := $(foreach p,$(MANAGERS),$(if $(wildcard $(p)/webhooks/*.go),$(p)))
 
@@ -181,14 +186,14 @@ RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./inter
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
 # Slow suites that test the test environment, packaging, load or chaos. Only make test-long runs them.
-LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/reports|stress|release/packaging)$$
+LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/(reports|hosts)|realtalos|stress|release/packaging)$$
 # Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
 # Trade memory for CPU time in the compiler, the linker and the servers.
-test-unit test-integration test-failures: export GOGC ?= 300
+test-unit test-integration test-failures test-hosts: export GOGC ?= 300
 # kubectl's libraries import kustomize, whose Go plugin support forces a slower external link.
-test-unit test-integration test-failures: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
+test-unit test-integration test-failures test-hosts: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
 
 .PHONY: test
 test: ## Run the unit, integration and race tests
@@ -222,6 +227,14 @@ tests-named = '^Test($(subst $() ,|,$(strip $(1))))'
 test-failures: export ICHOR_TEST_LONG = 1
 test-failures: test-tools ## Run the failure and restart scenarios of upgrades, config changes and evacuation
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m ./test/integration/nodeoperations ./test/integration/evacuation -run $(call tests-named,$(FAILURE_SCENARIOS)) $(TESTFLAGS)
+
+.PHONY: test-hosts
+test-hosts: test-tools ## Create, upgrade, move and release clusters on simulated TalosHosts
+	$(GO_TEST) -timeout 20m ./test/integration/hosts $(TESTFLAGS)
+
+.PHONY: test-real
+test-real: test-tools ## ERASES the Talos machines at HOSTS, and tests on them; see test/README.md
+	$(GO_TEST) -count=1 -timeout 0 -v ./test/realtalos -run TestRealTalos -hosts '$(HOSTS)' -vip '$(VIP)' -erase='$(ERASE)' $(REALFLAGS)
 
 .PHONY: test-race-operations
 test-race-operations: export ICHOR_TEST_LONG = 1
@@ -273,7 +286,7 @@ demo-down: ## Stop the demo
 ##@ Build
 
 .PHONY: build
-build: $(BIN)/clusterctl-ichor $(BIN)/ichor-bootstrap-manager $(BIN)/ichor-controlplane-manager ## Build the clusterctl plugin and the managers into bin/
+build: $(BIN)/clusterctl-ichor $(BIN)/ichor-bootstrap-manager $(BIN)/ichor-controlplane-manager $(BIN)/ichor-infrastructure-manager ## Build the clusterctl plugin and the managers into bin/
 
 .PHONY: $(BIN)/clusterctl-ichor
 $(BIN)/clusterctl-ichor:
@@ -286,6 +299,10 @@ $(BIN)/ichor-bootstrap-manager:
 .PHONY: $(BIN)/ichor-controlplane-manager
 $(BIN)/ichor-controlplane-manager:
 	go build -ldflags '$(LDFLAGS)' -o $@ ./controlplane
+
+.PHONY: $(BIN)/ichor-infrastructure-manager
+$(BIN)/ichor-infrastructure-manager:
+	go build -ldflags '$(LDFLAGS)' -o $@ ./infrastructure
 
 INSTALL_DIR ?= $(or $(shell go env GOBIN),$(shell go env GOPATH)/bin)
 
@@ -325,6 +342,7 @@ images: ## Build the manager images as OCI layouts in _artifacts/images, without
 	rm -rf $(BIN)/images _artifacts/images
 	$(call cross-build,$(BIN)/images,$(IMAGE_PLATFORMS),ichor-bootstrap-manager,./bootstrap)
 	$(call cross-build,$(BIN)/images,$(IMAGE_PLATFORMS),ichor-controlplane-manager,./controlplane)
+	$(call cross-build,$(BIN)/images,$(IMAGE_PLATFORMS),ichor-infrastructure-manager,./infrastructure)
 	go run ./internal/tools/release/cmd -images $(BIN)/images -push=$(or $(PUSH),false) -version '$(REPOSITORY_VERSION)' -registry '$(REGISTRY)' -output _artifacts/images
 
 .PHONY: cli-archives

@@ -45,7 +45,7 @@ type sizes struct {
 	volumes, storageRounds int
 	storageWait            time.Duration
 
-	// workers is the node count of the "operations" part, and fleet that of the "rollouts" and "fleet" parts.
+	// workers is the node count of the "operations" part, and fleet that of the "rollouts", "fleet" and "hosts" parts.
 	workers, fleet int
 
 	// The "clusters" part observes its idle clusters for steadyIntervals health intervals. Zero skips that step.
@@ -82,6 +82,7 @@ var parts = []part{
 	{"fleet", measureFleet},
 	{"snapshot", measureSnapshot},
 	{"clusters", measureClusters},
+	{"hosts", measureHosts},
 	{"nodes", measureNodes},
 	{"scenario", measureScenario},
 }
@@ -104,7 +105,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, admit, operations, rollouts, fleet, snapshot, clusters, nodes, scenario")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, admit, operations, rollouts, fleet, snapshot, clusters, hosts, nodes, scenario")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -121,7 +122,7 @@ func main() {
 	flag.IntVar(&s.storageRounds, "storage-rounds", 3, "storage-reads: number of interleaved rounds")
 	flag.DurationVar(&s.storageWait, "storage-wait", healthInterval, "storage-reads: how long to observe the waiting controllers")
 	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
-	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, fleet: number of nodes")
+	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, fleet, hosts: number of nodes")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")
 	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip)")
 	flag.IntVar(&s.lightNodes, "nodes", 200, "nodes: number of light nodes")

@@ -100,12 +100,12 @@ func (b *ClusterBuilder) Objects() []client.Object {
 		return []client.Object{b.config.DeepCopy(), b.cluster.DeepCopy()}
 	}
 
-	infrastructure := b.infrastructure.Cluster(b.cluster.Name)
+	cluster, objects := b.cluster.DeepCopy(), []client.Object{b.config.DeepCopy()}
 
-	cluster := b.cluster.DeepCopy()
-	cluster.Spec.InfrastructureRef = referenceTo(infrastructure)
-
-	objects := []client.Object{infrastructure, b.config.DeepCopy()}
+	if infrastructure := b.infrastructure.Cluster(b.cluster.Name); infrastructure != nil {
+		cluster.Spec.InfrastructureRef = referenceTo(infrastructure)
+		objects = append([]client.Object{infrastructure}, objects...)
+	}
 
 	if b.controlPlane != nil {
 		made := b.controlPlane.Objects()

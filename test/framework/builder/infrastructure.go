@@ -11,6 +11,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -109,4 +110,42 @@ func (CAPD) Machine(name string) client.Object { return capdObject("DevMachine",
 // Template is a DevMachineTemplate.
 func (CAPD) Template(name string) client.Object {
 	return capdObject("DevMachineTemplate", name, map[string]any{"template": map[string]any{"spec": inMemory()}})
+}
+
+// Hosts builds objects for Ichor's infrastructure provider, which has no cluster object.
+type Hosts infrastructurev1.HostSelection
+
+// AnyHost selects every TalosHost of the namespace.
+func AnyHost() Hosts { return Hosts{HostSelector: &metav1.LabelSelector{}} }
+
+// Cluster returns nil.
+func (Hosts) Cluster(string) client.Object { return nil }
+
+// Machine returns a TalosHostMachine.
+func (h Hosts) Machine(name string) client.Object {
+	return &infrastructurev1.TalosHostMachine{
+		TypeMeta: hostsKind(infrastructurev1.TalosHostMachineKind), ObjectMeta: metav1.ObjectMeta{Name: name},
+		Spec: infrastructurev1.TalosHostMachineSpec{HostSelection: infrastructurev1.HostSelection(h)},
+	}
+}
+
+// Template returns a TalosHostMachineTemplate.
+func (h Hosts) Template(name string) client.Object {
+	template := &infrastructurev1.TalosHostMachineTemplate{
+		TypeMeta: hostsKind(infrastructurev1.TalosHostMachineTemplateKind), ObjectMeta: metav1.ObjectMeta{Name: name},
+	}
+	template.Spec.Template.Spec = infrastructurev1.HostSelection(h)
+
+	return template
+}
+
+// Host returns a TalosHost.
+func Host(name, address string) *infrastructurev1.TalosHost {
+	return &infrastructurev1.TalosHost{
+		TypeMeta: hostsKind(infrastructurev1.TalosHostKind), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: infrastructurev1.TalosHostSpec{Address: address},
+	}
+}
+
+func hostsKind(kind string) metav1.TypeMeta {
+	return metav1.TypeMeta{APIVersion: infrastructurev1.GroupVersion.String(), Kind: kind}
 }

@@ -46,6 +46,11 @@ func (mc *ManagementCluster) KubeconfigPath() string {
 // account's user is system:serviceaccount:NAMESPACE:NAME, of the groups system:serviceaccounts and
 // system:serviceaccounts:NAMESPACE.
 func (mc *ManagementCluster) UserConfig(user string, groups ...string) (*rest.Config, error) {
+	if mc.options.Existing != nil {
+		config := rest.CopyConfig(mc.options.Existing)
+		config.Impersonate = rest.ImpersonationConfig{UserName: user, Groups: groups}
+		return config, nil
+	}
 	pair, err := mc.ca.client(user, groups)
 	if err != nil {
 		return nil, fmt.Errorf("user %s: %w", user, err)
@@ -86,6 +91,8 @@ func writeKubeconfig(path string, config *rest.Config) error {
 	kubeconfig.AuthInfos[name] = &clientcmdapi.AuthInfo{
 		ClientCertificateData: config.CertData,
 		ClientKeyData:         config.KeyData,
+		Impersonate:           config.Impersonate.UserName,
+		ImpersonateGroups:     config.Impersonate.Groups,
 	}
 	kubeconfig.Contexts[name] = &clientcmdapi.Context{Cluster: name, AuthInfo: name}
 	kubeconfig.CurrentContext = name

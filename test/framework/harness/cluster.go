@@ -32,6 +32,10 @@ type Options struct {
 	// LogDir receives one file for each component, NAME.log. Default: logs in Dir.
 	LogDir string
 
+	// Existing is an administrator's configuration for a running cluster on this machine, with its own controller manager. If it
+	// is set, that cluster is furnished instead of a new one. Audit and Images cannot be used with it.
+	Existing *rest.Config
+
 	// CRDs are installed before the controllers start. Prefer it to InstallCRDs: the garbage collector notices kinds that
 	// come later only after up to 30 seconds, and the core manager wants to see the kinds that it is to follow.
 	CRDs []*apiextensionsv1.CustomResourceDefinition
@@ -147,16 +151,10 @@ func (mc *ManagementCluster) start(ctx context.Context) error {
 	if mc.ca, err = newAuthority(); err != nil {
 		return err
 	}
-	if err := mc.startEtcd(ctx); err != nil {
-		return err
-	}
-	if mc.options.Images != nil {
-		if mc.egress, err = mc.startEgress(); err != nil {
+	if mc.options.Existing == nil {
+		if err := mc.startServers(ctx); err != nil {
 			return err
 		}
-	}
-	if err := mc.startAPIServer(ctx); err != nil {
-		return err
 	}
 	if err := mc.connect(); err != nil {
 		return err
@@ -165,6 +163,18 @@ func (mc *ManagementCluster) start(ctx context.Context) error {
 		return err
 	}
 	return mc.furnish(ctx)
+}
+
+func (mc *ManagementCluster) startServers(ctx context.Context) (err error) {
+	if err := mc.startEtcd(ctx); err != nil {
+		return err
+	}
+	if mc.options.Images != nil {
+		if mc.egress, err = mc.startEgress(); err != nil {
+			return err
+		}
+	}
+	return mc.startAPIServer(ctx)
 }
 
 // furnish brings definitions, manifests and controllers into a cluster whose API server answers.
@@ -191,7 +201,7 @@ func (mc *ManagementCluster) furnish(ctx context.Context) error {
 	if err := mc.ApplyFiles(ctx, mc.options.Manifests...); err != nil {
 		return err
 	}
-	if mc.options.ControllerManager {
+	if mc.options.ControllerManager && mc.options.Existing == nil {
 		if err := mc.startControllerManager(ctx); err != nil {
 			return err
 		}

@@ -41,6 +41,9 @@ var (
 	ControlPlane = Provider{
 		Directory: "config/controlplane", Namespace: "ichor-controlplane-system", Account: "ichor-controlplane-manager", newManager: newControlPlaneManager,
 	}
+	Infrastructure = Provider{
+		Directory: "config/infrastructure", Namespace: "ichor-infrastructure-system", Account: "ichor-infrastructure-manager", newManager: newInfrastructureManager,
+	}
 )
 
 // User returns the manager's Kubernetes username.
@@ -70,6 +73,9 @@ type Components struct {
 
 	// Others holds the namespace, RBAC, webhook and other objects, excluding cert-manager resources.
 	Others []*unstructured.Unstructured
+
+	// DefaultTiming runs an in-process manager with its default intervals and timeouts, for real machines.
+	DefaultTiming bool
 
 	provider Provider
 }

@@ -17,7 +17,9 @@ import (
 
 	bootstrapsetup "github.com/maesh-dev/ichor/bootstrap/setup"
 	controlplanesetup "github.com/maesh-dev/ichor/controlplane/setup"
+	infrastructuresetup "github.com/maesh-dev/ichor/infrastructure/setup"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/harness"
@@ -43,32 +45,52 @@ var OperationTiming = nodeops.Timing{
 	RestartTimeout: time.Minute,
 }
 
-// constructor creates a provider's manager from the common options.
-type constructor func(ctx context.Context, config *rest.Config, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error)
+// constructor creates a provider's manager from the common options. fast selects timing for simulated machines.
+type constructor func(ctx context.Context, config *rest.Config, fast bool, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error)
 
-func newBootstrapManager(ctx context.Context, config *rest.Config, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error) {
+func newBootstrapManager(ctx context.Context, config *rest.Config, fast bool, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error) {
 	options := bootstrapsetup.NewOptions()
 	set(&options.Options)
-	// Generating an RSA key takes ten seconds under the race detector. Managers in separate processes still use RSA.
-	options.Bundle = []secrets.Option{secrets.WithECDSAServiceAccountKey()}
-	// Delayed status writes, including repeated ones, must occur before a scenario declares a steady state.
-	options.Settle = time.Second
+
+	if fast {
+		// Generating an RSA key takes ten seconds under the race detector. Managers in separate processes still use RSA.
+		options.Bundle = []secrets.Option{secrets.WithECDSAServiceAccountKey()}
+		// Delayed status writes, including repeated ones, must occur before a scenario declares a steady state.
+		options.Settle = time.Second
+	}
 
 	return bootstrapsetup.NewManager(ctx, config, options, change)
 }
 
-func newControlPlaneManager(ctx context.Context, config *rest.Config, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error) {
+func newControlPlaneManager(ctx context.Context, config *rest.Config, fast bool, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error) {
 	options := controlplanesetup.NewOptions()
 	set(&options.Options)
-	// Simulated machines are faster than real ones. Probe healthy nodes just as often, so that redundant writes recur before
-	// a scenario declares a steady state.
-	options.PollInterval, options.HealthInterval = time.Second, time.Second
-	options.ClusterCacheRetryInterval = time.Second
-	options.OperationTiming = OperationTiming
+
+	if fast {
+		// Simulated machines are faster than real ones. Probe healthy nodes just as often, so that redundant writes recur before
+		// a scenario declares a steady state.
+		options.PollInterval, options.HealthInterval = time.Second, time.Second
+		options.ClusterCacheRetryInterval = time.Second
+		options.OperationTiming = OperationTiming
+	}
 
 	options.SnapshotRoot = os.TempDir()
 
 	return controlplanesetup.NewManager(ctx, config, options, change)
+}
+
+// HostTiming suits simulated hosts.
+var HostTiming = hosts.Timing{Retry: 2 * time.Second, ReleaseTimeout: 20 * time.Second}
+
+func newInfrastructureManager(ctx context.Context, config *rest.Config, fast bool, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error) {
+	options := infrastructuresetup.NewOptions()
+	set(&options.Options)
+
+	if fast {
+		options.PollInterval, options.HealthInterval, options.Timing = time.Second/2, time.Second, HostTiming
+	}
+
+	return infrastructuresetup.NewManager(ctx, config, options, change)
 }
 
 // Start installs the components, starts an in-process manager and waits until it is ready. A non-nil wrap wraps the
@@ -90,7 +112,7 @@ func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluste
 
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
-	mgr, err := c.provider.newManager(ctx, config, func(o *launch.Options) { quiet(o, webhooks) }, func(o *ctrl.Options) {
+	mgr, err := c.provider.newManager(ctx, config, !c.DefaultTiming, func(o *launch.Options) { quiet(o, webhooks) }, func(o *ctrl.Options) {
 		// Controller names repeat when one process runs managers for several management clusters.
 		o.Controller.SkipNameValidation = new(true)
 	})
@@ -114,6 +136,10 @@ func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluste
 
 	if !mgr.GetCache().WaitForCacheSync(synced) {
 		return nil, errors.Join(fmt.Errorf("the cache of %s does not fill", c.provider.Account), stop())
+	}
+
+	if len(c.Webhooks()) == 0 {
+		return stop, nil
 	}
 
 	serves := mgr.GetWebhookServer().StartedChecker()

@@ -73,6 +73,10 @@ func run(m *testing.M, suite **Suite, options stage.Options) (code int, err erro
 		"bootstrap manager": installation.Bootstrap.User(), "control-plane manager": installation.ControlPlane.User(),
 	}}
 
+	if options.Hosts {
+		s.Managers["infrastructure manager"] = installation.Infrastructure.User()
+	}
+
 	log, err := os.Create(s.logs)
 	if err != nil {
 		return 1, err

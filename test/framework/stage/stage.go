@@ -11,10 +11,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -30,6 +32,15 @@ type Options struct {
 
 	// Farm shares another Stage's machines, for moving its clusters here. That Stage closes the Farm. Nil creates a new one.
 	Farm *machines.Farm
+
+	// Hosts also installs Ichor's infrastructure provider.
+	Hosts bool
+
+	// DefaultTiming runs the in-process managers with their default intervals and timeouts, for real machines.
+	DefaultTiming bool
+
+	// Existing is that of harness.Options.
+	Existing *rest.Config
 
 	// CAPIFeatureGates are set on Cluster API's core manager.
 	CAPIFeatureGates map[string]bool
@@ -57,9 +68,12 @@ type Stage struct {
 	ControlPlane *harness.Provider
 
 	options          Options
+	bootstrap        installation.Components
 	controlPlane     installation.Components
 	stopControlPlane func() error
 	infrastructure   installation.Components
+	hosts            installation.Components
+	stopHosts        func() error
 	provider         *inprocess.Provider
 	stops            []func() error
 }
@@ -70,6 +84,7 @@ func NewScheme() *runtime.Scheme {
 
 	utilruntime.Must(bootstrapv1.AddToScheme(scheme))
 	utilruntime.Must(controlplanev1.AddToScheme(scheme))
+	utilruntime.Must(infrastructurev1.AddToScheme(scheme))
 	utilruntime.Must(infrav1.AddToScheme(scheme))
 
 	return scheme
@@ -88,32 +103,13 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 		}
 	}()
 
-	root, err := tools.RepositoryRoot()
-	if err != nil {
+	cluster := harness.Options{Existing: options.Existing, CAPICore: true, CAPIFeatureGates: options.CAPIFeatureGates, Audit: options.Audit}
+
+	if err = s.readComponents(ctx, &cluster); err != nil {
 		return nil, err
 	}
 
-	bootstrap, err := installation.Bootstrap.Read(ctx, root)
-	if err != nil {
-		return nil, err
-	}
-
-	if s.controlPlane, err = installation.ControlPlane.Read(ctx, root); err != nil {
-		return nil, err
-	}
-
-	if s.infrastructure, err = inprocess.Read(ctx, root); err != nil {
-		return nil, err
-	}
-
-	s.ManagementCluster, err = harness.StartManagementCluster(ctx, harness.Options{
-		CAPICore:         true,
-		CAPIFeatureGates: options.CAPIFeatureGates,
-		Audit:            options.Audit,
-		CRDs:             slices.Concat(bootstrap.CRDs, s.controlPlane.CRDs, s.infrastructure.CRDs),
-		Manifests:        []string{bootstrap.AggregatedRole, s.controlPlane.AggregatedRole, s.infrastructure.AggregatedRole},
-	})
-	if err != nil {
+	if s.ManagementCluster, err = harness.StartManagementCluster(ctx, cluster); err != nil {
 		return nil, err
 	}
 
@@ -123,7 +119,7 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 		return nil, err
 	}
 
-	stop, err := bootstrap.Start(ctx, s.ManagementCluster, nil)
+	stop, err := s.bootstrap.Start(ctx, s.ManagementCluster, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +129,59 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 		return nil, err
 	}
 
+	if options.Hosts {
+		if err = s.StartHosts(ctx, nil); err != nil {
+			return nil, err
+		}
+	}
+
 	return s, s.startProvider(ctx)
+}
+
+// readComponents builds the providers' manifests, and adds what must exist before any manager starts to the cluster's options.
+func (s *Stage) readComponents(ctx context.Context, cluster *harness.Options) error {
+	root, err := tools.RepositoryRoot()
+	if err != nil {
+		return err
+	}
+
+	read := func(into *installation.Components, from func(context.Context, string) (installation.Components, error)) (err error) {
+		*into, err = from(ctx, root)
+		into.DefaultTiming = s.options.DefaultTiming
+		cluster.CRDs, cluster.Manifests = append(cluster.CRDs, into.CRDs...), append(cluster.Manifests, into.AggregatedRole)
+
+		return err
+	}
+
+	err = errors.Join(
+		read(&s.bootstrap, installation.Bootstrap.Read), read(&s.controlPlane, installation.ControlPlane.Read), read(&s.infrastructure, inprocess.Read))
+	if err == nil && s.options.Hosts {
+		err = read(&s.hosts, installation.Infrastructure.Read)
+	}
+
+	return err
+}
+
+// StartHosts starts the manager of Ichor's infrastructure provider again after StopHosts. A non-nil wrap wraps its transport.
+func (s *Stage) StartHosts(ctx context.Context, wrap func(http.RoundTripper) http.RoundTripper) (err error) {
+	s.stopHosts, err = s.StartSecondHosts(ctx, wrap)
+
+	return err
+}
+
+// StartSecondHosts starts a further such manager, without leader election. The caller must stop it.
+func (s *Stage) StartSecondHosts(ctx context.Context, wrap func(http.RoundTripper) http.RoundTripper) (stop func() error, err error) {
+	return s.hosts.Start(ctx, s.ManagementCluster, wrap)
+}
+
+// StopHosts stops the manager of Ichor's infrastructure provider if it is running.
+func (s *Stage) StopHosts() error {
+	stop := s.stopHosts
+	if s.stopHosts = nil; stop == nil {
+		return nil
+	}
+
+	return stop()
 }
 
 // StartControlPlane starts the control-plane manager again after StopControlPlane. A non-nil wrap wraps the transport of an
@@ -196,7 +244,7 @@ func (s *Stage) Stop() error {
 		errs = append(errs, s.provider.Stop())
 	}
 
-	errs = append(errs, s.StopControlPlane())
+	errs = append(errs, s.StopHosts(), s.StopControlPlane())
 
 	for _, stop := range slices.Backward(s.stops) {
 		errs = append(errs, stop())

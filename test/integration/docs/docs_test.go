@@ -37,8 +37,9 @@ func page(t *testing.T, name string) string {
 // Each reason that a condition of ours can have is in the table of docs/troubleshooting.md.
 func TestReasons(t *testing.T) {
 	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports},
-		"github.com/maesh-dev/ichor/api/bootstrap/v1alpha1", "github.com/maesh-dev/ichor/api/controlplane/v1alpha1")
-	if err != nil || len(loaded) != 2 {
+		"github.com/maesh-dev/ichor/api/bootstrap/v1alpha1", "github.com/maesh-dev/ichor/api/controlplane/v1alpha1",
+		"github.com/maesh-dev/ichor/api/infrastructure/v1alpha1")
+	if err != nil || len(loaded) != 3 {
 		t.Fatal(err, loaded)
 	}
 
@@ -65,7 +66,7 @@ func TestReasons(t *testing.T) {
 			}
 		}
 
-		if found < 20 {
+		if found < 15 {
 			t.Errorf("only %d constants of reasons were found in %s", found, group.Name)
 		}
 	}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clusterctl
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/test/framework/tier"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func TestInfrastructureProviderInstallsAndInspectsAHost(t *testing.T) {
+	tier.OnlyLong(t)
+
+	g, ctx := NewWithT(t), t.Context()
+
+	w, err := Start(ctx, Options{})
+	g.Expect(err).NotTo(HaveOccurred())
+	t.Cleanup(func() {
+		if t.Failed() {
+			g.Expect(w.ShowLogs(t.Output())).To(Succeed())
+		}
+
+		g.Expect(w.Stop()).To(Succeed())
+	})
+
+	machines, err := talossim.New(talossim.Options{})
+	g.Expect(err).NotTo(HaveOccurred())
+	t.Cleanup(func() { g.Expect(machines.Close()).To(Succeed()) })
+
+	node, err := machines.Start(ctx, talossim.NodeOptions{Name: "h", Blank: true}, nil)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(w.Init(ctx, "ichor")).To(Succeed())
+
+	host := decode(t, fmt.Sprintf(`{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost,
+	  metadata: {name: h, namespace: default}, spec: {address: %s}}`, node.Address()))
+
+	g.Expect(w.Client().Create(ctx, host)).To(Succeed())
+	g.Eventually(func() (any, error) {
+		err := w.Client().Get(ctx, client.ObjectKeyFromObject(host), host)
+
+		return host.Object["status"], err
+	}, patience, time.Second/4).Should(And(HaveKeyWithValue("phase", "Available"), HaveKey("talosVersion")))
+
+	t.Setenv("CONTROL_PLANE_ENDPOINT_HOST", "192.0.2.10")
+	t.Setenv("CONTROL_PLANE_ENDPOINT_LINK", "eth0")
+	t.Setenv("INSTALL_DISK", "/dev/vda")
+
+	g.Expect(w.Generate(ctx, "cluster", "c", "--infrastructure", "ichor", "--flavor", "hosts", "--kubernetes-version", "v1.35.4")).
+		To(ContainSubstring("kind: TalosHostMachineTemplate"))
+}

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package site adds the steps of a user with TalosHosts to a scenario: the CLI, kubectl, and waiting for hosts and nodes. They work on
+// simulated and on real machines. Only tests may import it.
+package site
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/tools"
+)
+
+// Site is a scenario on TalosHosts.
+type Site struct {
+	*scenario.Scenario
+
+	T *testing.T
+}
+
+// New starts a scenario. If it fails, it logs the state of its hosts and Machines.
+func New(t *testing.T, suite *scenario.Suite) *Site {
+	t.Helper()
+
+	s := &Site{suite.New(t), t}
+
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(s.describe())
+		}
+	})
+
+	return s
+}
+
+// CLI runs a command of clusterctl-ichor, and returns its output and exit code.
+func CLI(args ...string) (string, int) {
+	streams, _, out, messages := genericiooptions.NewTestIOStreams()
+	exit := cli.Main(append([]string{"clusterctl-ichor"}, args...), "test", streams)
+
+	return out.String() + messages.String(), exit
+}
+
+// Ichor runs a command of clusterctl-ichor against the scenario's namespace.
+func (s *Site) Ichor(args ...string) (string, int) {
+	return CLI(slices.Concat(args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace})...)
+}
+
+// Init runs clusterctl-ichor init for the scenario's Cluster, and returns the folder.
+func (s *Site) Init(args ...string) string {
+	s.T.Helper()
+
+	folder := s.T.TempDir()
+	output, exit := CLI(append([]string{"init", scenario.Cluster, "-n", s.Namespace, "--output-dir", folder}, args...)...)
+	s.Expect(exit).To(BeZero(), output)
+
+	return folder
+}
+
+// Kubectl runs kubectl against the scenario's namespace, and returns its output.
+func (s *Site) Kubectl(args ...string) string {
+	s.T.Helper()
+
+	kubectl, err := tools.Path(s.Ctx, tools.Kubectl)
+	s.Expect(err).NotTo(HaveOccurred())
+
+	args = append(args, "--kubeconfig", s.KubeconfigPath(), "--cache-dir", s.T.TempDir(), "-n", s.Namespace)
+	output, err := exec.CommandContext(s.Ctx, kubectl, args...).CombinedOutput()
+	s.Expect(err).NotTo(HaveOccurred(), "%s", output)
+
+	return string(output)
+}
+
+// Host reads a TalosHost.
+func (s *Site) Host(name string) *infrastructurev1.TalosHost {
+	host := &infrastructurev1.TalosHost{}
+	s.Expect(s.Client.Get(s.Ctx, s.Key(name), host)).To(Succeed())
+
+	return host
+}
+
+// Hosts lists the TalosHosts.
+func (s *Site) Hosts() []infrastructurev1.TalosHost {
+	list := &infrastructurev1.TalosHostList{}
+	s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
+
+	return list.Items
+}
+
+// HostIs waits until a host has a phase, and its Ready condition a reason and a message with all the parts.
+func (s *Site) HostIs(name string, phase infrastructurev1.HostPhase, reason string, parts ...string) {
+	s.T.Helper()
+	s.Eventually(func(g Gomega) {
+		host := s.Host(name)
+		message := conditions.GetMessage(host, infrastructurev1.ReadyCondition)
+
+		g.Expect(string(host.Status.Phase)+" "+conditions.GetReason(host, infrastructurev1.ReadyCondition)).To(Equal(string(phase)+" "+reason), message)
+
+		for _, part := range parts {
+			g.Expect(message).To(ContainSubstring(part))
+		}
+	}).Should(Succeed())
+}
+
+// MachineOn returns the name of the Machine that holds a host.
+func (s *Site) MachineOn(host string) string { return s.Host(host).Status.Claim.MachineName }
+
+// DeleteMachine starts the deletion of a Machine.
+func (s *Site) DeleteMachine(name string) {
+	s.T.Helper()
+	s.Expect(s.Client.Delete(s.Ctx, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: name}})).To(Succeed())
+}
+
+// UpToDate waits until there are exactly count Machines, all with a ready Node and nothing to change.
+func (s *Site) UpToDate(count int) {
+	s.T.Helper()
+
+	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: scenario.Cluster}}
+
+	s.Eventually(func(g Gomega) {
+		machines := &clusterv1.MachineList{}
+		g.Expect(s.Client.List(s.Ctx, machines, client.InNamespace(s.Namespace))).To(Succeed())
+		g.Expect(len(machines.Items)).To(Equal(count), "Machines")
+
+		for _, machine := range machines.Items {
+			g.Expect(conditions.IsTrue(&machine, clusterv1.MachineNodeReadyCondition) && machine.DeletionTimestamp.IsZero()).To(BeTrue(), machine.Name)
+		}
+
+		g.Expect(disruption.ReadSummary(s.Ctx, s.Client, cluster)).To(And(HaveField("Total", count), HaveField("UpToDate", count)))
+		g.Expect(disruption.Read(s.Ctx, s.Client, cluster)).To(HaveField("Entries", BeEmpty()))
+	}).Should(Succeed())
+}
+
+func (s *Site) describe() string {
+	ctx := context.WithoutCancel(s.Ctx)
+	hosts, machines := &infrastructurev1.TalosHostList{}, &clusterv1.MachineList{}
+
+	if err := errors.Join(s.Client.List(ctx, hosts, client.InNamespace(s.Namespace)), s.Client.List(ctx, machines, client.InNamespace(s.Namespace))); err != nil {
+		return err.Error()
+	}
+
+	plan, _ := s.Ichor("plan")
+	lines := []string{plan}
+
+	for _, host := range hosts.Items {
+		lines = append(lines, fmt.Sprintf("TalosHost %s: %s: %s", host.Name, host.Status.Phase, conditions.GetMessage(&host, infrastructurev1.ReadyCondition)))
+	}
+
+	for _, machine := range machines.Items {
+		lines = append(lines, fmt.Sprintf("Machine %s: %s", machine.Name, conditions.GetMessage(&machine, clusterv1.MachineReadyCondition)))
+	}
+
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/site"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+const otherUUID = "4c4c4544-0042-4d10-8051-b4c04f564433"
+
+func (l *lab) addHostOfAnotherCluster(name string) {
+	other, err := talossim.NewCluster("other", "https://"+l.endpoint+":6443", "v1.14", builder.KubernetesVersion)
+	l.Expect(err).NotTo(HaveOccurred())
+
+	config, err := other.Config(machine.TypeControlPlane)
+	l.Expect(err).NotTo(HaveOccurred())
+
+	l.nodes[name], err = l.World().Start(l.Ctx, talossim.NodeOptions{Name: name}, config)
+	l.Expect(err).NotTo(HaveOccurred())
+	l.Create(builder.These{builder.Host(name, l.nodes[name].Address())})
+}
+
+func TestBadHostsReceiveNothing(t *testing.T) {
+	t.Parallel()
+
+	l := newLab(t, infrav1.FidelityLight)
+
+	l.Step("each host reports its problem", func() {
+		l.addHost("off")
+		l.nodes["off"].PowerOff()
+		l.addHost("replaced", func(spec *infrastructurev1.TalosHostSpec) { spec.SystemUUID = otherUUID })
+		l.addHost("impostor", func(spec *infrastructurev1.TalosHostSpec) {
+			spec.CertificateFingerprint = strings.Repeat("A", 43) + "="
+		})
+		l.addHostOfAnotherCluster("foreign")
+		l.addHost("twin")
+		l.Create(builder.These{builder.Host("other-twin", l.nodes["twin"].Address())})
+
+		l.HostIs("off", available, infrastructurev1.UnreachableReason, "TalosHost off", l.nodes["off"].Address(), "check that the machine is powered on")
+		l.HostIs("replaced", available, infrastructurev1.IdentityMismatchReason, "TalosHost replaced", l.nodes["replaced"].UUID(), "set spec.systemUUID")
+		l.HostIs("impostor", available, infrastructurev1.IdentityMismatchReason, "TalosHost impostor", "spec.certificateFingerprint")
+		l.HostIs("foreign", available, infrastructurev1.AlreadyConfiguredReason, "TalosHost foreign", "reset the machine")
+		l.HostIs("twin", available, infrastructurev1.DuplicateAddressReason, "/other-twin; correct or delete")
+		l.HostIs("other-twin", available, infrastructurev1.DuplicateAddressReason, "/twin; correct or delete")
+	})
+
+	l.Step("init rejects them by address", func() {
+		output, exit := site.CLI("init", cluster, "--output-dir", t.TempDir(), "--control-plane", l.nodes["off"].Address(), "--worker", l.nodes["foreign"].Address())
+		l.Expect(exit).To(Equal(2))
+		l.Expect(output).To(And(ContainSubstring(l.nodes["off"].Address()+": no connection"), ContainSubstring(l.nodes["foreign"].Address()+" already has a config")))
+	})
+
+	l.Step("a Machine waits, and names the hosts", func() {
+		l.Create(bareCluster())
+		l.Create(machineOn(builder.AnyHost(), "m"))
+		l.Says(&clusterv1.Machine{}, "m", clusterv1.MachineInfrastructureReadyCondition, metav1.ConditionFalse, "No available TalosHost", "foreign (AlreadyConfigured)")
+		l.Says(&bootstrapv1.TalosConfig{}, "m", bootstrapv1.TalosConfigDataSecretAvailableCondition, metav1.ConditionFalse, "claim a TalosHost")
+		l.Steady()
+		l.untouched("off", "replaced", "impostor", "foreign", "twin")
+	})
+
+	l.Step("the fingerprint from the console lets it continue", func() {
+		fingerprint := talos.InspectMaintenance(l.Ctx, l.nodes["impostor"].Address()).Boot
+
+		l.editHost("impostor", func(host *infrastructurev1.TalosHost) { host.Spec.CertificateFingerprint = fingerprint })
+		l.HostIs("impostor", provisioned, infrastructurev1.ProvisionedReason)
+		l.untouched("off", "replaced", "foreign", "twin")
+	})
+}
+
+func TestAnotherMachineAtAKnownAddressIsNotConfigured(t *testing.T) {
+	t.Parallel()
+
+	l := newLab(t, infrav1.FidelityLight)
+	l.addHost("h")
+	l.HostIs("h", available, infrastructurev1.AvailableReason)
+
+	// The Machine claims the host, but gets no config before the TalosClusterConfig exists.
+	objects := bareCluster().Config(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Talos.Version = nextTalos }).Objects()
+	simCluster, clusterConfig, object := objects[0], objects[1], objects[2]
+
+	l.Create(builder.These{simCluster, object}, machineOn(builder.Hosts{HostName: "h"}, "m"))
+	l.HostIs("h", infrastructurev1.HostClaimed, infrastructurev1.WaitingForBootstrapDataReason)
+
+	l.nodes["other"] = l.Boot(talossim.NodeOptions{Name: "other"})
+	l.editHost("h", func(host *infrastructurev1.TalosHost) { host.Spec.Address = l.nodes["other"].Address() })
+
+	l.Create(builder.These{clusterConfig})
+	l.Says(&clusterv1.Machine{}, "m", clusterv1.MachineBootstrapConfigReadyCondition, metav1.ConditionTrue)
+	l.HostIs("h", infrastructurev1.HostClaimed, infrastructurev1.IdentityMismatchReason, "instead of "+l.nodes["h"].UUID())
+	l.Steady()
+	l.untouched("h", "other")
+
+	// The host runs Talos 1.13, and the config is one for 1.14.
+	l.editHost("h", func(host *infrastructurev1.TalosHost) { host.Spec.Address = l.nodes["h"].Address() })
+	l.HostIs("h", provisioning, infrastructurev1.ConfigRejectedReason, "Talos rejected the config", "delete Machine m")
+
+	l.DeleteMachine("m")
+	l.HostIs("h", available, infrastructurev1.AvailableReason)
+	l.Expect(l.nodes["h"].CallCount("Reset")).To(BeZero())
+}
+
+func TestInvalidObjectsAreRejected(t *testing.T) {
+	t.Parallel()
+
+	l := newLab(t, infrav1.FidelityLight)
+	create := func(host *infrastructurev1.TalosHost) error {
+		host.Namespace = l.Namespace
+
+		return l.Client.Create(l.Ctx, host)
+	}
+
+	l.Expect(create(builder.Host("name", "node.example.com"))).To(MatchError(ContainSubstring("must be an IP address")))
+	l.Expect(create(builder.Host(strings.Repeat("a", 64), "127.0.0.1"))).To(MatchError(ContainSubstring("at most 63 characters")))
+
+	object := &infrastructurev1.TalosHostMachine{}
+	l.Create(builder.These{builder.Hosts{HostName: "a"}.Machine("m")})
+	l.Says(object, "m", infrastructurev1.ReadyCondition, metav1.ConditionFalse, "Waiting for a Machine")
+
+	object.Spec.HostName = "b"
+	l.Expect(l.Client.Update(l.Ctx, object)).To(MatchError(ContainSubstring("immutable")))
+}

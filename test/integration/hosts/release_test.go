@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"context"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func TestControlPlaneHostIsResetAfterLeavingEtcd(t *testing.T) {
+	t.Parallel()
+
+	l := newLab(t, infrav1.FidelityInMemory)
+	l.create(3, 0)
+
+	l.Step("replace a Machine without a spare host", func() {
+		node, old := l.nodes["c-cp-2"], l.MachineOn("c-cp-2")
+
+		var resetAsMember atomic.Bool
+
+		node.OnCall(func(_ context.Context, method string, _ any) {
+			if method == "Reset" && node.EtcdRuns() {
+				resetAsMember.Store(true)
+			}
+		})
+
+		l.DeleteMachine(old)
+		l.Gone(&clusterv1.Machine{}, old)
+		l.Settled(3)
+		l.UpToDate(3)
+		l.Expect(node.CallCount("Reset")).To(Equal(1))
+		l.Expect(resetAsMember.Load()).To(BeFalse())
+	})
+
+	l.Step("deleting the control plane retains its hosts", func() {
+		l.Watch.Pause(invariants.Quorum)
+		l.Delete(&controlplanev1.TalosControlPlane{}, "c-control-plane")
+
+		for name, node := range l.nodes {
+			l.HostIs(name, retained, infrastructurev1.RetainedReason, "its control plane was deleted")
+			l.Expect(node.Config()).NotTo(BeEmpty(), name)
+		}
+	})
+}
+
+func TestUnjoinedControlPlaneHostIsResetAndNotPoweredOff(t *testing.T) {
+	t.Parallel()
+
+	l := newLab(t, infrav1.FidelityInMemory)
+	l.Watch.Pause(invariants.Disturbances)
+
+	folder := l.Init("--endpoint", l.endpoint, "--control-plane", l.boot("cp", 3))
+	node := l.nodes["c-cp-2"]
+	node.SetFaults(talossim.Faults{EtcdNeverStarts: true})
+
+	l.Kubectl("apply", "-f", filepath.Join(folder, "cluster.yaml"), "-f", filepath.Join(folder, "host-c-cp-1.yaml"))
+	l.HostIs("c-cp-1", provisioned, infrastructurev1.ProvisionedReason)
+	l.Kubectl("apply", "-f", filepath.Join(folder, "host-c-cp-2.yaml"))
+	l.HostIs("c-cp-2", provisioned, infrastructurev1.ProvisionedReason)
+
+	old := l.MachineOn("c-cp-2")
+	l.DeleteMachine(old)
+	l.Gone(&clusterv1.Machine{}, old)
+	l.Expect(node.CallCount("Shutdown")).To(BeZero())
+	l.Expect(node.CallCount("Reset")).To(Equal(1))
+}
+
+// A foreground deletion, as by Argo CD, also deletes the TalosHostMachine first.
+func TestHostIsRetainedIfItsDrainIsSkipped(t *testing.T) {
+	t.Parallel()
+
+	l := newLab(t, infrav1.FidelityInMemory)
+	l.create(1, 1)
+
+	machine := l.MachineOn(firstWorker)
+	l.Kubectl("delete", "taloshostmachine", machine, "--wait=false")
+	l.HostIs(firstWorker, provisioned, infrastructurev1.WaitingForMachineDeletionReason, machine)
+
+	l.removeWorker(firstWorker, 0)
+	l.HostIs(firstWorker, retained, infrastructurev1.RetainedReason, "did not drain")
+	l.Gone(&clusterv1.Machine{}, machine)
+	l.Expect(l.nodes[firstWorker].CallCount("Reset")).To(BeZero())
+}
+
+func TestReleasePolicies(t *testing.T) {
+	t.Parallel()
+
+	l := newLab(t, infrav1.FidelityLight)
+	l.Watch.Pause(invariants.Disturbances)
+	l.Create(bareCluster())
+
+	release := func(release infrastructurev1.ReleaseSpec) func(*infrastructurev1.TalosHostSpec) {
+		return func(spec *infrastructurev1.TalosHostSpec) { spec.Release = release }
+	}
+
+	l.nodes["wiped"] = l.Boot(talossim.NodeOptions{Name: "wiped", Disks: []talossim.Disk{{Name: "vda", Size: 20 << 30}, dataDisk}})
+	wiped := builder.Host("wiped", l.nodes["wiped"].Address())
+	wiped.Spec.Release.WipeDisks = []string{"/dev/disk/by-id/sata-D1"}
+
+	l.Create(builder.These{wiped})
+	l.addHost("kept", release(infrastructurev1.ReleaseSpec{Policy: infrastructurev1.ReleaseRetain}))
+	l.addHost("typo", release(infrastructurev1.ReleaseSpec{WipeDisks: []string{"/dev/sdz"}}))
+	l.addHost("always", release(infrastructurev1.ReleaseSpec{Policy: infrastructurev1.ReleaseReset}))
+	l.addHost("dead")
+	l.addHost("plain")
+
+	for name := range l.nodes {
+		l.Create(machineOn(builder.Hosts{HostName: name}, name))
+	}
+
+	for name := range l.nodes {
+		l.HostIs(name, provisioned, infrastructurev1.ProvisionedReason)
+	}
+
+	l.Step("a host that lost its record is claimed again, and not reconfigured", func() {
+		l.editHost("plain", func(host *infrastructurev1.TalosHost) { host.Annotations, host.Finalizers = nil, nil })
+		l.Eventually(l.Host).WithArguments("plain").Should(HaveField("Finalizers", HaveLen(1)))
+		l.HostIs("plain", provisioned, infrastructurev1.ProvisionedReason)
+		l.Expect(l.nodes["plain"].CallCount("ApplyConfiguration")).To(Equal(1))
+	})
+
+	l.Step("delete single Machines", func() {
+		l.nodes["dead"].PowerOff()
+
+		for _, name := range []string{"wiped", "kept", "typo", "dead"} {
+			l.DeleteMachine(name)
+		}
+
+		l.HostIs("wiped", available, infrastructurev1.AvailableReason)
+		l.Expect(l.World().Transcript()).To(MatchRegexp("wiped: .*Reset.* mode=ALL wipes=EPHEMERAL,STATE"))
+		l.HostIs("kept", retained, infrastructurev1.RetainedReason, "policy is Retain", "talosctl reset")
+		l.HostIs("typo", retained, infrastructurev1.RetainedReason, "no disk /dev/sdz")
+		l.HostIs("dead", retained, infrastructurev1.RetainedReason, "did not return to maintenance mode", "connection refused")
+		l.Gone(&clusterv1.Machine{}, "dead")
+	})
+
+	l.Step("delete the Cluster", func() {
+		l.Expect(l.nodes["dead"].PowerOn(l.Ctx)).To(Succeed())
+		l.Delete(&clusterv1.Cluster{}, cluster)
+		l.HostIs("always", available, infrastructurev1.AvailableReason)
+		l.HostIs("plain", retained, infrastructurev1.RetainedReason, "Cluster c or its control plane was deleted")
+		l.Delete(&infrastructurev1.TalosHost{}, "plain")
+	})
+
+	for _, name := range []string{"kept", "typo", "dead", "plain"} {
+		l.Expect(l.nodes[name].CallCount("Reset")).To(BeZero(), name)
+	}
+}

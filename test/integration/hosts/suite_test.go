@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/schematic"
+	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+const (
+	cluster = scenario.Cluster
+
+	available    = infrastructurev1.HostAvailable
+	provisioning = infrastructurev1.HostProvisioning
+	provisioned  = infrastructurev1.HostProvisioned
+	retained     = infrastructurev1.HostRetained
+)
+
+var (
+	suite *scenario.Suite
+
+	longhornSchematic = schematic.ID(&bootstrapv1.Schematic{Extensions: storage.Extensions()})
+)
+
+func TestMain(m *testing.M) {
+	utilruntime.Must(harness.Parallel(3))
+	scenario.Main(m, &suite, stage.Options{Hosts: true, Machines: machines.Options{Schematics: map[string][]string{longhornSchematic: storage.Extensions()}}})
+}
+
+// lab is a site with simulated hosts.
+type lab struct {
+	*site.Site
+
+	endpoint string
+
+	// nodes holds the simulated machines by the names of their TalosHosts.
+	nodes map[string]*talossim.Node
+}
+
+func newLab(t *testing.T, fidelity infrav1.Fidelity) *lab {
+	t.Helper()
+
+	l := &lab{Site: site.New(t, suite), nodes: map[string]*talossim.Node{}}
+	l.endpoint = l.Simulate(fidelity)
+
+	// Later scenarios reuse the addresses, so the hosts must not stay.
+	t.Cleanup(l.forgetHosts)
+
+	return l
+}
+
+func (l *lab) forgetHosts() {
+	ctx, hosts := context.WithoutCancel(l.Ctx), &infrastructurev1.TalosHostList{}
+	l.Expect(suite.Client.List(ctx, hosts, client.InNamespace(l.Namespace))).To(Succeed())
+
+	for _, host := range hosts.Items {
+		withoutFinalizers := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
+
+		l.Expect(client.IgnoreNotFound(suite.Client.Delete(ctx, &host))).To(Succeed())
+		l.Expect(client.IgnoreNotFound(suite.Client.Patch(ctx, &host, withoutFinalizers))).To(Succeed())
+	}
+
+	object := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: l.Namespace, Name: cluster}}
+	l.Expect(client.IgnoreNotFound(suite.Client.Delete(ctx, object))).To(Succeed())
+}
+
+// boot starts the machines that init names c-ROLE-1, c-ROLE-2 and so on, and returns their addresses.
+func (l *lab) boot(role string, count int, disks ...talossim.Disk) string {
+	var nodes []*talossim.Node
+
+	for i := range count {
+		name := fmt.Sprintf("%s-%s-%d", cluster, role, i+1)
+		l.nodes[name] = l.Boot(talossim.NodeOptions{Name: name, Disks: disks})
+		nodes = append(nodes, l.nodes[name])
+	}
+
+	return site.Addresses(nodes...)
+}
+
+// create runs init and applies its output, and waits for the cluster.
+func (l *lab) create(controlPlanes, workers int, flags ...string) {
+	l.T.Helper()
+
+	flags = append(flags, "--endpoint", l.endpoint, "--control-plane", l.boot("cp", controlPlanes), "--worker", l.boot("worker", workers))
+	l.Kubectl("apply", "-f", l.Init(flags...))
+	l.Settled(controlPlanes)
+	l.UpToDate(controlPlanes + workers)
+}
+
+// addHost boots a machine and creates its TalosHost.
+func (l *lab) addHost(name string, change ...func(*infrastructurev1.TalosHostSpec)) {
+	l.nodes[name] = l.Boot(talossim.NodeOptions{Name: name})
+	host := builder.Host(name, l.nodes[name].Address())
+
+	for _, each := range change {
+		each(&host.Spec)
+	}
+
+	l.Create(builder.These{host})
+}
+
+// bareCluster is a Cluster without a control-plane provider. Its control-plane Machines boot, and nothing bootstraps them. It has a
+// SimCluster, because Cluster API requires a control plane or an infrastructure object.
+func bareCluster() *builder.ClusterBuilder {
+	return builder.Cluster(cluster).Light().Config(func(spec *bootstrapv1.TalosClusterConfigSpec) {
+		spec.Talos.Version = site.BootTalos
+		spec.Talos.Installer.Platform = "metal"
+	})
+}
+
+func machineOn(hosts builder.Hosts, name string) *builder.MachineBuilder {
+	return builder.ControlPlaneMachine(cluster, name).On(hosts).Config(func(spec *bootstrapv1.TalosConfigSpec) { spec.Install.Disk = "/dev/vda" })
+}
+
+func (l *lab) editHost(name string, change func(*infrastructurev1.TalosHost)) {
+	host := &infrastructurev1.TalosHost{}
+	l.Patch(host, name, func() { change(host) })
+}
+
+func (l *lab) scaleWorkers(replicas int32) {
+	workers := &clusterv1.MachineDeployment{}
+	l.Patch(workers, cluster+"-workers", func() { workers.Spec.Replicas = &replicas })
+}
+
+// removeWorker scales the workers down to replicas, and returns the Machine that was on the host.
+func (l *lab) removeWorker(host string, replicas int32) string {
+	name, machine := l.MachineOn(host), &clusterv1.Machine{}
+
+	l.Patch(machine, name, func() { metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.DeleteMachineAnnotation, "") })
+	l.scaleWorkers(replicas)
+
+	return name
+}
+
+// untouched checks that a machine has received neither a config nor a reset.
+func (l *lab) untouched(names ...string) {
+	l.T.Helper()
+
+	for _, name := range names {
+		l.Expect(l.nodes[name].CallCount("ApplyConfiguration")+l.nodes[name].CallCount("Reset")).To(BeZero(), name)
+	}
+}

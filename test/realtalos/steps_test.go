@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package realtalos_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+)
+
+const (
+	cluster      = scenario.Cluster
+	controlPlane = cluster + "-control-plane"
+
+	maxOutage = 5 * time.Second
+
+	missingFile = "/var/authz/kubeconfig"
+	authorizer  = `name: policy, type: Webhook, webhook: {timeout: 3s, subjectAccessReviewVersion: v1, failurePolicy: NoOpinion,
+matchConditionSubjectAccessReviewVersion: v1, connectionInfo: {type: KubeConfigFile, kubeConfigFile: ` + missingFile + `}}`
+)
+
+// run is one pass through the steps.
+type run struct {
+	*site.Site
+
+	addresses    []string
+	vip, toTalos string
+	timeout      time.Duration
+
+	// A container cannot be reset, so each control-plane Machine that replaces one uses up a spare.
+	inContainers bool
+	spares       int
+
+	controlPlanes int
+}
+
+// step runs one step as a subtest while it probes the endpoint.
+func (r *run) step(t *testing.T, keepsEndpoint bool, do func(*run)) {
+	whole := r.Site
+	defer func() { r.Site = whole }()
+
+	r.Site = &site.Site{Scenario: whole.For(t), T: t}
+	r.SetDefaultEventuallyTimeout(r.timeout)
+	r.SetDefaultEventuallyPollingInterval(time.Second)
+
+	// The cluster has no endpoint before the first step.
+	if config, err := stage.KubernetesConfig(r.Ctx, r.Client, r.Key(cluster)); err == nil {
+		stop := probeEndpoint(r.Ctx, config)
+
+		defer func() {
+			outage := stop()
+			t.Logf("Longest outage of the endpoint: %v", outage.Round(time.Second))
+
+			if keepsEndpoint && outage > maxOutage {
+				t.Errorf("the endpoint may be unavailable for at most %v", maxOutage)
+			}
+		}()
+	}
+
+	do(r)
+}
+
+func (r *run) init(controlPlanes []string, flags ...string) string {
+	flags = append(flags, "--control-plane", strings.Join(controlPlanes, ","), "--vip", r.vip, "--kubernetes-version", *fromKubernetes)
+
+	// init rejects a choice for a host that it was not given.
+	for each := range strings.FieldsSeq(*initFlags) {
+		_, choice, _ := strings.Cut(each, "=")
+		address, _, isChoice := strings.Cut(choice, "=")
+
+		if !isChoice || slices.Contains(controlPlanes, address) || slices.Contains(flags, address) {
+			flags = append(flags, each)
+		}
+	}
+
+	return r.Init(flags...)
+}
+
+func (r *run) create() {
+	if *patches != "" {
+		r.Kubectl("apply", "-f", *patches)
+	}
+
+	r.Kubectl("apply", "-f", r.init(r.addresses[:3], "--worker", r.addresses[3]))
+	r.controlPlanes = 3
+	r.settle()
+
+	for i, address := range r.addresses[4:] {
+		file := filepath.Join(r.init([]string{address}), "host-c-cp-1.yaml")
+
+		content, err := os.ReadFile(file)
+		r.Expect(err).NotTo(HaveOccurred())
+		r.Expect(os.WriteFile(file, []byte(strings.ReplaceAll(string(content), "c-cp-1", fmt.Sprint("c-spare-", i+1))), 0o600)).To(Succeed())
+		r.Kubectl("apply", "-f", file)
+	}
+}
+
+func (r *run) settle() {
+	r.T.Helper()
+	r.Settled(r.controlPlanes)
+	r.UpToDate(r.controlPlanes + 1)
+}
+
+// apply creates a patch with the document for the cluster's config contract.
+func (r *run) apply(name string, role bootstrapv1.MachineRole, before114, since114 string) {
+	config := &bootstrapv1.TalosClusterConfig{}
+	r.Expect(r.Client.Get(r.Ctx, r.Key(cluster), config)).To(Succeed())
+
+	text := since114
+	if config.Spec.Talos.ConfigContract < "v1.14" {
+		text = before114
+	}
+
+	var document machineconfigv1alpha1.Document
+
+	r.Expect(yaml.UnmarshalStrict([]byte(text), &document)).To(Succeed())
+	r.Create(builder.Patch(cluster, name, document).Role(role).With(func(patch *bootstrapv1.TalosConfigPatch) {
+		// Ichor's own checks would otherwise reject the harmful patch before any node sees it.
+		patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: "component-config"}
+	}))
+}
+
+// isUndone waits until a patch has failed, and then deletes it.
+func (r *run) isUndone(name string, parts ...string) {
+	r.Says(&controlplanev1.TalosControlPlane{}, controlPlane, controlplanev1.NodeOperationsCondition, metav1.ConditionFalse, append(parts, "undid the change")...)
+	r.Delete(&bootstrapv1.TalosConfigPatch{}, name)
+	r.settle()
+}
+
+func (r *run) workload() client.Client {
+	workload, err := stage.Kubernetes(r.Ctx, r.Client, r.Key(cluster))
+	r.Expect(err).NotTo(HaveOccurred())
+
+	return workload
+}
+
+func (r *run) patch() {
+	r.apply("label", bootstrapv1.MachineRoleWorker,
+		`{kind: Config, config: {machine: {nodeLabels: {example.com/rack: r1}}}}`,
+		`{kind: KubeNodeConfig, kubeNodeConfig: {labels: {example.com/rack: r1}}}`)
+
+	r.Eventually(func() (map[string]string, error) {
+		node := &corev1.Node{}
+		err := r.workload().Get(r.Ctx, client.ObjectKey{Name: "c-worker-1"}, node)
+
+		return node.Labels, err
+	}).Should(HaveKeyWithValue("example.com/rack", "r1"))
+	r.settle()
+}
+
+func (r *run) harmfulPatch() {
+	r.apply("harmful", bootstrapv1.MachineRoleControlPlane,
+		"{kind: Config, config: {cluster: {apiServer: {authorizationConfig: [{"+authorizer+"}]}}}}",
+		"{kind: KubeAuthorizerConfig, kubeAuthorizerConfig: {"+authorizer+"}}")
+	r.isUndone("harmful", missingFile)
+}
+
+// tryMode cuts the worker off from Ichor, so that only Talos itself can undo the change.
+func (r *run) tryMode() {
+	const firewall = `{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}}`
+
+	r.apply("firewall", bootstrapv1.MachineRoleWorker, firewall, firewall)
+	r.isUndone("firewall", "NetworkDefaultActionConfig")
+}
+
+func (r *run) upgradeKubernetes() {
+	if *toKubernetes == "" {
+		r.T.Skip("-upgrade-kubernetes is empty")
+	}
+
+	object := &controlplanev1.TalosControlPlane{}
+	r.Patch(object, controlPlane, func() { object.Spec.Version = *toKubernetes })
+	r.settle()
+}
+
+func (r *run) useSpare() {
+	if r.inContainers && r.spares == 0 {
+		r.T.Skip("a container cannot be reset, so this step needs a spare one in HOSTS")
+	}
+
+	r.spares--
+}
+
+func (r *run) replaceControlPlane() {
+	r.useSpare()
+
+	old := r.MachineOn("c-cp-1")
+	r.DeleteMachine(old)
+	r.Gone(&clusterv1.Machine{}, old)
+	r.settle()
+}
+
+func (r *run) restore() {
+	r.useSpare()
+
+	if r.inContainers {
+		object := &controlplanev1.TalosControlPlane{}
+		r.Patch(object, controlPlane, func() { object.Spec.Replicas = new(int32(1)) })
+		r.controlPlanes = 1
+		r.settle()
+	}
+
+	// On the simulator, these are watched. A restore discards etcd, and all control-plane nodes with it.
+	for _, invariant := range []invariants.Invariant{invariants.Quorum, invariants.Disturbances, invariants.Bootstrap} {
+		r.Watch.Pause(invariant)
+	}
+
+	file := filepath.Join(r.T.TempDir(), "snapshot")
+	marker := func(name string) *corev1.ConfigMap {
+		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name}}
+	}
+	find := func(name string) error {
+		return r.workload().Get(r.Ctx, client.ObjectKeyFromObject(marker(name)), marker(name))
+	}
+
+	r.Expect(r.workload().Create(r.Ctx, marker("before"))).To(Succeed())
+
+	output, exit := r.Ichor("etcd", "snapshot", file)
+	r.Expect(exit).To(BeZero(), output)
+	r.Expect(r.workload().Create(r.Ctx, marker("after"))).To(Succeed())
+
+	output, _ = r.Ichor("etcd", "restore", file)
+	_, confirmation, found := strings.Cut(strings.TrimSpace(output), "again with ")
+	r.Expect(found).To(BeTrue(), output)
+
+	output, exit = r.Ichor("etcd", "restore", file, confirmation, "--timeout", r.timeout.String())
+	r.Expect(exit).To(BeZero(), output)
+	r.settle()
+	r.Eventually(find).WithArguments("before").Should(Succeed())
+	r.Expect(find("after")).To(MatchError(apierrors.IsNotFound, "IsNotFound"))
+}
+
+func (r *run) upgradeTalos() {
+	switch {
+	case r.inContainers:
+		r.T.Skip("a container has no disk to install Talos on")
+	case r.toTalos == "":
+		r.T.Skip("-upgrade-talos is not set")
+	}
+
+	config := &bootstrapv1.TalosClusterConfig{}
+	r.Patch(config, cluster, func() { config.Spec.Talos.Version = r.toTalos })
+
+	for _, host := range r.Hosts() {
+		if host.Status.Phase == infrastructurev1.HostProvisioned {
+			r.Eventually(r.Host).WithArguments(host.Name).Should(HaveField("Status.TalosVersion", r.toTalos))
+		}
+	}
+
+	r.settle()
+}
+
+// reset returns all machines to maintenance mode, ready for the next run.
+func (r *run) reset() {
+	if r.inContainers {
+		r.T.Skip("a container cannot be reset; remove the containers and their volumes")
+	}
+
+	r.Watch.Pause(invariants.Quorum)
+	r.Watch.Pause(invariants.Disturbances)
+
+	for _, host := range r.Hosts() {
+		r.Patch(&host, host.Name, func() { host.Spec.Release.Policy = infrastructurev1.ReleaseReset })
+	}
+
+	r.Delete(&clusterv1.Cluster{}, cluster)
+
+	for _, host := range r.Hosts() {
+		r.HostIs(host.Name, infrastructurev1.HostAvailable, infrastructurev1.AvailableReason)
+	}
+}
