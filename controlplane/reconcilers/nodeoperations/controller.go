@@ -109,6 +109,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		Watches(&bootstrapv1.TalosClusterConfig{}, namespace, specChanged).
 		Watches(&bootstrapv1.TalosConfigPatch{}, namespace, specChanged).
 		Watches(&bootstrapv1.TalosStorage{}, namespace, specChanged).
+		Watches(&clusterv1.MachineDrainRule{}, namespace, specChanged).
 		WatchesRawSource(r.referenced(machineconfig.KindSecret)).
 		WatchesRawSource(r.referenced(machineconfig.KindConfigMap)).
 		WatchesRawSource(&r.scheduler).
