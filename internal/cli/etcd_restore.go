@@ -95,10 +95,12 @@ func (r *restoration) begin(ctx context.Context) error {
 		return err
 	}
 
+	held := r.progress() == rollout.RestoreHold(r.checksum)
+
 	switch {
 	case len(machines) > 0 && r.progress() == r.checksum:
 		return nil // an earlier run has already replaced the Machines
-	case len(machines) > 0:
+	case len(machines) > 0 || held:
 		if err := r.discardControlPlane(ctx, machines); err != nil {
 			return err
 		}

@@ -36,7 +36,22 @@ func (r *restoration) discardControlPlane(ctx context.Context, machines []cluste
 		return fmt.Errorf("the control-plane Machines are not deleted yet; run the command again to continue: %w", err)
 	}
 
+	if err := r.poll(ctx, r.oldAPIServerStopped); err != nil {
+		return fmt.Errorf("an old API server still responds; shut its node down, and run the command again to continue: %w", err)
+	}
+
 	return nil
+}
+
+// oldAPIServerStopped keeps the hold while a node outlives its Machine. The controller would take it for another control plane.
+func (r *restoration) oldAPIServerStopped(ctx context.Context) (bool, error) {
+	if !r.apiServerResponds(ctx) {
+		return true, ctx.Err() // an interrupted request proves nothing
+	}
+
+	r.report("Waiting for the old API server at %s to stop. Shut down any old control-plane node that still runs", r.cluster.Spec.ControlPlaneEndpoint)
+
+	return false, nil
 }
 
 // prepareDiscard changes nothing if it fails.

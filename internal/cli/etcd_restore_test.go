@@ -5,6 +5,8 @@ package cli
 import (
 	"context"
 	"crypto/sha256"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -180,6 +182,36 @@ func TestRestoreResumes(t *testing.T) {
 
 	r.Expect(r.run()).To(MatchError(ContainSubstring("--confirm=")), "the confirmation is used up")
 	r.Expect(r.machines()).To(ConsistOf(HaveField("Name", "new")))
+}
+
+func TestRestoreHoldsUntilTheOldAPIServerStops(t *testing.T) {
+	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
+	r.reportHold()
+	r.confirm()
+
+	old := &r.machines()[0]
+	old.Finalizers = []string{clusterv1.MachineFinalizer}
+	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
+	r.Expect(r.run()).To(MatchError(ContainSubstring("not deleted yet")))
+
+	old = &r.machines()[0]
+	old.Finalizers = nil
+	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
+
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+
+	kubeconfig := "{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"
+
+	r.Expect(r.client.Create(t.Context(), &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c-kubeconfig"}, Data: map[string][]byte{"value": []byte(kubeconfig)},
+	})).To(Succeed())
+	r.Expect(r.run()).To(MatchError(ContainSubstring("an old API server still responds")))
+	r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdRestoreAnnotation, HavePrefix("hold:")))
+
+	server.Close()
+	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
+	r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdLostAnnotation, "old"))
 }
 
 func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
