@@ -156,16 +156,12 @@ func (n *Nodes) ShutDown(ctx context.Context, machine string) error {
 			return err
 		}
 
-		return s.shutDown(ctx)
-	})
-}
+		return s.call(ctx, operationBound, func(ctx context.Context) error {
+			// Without Force, Talos would wait to cordon and drain a Node that never joined Kubernetes.
+			_, err := s.conn.machine.Shutdown(ctx, &machineapi.ShutdownRequest{Force: true})
 
-func (s *session) shutDown(ctx context.Context) error {
-	return s.call(ctx, operationBound, func(ctx context.Context) error {
-		// Without Force, Talos would wait to cordon and drain a Node that may not exist.
-		_, err := s.conn.machine.Shutdown(ctx, &machineapi.ShutdownRequest{Force: true})
-
-		return err
+			return err
+		})
 	})
 }
 

@@ -87,6 +87,22 @@ func TestShutDown(t *testing.T) {
 	w.Expect(w.open().ShutDown(w.ctx, "cp2")).To(MatchError(talos.ErrUnreachable))
 }
 
+func TestStopContainer(t *testing.T) {
+	t.Parallel()
+
+	w := newWorld(t, talos.Options{})
+
+	config, err := w.cluster.Config(machine.TypeControlPlane)
+	w.Expect(err).NotTo(HaveOccurred())
+
+	node, err := w.sim.Start(w.ctx, talossim.NodeOptions{Name: "cp1", Container: true}, config)
+	w.Expect(err).NotTo(HaveOccurred())
+
+	w.nodes = append(w.nodes, node)
+	w.Expect(w.open().StopContainer(w.ctx, "cp1", w.open().InspectHost(w.ctx, "cp1").Boot)).To(Succeed())
+	w.Eventually(node.On, patience, "5ms").Should(BeFalse())
+}
+
 func TestForwardLeadership(t *testing.T) {
 	t.Parallel()
 

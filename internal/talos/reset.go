@@ -86,21 +86,30 @@ func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []strin
 		}
 
 		if (hosts.Node{Platform: s.facts.platform}).InContainer() {
-			return s.shutDown(ctx)
+			return s.stopContainer(ctx)
 		}
 
 		return s.reset(ctx, disks)
 	})
 }
 
-// Stop shuts down a node that is already drained and out of etcd. The call is made only during the given boot.
-func (n *Nodes) Stop(ctx context.Context, machine, bootID string) error {
-	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.shutDown(ctx) })
+// StopContainer stops a node in container mode that is already drained and out of etcd. The call is made only during the given boot.
+func (n *Nodes) StopContainer(ctx context.Context, machine, bootID string) error {
+	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.stopContainer(ctx) })
 }
 
 // Restart reboots a node whose installation has failed. It then forgets its config. The call is made only during the given boot.
 func (n *Nodes) Restart(ctx context.Context, machine, bootID string) error {
 	return n.Reboot(ctx, machine, RebootOptions{}, Once{BootID: bootID, Claim: func(context.Context) error { return nil }})
+}
+
+// stopContainer uses a reset that names nothing to wipe, because a container rejects Shutdown.
+func (s *session) stopContainer(ctx context.Context) error {
+	return s.call(ctx, operationBound, func(ctx context.Context) error {
+		_, err := s.conn.machine.Reset(ctx, &machineapi.ResetRequest{Mode: machineapi.ResetRequest_USER_DISKS})
+
+		return err
+	})
 }
 
 func (n *Nodes) inBoot(ctx context.Context, machine, bootID string, do func(context.Context, *session) error) error {

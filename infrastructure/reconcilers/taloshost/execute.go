@@ -39,7 +39,7 @@ func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error
 	case hosts.Reboot:
 		err = s.nodes.Restart(ctx, s.machine.Name, s.Node.Boot)
 	case hosts.ShutDown:
-		err = s.nodes.Stop(ctx, s.machine.Name, s.Node.Boot)
+		err = s.nodes.StopContainer(ctx, s.machine.Name, s.Node.Boot)
 	default:
 		return nil
 	}

@@ -45,6 +45,9 @@ func (s *machineService) Version(context.Context, *emptypb.Empty) (*machine.Vers
 }
 
 func (n *Node) platform() string {
+	if n.options.Container {
+		return "container"
+	}
 	if n.options.Metal {
 		return "metal"
 	}

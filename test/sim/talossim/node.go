@@ -42,6 +42,9 @@ type NodeOptions struct {
 	// Metal is a machine whose configuration must have install instructions. Without it, it is a cloud's.
 	Metal bool
 
+	// Container is a node in container mode. Only its platform name and its power calls are modeled.
+	Container bool
+
 	// UKI is a machine that boots a unified kernel image with systemd-boot. Without it, the boot loader is GRUB.
 	UKI bool
 

@@ -91,6 +91,9 @@ func (b *boot) stopWorkloads() {
 }
 
 func (s *machineService) Reboot(ctx context.Context, request *machine.RebootRequest) (*machine.RebootResponse, error) {
+	if s.boot.node.options.Container {
+		return nil, errInContainer
+	}
 	remark(ctx).say("mode=%s", request.GetMode())
 	reboot := rebootSequence
 	reboot.forced = request.GetMode() == machine.RebootRequest_FORCE
@@ -98,7 +101,13 @@ func (s *machineService) Reboot(ctx context.Context, request *machine.RebootRequ
 	return &machine.RebootResponse{Messages: []*machine.Reboot{{ActorId: actor}}}, nil
 }
 
+// Source: Talos, internal/app/machined/pkg/runtime/mode.go, capabilities.
+var errInContainer = status.Error(codes.FailedPrecondition, "method is not supported in container mode")
+
 func (s *machineService) Shutdown(_ context.Context, request *machine.ShutdownRequest) (*machine.ShutdownResponse, error) {
+	if s.boot.node.options.Container {
+		return nil, errInContainer
+	}
 	first := s.boot.cordonAndDrain
 	if request.GetForce() {
 		first = nil

@@ -22,6 +22,10 @@ func (s *machineService) Reset(ctx context.Context, request *machine.ResetReques
 	if err := b.mustBeConfigured("reset"); err != nil {
 		return nil, err
 	}
+	if n.options.Container {
+		actor := b.leave(resetSequence, runtimeres.MachineStageResetting, nil, n.turnOff)
+		return &machine.ResetResponse{Messages: []*machine.Reset{{ActorId: actor}}}, nil
+	}
 	labels, err := b.systemTargets(request)
 	if err != nil {
 		return nil, err
