@@ -3,8 +3,6 @@
 package webhooks
 
 import (
-	"fmt"
-
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -16,9 +14,6 @@ import (
 
 // changeOfControlPlane rejects only version changes that Kubernetes does not support. The rollout reports changes that
 // cannot be applied in place.
-//
-// A rollback is allowed while a machine still runs the old minor: both versions must then understand each other's stored
-// data, and an upgrade whose first machine fails must be reversible. It is also allowed before any API server has responded.
 func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.TalosControlPlane) (field.ErrorList, []string) {
 	wanted, err := version.ParseKubernetes(after.Spec.Version)
 	if err != nil || before.Spec.Version == after.Spec.Version {
@@ -30,20 +25,14 @@ func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.Tal
 		return nil, nil
 	}
 
-	path := field.NewPath("spec", "version")
-
-	switch {
-	case wanted.Minor() < oldest.Minor() && served(before):
-		return field.ErrorList{field.Forbidden(path, fmt.Sprintf("all machines run Kubernetes %s or newer, and minor downgrades are not supported "+
-			"because the older version may not read the stored data; set %[1]s or newer", oldest))}, nil
-	case wanted.Minor() > oldest.Minor()+1:
-		return field.ErrorList{field.Forbidden(path, fmt.Sprintf("machines run Kubernetes %s, and upgrades cannot skip a minor version: set a "+
-			"v1.%d version first, and wait until all machines run it", oldest, oldest.Minor()+1))}, nil
-	case wanted.Compare(newest) < 0:
-		return nil, []string{fmt.Sprintf("spec.version: machines already run or are upgrading to Kubernetes %s: this is a downgrade to %s", newest, wanted)}
+	switch warning, err := (rollout.RunningVersions{Oldest: oldest, Newest: newest, Served: served(before)}).CheckChange(wanted); {
+	case err != nil:
+		return field.ErrorList{field.Forbidden(field.NewPath("spec", "version"), err.Error())}, nil
+	case warning != "":
+		return nil, []string{"spec.version: " + warning}
+	default:
+		return nil, nil
 	}
-
-	return nil, nil
 }
 
 // running returns the oldest and newest Kubernetes versions that machines run or will run, or zero values before there are
