@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -85,9 +84,6 @@ func (a *assessor) checkPath() (version.Talos, error) {
 	return target, nil
 }
 
-// installerReference extracts the schematic, if there is one, and the Talos version from an installer image.
-var installerReference = regexp.MustCompile(`(?:/([0-9a-f]{64}))?:(v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)[^/]*$`)
-
 // installer returns the image that installs a target. The node keeps its platform, Secure Boot state and, unless one is specified,
 // its schematic. An image that the user put into the config overrides all of these, and with them the target's schematic.
 func (a *assessor) installer(config []byte, target *System) (string, error) {
@@ -101,20 +97,17 @@ func (a *assessor) installer(config []byte, target *System) (string, error) {
 		return "", err
 	}
 
-	derived, _ := settings.InstallerImage() // empty if the settings are incomplete
-
-	switch own := desired.InstallerImage(); {
+	switch pinned := PinnedInstallerOf(desired, settings); {
 	case a.Node.Platform == "container":
 		return "", errors.New("a container has no installer; replace the Machine")
-	case own != "" && own != derived:
-		parts := installerReference.FindStringSubmatch(own)
-		if parts == nil || parts[2] != target.Version {
-			return "", fmt.Errorf("the config sets installer image %s, which is not tagged %s; update or remove that image", own, target.Version)
+	case pinned.Image != "":
+		if err := pinned.CheckVersion(target.Version); err != nil {
+			return "", err
 		}
 
-		target.Schematic = parts[1]
+		target.Schematic = pinned.Installs.Schematic
 
-		return own, nil
+		return pinned.Image, nil
 	case a.Node.SecureBoot && a.Node.Schematic == "" && settings.Installer.Registry == "":
 		// Every Secure Boot image that Sidero signs comes from the Image Factory, and so has a schematic.
 		return "", errors.New("the node uses Secure Boot with its own keys and would not boot Sidero's installer; set install.image to an installer signed with those keys")
