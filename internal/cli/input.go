@@ -102,7 +102,9 @@ func (o *inputOptions) load(ctx context.Context) (*manifest.Set, error) {
 		return nil, fmt.Errorf("load embedded CRDs: %w", err)
 	}
 
-	set, err := manifest.Load(manifest.Files{Names: o.files, Recursive: o.recursive, Stdin: o.In, Note: o.printNote}, o.namespace, rules)
+	files := manifest.Files{Names: o.files, Recursive: o.recursive, RecursiveFlag: "-R", Stdin: o.In, Note: o.printNote}
+
+	set, err := manifest.Load(files, o.namespace, rules)
 	if err != nil {
 		return nil, err
 	}

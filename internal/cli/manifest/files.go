@@ -48,10 +48,13 @@ type Files struct {
 	// Recursive includes subdirectories.
 	Recursive bool
 
+	// RecursiveFlag is the command's flag for Recursive, if it has one. Notes name it.
+	RecursiveFlag string
+
 	// Stdin is read when "-" is among the names.
 	Stdin io.Reader
 
-	// Note, if set, receives a message for each kustomization that is skipped.
+	// Note, if set, receives a message for each kustomization and each subdirectory with manifests that is skipped.
 	Note func(message string)
 }
 
@@ -60,30 +63,33 @@ type Files struct {
 func (f Files) Read() ([]Document, error) {
 	var (
 		documents []Document
+		skipped   []string
 		seen      = map[string]bool{}
 		faults    []error
 	)
 
 	for _, name := range f.Names {
-		files, err := f.expand(name)
+		found, err := f.expand(name)
+		skipped = append(skipped, found.skipped...)
+
 		if err != nil {
 			faults = append(faults, err)
 
 			continue
 		}
 
-		for _, file := range files {
+		for _, file := range found.files {
 			if f.skips(file) {
 				continue
 			}
 
-			if seen[file] {
+			if seen[filepath.Clean(file)] {
 				faults = append(faults, unreadable("%s: is specified more than once", file))
 
 				continue
 			}
 
-			seen[file] = true
+			seen[filepath.Clean(file)] = true
 
 			data, err := Read(file, f.Stdin)
 			if err != nil {
@@ -94,6 +100,10 @@ func (f Files) Read() ([]Document, error) {
 
 			documents = append(documents, Split(file, data)...)
 		}
+	}
+
+	for _, directory := range skipped {
+		f.noteUnread(directory, seen)
 	}
 
 	return documents, errors.Join(faults...)
@@ -138,46 +148,6 @@ func cause(err error) error {
 	}
 
 	return err
-}
-
-// expand resolves a file or directory name to a list of files.
-func (f Files) expand(name string) ([]string, error) {
-	if name == Stdin {
-		return []string{Stdin}, nil
-	}
-
-	info, err := os.Stat(name)
-	if err != nil {
-		return nil, unreadable("%s: %w", name, cause(err))
-	}
-
-	if !info.IsDir() {
-		return []string{name}, nil
-	}
-
-	var files []string
-
-	err = filepath.WalkDir(name, func(path string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && path != name && !f.Recursive:
-			return filepath.SkipDir
-		case !entry.IsDir() && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path)):
-			files = append(files, path)
-		}
-
-		return nil
-	})
-	if err != nil {
-		return nil, unreadable("%s: %w", name, err)
-	}
-
-	if len(files) == 0 {
-		return nil, unreadable("%s: the directory has no file that ends in .yaml, .yml or .json", name)
-	}
-
-	return files, nil
 }
 
 // chunk is a run of lines between two separators.
@@ -280,30 +250,5 @@ func splitJSON(c chunk) []chunk {
 		end := int(decoder.InputOffset())
 		parts = append(parts, chunk{c.line + strings.Count(rest[:end-len(value)], "\n"), []string{string(jsonAsYAML(value))}, c.commented})
 		c.line, rest = c.line+strings.Count(rest[:end], "\n"), rest[end:]
-	}
-}
-
-// kustomizationNote explains how to check what a kustomization produces.
-func kustomizationNote(file string) string {
-	return fmt.Sprintf("%s: the kustomization is not applied: to include its changes, pipe 'kubectl kustomize %s' into this command with -f -", file, filepath.Dir(file))
-}
-
-// skips reports whether a file configures a GitOps tool instead of containing manifests.
-func (f Files) skips(file string) bool {
-	switch filepath.Base(file) {
-	case "kustomization.yaml", "kustomization.yml", "Kustomization":
-		f.note(kustomizationNote(file))
-
-		return true
-	case ".sops.yaml", ".sops.yml":
-		return true
-	default:
-		return false
-	}
-}
-
-func (f Files) note(message string) {
-	if f.Note != nil {
-		f.Note(message)
 	}
 }

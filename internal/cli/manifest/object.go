@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 	sigsyaml "sigs.k8s.io/yaml"
 
+	"github.com/maesh-dev/ichor/internal/text/prose"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
@@ -88,6 +90,15 @@ func parse(document Document, namespace string) ([]*Object, error) {
 		return nil, err
 	}
 
+	node := root
+	if node.Kind == yaml.DocumentNode && len(node.Content) == 1 {
+		node = node.Content[0]
+	}
+
+	if err := checkSeparated(document.Location, node); err != nil {
+		return nil, err
+	}
+
 	data, err := sigsyaml.YAMLToJSONStrict(document.Data)
 	if err != nil {
 		return nil, unreadable("%s: not valid YAML or JSON: %w", document.Location, err)
@@ -98,12 +109,38 @@ func parse(document Document, namespace string) ([]*Object, error) {
 		return nil, unreadable("%s: want a Kubernetes object, which is a map with apiVersion and kind", document.Location)
 	}
 
-	node := root
-	if node.Kind == yaml.DocumentNode && len(node.Content) == 1 {
-		node = node.Content[0]
+	return objects(document.Location, content, node, namespace)
+}
+
+// checkSeparated rejects objects or lists that were appended to one document, as by "kubectl get -o yaml >> FILE".
+func checkSeparated(location Location, node *yaml.Node) error {
+	if node.Kind != yaml.MappingNode {
+		return nil
 	}
 
-	return objects(document.Location, content, node, namespace)
+	var repeated []string
+
+	seen := map[string]bool{}
+
+	for pair := range slices.Chunk(node.Content, 2) {
+		key := pair[0]
+
+		if seen[key.Value] {
+			if len(repeated) == 0 {
+				location.Line = key.Line
+			}
+
+			repeated = append(repeated, prose.InLine(key.Value))
+		}
+
+		seen[key.Value] = true
+	}
+
+	if !slices.Contains(repeated, "kind") {
+		return nil
+	}
+
+	return unreadable(`%s: another object or list starts here and repeats %s: separate them with a "---" line`, location, prose.Names(repeated))
 }
 
 func objects(location Location, content map[string]any, node *yaml.Node, namespace string) ([]*Object, error) {
@@ -119,8 +156,8 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 		return nil, unreadable("%s: want a Kubernetes object: apiVersion and kind must be set", location)
 	}
 
-	items, isList := content["items"].([]any)
-	if !isList || gvk.Group != "" || gvk.Kind != "List" {
+	items, hasItems := content["items"].([]any)
+	if !hasItems || !isList(gvk) {
 		object := &Object{Location: location, GVK: gvk, content: content, node: node}
 		object.Ref = Ref{Kind: gvk.Kind, Namespace: u.GetNamespace(), Name: u.GetName()}
 
@@ -154,6 +191,11 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 			continue
 		}
 
+		// The API server omits the kind from the items of a typed list.
+		if itemContent["kind"] == nil && gvk.Kind != "List" {
+			itemContent["apiVersion"], itemContent["kind"] = content["apiVersion"], strings.TrimSuffix(gvk.Kind, "List")
+		}
+
 		found, err := objects(at, itemContent, below, namespace)
 		if err != nil {
 			faults = append(faults, fmt.Errorf("items[%d]: %w", i, err))
@@ -163,6 +205,15 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 	}
 
 	return all, errors.Join(faults...)
+}
+
+// isList reports whether a kind is List, or the typed list of a kind that is read, such as MachineList.
+func isList(gvk schema.GroupVersionKind) bool {
+	itemKind, hasSuffix := strings.CutSuffix(gvk.Kind, "List")
+	_, relevant := kinds[gvk.GroupVersion().WithKind(itemKind)]
+	generic := gvk.Group == "" && itemKind == ""
+
+	return hasSuffix && (generic || relevant)
 }
 
 func isEncrypted(content map[string]any) bool {
