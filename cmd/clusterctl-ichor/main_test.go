@@ -25,6 +25,9 @@ const clusterFiles = "testdata/cluster"
 // convertFiles are Talos documents to be converted.
 const convertFiles = "testdata/convert"
 
+// diffFiles are a cluster before and after a change that Ichor rejects.
+const diffFiles = "../../internal/cli/testdata/diff/skipped-minor"
+
 // TestMain keeps commands without -f away from the developer's own cluster.
 func TestMain(m *testing.M) {
 	if err := os.Setenv("KUBECONFIG", os.DevNull); err != nil {
@@ -131,6 +134,8 @@ var commands = map[string][]string{
 	"validate-no-file":         {"validate"},
 	"validate-bad-output":      {"validate", "-f", clusterFiles, "-o", "xml"},
 
+	"diff-markdown": {"diff", "--from", diffFiles + "/before.yaml", "-f", diffFiles + "/after.yaml", "-o", "markdown", "--fail-on-impossible"},
+
 	"patch":               {"patch", "-f", "testdata/patch/base.yaml", "-p", "testdata/patch/volumes.yaml", "-p", "@testdata/patch/node.yaml"},
 	"patch-partial-base":  {"patch", "-f", "testdata/patch/volumes.yaml", "-p", "testdata/patch/node.yaml"},
 	"patch-inline":        {"patch", "-f", "testdata/patch/base.yaml", "-p", `[{"op": "remove", "path": "/machine"}]`},
@@ -160,6 +165,7 @@ var commands = map[string][]string{
 
 	"help":            {"--help"},
 	"help-convert":    {"convert", "--help"},
+	"help-diff":       {"diff", "--help"},
 	"help-render":     {"render", "--help"},
 	"help-explain":    {"explain", "--help"},
 	"help-validate":   {"validate", "--help"},

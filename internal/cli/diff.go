@@ -3,8 +3,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -12,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -27,7 +28,7 @@ type diffResult struct {
 type machineDiff struct {
 	Object manifest.Ref `json:"object"`
 
-	// Effect is the strongest effect of the changes, or Unchanged, Created or Deleted.
+	// Effect is the strongest effect of the changes, or Unchanged, NewMachinesOnly, Created or Deleted.
 	Effect string `json:"effect"`
 	Reboot bool   `json:"reboot"`
 
@@ -48,16 +49,28 @@ type fieldDiff struct {
 	To   any `json:"to,omitempty"`
 }
 
-const unchanged = "Unchanged"
+// Effects in addition to those of package configchange.
+const (
+	unchanged = "Unchanged"
+	created   = "Created"
+	deleted   = "Deleted"
+
+	// newMachinesOnly is the effect of a pinned installer image that no running node installs.
+	newMachinesOnly = "NewMachinesOnly"
+)
+
+var impossible = configchange.Impossible.String()
 
 type diffOptions struct {
 	renderOptions
 
-	from []string
+	from             []string
+	failOnImpossible bool
 }
 
 func newDiffCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &diffOptions{renderOptions: renderOptions{inputOptions: inputOptions{IOStreams: streams}}}
+	o.output.extra = []string{outputMarkdown}
 
 	command := &cobra.Command{
 		Use:   "diff [--from FILE -f FILE]",
@@ -67,8 +80,12 @@ func newDiffCommand(streams genericiooptions.IOStreams) *cobra.Command {
 With --from and -f, compare two sets of files, for example the base and the head of a pull request. Without them, compare the desired
 config in the management cluster with what each node runs. That needs access to the Talos API, and prints only the desired values.
 
-The exit status is 0 whether or not anything changes.`,
+A change that Ichor would reject, such as a downgrade or a skipped minor version, is Impossible. -o markdown prints a pull request comment.
+
+The exit status is 0 whether or not anything changes. It is 1 if a manifest is invalid or a node is unreachable and, with
+--fail-on-impossible, if a change is Impossible.`,
 		Example: `  clusterctl ichor diff --from base/cluster/ -f cluster/
+  clusterctl ichor diff --from base/cluster/ -f cluster/ -R -o markdown --fail-on-impossible > comment.md
   clusterctl ichor diff -n fleet --machine worker-1`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, args []string) error {
@@ -88,61 +105,100 @@ The exit status is 0 whether or not anything changes.`,
 	o.output.addTo(command)
 	command.Flags().StringArrayVar(&o.from, "from", nil, "manifest or directory before the change; may be repeated")
 	command.Flags().StringVar(&o.machine, "machine", "", "only this machine: NAME, KIND/NAME or NAMESPACE/NAME")
+	command.Flags().BoolVar(&o.failOnImpossible, "fail-on-impossible", false, "exit with 1 if Ichor would reject a change or cannot apply it")
 
 	return command
 }
 
 func (o *diffOptions) run(ctx context.Context) error {
+	// A reader of the comment does not see stderr, so the comment repeats it.
+	var messages strings.Builder
+
+	o.ErrOut = io.MultiWriter(o.ErrOut, &messages)
+
+	machines, err := o.compare(ctx)
+	if err != nil && !errors.Is(err, errFindings) {
+		return err
+	}
+
+	result := diffResult{Machines: machines}
+	comment := diffComment{result: result, messages: messages.String(), incomplete: err != nil}
+
+	var writeErr error
+
+	if o.output.format == outputMarkdown {
+		writeErr = o.output.write(o.Out, result, comment.write)
+	} else if machines != nil {
+		writeErr = o.output.write(o.Out, result, result.text)
+	}
+
+	return cmp.Or(writeErr, err, o.checkPossible(result))
+}
+
+// compare prints its findings. If some are errors, it returns errFindings with the machines that it could compare,
+// which are nil if the input is invalid.
+func (o *diffOptions) compare(ctx context.Context) ([]machineDiff, error) {
 	found, subjects, err := o.selectMachines(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	renderer, compare := inventory.NewRenderer(found.set), o.compareWithNodes
 	if len(o.from) > 0 {
-		compare = o.compareWithFiles
+		machines, err := o.compareWithFiles(ctx, subjects, found)
+
+		return machines, cmp.Or(err, found.tellAll(&o.inputOptions))
 	}
 
-	machines, err := compare(ctx, renderer, subjects, found)
+	c, _, err := o.connection.connect()
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	result := diffResult{Machines: append([]machineDiff{}, machines...)}
-	if err := o.output.write(o.Out, result, result.text); err != nil {
-		return err
+	machines, err := compareWithNodes(ctx, c, subjects, found)
+
+	return machines, cmp.Or(err, found.tellAll(&o.inputOptions))
+}
+
+func (o *diffOptions) checkPossible(result diffResult) error {
+	var rejected []string
+
+	for _, m := range result.Machines {
+		if m.Effect == impossible {
+			rejected = append(rejected, m.Object.String())
+		}
 	}
 
-	return found.tellAll(&o.inputOptions)
+	if !o.failOnImpossible || len(rejected) == 0 {
+		return nil
+	}
+
+	return &findingError{fmt.Errorf("the change is impossible for %s: the notes in the output give the remedy", prose.InLine(prose.Names(rejected)))}
 }
 
 func (r diffResult) text(out io.Writer) error {
-	var (
-		lines            []string
-		changed, reboots int
-	)
+	var lines []string
 
 	for _, m := range r.Machines {
 		lines = append(lines, fmt.Sprintf("%s: %s", m.Object, m.Effect))
 
-		if m.Current != m.Target {
-			lines = append(lines, fmt.Sprintf("  Talos %s -> %s", m.Current, m.Target))
-		}
-
-		for _, change := range m.Changes {
-			lines = append(lines, fmt.Sprintf("  %s %s (%s)", change.Type, prose.InLine(change.Path), change.Effect))
-
-			for i, value := range []any{change.From, change.To} {
-				if encoded, err := json.Marshal(value); value != nil && err == nil {
-					lines = append(lines, fmt.Sprintf("    %c %s", "-+"[i], prose.Shorten(string(encoded))))
-				}
-			}
+		for _, line := range m.changeLines() {
+			lines = append(lines, "  "+line)
 		}
 
 		for _, note := range m.Notes {
 			lines = append(lines, "  Note: "+note)
 		}
+	}
 
+	_, err := fmt.Fprintf(out, "%s\n\n%s\n", prose.Printable(strings.Join(lines, "\n")), r.summary())
+
+	return err
+}
+
+func (r diffResult) summary() string {
+	var changed, reboots int
+
+	for _, m := range r.Machines {
 		if m.Effect != unchanged {
 			changed++
 		}
@@ -152,7 +208,26 @@ func (r diffResult) text(out io.Writer) error {
 		}
 	}
 
-	_, err := fmt.Fprintf(out, "%s\n\n%d of %d change, %d with a reboot\n", strings.Join(lines, "\n"), changed, len(r.Machines), reboots)
+	return fmt.Sprintf("%d of %d change, %d with a reboot", changed, len(r.Machines), reboots)
+}
 
-	return err
+// changeLines describes the Talos upgrade and each changed field.
+func (m machineDiff) changeLines() []string {
+	var lines []string
+
+	if m.Current != m.Target {
+		lines = append(lines, fmt.Sprintf("Talos %s -> %s", m.Current, m.Target))
+	}
+
+	for _, change := range m.Changes {
+		lines = append(lines, fmt.Sprintf("%s %s (%s)", change.Type, prose.InLine(change.Path), change.Effect))
+
+		for i, value := range []any{change.From, change.To} {
+			if encoded, err := json.Marshal(value); value != nil && err == nil {
+				lines = append(lines, fmt.Sprintf("  %c %s", "-+"[i], prose.Shorten(string(encoded))))
+			}
+		}
+	}
+
+	return lines
 }

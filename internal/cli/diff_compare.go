@@ -19,6 +19,10 @@ type diffSide struct {
 	input       machineconfig.Input
 	fingerprint string
 	talos       machineconfig.Talos
+	pinned      nodeops.PinnedInstaller
+
+	// renderErr is set if the config does not render. input then has only what determines the target version.
+	renderErr error
 
 	// config holds secrets, and masked does not.
 	config []byte
@@ -30,7 +34,7 @@ type diffSide struct {
 func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffSide, error) {
 	rendered, err := renderer.Render(subject, false)
 	if err != nil {
-		return diffSide{}, err
+		return diffSide{input: machineconfig.Input{ClusterConfig: rendered.ClusterConfig, Machine: subject.Machine}, renderErr: err}, err
 	}
 
 	masked, maskErr := rendered.Masked()
@@ -45,13 +49,14 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 	}
 
 	side.masked, err = configchange.Parse(masked)
+	side.pinned = nodeops.PinnedInstallerOf(side.masked, settings)
 
 	return side, errors.Join(maskErr, fingerprintErr, settingsErr, err)
 }
 
 // diffFrom reports what the controller would do to bring a node to this state. previous supplies the old values to print.
 func (s diffSide) diffFrom(object manifest.Ref, running nodeops.Subject, previous configchange.Config) machineDiff {
-	running.Input, running.Fingerprint = s.input, s.fingerprint
+	running.Input, running.InputErr, running.Fingerprint = s.input, s.renderErr, s.fingerprint
 
 	forecast := nodeops.ForecastOf(running)
 	diff := machineDiff{
@@ -67,9 +72,33 @@ func (s diffSide) diffFrom(object manifest.Ref, running nodeops.Subject, previou
 		diff.Notes = append(diff.Notes, problem.Message)
 	}
 
+	// A rejected upgrade already names the image, if that is the cause.
+	if len(forecast.Problems) == 0 {
+		diff.Notes = append(diff.Notes, installerConflicts(s.pinned, s.talos)...)
+	}
+
 	for _, change := range forecast.Changes {
-		diff.Changes = append(diff.Changes, fieldDiff{change.String(), change.Type, change.Effect.String(), previous.Value(change), s.masked.Value(change)})
+		field := fieldDiff{change.String(), change.Type, change.Effect.String(), previous.Value(change), s.masked.Value(change)}
+
+		if s.neverInstalled(configchange.Changes{change}, forecast) {
+			field.Effect = newMachinesOnly
+			diff.Notes = append(diff.Notes, fmt.Sprintf("no running node installs image %s, because only spec.talos starts an upgrade; "+
+				"to upgrade the nodes, set the image's version and schematicID in spec.talos of the TalosClusterConfig", s.pinned.Image))
+		}
+
+		diff.Changes = append(diff.Changes, field)
+	}
+
+	if s.neverInstalled(forecast.Changes, forecast) {
+		diff.Effect = newMachinesOnly
 	}
 
 	return diff
+}
+
+// neverInstalled reports whether the changes only set a pinned installer image, and no operation runs that installer.
+func (s diffSide) neverInstalled(changes configchange.Changes, forecast nodeops.Forecast) bool {
+	onlyImage := changes.Effect() != configchange.None && changes.OnlyInstallerImage()
+
+	return onlyImage && s.pinned.Image != "" && forecast.Effect < configchange.Reinstall
 }

@@ -16,9 +16,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
-func (o *diffOptions) compareWithFiles(ctx context.Context, renderer *inventory.Renderer, subjects []*inventory.Subject, found *findings) ([]machineDiff, error) {
+func (o *diffOptions) compareWithFiles(ctx context.Context, subjects []*inventory.Subject, found *findings) ([]machineDiff, error) {
 	base := o.renderOptions
 	base.files = o.from
 
@@ -27,16 +28,16 @@ func (o *diffOptions) compareWithFiles(ctx context.Context, renderer *inventory.
 		return nil, fmt.Errorf("--from: %w", err)
 	}
 
-	baseRenderer := inventory.NewRenderer(baseFound.set)
+	renderer, baseRenderer := inventory.NewRenderer(found.set), inventory.NewRenderer(baseFound.set)
 	renderer.StandIns, baseRenderer.StandIns = true, true
 	renderer.ShareBundles(baseRenderer)
 
-	var diffs []machineDiff
+	diffs := []machineDiff{}
 
 	for _, subject := range subjects {
 		i := slices.IndexFunc(remaining, func(other *inventory.Subject) bool { return other.Ref == subject.Ref })
 		if i < 0 {
-			diffs = append(diffs, machineDiff{Object: subject.Ref, Effect: "Created"})
+			diffs = append(diffs, diffOfCreated(renderer, subject))
 
 			continue
 		}
@@ -55,25 +56,34 @@ func (o *diffOptions) compareWithFiles(ctx context.Context, renderer *inventory.
 		subject.TalosConfig = subject.TalosConfig.DeepCopy()
 		subject.TalosConfig.Status.ConfigContract = before.input.Contract.String()
 
+		// A config that does not render is still compared, because the cause may be a Talos downgrade.
 		after, err := renderSide(renderer, subject)
-		if err != nil {
-			found.addRender(subject, err)
-
-			continue
-		}
+		found.addRender(subject, err)
 
 		if subject.Ref.Kind != machineconfig.KindMachine && templateChanged(old, subject) {
 			after.notes = append(after.notes, "the machine template changes, which replaces the Machines unless in-place updates are enabled")
 		}
 
-		diffs = append(diffs, after.diffFromFiles(subject.Ref, before))
+		diff := after.diffFromFiles(subject.Ref, before)
+		diff.addKubernetesStep(old, subject)
+		diffs = append(diffs, diff)
 	}
 
 	for _, old := range remaining {
-		diffs = append(diffs, machineDiff{Object: old.Ref, Effect: "Deleted"})
+		diffs = append(diffs, machineDiff{Object: old.Ref, Effect: deleted})
 	}
 
 	return diffs, baseFound.tellAll(&o.inputOptions)
+}
+
+// diffOfCreated describes a machine that only the new files have.
+func diffOfCreated(renderer *inventory.Renderer, subject *inventory.Subject) machineDiff {
+	side, err := renderSide(renderer, subject)
+	if err != nil {
+		return machineDiff{Object: subject.Ref, Effect: created, Notes: []string{"failed to render the config; run validate for the errors"}}
+	}
+
+	return machineDiff{Object: subject.Ref, Effect: created, Notes: installerConflicts(side.pinned, side.talos)}
 }
 
 func templateChanged(before, after *inventory.Subject) bool {
@@ -81,9 +91,31 @@ func templateChanged(before, after *inventory.Subject) bool {
 		!equality.Semantic.DeepEqual(before.TalosConfig.Spec, after.TalosConfig.Spec)
 }
 
+// installed returns the image that a node runs if it was installed from this state. The version is empty if spec.talos has none.
+func (s diffSide) installed() nodeops.System {
+	system := nodeops.System{Version: s.talos.Version, Schematic: s.talos.SchematicID}
+	if s.pinned.Image == "" {
+		return system
+	}
+
+	system.Schematic = s.pinned.Installs.Schematic
+
+	if _, err := version.ParseTalos(s.pinned.Installs.Version); err == nil && system.Version != "" {
+		system.Version = s.pinned.Installs.Version
+	}
+
+	return system
+}
+
 // diffFromFiles assumes a node that runs exactly what the earlier files specify.
 func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) machineDiff {
-	specified := nodeops.System{Version: before.talos.Version, Schematic: before.talos.SchematicID}
+	specified := before.installed()
+
+	// A conflict between the image and the version that both sides share gets a note, and is not attributed to the change.
+	if s.pinned == before.pinned && s.talos.Version == before.talos.Version {
+		specified.Version = before.talos.Version
+	}
+
 	node := nodeops.Node{
 		System: specified, Active: before.config,
 		Platform: cmp.Or(before.talos.Installer.Platform, "metal"), SecureBoot: before.talos.Installer.SecureBoot == bootstrapv1.Enabled,

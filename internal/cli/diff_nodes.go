@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -20,16 +21,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-func (o *diffOptions) compareWithNodes(ctx context.Context, renderer *inventory.Renderer, subjects []*inventory.Subject, found *findings) ([]machineDiff, error) {
-	c, _, err := o.connection.connect()
-	if err != nil {
-		return nil, err
-	}
+func compareWithNodes(ctx context.Context, c client.Reader, subjects []*inventory.Subject, found *findings) ([]machineDiff, error) {
+	renderer := inventory.NewRenderer(found.set)
 
 	pool, clusters := talos.NewPool(talos.Options{}), map[string]*talos.Nodes{}
 	defer pool.Close()
 
-	var diffs []machineDiff
+	diffs := []machineDiff{}
 
 	for _, subject := range subjects {
 		machine := machineOf(found.set, subject)
@@ -38,9 +36,12 @@ func (o *diffOptions) compareWithNodes(ctx context.Context, renderer *inventory.
 		}
 
 		if clusters[subject.Cluster.Name] == nil {
-			if clusters[subject.Cluster.Name], err = connectNodes(ctx, c, pool, subject.Cluster); err != nil {
+			nodes, err := connectNodes(ctx, c, pool, subject.Cluster)
+			if err != nil {
 				return nil, err
 			}
+
+			clusters[subject.Cluster.Name] = nodes
 		}
 
 		followControlPlane(found.set, machine, subject)

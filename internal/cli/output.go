@@ -17,27 +17,35 @@ import (
 
 // Output formats.
 const (
-	outputText = "text"
-	outputYAML = "yaml"
-	outputJSON = "json"
+	outputText     = "text"
+	outputYAML     = "yaml"
+	outputJSON     = "json"
+	outputMarkdown = "markdown"
 )
 
 var outputFormats = []string{outputText, outputYAML, outputJSON}
 
 // outputFlag is the -o flag.
-type outputFlag struct{ format string }
+type outputFlag struct {
+	format string
+
+	// extra are the command's own formats. write treats them as text.
+	extra []string
+}
+
+func (o *outputFlag) formats() []string { return slices.Concat(outputFormats, o.extra) }
 
 func (o *outputFlag) addTo(command *cobra.Command) {
-	command.Flags().StringVarP(&o.format, "output", "o", outputText, "output format: "+strings.Join(outputFormats, ", "))
+	command.Flags().StringVarP(&o.format, "output", "o", outputText, "output format: "+strings.Join(o.formats(), ", "))
 
-	if err := command.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(outputFormats, cobra.ShellCompDirectiveNoFileComp)); err != nil {
+	if err := command.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(o.formats(), cobra.ShellCompDirectiveNoFileComp)); err != nil {
 		panic(err) // the flag was defined on the line before
 	}
 }
 
 func (o *outputFlag) validate() error {
-	if !slices.Contains(outputFormats, o.format) {
-		return usagef("--output is %q: must be one of %s", o.format, strings.Join(outputFormats, ", "))
+	if !slices.Contains(o.formats(), o.format) {
+		return usagef("--output is %q: must be one of %s", o.format, strings.Join(o.formats(), ", "))
 	}
 
 	return nil

@@ -44,32 +44,35 @@ func Main(args []string, version string, streams genericiooptions.IOStreams) int
 	command.SetArgs(args[1:])
 
 	err := command.Execute()
-	if err == nil {
-		return ExitFine
+
+	if printed := errors.Is(err, errFindings) || errors.Is(err, errUnknown); err != nil && !printed {
+		for _, each := range apart(err) {
+			_, _ = fmt.Fprintf(streams.ErrOut, "error: %s\n", each) // there is nowhere to report a write error
+		}
 	}
 
-	if errors.Is(err, errFindings) {
-		return ExitFindings
-	}
+	return exitCode(err)
+}
 
-	if errors.Is(err, errUnknown) {
-		return ExitUnknown
-	}
-
-	for _, each := range apart(err) {
-		_, _ = fmt.Fprintf(streams.ErrOut, "error: %s\n", each) // there is nowhere to report a write error
-	}
-
+// exitCode classifies the result of a command. docs/cli.md lists the outcomes.
+func exitCode(err error) int {
 	var (
 		finding    *findingError
 		unreadable *manifest.UnreadableError
 	)
 
-	if errors.As(err, &finding) && !errors.As(err, &unreadable) {
+	switch {
+	case err == nil:
+		return ExitFine
+	case errors.Is(err, errFindings):
 		return ExitFindings
+	case errors.Is(err, errUnknown):
+		return ExitUnknown
+	case errors.As(err, &finding) && !errors.As(err, &unreadable):
+		return ExitFindings
+	default:
+		return ExitUsage
 	}
-
-	return ExitUsage
 }
 
 // apart flattens joined errors so that each can be printed on its own line.
@@ -94,7 +97,7 @@ func NewCommand(program, version string, streams genericiooptions.IOStreams) *co
 		Short: "Inspect and validate the Talos machine configs that Ichor generates",
 		Long: `Inspect and validate the Talos machine configs that Ichor generates, from files or from a management cluster.
 
-Exit status: 0 success, 1 problems found, 2 usage error or unreadable input.
+Exit status: 0 success, 1 problems found, 2 usage error, unreadable input or unreachable management cluster, 3 no verdict from storage check.
 Secrets are never shown unless --show-secrets is given.`,
 		Annotations:       map[string]string{cobra.CommandDisplayNameAnnotation: displayName(program)},
 		SilenceErrors:     true,

@@ -51,7 +51,8 @@ func newValidateCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 Objects of Ichor's kinds are checked by the same schemas and rules as in the API server, then the config of each machine is
 rendered and checked. Cluster API's own objects are only read: its webhooks may reject more. Secrets that are not in the input, and a control-plane endpoint that is not set yet, are warnings: they
-are often added later.`,
+are often added later. So are an installer image that contradicts spec.talos, and a version that a machine cannot reach. To check the
+version steps between two sets of files, use diff.`,
 		Example: `  clusterctl ichor validate -f cluster/ -o json`,
 		RunE: func(command *cobra.Command, args []string) error {
 			o.complete(args)
@@ -148,6 +149,7 @@ func (o *validateOptions) renderAll(set *manifest.Set, found *findings) []string
 
 		names = append(names, subject.Machine.Name)
 		found.addWarnings(subject, rendered)
+		found.checkVersions(subject, rendered)
 
 		for _, source := range rendered.Provenance.Ineffective {
 			if source.Kind == machineconfig.KindTalosConfigPatch {

@@ -40,6 +40,9 @@ type Subject struct {
 	// Cluster is the Cluster of the machine.
 	Cluster *clusterv1.Cluster
 
+	// ControlPlane is the Cluster's TalosControlPlane, or nil if the input has none.
+	ControlPlane *controlplanev1.TalosControlPlane
+
 	// TalosConfig is the machine's config. It derives from Template if set, or from Ref if that is a TalosControlPlane.
 	TalosConfig *bootstrapv1.TalosConfig
 
@@ -159,13 +162,16 @@ func origins(set *manifest.Set) []origin {
 func ClusterOf(set *manifest.Set, controlPlane *controlplanev1.TalosControlPlane) *clusterv1.Cluster {
 	for _, cluster := range set.Clusters {
 		ref := cluster.Spec.ControlPlaneRef
-		if cluster.Namespace == controlPlane.Namespace && ref.Name == controlPlane.Name && ref.Kind == KindTalosControlPlane &&
-			ref.APIGroup == controlplanev1.GroupVersion.Group {
+		if cluster.Namespace == controlPlane.Namespace && ref.Name == controlPlane.Name && isTalosControlPlane(ref) {
 			return cluster
 		}
 	}
 
 	return nil
+}
+
+func isTalosControlPlane(ref clusterv1.ContractVersionedObjectReference) bool {
+	return ref.Kind == KindTalosControlPlane && ref.APIGroup == controlplanev1.GroupVersion.Group
 }
 
 // ofControlPlane returns the machine that a TalosControlPlane would create.
@@ -228,6 +234,10 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 
 	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster}
 	ref := o.bootstrap.ConfigRef
+
+	if controlPlane := cluster.Spec.ControlPlaneRef; isTalosControlPlane(controlPlane) {
+		subject.ControlPlane = find(set.TalosControlPlanes, cluster.Namespace, controlPlane.Name)
+	}
 
 	if o.config != nil {
 		subject.TalosConfig = &bootstrapv1.TalosConfig{Spec: *o.config}

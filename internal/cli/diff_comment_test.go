@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+const gitHubCommentLimit = 65536
+
+var markupFragments = []string{
+	"`", "``", "```", "~~~", strings.Repeat("`", 100), "\n", "\n\n", "\r", "\t", "    ", " ", "|", `\`, "*", "_", "$", "# ", "- ", "> ",
+	"<img src=x>", "</code>", "<!--", "&lt;", "@user", "#1", ":smile:", "[a](https://example.com)", "![a][b]", "www.example.com",
+	"\x00", "\xff", "\u2028", "\u202e", "é", strings.Repeat("long", 200),
+}
+
+// commentLine matches everything that a comment may have outside of code.
+var commentLine = regexp.MustCompile(`^(|### Machine config changes|#### Messages|#### [A-Za-z]+: \d+ machine configs?|Notes:|- and \d+ more` +
+	`|\*\*\d+ of \d+ change, \d+ with a reboot\*\*|\*\*The comparison is incomplete\.\*\* Fix the errors below\.` +
+	`|\| Effect \| Machine configs \||\|---\|--:\||\| [A-Za-z]+ \| \d+ \||The size limit of a comment [a-zA-Z0-9 .]+)$`)
+
+var backtickRun = regexp.MustCompile("`+")
+
+// isCodeItem follows CommonMark: a code span ends at the next run of backticks with the length of its first one.
+func isCodeItem(line string) bool {
+	runs := backtickRun.FindAllString(line, -1)
+	if len(runs) < 2 || len(runs[0]) > 80 {
+		return false
+	}
+
+	closedEarly := false
+	for _, run := range runs[1 : len(runs)-1] {
+		closedEarly = closedEarly || run == runs[0]
+	}
+
+	return !closedEarly && strings.HasPrefix(line, "- "+runs[0]+" ") && strings.HasSuffix(line, " "+runs[0])
+}
+
+// expectOnlyCode fails if a comment is too large, or has anything but its fixed lines outside of code.
+func expectOnlyCode(t *testing.T, comment string) {
+	t.Helper()
+
+	if len(comment) > gitHubCommentLimit || !utf8.ValidString(comment) || strings.ContainsAny(comment, "\r\x00\u2028\u202e") {
+		t.Fatalf("the comment of %d bytes is too large or not printable", len(comment))
+	}
+
+	fence := ""
+
+	for line := range strings.SplitSeq(comment, "\n") {
+		switch {
+		case fence != "" && strings.HasPrefix(strings.TrimSpace(line), fence):
+			fence = ""
+		case fence != "":
+		case strings.HasPrefix(line, "```"):
+			fence = strings.TrimSuffix(line, "text")
+		case !isCodeItem(line) && !commentLine.MatchString(line):
+			t.Fatalf("line %q is outside of code", line)
+		}
+	}
+
+	if fence != "" {
+		t.Fatal("a code block is not closed")
+	}
+}
+
+// commentWith returns a comment in which every string from the input comes from text.
+func commentWith(t *testing.T, machines int, text func() string) string {
+	t.Helper()
+
+	comment := diffComment{messages: text(), incomplete: true}
+
+	for i := range machines {
+		comment.result.Machines = append(comment.result.Machines, machineDiff{
+			Object: manifest.Ref{Kind: "Machine", Namespace: text(), Name: text()}, Effect: effectOrder[i%len(effectOrder)],
+			Target: nodeops.System{Version: text()}, Notes: []string{text(), text()},
+			Changes: []fieldDiff{{Path: text(), From: text(), To: map[string]any{text(): text()}}},
+		})
+	}
+
+	var out strings.Builder
+
+	NewWithT(t).Expect(comment.write(&out)).To(Succeed())
+
+	return out.String()
+}
+
+func TestCommentKeepsInputAsText(t *testing.T) {
+	for seed := range uint64(200) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+
+			expectOnlyCode(t, commentWith(t, random.IntN(40), func() string {
+				var text strings.Builder
+				for range random.IntN(12) {
+					text.WriteString(markupFragments[random.IntN(len(markupFragments))])
+				}
+
+				return text.String()
+			}))
+		})
+	}
+}
+
+func FuzzDiffComment(f *testing.F) {
+	for _, fragment := range markupFragments {
+		f.Add(fragment, uint8(2))
+	}
+
+	f.Add(strings.Repeat("`a\n", 20000), uint8(255))
+
+	f.Fuzz(func(t *testing.T, text string, machines uint8) {
+		expectOnlyCode(t, commentWith(t, int(machines), func() string { return text }))
+	})
+}
+
+func TestCommentForLargeFleet(t *testing.T) {
+	var (
+		comment diffComment
+		out     strings.Builder
+	)
+
+	for i := range 5000 {
+		own := machineDiff{Object: manifest.Ref{Name: fmt.Sprint("host-", i)}, Effect: "Immediate", Changes: []fieldDiff{{Path: "hostname", To: i}}}
+		alike := machineDiff{Object: manifest.Ref{Name: fmt.Sprint("worker-", i)}, Effect: "Reboot", Reboot: true, Changes: []fieldDiff{{Path: "udev"}}}
+		comment.result.Machines = append(comment.result.Machines, own, alike)
+	}
+
+	comment.result.Machines = append(comment.result.Machines, machineDiff{Effect: impossible, Notes: []string{"the remedy"}})
+
+	g := NewWithT(t)
+	g.Expect(comment.write(&out)).To(Succeed())
+	expectOnlyCode(t, out.String())
+	g.Expect(out.String()).To(MatchRegexp(`(?s)\| Immediate \| 5000 \|.*the remedy.*Reboot: 5000 machine configs.*- and 49\d\d more.*leaves out \d+ more groups`))
+}
+
+func TestCommentOfFiles(t *testing.T) {
+	const demo = "../../examples/demo"
+
+	g, head := NewWithT(t), t.TempDir()
+	g.Expect(os.CopyFS(head, os.DirFS(demo))).To(Succeed())
+
+	config, err := os.ReadFile(demo + "/talosclusterconfig.yaml")
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(os.WriteFile(head+"/talosclusterconfig.yaml", []byte(strings.ReplaceAll(string(config), "correct-horse", "wrong-horse")), 0o600)).To(Succeed())
+
+	code, out, _ := runCLI("diff", "--from", demo, "-f", head, "-o", "markdown")
+	g.Expect(code).To(BeZero())
+	g.Expect(out).To(And(ContainSubstring("/password (Restart)"), Not(ContainSubstring("-horse"))))
+	expectOnlyCode(t, out)
+
+	invalid := edited(t, "skipped-minor/after.yaml", "platform: metal", "'@user <b>': metal")
+
+	code, out, _ = runCLI("diff", "--from", diffCases+"skipped-minor/before.yaml", "-f", invalid, "-o", "markdown")
+	g.Expect(code).To(Equal(ExitFindings))
+	g.Expect(out).To(MatchRegexp(`(?s)The comparison is incomplete.*error: .*@user <b>`))
+	expectOnlyCode(t, out)
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"fmt"
+
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// addKubernetesStep adds the verdict on a machine's new Kubernetes version.
+func (m *machineDiff) addKubernetesStep(before, after *inventory.Subject) {
+	sameVersion := before.Machine.KubernetesVersion == after.Machine.KubernetesVersion
+	if sameVersion || before.ControlPlane == nil || after.ControlPlane == nil {
+		return
+	}
+
+	check := checkWorkerStep
+	if after.Machine.ControlPlane {
+		check = checkControlPlaneStep
+	}
+
+	switch warning, err := check(before, after); {
+	case err != nil:
+		m.Effect = impossible
+		m.Notes = append(m.Notes, fmt.Sprintf("cannot change the Kubernetes version: %v", err))
+	case warning != "":
+		m.Notes = append(m.Notes, warning)
+	}
+}
+
+// checkControlPlaneStep makes the webhook's decision for a control plane that runs the earlier version on all machines.
+func checkControlPlaneStep(before, after *inventory.Subject) (warning string, err error) {
+	running, _ := version.ParseKubernetes(before.ControlPlane.Spec.Version)
+	wanted, _ := version.ParseKubernetes(after.ControlPlane.Spec.Version)
+
+	if running.IsZero() || wanted.IsZero() {
+		return "", nil // rendering reports an invalid version
+	}
+
+	return rollout.RunningVersions{Oldest: running, Newest: running, Served: true}.CheckChange(wanted)
+}
+
+// checkWorkerStep checks a worker against the version that its control plane will run. A kubelet may skip minor versions.
+func checkWorkerStep(before, after *inventory.Subject) (warning string, err error) {
+	apiServer := after.ControlPlane.Spec.Version
+	if _, rejected := checkControlPlaneStep(before, after); rejected != nil {
+		apiServer = before.ControlPlane.Spec.Version
+	}
+
+	running, _ := version.ParseKubernetes(before.Machine.KubernetesVersion)
+	wanted, _ := version.ParseKubernetes(after.Machine.KubernetesVersion)
+
+	if !wanted.IsZero() && wanted.Compare(running) < 0 {
+		warning = fmt.Sprintf("the kubelet is downgraded from %s to %s", running, wanted)
+	}
+
+	return warning, checkWorkerSkew(after, apiServer)
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+// closedPort returns a loopback address that refuses connections.
+func closedPort() string {
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+
+	return server.Listener.Addr().String()
+}
+
+func TestExitCodesOfUnreachableAPIServer(t *testing.T) {
+	const kubeconfig = `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c}}],
+clusters: [{name: c, cluster: {server: "http://%s"}}]}`
+
+	t.Chdir(t.TempDir())
+
+	g := NewWithT(t)
+	g.Expect(os.WriteFile("kubeconfig", fmt.Appendf(nil, kubeconfig, closedPort()), 0o600)).To(Succeed())
+
+	for command, want := range map[string]int{
+		"validate": ExitUsage, "render": ExitUsage, "explain --machine w": ExitUsage, "images": ExitUsage, "diff -o markdown": ExitUsage,
+		"plan": ExitUsage, "plan --watch": ExitUsage, "etcd snapshot db": ExitUsage, "etcd restore db": ExitUsage, "uninstall-hooks": ExitUsage,
+		"storage check --node w --for reboot": ExitUnknown,
+	} {
+		code, out, errOut := runCLI(strings.Fields(command + " --kubeconfig kubeconfig")...)
+		g.Expect(code).To(Equal(want), command)
+		g.Expect(out+errOut).To(ContainSubstring("connection refused"), command)
+	}
+}
+
+func TestExitCodeOfUnreachableMirror(t *testing.T) {
+	g := NewWithT(t)
+	manifests, _, _ := strings.Cut(mirroredCluster, `  - {host: "%[1]s"`)
+
+	streams, in, out, _ := genericiooptions.NewTestIOStreams()
+	fmt.Fprintf(in, manifests, closedPort())
+
+	g.Expect(Main([]string{"clusterctl-ichor", "images", "--check", "-f", "-"}, "test", streams)).To(Equal(ExitFindings))
+	g.Expect(out.String()).To(ContainSubstring("cannot be queried"))
+}
+
+func TestExitCodesOfUnreachableNode(t *testing.T) {
+	g := NewWithT(t)
+
+	poweredOff, err := talossim.ForTest(t, talossim.Options{}).NewNode(talossim.NodeOptions{Name: "cp"})
+	g.Expect(err).NotTo(HaveOccurred())
+
+	code, _, errOut := runCLI("init", "lab", "--control-plane", poweredOff.Address(), "--output-dir", t.TempDir())
+	g.Expect(code).To(Equal(ExitUsage))
+	g.Expect(errOut).To(ContainSubstring("host " + poweredOff.Address()))
+
+	machine := newControlPlaneMachine("cp")
+	machine.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: poweredOff.Address()}}
+	c, cluster := newManagementCluster(g, newSimulatedCluster(g).Bundle(), machine)
+
+	found := &findings{set: &manifest.Set{Machines: []*clusterv1.Machine{machine}}}
+	subject := &inventory.Subject{Ref: manifest.Ref{Kind: "Machine", Namespace: "team", Name: "cp"}, Cluster: cluster, TalosConfig: &bootstrapv1.TalosConfig{}}
+	streams, _, _, messages := genericiooptions.NewTestIOStreams()
+
+	g.Expect(compareWithNodes(t.Context(), c, []*inventory.Subject{subject}, found)).To(BeEmpty())
+	g.Expect(exitCode(found.tellAll(&inputOptions{IOStreams: streams}))).To(Equal(ExitFindings))
+	g.Expect(messages.String()).To(ContainSubstring(poweredOff.Address()))
+
+	etcd := &etcdCommand{client: c, pool: talos.NewPool(talos.Options{}), cluster: cluster, out: io.Discard}
+	t.Cleanup(etcd.pool.Close)
+
+	err = etcd.snapshot(t.Context(), filepath.Join(t.TempDir(), "db"))
+	g.Expect(err).To(MatchError(ContainSubstring("no healthy etcd member is reachable")))
+	g.Expect(exitCode(err)).To(Equal(ExitUsage))
+}
