@@ -191,10 +191,7 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 			continue
 		}
 
-		// The API server omits the kind from the items of a typed list.
-		if itemContent["kind"] == nil && gvk.Kind != "List" {
-			itemContent["apiVersion"], itemContent["kind"] = content["apiVersion"], strings.TrimSuffix(gvk.Kind, "List")
-		}
+		inheritKind(itemContent, gvk)
 
 		found, err := objects(at, itemContent, below, namespace)
 		if err != nil {
@@ -214,6 +211,13 @@ func isList(gvk schema.GroupVersionKind) bool {
 	generic := gvk.Group == "" && itemKind == ""
 
 	return hasSuffix && (generic || relevant)
+}
+
+// inheritKind sets the kind of an item of a typed list, which the API server omits.
+func inheritKind(item map[string]any, list schema.GroupVersionKind) {
+	if item["kind"] == nil && list.Kind != "List" {
+		item["apiVersion"], item["kind"] = list.GroupVersion().String(), strings.TrimSuffix(list.Kind, "List")
+	}
 }
 
 func isEncrypted(content map[string]any) bool {
