@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -19,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/dump"
 	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -60,11 +59,16 @@ func newStorageCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 The command reads the workload cluster or a dump of it. It changes nothing and needs no Ichor installation.
 
+-f accepts the YAML or JSON output of kubectl get, a Longhorn support bundle, or a folder or zip file of dumps. Folders are read
+recursively. The size limit is 1 GiB, both for a zip file and for all input after decompression.
+
 Exit status: 0 ok, 1 blocked, 2 wrong usage or unreadable input, 3 unknown.`,
 		Example: `  clusterctl ichor storage check --node worker-1 --for reboot --kubeconfig workload.kubeconfig
 
   kubectl get -A -o yaml "nodes,$(kubectl api-resources --api-group longhorn.io -o name | paste -sd, -)" > dump.yaml
-  clusterctl ichor storage check --node worker-1 --for delete -f dump.yaml`,
+  clusterctl ichor storage check --node worker-1 --for delete -f dump.yaml
+
+  clusterctl ichor storage check --node worker-1 --for reboot -f supportbundle.zip`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error { return c.run(command.Context(), streams) },
 	}
@@ -72,7 +76,7 @@ Exit status: 0 ok, 1 blocked, 2 wrong usage or unreadable input, 3 unknown.`,
 	flags := check.Flags()
 	flags.StringVar(&c.request.Node, "node", "", "name of the Kubernetes Node")
 	flags.StringVar(&c.operation, "for", "", "operation to check: reboot or delete")
-	flags.StringArrayVarP(&c.files, "filename", "f", nil, "dump of the Nodes and longhorn.io objects, or - for standard input (repeatable)")
+	flags.StringArrayVarP(&c.files, "filename", "f", nil, "dump or support bundle: a file, folder or zip file, or - for standard input (repeatable)")
 	flags.StringVar(&c.strategy, "strategy", "", "WaitHealthy or Evict (default WaitHealthy for reboot, Evict for delete)")
 	flags.StringVar(&c.minHealthy, "min-healthy-elsewhere", "Auto", "number of other nodes that must have a healthy replica, or Auto")
 	flags.StringVar(&c.singleReplica, "single-replica", "Block", "reboot policy for volumes with one replica: Block or AllowStopped")
@@ -122,7 +126,7 @@ func (c *storageCheck) run(ctx context.Context, streams genericiooptions.IOStrea
 		return err
 	}
 
-	state, err := c.read(ctx, streams.In)
+	state, err := c.read(ctx, streams)
 	if err != nil {
 		return err
 	}
@@ -158,30 +162,14 @@ func (c *storageCheck) evaluate(state *storage.State) storage.Verdict {
 	return state.Reboot(c.request)
 }
 
-func (c *storageCheck) read(ctx context.Context, stdin io.Reader) (*storage.State, error) {
+func (c *storageCheck) read(ctx context.Context, streams genericiooptions.IOStreams) (*storage.State, error) {
 	if len(c.files) == 0 {
 		return c.readCluster(ctx)
 	}
 
-	var dump longhorn.Dump
+	note := func(message string) { _, _ = fmt.Fprintln(streams.ErrOut, "note:", message) } // There is nowhere to report a write error.
 
-	for _, name := range c.files {
-		source := io.NopCloser(stdin)
-
-		if name == manifest.Stdin {
-			name = "standard input"
-		} else if file, err := os.Open(name); err == nil {
-			source = file
-		} else {
-			return nil, err
-		}
-
-		if err := cmp.Or(dump.Read(source), source.Close()); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-	}
-
-	return dump.State(), nil
+	return dump.Read(dump.Files{Names: c.files, Stdin: streams.In, Note: note})
 }
 
 func (c *storageCheck) readCluster(ctx context.Context) (*storage.State, error) {

@@ -18,6 +18,10 @@ type collection interface {
 	// put adds or replaces the object that decode fills, and reports whether that changed the collection.
 	put(decode func(into any) error) (changed bool, err error)
 
+	// add appends a new object in constant time. Call sort before any other method.
+	add(decode func(into any) error) error
+	sort()
+
 	remove(name string)
 
 	// detach gives the collection its own copy of the objects.
@@ -50,6 +54,21 @@ func (s sorted[T]) put(decode func(into any) error) (bool, error) {
 	}
 
 	return true, nil
+}
+
+func (s sorted[T]) add(decode func(into any) error) error {
+	var item T
+	if err := decode(&item); err != nil {
+		return err
+	}
+
+	*s.items = append(*s.items, item)
+
+	return nil
+}
+
+func (s sorted[T]) sort() {
+	slices.SortFunc(*s.items, func(a, b T) int { return cmp.Compare(a.GetName(), b.GetName()) })
 }
 
 func (s sorted[T]) remove(name string) {

@@ -68,9 +68,11 @@ func liveKinds(o *storage.Objects) []kind {
 	return append([]kind{pods}, kinds(o)...)
 }
 
+func (k kind) resource() string { return strings.ToLower(k.Kind) + "s" }
+
 // path returns the API path of the kind's objects.
 func (k kind) path(namespace string) string {
-	resource := strings.ToLower(k.Kind) + "s"
+	resource := k.resource()
 
 	switch {
 	case k.GroupVersionKind == kubernetesNodeKind:

@@ -3,13 +3,13 @@
 package talosstorage
 
 import (
-	"bytes"
 	"testing"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
@@ -59,9 +59,16 @@ func TestStorageSafeFollowsRebootStrategy(t *testing.T) {
 	data, err := longhornsim.Dump(model)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	var dump longhorn.Dump
+	var (
+		list unstructured.UnstructuredList
+		dump longhorn.Dump
+	)
 
-	g.Expect(dump.Read(bytes.NewReader(data))).To(Succeed())
+	g.Expect(list.UnmarshalJSON(data)).To(Succeed())
+
+	for i := range list.Items {
+		g.Expect(dump.Add(&list.Items[i])).To(Succeed())
+	}
 
 	a := &clusterv1.Machine{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: "a"}}}
 

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli_test
+
+import (
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"github.com/maesh-dev/ichor/internal/cli"
+)
+
+func TestStorageCheckFiles(t *testing.T) {
+	const (
+		bundle = "dump/testdata/support-bundle"
+		nodes  = bundle + "/yamls/cluster/v1/nodes.yaml"
+	)
+
+	for _, files := range []string{"dump/testdata/appended-dump.yaml", bundle, bundle + "/yamls", nodes + " -f " + bundle + "/yamls/namespaced"} {
+		g := NewWithT(t)
+		streams, _, stdout, stderr := genericiooptions.NewTestIOStreams()
+		code := cli.Main(strings.Fields("clusterctl-ichor storage check --node w1 --for reboot -f "+files), "test", streams)
+		g.Expect(stdout.String()+stderr.String()).To(Equal("Node w1, reboot: ok\n"), files)
+		g.Expect(code).To(BeZero(), files)
+	}
+}
