@@ -22,13 +22,17 @@ import (
 // from starting the component, replace the cluster's certificates, keys or data, or bypass a field that Talos rejects in the
 // component's config file.
 type component struct {
+	// denied are the flags on Talos' deny lists that select certificates, keys, config files or data. Nothing overrides them.
+	denied []string
+
+	// legacyDenied and modernDenied are denied in only one document format.
+	legacyDenied, modernDenied []string
+
+	// flags are the other reserved flags.
 	flags []string
 
 	// usual holds the values that Talos sets for some reserved flags. Repeating them is harmless.
 	usual map[string]string
-
-	// legacyFlags are additional reserved flags in the legacy document. Machinery already rejects them in modern documents.
-	legacyFlags []string
 
 	// cluster maps flags to the Cluster fields that determine their values.
 	cluster map[string]string
@@ -58,11 +62,14 @@ const kernelDefaultsFlag = "protect-kernel-defaults"
 
 var errOwnFlag = errors.New("is managed by Talos, and changing it can disconnect or expose the machine: remove it")
 
-// secretFlag matches those managed flags that replace or redirect the cluster's certificates, keys or stored Secrets.
-var secretFlag = regexp.MustCompile(`(cert|key|ca)-?file$|-(key|certificate|cert-auth)$|config(-file|-dir)?$|auto-tls$|^(cert-dir|data-dir|wal-dir|master|etcd-servers.*)$`)
+// tunableFlags override a Talos default without stopping the component.
+var tunableFlags = []string{
+	"client-cert-file", "client-key-file", "hostname-override", "kubeconfig", "master", "peer-client-cert-file", "peer-client-key-file",
+	"pod-manifest-path", "resolv-conf", "rotate-certificates",
+}
 
-// tunableFlags are kubelet flags that override a Talos default without stopping the node.
-var tunableFlags = []string{"hostname-override", "pod-manifest-path", "resolv-conf", "rotate-certificates"}
+// dataFlags make etcd look for its data elsewhere. With a config file, etcd ignores all flags, including data-dir.
+var dataFlags = []string{"config-file", "wal-dir"}
 
 // membershipFlags decide which cluster an etcd member starts or joins.
 var membershipFlags = []string{"force-new-cluster", "initial-cluster", "initial-cluster-state"}
@@ -71,8 +78,10 @@ func managedFlagError(flag string, inContainer bool) error {
 	switch {
 	case slices.Contains(tunableFlags, flag), flag == kernelDefaultsFlag && !inContainer:
 		return as(RiskyFlag, errors.New("overrides a value that Talos manages: remove it unless the override is intended"))
-	case secretFlag.MatchString(flag):
-		return as(ClusterSecret, errOwnFlag)
+	case slices.Contains(dataFlags, flag):
+		return as(DataLoss, errors.New("can make etcd start without its existing data: remove it"))
+	case strings.HasPrefix(flag, "cluster-signing-"):
+		return errors.New("cannot be combined with cluster-signing-cert-file, which Talos sets, so the controller manager would not start: remove it")
 	case slices.Contains(membershipFlags, flag):
 		return as(DataLoss, errors.New("is managed by Talos, and changing it can split etcd into separate clusters: remove it"))
 	default:
@@ -83,8 +92,10 @@ func managedFlagError(flag string, inContainer bool) error {
 // misspelledRule keeps an override of ComponentFlag from admitting a protected flag in another spelling.
 func (a arguments) misspelledRule(flag string) ID {
 	switch name := canonicalFlag(flag); {
-	case slices.Contains(a.own, name) && secretFlag.MatchString(name):
+	case slices.Contains(a.denied, name):
 		return ClusterSecret
+	case slices.Contains(a.own, name) && slices.Contains(dataFlags, name):
+		return DataLoss
 	case slices.Contains(membershipFlags, name), name == noFsyncFlag, name == quorumCheckFlag:
 		return DataLoss
 	default:
@@ -103,6 +114,7 @@ type arguments struct {
 	document merge.ID
 	pointer  string
 	args     meta.Args
+	denied   []string
 	own      []string
 	usual    map[string]string
 	cluster  map[string]string
@@ -129,14 +141,14 @@ func argumentsOf(documents []config.Document) []arguments {
 
 	for _, each := range components {
 		all = append(all, arguments{
-			document: legacyID, pointer: each.legacyPointer,
-			args: each.legacy(machine, cluster), own: slices.Concat(each.flags, each.legacyFlags), usual: each.usual, cluster: each.cluster, known: each.known, open: each.open,
+			document: legacyID, pointer: each.legacyPointer, denied: slices.Concat(each.denied, each.legacyDenied),
+			args: each.legacy(machine, cluster), own: each.flags, usual: each.usual, cluster: each.cluster, known: each.known, open: each.open,
 		})
 
 		for _, document := range documents {
 			if args, ok := each.modern(document); ok {
 				all = append(all, arguments{
-					document: merge.IDOf(document), pointer: "/extraArgs/",
+					document: merge.IDOf(document), pointer: "/extraArgs/", denied: slices.Concat(each.denied, each.modernDenied),
 					args: args, own: each.flags, usual: each.usual, cluster: each.cluster, known: each.known,
 				})
 			}
@@ -158,6 +170,8 @@ func ownArgs(merged *merge.Config, inContainer bool) []Finding {
 			case err != nil:
 				err = as(each.misspelledRule(flag), err)
 			case each.isUsual(flag) && (flag != kernelDefaultsFlag || !inContainer):
+			case slices.Contains(each.denied, flag):
+				err = as(ClusterSecret, errOwnFlag)
 			case slices.Contains(each.own, flag):
 				err = managedFlagError(flag, inContainer)
 			case each.cluster[flag] != "":

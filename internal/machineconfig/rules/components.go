@@ -3,6 +3,8 @@
 package rules
 
 import (
+	"slices"
+
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
@@ -10,9 +12,10 @@ import (
 )
 
 var kubeletProgram = component{
+	denied: []string{"bootstrap-kubeconfig", "cert-dir", "config", "kubeconfig"},
 	flags: []string{
-		"anonymous-auth", "authentication-token-webhook", "authorization-mode", "bootstrap-kubeconfig", "cert-dir", "cgroup-root", "client-ca-file",
-		"config", "config-dir", "container-runtime", "container-runtime-endpoint", "hostname-override", "kubeconfig", "kubelet-cgroups", "pod-manifest-path", "port",
+		"anonymous-auth", "authentication-token-webhook", "authorization-mode", "cgroup-root", "client-ca-file",
+		"config-dir", "container-runtime", "container-runtime-endpoint", "hostname-override", "kubelet-cgroups", "pod-manifest-path", "port",
 		kernelDefaultsFlag, "resolv-conf", "root-dir", "rotate-certificates", "system-cgroups",
 	},
 	usual: map[string]string{
@@ -40,15 +43,18 @@ var kubeletProgram = component{
 }
 
 var etcdProgram = component{
+	denied: []string{
+		"auto-tls", "cert-file", "client-cert-auth", "data-dir", "key-file", "peer-auto-tls", "peer-cert-file", "peer-client-cert-auth",
+		"peer-key-file", "peer-trusted-ca-file", "trusted-ca-file",
+	},
 	flags: []string{
-		"auto-tls", "cert-file", "client-cert-auth", "client-cert-file", "client-key-file", "config-file", "data-dir",
+		"client-cert-file", "client-key-file", "config-file",
 		"discovery", "discovery-cacert", "discovery-cert", "discovery-dial-timeout", "discovery-endpoints", "discovery-fallback",
 		"discovery-insecure-skip-tls-verify", "discovery-insecure-transport", "discovery-keepalive-time", "discovery-keepalive-timeout",
 		"discovery-key", "discovery-password", "discovery-proxy", "discovery-request-timeout", "discovery-srv", "discovery-srv-name",
 		"discovery-token", "discovery-user", "force-new-cluster", "initial-cluster",
-		"initial-cluster-state", "initial-cluster-token", "key-file", "listen-client-urls", "listen-peer-urls", "name", "peer-auto-tls",
-		"peer-cert-file", "peer-client-cert-auth", "peer-client-cert-file", "peer-client-key-file", "peer-key-file", "peer-trusted-ca-file",
-		"trusted-ca-file", "version", "wal-dir",
+		"initial-cluster-state", "initial-cluster-token", "listen-client-urls", "listen-peer-urls", "name",
+		"peer-client-cert-file", "peer-client-key-file", "version", "wal-dir",
 	},
 	open:          endangersEtcd,
 	legacyPointer: "/cluster/etcd/extraArgs/",
@@ -62,16 +68,19 @@ var etcdProgram = component{
 	modern: func(config.Document) (meta.Args, bool) { return nil, false },
 }
 
+// reservedEtcdFlags are checked by ownArgs.
+var reservedEtcdFlags = slices.Concat(etcdProgram.denied, etcdProgram.flags)
+
 var components = []component{
 	kubeletProgram,
 	{
-		flags: []string{
-			"client-ca-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "etcd-prefix", "etcd-servers",
-			"etcd-servers-overrides",
+		denied: []string{
+			"client-ca-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "etcd-servers",
 			"kubelet-client-certificate", "kubelet-client-key", "proxy-client-cert-file", "proxy-client-key-file",
-			"requestheader-client-ca-file", "secure-port", "service-account-key-file", "service-account-signing-key-file", "tls-cert-file", "tls-private-key-file",
+			"requestheader-client-ca-file", "service-account-key-file", "service-account-signing-key-file", "tls-cert-file", "tls-private-key-file",
 		},
-		legacyFlags:   []string{"authorization-config"},
+		legacyDenied:  []string{"authorization-config"}, // machinery rejects it in the modern document
+		flags:         []string{"etcd-prefix", "secure-port"},
 		cluster:       map[string]string{"service-cluster-ip-range": serviceNetworks},
 		open:          openServer,
 		legacyPointer: "/cluster/apiServer/extraArgs/",
@@ -93,13 +102,16 @@ var components = []component{
 		},
 	},
 	{
-		flags: []string{
+		denied: []string{
 			"authentication-kubeconfig", "authorization-kubeconfig", "cluster-signing-cert-file", "cluster-signing-key-file",
+			"root-ca-file", "service-account-private-key-file",
+		},
+		flags: []string{
 			"cluster-signing-kube-apiserver-client-cert-file", "cluster-signing-kube-apiserver-client-key-file",
 			"cluster-signing-kubelet-client-cert-file", "cluster-signing-kubelet-client-key-file",
 			"cluster-signing-kubelet-serving-cert-file", "cluster-signing-kubelet-serving-key-file",
 			"cluster-signing-legacy-unknown-cert-file", "cluster-signing-legacy-unknown-key-file",
-			"kubeconfig", "master", "root-ca-file", "service-account-private-key-file",
+			"kubeconfig", "master",
 		},
 		cluster:       map[string]string{"cluster-cidr": podNetworks, "service-cluster-ip-range": serviceNetworks},
 		legacyPointer: "/cluster/controllerManager/extraArgs/",
@@ -121,7 +133,8 @@ var components = []component{
 		},
 	},
 	{
-		flags:         []string{"authentication-kubeconfig", "authorization-kubeconfig", "config", "kubeconfig", "master"},
+		denied:        []string{"authentication-kubeconfig", "authorization-kubeconfig", "config", "kubeconfig"},
+		flags:         []string{"master"},
 		legacyPointer: "/cluster/scheduler/extraArgs/",
 		known:         schedulerKnown,
 		legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
@@ -141,6 +154,8 @@ var components = []component{
 		},
 	},
 	{
+		legacyDenied:  []string{"kubeconfig"},
+		modernDenied:  []string{"config"},
 		flags:         []string{"config", "kubeconfig", "master"},
 		cluster:       map[string]string{"cluster-cidr": podNetworks},
 		legacyPointer: "/cluster/proxy/extraArgs/",

@@ -214,7 +214,7 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 
 	for _, flag := range slices.Sorted(maps.Keys(args)) {
 		// Other rules report these flags.
-		if !flagName.MatchString(flag) || slices.Contains(etcdProgram.flags, flag) || rejectedEtcdFlag(flag, args[flag]) {
+		if !flagName.MatchString(flag) || slices.Contains(reservedEtcdFlags, flag) || rejectedEtcdFlag(flag, args[flag]) {
 			continue
 		}
 
@@ -279,7 +279,7 @@ func unknownEtcdFlag(flag, running string) error {
 
 // EtcdFlags returns all known etcd 3.6 flags, both allowed and reserved.
 func EtcdFlags() []string {
-	names := slices.Concat(slices.Collect(maps.Keys(etcdFlags)), etcdProgram.flags, slices.Collect(maps.Keys(etcdGateOf)), ownOfOldTalos)
+	names := slices.Concat(slices.Collect(maps.Keys(etcdFlags)), reservedEtcdFlags, slices.Collect(maps.Keys(etcdGateOf)), ownOfOldTalos)
 
 	for _, name := range slices.Concat(etcdExperimental, []string{"initial-advertise-peer-urls", "advertise-client-urls"}) {
 		if _, there := etcdFlags[name]; there {
