@@ -26,7 +26,7 @@ const (
 // blame turns findings into Errors that name the object that caused them. Findings in the base config are attributed to the Cluster.
 func (r *render) blame(findings []rules.Finding) []error {
 	errs := make([]error, 0, maxBlamed+1)
-	for i, culprit := range r.culprits(findings[:min(len(findings), maxBlamed)]) {
+	for i, culprit := range r.culprits(findings[:min(len(findings), maxBlamed)], r.settledFindings) {
 		errs = append(errs, r.attribute(findings[i], culprit))
 	}
 
@@ -38,7 +38,7 @@ func (r *render) blame(findings []rules.Finding) []error {
 }
 
 // culprits replays the steps and returns, for each finding, the index of the step after which it persists.
-func (r *render) culprits(findings []rules.Finding) []int {
+func (r *render) culprits(findings []rules.Finding, check func(*merge.Config) []rules.Finding) []int {
 	if len(findings) == 0 {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (r *render) culprits(findings []rules.Finding) []int {
 			continue
 		}
 
-		present := r.findings(replay)
+		present := check(replay)
 		for j, f := range findings {
 			switch found := slices.ContainsFunc(present, f.Same); {
 			case found && culprits[j] == absent:
@@ -73,6 +73,20 @@ func (r *render) culprits(findings []rules.Finding) []int {
 	}
 
 	return culprits
+}
+
+// settledFindings checks a partly merged config as if no step followed. The conflicts that settle resolves would otherwise hide
+// Talos' own errors.
+func (r *render) settledFindings(partial *merge.Config) []rules.Finding {
+	scratch := *r
+	scratch.warnings = nil
+
+	settled, err := partial.Clone()
+	if err != nil || scratch.settle(settled) != nil {
+		return r.findings(partial)
+	}
+
+	return r.findings(settled)
 }
 
 // mayAffect reports whether the step can cause or resolve a finding. That requires touching the finding's document, or the legacy document
@@ -174,7 +188,7 @@ func ofDocument(set []address, id merge.ID) []address {
 func (r *render) causingValue(merged *merge.Config, set []address, f rules.Finding) (address, bool) {
 	var first *address
 
-	before := r.findings(merged)
+	before := r.settledFindings(merged)
 
 	for i := range set {
 		left, ok := r.without(merged, set[i])
@@ -209,7 +223,7 @@ func (r *render) without(merged *merge.Config, value address) ([]rules.Finding, 
 		return nil, false
 	}
 
-	return r.findings(without), true
+	return r.settledFindings(without), true
 }
 
 // commonPointer returns the deepest common ancestor of the pointers.

@@ -70,7 +70,7 @@ func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 		}
 	}
 
-	for i, culprit := range r.culprits(overridden) {
+	for i, culprit := range r.culprits(overridden, r.findings) {
 		if culprit < 0 {
 			continue
 		}

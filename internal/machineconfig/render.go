@@ -273,7 +273,7 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 		}
 	}
 
-	if err := errors.Join(r.completeLegacy(merged), r.settleHostname(merged)); err != nil {
+	if err := r.settle(merged); err != nil {
 		return nil, nil, err
 	}
 
@@ -282,6 +282,11 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 	}
 
 	return merged, provenance, nil
+}
+
+// settle makes the changes that follow the last step.
+func (r *render) settle(merged *merge.Config) error {
+	return errors.Join(r.completeLegacy(merged), r.settleHostname(merged))
 }
 
 // stepError attributes a merge error, which names the document and field, to the step's source.

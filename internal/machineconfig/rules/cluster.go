@@ -28,8 +28,14 @@ func (m *Machine) fromCluster(documents []config.Document) []Finding {
 		was[each.from] = fmt.Sprint(each.value)
 	}
 
+	_, modern := merge.Find[*k8s.KubeNetworkConfigV1Alpha1](documents)
+
 	for _, each := range networksIn(documents) {
-		if was[each.from] != fmt.Sprint(each.value) {
+		// Beside the modern document, an unset legacy field overrides nothing.
+		value := fmt.Sprint(each.value)
+		unused := modern && each.id == legacyID && (value == "" || value == "[]")
+
+		if !unused && was[each.from] != value {
 			findings = append(findings, Finding{
 				Document: each.id, Field: each.pointer, Err: fromClusterError(each.from),
 			})

@@ -139,7 +139,7 @@ func controlPlaneOnly(controlPlane bool, merged *merge.Config) []Finding {
 		return nil
 	}
 
-	var findings []Finding
+	findings := legacyVIPs(merged.Documents())
 
 	for _, document := range merged.Documents() {
 		switch document.(type) {
@@ -155,6 +155,33 @@ func controlPlaneOnly(controlPlane bool, merged *merge.Config) []Finding {
 				Document: merge.IDOf(document),
 				Err:      errors.New("allowed on control-plane machines only, and this is a worker: limit the patch with layer Role and role ControlPlane"),
 			})
+		}
+	}
+
+	return findings
+}
+
+// legacyVIPs finds the virtual IPs of the legacy document, which Talos rejects on a worker without naming the field.
+func legacyVIPs(documents []config.Document) []Finding {
+	const message = "virtual (shared) IP is not allowed on non-controlplane nodes: limit the patch with layer Role and role ControlPlane"
+
+	machine, _ := merge.Legacy(documents)
+	if machine.MachineNetwork == nil {
+		return nil
+	}
+
+	var findings []Finding
+
+	for i, device := range machine.MachineNetwork.NetworkInterfaces {
+		at := fmt.Sprintf("/machine/network/interfaces/%d", i)
+		if device.DeviceVIPConfig != nil {
+			findings = append(findings, findingf(legacyID, at+"/vip", message))
+		}
+
+		for j, vlan := range device.DeviceVlans {
+			if vlan.VlanVIP != nil {
+				findings = append(findings, findingf(legacyID, fmt.Sprintf("%s/vlans/%d/vip", at, j), message))
+			}
 		}
 	}
 
