@@ -55,10 +55,10 @@ func userChanges(contract ichorversion.Contract, role machine.Type) []string {
 }
 
 // generatedConfig is what talosctl gen config writes, with comments and user changes.
-func generatedConfig(g Gomega, bundle *secrets.Bundle, contract ichorversion.Contract, role machine.Type) string {
+func generatedConfig(g Gomega, bundle *secrets.Bundle, contract ichorversion.Contract, role machine.Type, installer string) string {
 	input, err := generate.NewInput("demo", "https://api.example.com:6443", "1.34.2", generate.WithVersionContract(contract.Machinery()),
 		generate.WithSecretsBundle(bundle), generate.WithDNSDomain("demo.local"), generate.WithInstallDisk("/dev/sda"),
-		generate.WithInstallImage("registry.example.com/installer:"+contract.Talos().String()))
+		generate.WithInstallImage(installer))
 	g.Expect(err).NotTo(HaveOccurred())
 
 	input.PodNet = []string{"10.32.0.0/16"}
@@ -118,7 +118,8 @@ func TestWholeConfigRoundTrip(t *testing.T) {
 			g.Expect(err).NotTo(HaveOccurred())
 
 			for _, role := range []machine.Type{machine.TypeControlPlane, machine.TypeWorker} {
-				original, args := generatedConfig(g, bundle, contract, role), []string{"convert", "-f", "-", "--name", role.String()}
+				original := generatedConfig(g, bundle, contract, role, "registry.example.com/installer:"+contract.Talos().String())
+				args := []string{"convert", "-f", "-", "--name", role.String()}
 				g.Expect(run(original, args...).String()).To(MatchRegexp(`(?s)^exit status 1.*--secrets-file`))
 
 				converted := run(original, append(args, "--secrets-file", filepath.Join(dir, role.String()+".yaml"))...)

@@ -43,6 +43,7 @@ type convertOptions struct {
 	layer       string
 	contract    string
 	machineType string
+	node        string
 	secretsFile string
 	noRender    bool
 	format      string
@@ -63,10 +64,13 @@ func newConvertCommand(streams genericiooptions.IOStreams) *cobra.Command {
 PATCH is a file of Talos documents in YAML or JSON, a directory of such files, or "-" for standard input. "$patch: delete" and the
 legacy machine: and cluster: sections are supported. Files are read in order. Messages count documents from 0.
 
-A complete config (controlplane.yaml, worker.yaml) is reduced to its differences from Ichor's base config; its machine type and
-config contract are detected. Values that belong on the Cluster, such as the endpoint and subnets, are printed as notes.
-Credentials and the secrets bundle are written only to --secrets-file. Comments are not kept. If a setting cannot be converted,
-the error gives its location and an alternative, and nothing is written.
+A complete config (controlplane.yaml, worker.yaml, or the output of "talosctl get machineconfig" in YAML or JSON) is reduced to its
+differences from Ichor's base config; its machine type and config contract are detected. If its secrets are placeholders, it is
+converted without a secrets bundle.
+
+Values that belong on the Cluster, such as the endpoint and subnets, are printed as notes. So are the spec.talos settings of the
+TalosClusterConfig that replace a stock installer image. Credentials and the secrets bundle are written only to --secrets-file.
+Comments are not kept. If a setting cannot be converted, the error gives its location and an alternative, and nothing is written.
 
 To validate the patch, it is rendered for a new machine with a throwaway secrets bundle: for --machine-type, or for both types.
 Use --no-render for a patch that depends on other patches.
@@ -74,6 +78,7 @@ Use --no-render for a patch that depends on other patches.
 The patch has no clusterName or clusterSelector. Until you set one, it applies only through spec.patchRefs of a TalosConfig.`,
 		Example: `  clusterctl ichor convert -f patch.yaml > talosconfigpatch.yaml
   clusterctl ichor convert -f controlplane-patch.yaml --contract v1.13 --machine-type controlplane
+  talosctl get machineconfig -n 192.0.2.21 -o yaml | clusterctl ichor convert -f - --name workers
   clusterctl ichor convert -f wireguard.yaml --layer Machine --name node-1 --secrets-file node-1-secret.yaml`,
 		RunE: func(command *cobra.Command, args []string) error {
 			o.layerSet, o.contractSet = o.layer != "", command.Flags().Changed("contract")
@@ -94,6 +99,7 @@ The patch has no clusterName or clusterSelector. Until you set one, it applies o
 	flags.StringVar(&o.layer, "layer", "", "layer of the patch: "+strings.Join(patchLayers, ", ")+" (default: Role with --machine-type, else Cluster)")
 	flags.StringVar(&o.contract, "contract", version.Newest().String(), "config contract to render for")
 	flags.StringVar(&o.machineType, "machine-type", "", "machines to render for, and the role with layer Role: "+strings.Join(machineTypes, ", ")+" (default: both)")
+	flags.StringVar(&o.node, "node", "", "node to convert, if the output of talosctl get machineconfig has several")
 	flags.StringVar(&o.secretsFile, "secrets-file", "", "output file for Secrets with credentials and the secrets bundle; written with mode 0600")
 	flags.StringSliceVar(&o.allow, "allow", nil, "IDs of validation rules whose errors become warnings; stored in an annotation on the patch")
 	flags.BoolVar(&o.noRender, "no-render", false, "validate the documents without rendering a machine config")
@@ -226,7 +232,7 @@ func (o *convertOptions) run() error {
 		return err
 	}
 
-	options := convert.Options{Name: o.name, Namespace: o.namespace, Layer: bootstrapv1.PatchLayer(o.layer), Secrets: o.secretsFile != ""}
+	options := convert.Options{Name: o.name, Namespace: o.namespace, Layer: bootstrapv1.PatchLayer(o.layer), Secrets: o.secretsFile != "", Node: o.node}
 	if options.Layer == bootstrapv1.PatchLayerRole {
 		options.Role = o.role()
 	}
@@ -344,14 +350,14 @@ func (o *convertOptions) check(result *convert.Result, contract version.Contract
 	case o.noRender:
 		checkAlone(result, found)
 	default:
-		if err := o.renderAlone(result, contract, found); err != nil {
+		if err := renderAlone(result, contract, o.machineType, found); err != nil {
 			return err
 		}
 
 		if found.count(SeverityError) == 0 {
 			defer o.tellOldForms(result, contract)
-		} else if older, ok := o.olderContract(result, contract); ok {
-			defer o.printNote(fmt.Sprintf("config contract %s is only the default: --contract %s accepts the input unchanged", contract, older))
+		} else if advice, ok := o.otherFlags(result, contract); ok {
+			defer o.printNote(advice)
 		} else if slices.ContainsFunc(found.all, lacksSomething) {
 			defer o.tell("note", "a patch that depends on other patches or objects cannot be rendered alone: use --no-render")
 		}

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -24,8 +25,8 @@ import (
 // trialCluster is the cluster name and namespace used to test-render a converted patch.
 const trialCluster = "trial"
 
-// renderAlone renders new machines with the patch and nothing else.
-func (o *convertOptions) renderAlone(result *convert.Result, contract version.Contract, found *findings) error {
+// renderAlone renders new machines with the patch and nothing else: one of the given type, or one of each if that is empty.
+func renderAlone(result *convert.Result, contract version.Contract, onlyType string, found *findings) error {
 	kubernetes, err := version.NewestKubernetes(contract.Talos())
 	if err != nil {
 		return err
@@ -43,7 +44,7 @@ func (o *convertOptions) renderAlone(result *convert.Result, contract version.Co
 	set := trialSet(result, contract)
 
 	for _, machineType := range machineTypes {
-		if o.machineType == "" || o.machineType == machineType {
+		if onlyType == "" || onlyType == machineType {
 			set.Machines = append(set.Machines, trialMachine(machineType, kubernetes))
 		}
 	}
@@ -64,7 +65,7 @@ func (o *convertOptions) renderAlone(result *convert.Result, contract version.Co
 		}
 
 		for _, warning := range rendered.Warnings {
-			found.add(Finding{Severity: SeverityWarning, Message: warning}, subject.Machine.Name)
+			found.add(ofWarning(result, warning), subject.Machine.Name)
 		}
 
 		for _, source := range rendered.Provenance.Ineffective {
@@ -79,20 +80,42 @@ func (o *convertOptions) renderAlone(result *convert.Result, contract version.Co
 	return nil
 }
 
-// olderContract returns the newest older config contract that the patch renders for, unless the contract was chosen or detected.
-func (o *convertOptions) olderContract(result *convert.Result, failed version.Contract) (version.Contract, bool) {
-	for _, contract := range slices.Backward(version.Supported()) {
-		if o.contractSet || result.Whole != nil || !contract.Less(failed) {
-			continue
-		}
+// otherFlags returns advice if the patch renders with another value for a flag that was neither passed nor detected.
+func (o *convertOptions) otherFlags(result *convert.Result, failed version.Contract) (string, bool) {
+	var older []version.Contract
+	if !o.contractSet && result.Whole == nil {
+		older = slices.DeleteFunc(version.Supported(), func(contract version.Contract) bool { return !contract.Less(failed) })
+	}
 
+	renders := func(contract version.Contract, machineType string) bool {
 		found := &findings{set: &manifest.Set{}}
-		if o.renderAlone(result, contract, found) == nil && found.count(SeverityError) == 0 {
-			return contract, true
+
+		return renderAlone(result, contract, machineType, found) == nil && found.count(SeverityError) == 0
+	}
+
+	for _, contract := range slices.Backward(older) {
+		if renders(contract, o.machineType) {
+			return fmt.Sprintf("config contract %s is only the default: --contract %s accepts the input unchanged", failed, contract), true
 		}
 	}
 
-	return version.Contract{}, false
+	if o.machineType != "" {
+		return "", false
+	}
+
+	const advice = "the patch is rendered for both machine types by default: %s--machine-type controlplane accepts the input unchanged"
+
+	if renders(failed, machineTypeControlPlane) {
+		return fmt.Sprintf(advice, ""), true
+	}
+
+	for _, contract := range slices.Backward(older) {
+		if renders(contract, machineTypeControlPlane) {
+			return fmt.Sprintf(advice, "--contract "+contract.String()+" "), true
+		}
+	}
+
+	return "", false
 }
 
 // checkAlone validates the patch without rendering it.
@@ -103,7 +126,7 @@ func checkAlone(result *convert.Result, found *findings) {
 	warnings, err := patch.Review()
 	for _, warning := range warnings {
 		if !slices.Contains(reported, warning) {
-			found.add(Finding{Severity: SeverityWarning, Message: warning}, "")
+			found.add(ofWarning(result, warning), "")
 		}
 	}
 
@@ -125,8 +148,13 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 		TalosConfigPatches: []*bootstrapv1.TalosConfigPatch{patch},
 	}
 
+	talos := contract.WithBackports()
+	if result.Whole != nil {
+		talos = result.Whole.Talos
+	}
+
 	clusterConfig := &bootstrapv1.TalosClusterConfig{ObjectMeta: set.Clusters[0].ObjectMeta}
-	clusterConfig.Spec.ClusterName, clusterConfig.Spec.Talos.Version = trialCluster, contract.WithBackports().String()
+	clusterConfig.Spec.ClusterName, clusterConfig.Spec.Talos.Version = trialCluster, talos.String()
 	set.TalosClusterConfigs = append(set.TalosClusterConfigs, clusterConfig)
 	set.Clusters[0].Spec.ClusterNetwork = result.Cluster.Spec.ClusterNetwork
 
@@ -159,8 +187,8 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 		config.Spec.ConfigContract = contract.String()
 
 		// Install settings in a patch supplement spec.install and may lack required fields without it.
-		if result.Whole == nil && (hasPart(patch, machineconfigv1alpha1.KindUnattendedInstallConfig) || hasLegacyInstall(patch)) {
-			config.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/sda", Image: "installer.invalid/installer:" + contract.Talos().String()}
+		if hasPart(patch, machineconfigv1alpha1.KindUnattendedInstallConfig) || result.Whole == nil && hasLegacyInstall(patch) {
+			config.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/trial", Image: "installer.invalid/installer:" + contract.Talos().String()}
 		}
 
 		set.TalosConfigs = append(set.TalosConfigs, config)
@@ -220,13 +248,38 @@ func addTrial(result *convert.Result, found *findings, subject *inventory.Subjec
 func ofRender(result *convert.Result, fault *machineconfig.Error) Finding {
 	finding := Finding{Severity: SeverityError, Document: fault.Document, Field: fault.Field, Reason: fault.Reason, Message: fault.Err.Error()}
 
-	if fault.Source.Kind == machineconfig.KindTalosConfigPatch {
+	// The other sources are objects of the trial, which the user has never seen.
+	switch fault.Source.Kind {
+	case machineconfig.KindTalosConfigPatch:
 		if place, ok := placeOf(result, fault); ok {
 			finding.Location = placed(place, "").Location
 		}
-	} else if fault.Source != (machineconfig.Source{}) {
-		finding.Message = fault.Source.String() + ": " + finding.Message
+	case machineconfig.KindCluster:
+		if place, ok := result.FindInCluster(fault.Source.Path); ok {
+			return placed(place, finding.Message)
+		}
 	}
+
+	return finding
+}
+
+// ofWarning converts a warning to a finding. If it concerns a field of the input, the field's location replaces the name of the patch.
+func ofWarning(result *convert.Result, warning string) Finding {
+	source := machineconfig.Source{Layer: machineconfig.Layer(result.Patch.Spec.Layer), Kind: machineconfig.KindTalosConfigPatch, Name: result.Patch.Name}
+	finding := Finding{Message: warning}
+
+	for path, place := range result.Fields() {
+		source.Path = path
+		subject := machineconfig.Error{Source: source, Document: place.Document, Field: place.Pointer, Err: errors.New("")}
+
+		if message, ok := strings.CutPrefix(warning, subject.Error()); ok {
+			finding = placed(place, message)
+
+			break
+		}
+	}
+
+	finding.Severity = SeverityWarning
 
 	return finding
 }

@@ -31,11 +31,13 @@ type clusterValue struct {
 	target func(*clusterv1.Cluster) any
 }
 
+var endpointValue = clusterValue{"/cluster/controlPlane/endpoint", k8s.KubeClusterConfig, "spec.controlPlaneEndpoint", func(c *clusterv1.Cluster) any {
+	return (*endpoint)(&c.Spec.ControlPlaneEndpoint)
+}}
+
 var clusterValues = []clusterValue{
 	{"/cluster/clusterName", k8s.KubeClusterConfig, "metadata.name", func(c *clusterv1.Cluster) any { return &c.Name }},
-	{"/cluster/controlPlane/endpoint", k8s.KubeClusterConfig, "spec.controlPlaneEndpoint", func(c *clusterv1.Cluster) any {
-		return (*endpoint)(&c.Spec.ControlPlaneEndpoint)
-	}},
+	endpointValue,
 	{"/cluster/network/dnsDomain", k8s.KubeNetworkConfig, "spec.clusterNetwork.serviceDomain", func(c *clusterv1.Cluster) any {
 		return &c.Spec.ClusterNetwork.ServiceDomain
 	}},
@@ -59,6 +61,23 @@ func (v clusterValue) pointer(id merge.ID) string {
 	}
 }
 
+// clusterPlace is where the input sets a field of the Cluster.
+type clusterPlace struct {
+	field string
+	place Place
+}
+
+// FindInCluster returns the input location of a Cluster field, such as "spec.clusterNetwork.pods.cidrBlocks[0]".
+func (r *Result) FindInCluster(field string) (Place, bool) {
+	for _, each := range slices.Backward(r.inCluster) {
+		if strings.HasPrefix(field, each.field) {
+			return each.place, true
+		}
+	}
+
+	return Place{}, false
+}
+
 // endpoint decodes a control-plane URL.
 type endpoint clusterv1.APIEndpoint
 
@@ -75,6 +94,14 @@ func (e *endpoint) UnmarshalText(text []byte) error {
 	return err
 }
 
+// checkEndpoint reports a malformed endpoint in a complete config, which cannot be converted without one.
+func (s *source) checkEndpoint() {
+	pointer := endpointValue.pointer(s.id)
+	if node := find(s.root, pointer); pointer != "" && node != nil && node.Decode(&endpoint{}) != nil {
+		s.fault(pointer, node.Line, "must have the form https://host:port: set the cluster's real endpoint")
+	}
+}
+
 // takeClusterValues moves the values that belong on the Cluster out of a document, with a note for each. Malformed values stay, so that
 // they are reported as errors.
 func (c *converter) takeClusterValues(s *source) {
@@ -85,25 +112,32 @@ func (c *converter) takeClusterValues(s *source) {
 		}
 
 		node, into := find(s.root, pointer), value.target(&c.out.Cluster)
+		if node != nil {
+			c.out.inCluster = append(c.out.inCluster, clusterPlace{value.field, s.at(pointer)})
+		}
+
 		if node == nil || isNull(node) || node.Kind == yaml.MappingNode || node.Decode(into) != nil {
 			continue
 		}
 
-		encoded, _ := json.Marshal(into) // strings and numbers always encode
-		c.note(s.at(pointer), "left out of the patch: set %s of the Cluster to %s", value.field, encoded)
-
-		for prune(s.root, pointer) {
-			if pointer = path.Dir(pointer); pointer == "/" || len(find(s.root, pointer).Content) > 0 {
-				break
-			}
-		}
-
-		s.pruned, s.done = true, !hasSettings(s.root)
+		c.note(s.at(pointer), "left out of the patch: set %s of the Cluster to %s", value.field, asJSON(into))
+		s.drop(pointer)
 	}
 }
 
 func (c *converter) note(place Place, format string, args ...any) {
 	c.out.Notes = append(c.out.Notes, Fault{Place: place, Message: fmt.Sprintf(format, args...)})
+}
+
+// asJSON formats a value for a note, from where it can be copied into a manifest.
+func asJSON(value any) string {
+	var out strings.Builder
+
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(value) // API types always encode
+
+	return strings.TrimSpace(out.String())
 }
 
 // identityKeys identify a document rather than configure anything.

@@ -5,6 +5,7 @@ package convert
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -67,6 +68,8 @@ type Options struct {
 	Allow []rules.ID
 	// Contract is the config contract that a complete machine config is compared with. If it is zero, it is derived from the config.
 	Contract version.Contract
+	// Node selects a node in the output of talosctl get machineconfig.
+	Node string
 }
 
 // Result is the output of Convert.
@@ -90,6 +93,7 @@ type Result struct {
 
 	documents []*source
 	deletions []removal
+	inCluster []clusterPlace
 }
 
 // Convert turns documents into a patch, preserving their order. On failure, it returns an *Error that lists every problem.
@@ -98,7 +102,7 @@ func Convert(documents []Document, options Options) (*Result, error) {
 
 	size := 0
 	for i := range documents {
-		size += len(documents[i].Data)
+		size += len(bytes.TrimLeft(documents[i].Data, "\n"))
 	}
 
 	if size > maxInput {
@@ -117,7 +121,7 @@ func Convert(documents []Document, options Options) (*Result, error) {
 		return nil, &Error{[]Fault{{Message: fmt.Sprintf("there are %d documents, and a TalosConfigPatch holds 128, with as many deletions: convert them in several parts", filled)}}}
 	}
 
-	sources := c.parse(documents)
+	sources := c.dropRepetitions(c.parse(documents))
 
 	c.reduceWholeConfig(sources)
 
@@ -150,30 +154,48 @@ type converter struct {
 	faults    []Fault
 	comments  bool
 
+	// placeholders is set if the secrets of a complete config are placeholders.
+	placeholders bool
+
 	// values counts the values read so far.
 	values int
 }
 
-// parse reads the YAML of each non-empty document.
+// parse reads the YAML of each non-empty document. The documents of one machine config replace all MachineConfig resources.
 func (c *converter) parse(documents []Document) []*source {
-	var sources []*source
+	var (
+		before, after []*source
+		resources     []resource
+	)
 
 	for _, document := range documents {
 		s := &source{place: Place{File: document.File, Index: document.Index, Line: 1}, data: document.Data, policy: rules.Policy{Allowed: c.options.Allow}}
-		parsed := s.parse(document.Data)
+		s.done = !s.parse(document.Data)
 		c.comments = c.comments || s.comments || document.Commented
 
-		if parsed && s.root == nil {
-			continue
+		switch found := resourcesOf(s); {
+		case !s.done && s.root == nil:
+		case len(found) > 0:
+			resources = append(resources, found...)
+		case len(resources) > 0:
+			after = append(after, c.measured(s))
+		default:
+			before = append(before, c.measured(s))
 		}
 
-		s.done = !parsed || !c.measure(s)
-		if sources = append(sources, s); c.values > maxValues {
+		if c.values > maxValues {
 			break
 		}
 	}
 
-	return sources
+	return slices.Concat(before, c.unwrap(resources), after)
+}
+
+// measured marks a parsed document as done if it exceeds the limits of a patch.
+func (c *converter) measured(s *source) *source {
+	s.done = s.done || !c.measure(s)
+
+	return s
 }
 
 // add converts one document.
@@ -182,6 +204,7 @@ func (c *converter) add(s *source) {
 
 	if !s.done {
 		c.takeClusterValues(s)
+		c.takeInstaller(s)
 	}
 
 	if !s.done && s.load() {

@@ -37,6 +37,10 @@ func foreign(root *yaml.Node) string {
 	case yaml.SequenceNode:
 		return foreignList(root)
 	case yaml.ScalarNode:
+		if strings.HasPrefix(root.Value, "NODE ") {
+			return "is a table from talosctl get: run talosctl get machineconfig -o yaml, and convert its output"
+		}
+
 		return "want a Talos document, which is a map, and found a string"
 	}
 
@@ -93,6 +97,8 @@ func foreignFile(root *yaml.Node) string {
 		return "is a secrets bundle, which no patch can hold: keep it in the Secret that TalosClusterConfig.spec.secretsRef names"
 	case has(root, "clusterName", "nodes"):
 		return "is the configuration of a machine config generator: convert its output instead"
+	case resourceType(root) != "":
+		return fmt.Sprintf("is a Talos resource of type %s without a machine config: run talosctl get machineconfig -o yaml, and convert its output", resourceType(root))
 	case has(root, "op", "path"):
 		return jsonPatch(root)
 	default:

@@ -5,6 +5,8 @@ package convert
 import (
 	"cmp"
 	"fmt"
+	"iter"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,6 +76,29 @@ func (r *Result) FindField(index int, pointer string) (Place, bool) {
 	}
 
 	return r.documents[index].at(pointer), true
+}
+
+// Fields yields the location of everything that the patch takes from the input, with the path of its patch document or deletion. A
+// field comes before its ancestors.
+func (r *Result) Fields() iter.Seq2[string, Place] {
+	return func(yield func(string, Place) bool) {
+		for i, s := range r.documents {
+			_, pointers := clone(s.root)
+
+			for _, pointer := range slices.Backward(slices.Sorted(maps.Values(pointers))) {
+				if !yield(fmt.Sprintf("spec.documents[%d]", i), s.at(pointer)) {
+					return
+				}
+			}
+		}
+
+		for i := range r.deletions {
+			path := fmt.Sprintf("spec.deletions[%d]", i)
+			if place, _ := r.Find(path); !yield(path, place) {
+				return
+			}
+		}
+	}
 }
 
 // OldForms returns, in input order, the legacy settings for which the contract has dedicated documents. They are not errors,

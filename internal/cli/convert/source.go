@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -45,6 +46,8 @@ type source struct {
 	// pruned is set once root no longer matches the text that it was parsed from.
 	pruned bool
 	data   []byte
+	// quoted is set if the document is the content of a quoted string, whose lines are not lines of the file.
+	quoted bool
 	// done is set if the document failed, or has nothing left to convert.
 	done bool
 }
@@ -53,7 +56,7 @@ func (s *source) fault(pointer string, line int, message string) {
 	place := s.place
 	place.Pointer = pointer
 
-	if line > 0 {
+	if line > 0 && !s.quoted {
 		place.Line = line
 	}
 
@@ -67,7 +70,23 @@ func (s *source) fault(pointer string, line int, message string) {
 }
 
 // parse reads the YAML and reports whether it succeeded. An empty document is not an error and leaves root nil.
-func (s *source) parse(data []byte) (ok bool) {
+func (s *source) parse(data []byte) bool {
+	documents, ok := s.readStream(data)
+	if !ok || len(documents) == 0 {
+		return ok
+	}
+
+	if len(documents) > 1 {
+		s.fault("", documents[1].Line, `a second document begins here: put a line with "---" before it`)
+
+		return false
+	}
+
+	return s.setRoot(documents[0].Content[0])
+}
+
+// readStream returns the non-empty documents of a YAML stream.
+func (s *source) readStream(data []byte) (documents []*yaml.Node, ok bool) {
 	// The parser has been known to panic on malformed input.
 	defer func() {
 		if recover() != nil {
@@ -84,38 +103,38 @@ func (s *source) parse(data []byte) (ok bool) {
 
 		err := decoder.Decode(&node)
 		if errors.Is(err, io.EOF) {
-			return true
+			return documents, true
 		}
 
 		if err != nil {
 			broken := yamlsyntax.Explain(data, err)
 			s.fault("", broken.Line, broken.Message)
 
-			return false
+			return nil, false
 		}
 
 		s.comments = s.comments || hasComments(&node)
 
-		if node.Kind != yaml.DocumentNode || len(node.Content) != 1 || isNull(node.Content[0]) {
-			continue
+		if node.Kind == yaml.DocumentNode && len(node.Content) == 1 && !isNull(node.Content[0]) {
+			documents = append(documents, &node)
 		}
-
-		if s.root != nil {
-			s.fault("", node.Line, `a second document begins here: put a line with "---" before it`)
-
-			return false
-		}
-
-		e := expander{}
-
-		if s.root, err = e.copy(node.Content[0], 0); err != nil {
-			s.fault("", e.line, err.Error())
-
-			return false
-		}
-
-		s.place.Line = s.root.Line
 	}
+}
+
+// setRoot expands the node's aliases and reports whether it succeeded.
+func (s *source) setRoot(node *yaml.Node) bool {
+	e := expander{}
+
+	root, err := e.copy(node, 0)
+	if err != nil {
+		s.fault("", e.line, err.Error())
+
+		return false
+	}
+
+	s.root, s.place.Line = root, root.Line
+
+	return true
 }
 
 // load decodes the Talos document. It returns false if there are errors.
@@ -213,6 +232,9 @@ func (s *source) tellAll(err error) *merge.Patch {
 		}
 
 		pointer, line := detail.Pointer, detail.Line
+		if s.pruned {
+			line = s.at(pointer).Line // the error's line is one of the encoded tree
+		}
 
 		if node := find(tree, pointer); node != nil {
 			pointer = pointers[node]
@@ -300,6 +322,17 @@ func (s *source) at(pointer string) Place {
 	}
 
 	return place
+}
+
+// drop removes a field and the ancestors that this leaves empty.
+func (s *source) drop(pointer string) {
+	for prune(s.root, pointer) {
+		if pointer = path.Dir(pointer); pointer == "/" || len(find(s.root, pointer).Content) > 0 {
+			break
+		}
+	}
+
+	s.pruned, s.done = true, !hasSettings(s.root)
 }
 
 // isEmpty reports whether a legacy document has only null settings. Other kinds can be meaningful with just a name.

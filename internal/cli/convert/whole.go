@@ -5,8 +5,8 @@ package convert
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/siderolabs/crypto/x509"
@@ -14,8 +14,6 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
-	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
-	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 	corev1 "k8s.io/api/core/v1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -31,7 +29,10 @@ type Whole struct {
 	Role       bootstrapv1.MachineRole
 	Contract   version.Contract
 	Kubernetes version.Kubernetes
-	// Bundle is a Secret with the cluster's secrets bundle. It is nil for a worker config, which lacks the private keys.
+	// Talos is the release to validate the patch for.
+	Talos version.Talos
+	// Bundle is a Secret with the cluster's secrets bundle. It is nil for a worker config, which lacks the private keys, and for a
+	// config whose secrets are placeholders.
 	Bundle *corev1.Secret
 }
 
@@ -56,26 +57,63 @@ func (c *converter) reduceWholeConfig(sources []*source) {
 	legacy := sources[index]
 	file := slices.DeleteFunc(slices.Clone(sources), func(s *source) bool { return s.place.File != legacy.place.File })
 
-	var err error
+	if next := slices.IndexFunc(sources[index+1:], (*source).isWholeConfig); next >= 0 {
+		sources[index+1+next].fault("", 0, fmt.Sprintf("the input contains more than one complete machine config, and the first is at %s: "+
+			"convert them one at a time, or pass the output of talosctl get machineconfig -o yaml unchanged", legacy.place))
+	} else {
+		c.replacePlaceholders(file)
 
-	documents, valid := decodeAll(file)
-
-	switch {
-	case slices.ContainsFunc(sources[index+1:], (*source).isWholeConfig):
-		err = errors.New("the input contains more than one complete machine config: convert them one at a time")
-	case valid:
 		// Only documents after the file can conflict with its deletions; see checkOrder.
-		err = c.reduce(legacy, file, documents, slices.Index(sources, file[len(file)-1])+2)
-	}
-
-	if err != nil {
-		legacy.fault("", 0, err.Error())
+		if c.reduceFile(legacy, file, slices.Index(sources, file[len(file)-1])+2) {
+			return
+		}
 	}
 
 	// An unreduced config would add an error for each of its secrets.
 	for _, s := range sources {
-		s.done = s.done || !valid || err != nil
+		s.done = true
 	}
+}
+
+// reduceFile reports whether it succeeded, and records the errors otherwise.
+func (c *converter) reduceFile(legacy *source, file []*source, order int) bool {
+	documents, valid := decodeAll(file)
+	if !valid {
+		return false
+	}
+
+	err := c.reduce(legacy, file, documents, order)
+	if err == nil {
+		return true
+	}
+
+	if located, ok := errors.AsType[*Error](err); ok {
+		c.faults = append(c.faults, located.Faults...)
+	} else {
+		legacy.fault("", 0, err.Error())
+	}
+
+	return false
+}
+
+// dropRepetitions keeps one copy of a complete config that the input repeats, as the spec of talosctl get machineconfig does.
+func (c *converter) dropRepetitions(sources []*source) []*source {
+	copies := len(slices.DeleteFunc(slices.Clone(sources), func(s *source) bool { return !s.isWholeConfig() }))
+	if copies < 2 || len(sources)%copies != 0 {
+		return sources
+	}
+
+	first := sources[:len(sources)/copies]
+
+	for i, s := range sources {
+		if s.done || !sameValue(s.root, first[i%len(first)].root) {
+			return sources
+		}
+	}
+
+	c.note(sources[len(first)].at(""), "the config from %s is repeated here, and is converted once", first[0].place)
+
+	return first
 }
 
 // decodeAll decodes the sources, and returns false if one of them has errors.
@@ -88,6 +126,7 @@ func decodeAll(sources []*source) ([]config.Document, bool) {
 		}
 
 		s.findLeftovers(s.root, "")
+		s.checkEndpoint()
 
 		switch patch, err := s.decode(); {
 		case len(s.faults) > 0:
@@ -103,6 +142,9 @@ func decodeAll(sources []*source) ([]config.Document, bool) {
 	return documents, len(documents) == len(sources)
 }
 
+// oldMachineTypes maps deprecated machine types to their replacements.
+var oldMachineTypes = map[string]string{"init": "controlplane", "join": "worker"}
+
 func (c *converter) reduce(legacy *source, file []*source, documents []config.Document, order int) error {
 	provider, err := container.New(documents...)
 	if err != nil {
@@ -113,23 +155,31 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 		c.takeClusterValues(s)
 	}
 
-	in, err := c.baseInput(provider, legacy.at(""))
+	if node := find(legacy.root, "/machine/type"); node != nil && oldMachineTypes[node.Value] != "" {
+		c.note(legacy.at("/machine/type"), "%s is deprecated, and is converted as %s", node.Value, oldMachineTypes[node.Value])
+		node.Value = oldMachineTypes[node.Value]
+	}
+
+	in, err := c.baseInput(provider, legacy, file)
 	if err != nil {
 		return err
 	}
 
 	base, err := machineconfig.Base(in)
 	if err != nil {
-		return err
+		return c.locate(err)
 	}
 
 	for _, document := range base.Documents() {
 		d := differ{document: document, taker: taker{id: merge.IDOf(document), place: legacy.place}}
 
-		if i := slices.IndexFunc(file, func(s *source) bool { return s.id == d.id }); i < 0 {
+		switch i := slices.IndexFunc(file, func(s *source) bool { return s.id == d.id }); {
+		case i >= 0:
+			if err = d.reduce(file[i]); err != nil {
+				return err
+			}
+		case !c.placeholders || !rules.FromBundle(d.id, ""):
 			d.add(legacy.root, nil, "", "")
-		} else if err = d.reduce(file[i]); err != nil {
-			return err
 		}
 
 		for _, each := range d.removed {
@@ -141,22 +191,58 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 	return nil
 }
 
-// baseInput extracts what the base config is generated from, and records it in the result.
-func (c *converter) baseInput(provider machineryconfig.Provider, place Place) (*machineconfig.Input, error) {
-	kubernetes, ok := rules.PinnedKubernetes(provider.Documents())
+// locate moves an error in the Cluster that the base config is generated from to the input that sets the value.
+func (c *converter) locate(err error) error {
+	failed, ok := errors.AsType[*machineconfig.Error](err)
 	if !ok {
-		return nil, errors.New("cannot determine the Kubernetes version: set the kubelet image with a version tag")
+		return err
 	}
 
-	controlPlane := provider.Machine().Type().IsControlPlane()
-	whole := &Whole{Role: bootstrapv1.MachineRoleWorker, Kubernetes: kubernetes, Contract: cmp.Or(c.options.Contract, contractOf(provider))}
+	if place, ok := c.out.FindInCluster(failed.Source.Path); ok {
+		return &Error{[]Fault{{place, failed.Err.Error()}}}
+	}
+
+	if failed.Source.Path == endpointValue.field {
+		return errors.New("the config has no control-plane endpoint: set cluster.controlPlane.endpoint, or endpoint of the KubeClusterConfig")
+	}
+
+	return failed.Err
+}
+
+// baseInput extracts what the base config is generated from, and records it in the result.
+func (c *converter) baseInput(provider machineryconfig.Provider, legacy *source, file []*source) (*machineconfig.Input, error) {
+	whole := &Whole{Role: bootstrapv1.MachineRoleWorker, Contract: cmp.Or(c.options.Contract, contractOf(provider))}
 	c.out.Whole = whole
 
-	c.note(place, "this is a complete machine config, so the patch keeps only what differs from the base config: set spec.talos.configContract of the "+
-		"TalosClusterConfig to %s, and the version of the TalosControlPlane or MachineDeployment to %s", whole.Contract, kubernetes)
+	controlPlane := provider.Machine().Type().IsControlPlane()
+	if controlPlane {
+		whole.Role = bootstrapv1.MachineRoleControlPlane
+	}
 
-	if installerOf(provider) != "" {
-		c.note(place, "the patch keeps the installer image: remove it and set spec.install of the TalosConfig to follow spec.talos.version instead")
+	if err := whole.chooseVersions(provider, legacy, file); err != nil {
+		return nil, err
+	}
+
+	place := legacy.at("")
+	c.note(place, "this is a complete machine config, so the patch keeps only what differs from the base config: set spec.talos.configContract of the "+
+		"TalosClusterConfig to %s, and the version of the TalosControlPlane or MachineDeployment to %s", whole.Contract, whole.Kubernetes)
+
+	if needed := whole.Talos.Contract(); whole.Contract.Less(needed) {
+		c.note(place, "the patch is validated for Talos %s, because the installer image, the Kubernetes version or a setting is newer than Talos %s", needed, whole.Contract)
+	}
+
+	bundle, err := c.bundleOf(provider, place)
+
+	return &machineconfig.Input{
+		Cluster: &c.out.Cluster, Bundle: bundle, Contract: whole.Contract,
+		Machine: machineconfig.Machine{ControlPlane: controlPlane, KubernetesVersion: whole.Kubernetes.String()},
+	}, err
+}
+
+// bundleOf returns the secrets of a config, and records those of a control-plane config in the result.
+func (c *converter) bundleOf(provider machineryconfig.Provider, place Place) (*secrets.Bundle, error) {
+	if c.placeholders {
+		return placeholderBundle(), nil
 	}
 
 	bundle, err := machinerysecrets.NewBundleFromConfig(machinerysecrets.NewFixedClock(time.Time{}), provider)
@@ -166,8 +252,7 @@ func (c *converter) baseInput(provider machineryconfig.Provider, place Place) (*
 		return nil, errors.New("cannot extract the secrets bundle: the config must have the Talos and Kubernetes CAs and a standard etcd encryption config")
 	}
 
-	if controlPlane {
-		whole.Role = bootstrapv1.MachineRoleControlPlane
+	if whole := c.out.Whole; whole.Role == bootstrapv1.MachineRoleControlPlane {
 		whole.Bundle, err = c.bundleSecret(bundle, whole.Contract)
 	} else {
 		bundle.Certs.K8s = &x509.PEMEncodedCertificateAndKey{Crt: ca.AcceptedCAs()[0].Crt}
@@ -175,10 +260,7 @@ func (c *converter) baseInput(provider machineryconfig.Provider, place Place) (*
 		c.note(place, "cluster secrets are left out: convert a control-plane config to get the secrets bundle")
 	}
 
-	return &machineconfig.Input{
-		Cluster: &c.out.Cluster, Bundle: bundle, Contract: whole.Contract,
-		Machine: machineconfig.Machine{ControlPlane: controlPlane, KubernetesVersion: kubernetes.String()},
-	}, err
+	return bundle, err
 }
 
 func (c *converter) bundleSecret(bundle *secrets.Bundle, contract version.Contract) (*corev1.Secret, error) {
@@ -198,31 +280,4 @@ func (c *converter) bundleSecret(bundle *secrets.Bundle, contract version.Contra
 	holder := vault{name: c.options.Name + "-secrets-bundle", namespace: c.options.Namespace, values: map[string]string{secrets.BundleKey: string(data)}}
 
 	return holder.object(), nil
-}
-
-// contractOf derives the config contract from the config's layout and the tag of its installer image.
-func contractOf(provider machineryconfig.Provider) version.Contract {
-	_, multidoc := merge.Find[*k8s.KubeClusterConfigV1Alpha1](provider.Documents())
-
-	var contract version.Contract
-
-	for _, each := range version.Supported() {
-		if each.Machinery().MultidocKubernetesConfigSupported() != multidoc {
-			continue
-		}
-
-		if contract = each; strings.Contains(installerOf(provider), ":"+each.String()+".") {
-			break
-		}
-	}
-
-	return contract
-}
-
-func installerOf(provider machineryconfig.Provider) string {
-	if install, ok := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](provider.Documents()); ok {
-		return install.Installer.Image
-	}
-
-	return provider.Machine().Install().Image()
 }
