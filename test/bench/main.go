@@ -42,6 +42,7 @@ type sizes struct {
 	planMachines, planRounds int
 
 	// The "storage-reads" part reads its volumes storageRounds times, and observes each wait for storageWait.
+	// The "storage-dump" part writes that many volumes to a file.
 	volumes, storageRounds int
 	storageWait            time.Duration
 
@@ -76,6 +77,7 @@ var parts = []part{
 	{"plan", measurePlan},
 	{"storage-verdicts", measureStorage},
 	{"storage-reads", measureStorageReads},
+	{"storage-dump", measureStorageDump},
 	{"admit", measureAdmit},
 	{"operations", measureOperations},
 	{"rollouts", measureRollouts},
@@ -105,7 +107,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, admit, operations, rollouts, fleet, snapshot, clusters, hosts, nodes, scenario")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, fleet, snapshot, clusters, hosts, nodes, scenario")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -118,7 +120,7 @@ func main() {
 	flag.StringVar(&s.profiles, "profiles", "", "memory, rollouts: directory to write pprof profiles to")
 	flag.IntVar(&s.planMachines, "plan-machines", 1000, "plan, admit: number of Machines")
 	flag.IntVar(&s.planRounds, "plan-rounds", 25, "plan, admit: number of rounds")
-	flag.IntVar(&s.volumes, "volumes", storageVolumes, "storage-reads: number of Longhorn volumes")
+	flag.IntVar(&s.volumes, "volumes", storageVolumes, "storage-reads, storage-dump: number of Longhorn volumes")
 	flag.IntVar(&s.storageRounds, "storage-rounds", 3, "storage-reads: number of interleaved rounds")
 	flag.DurationVar(&s.storageWait, "storage-wait", healthInterval, "storage-reads: how long to observe the waiting controllers")
 	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
