@@ -38,7 +38,7 @@ func BuildProvider(ctx context.Context, provider string) (string, error) {
 
 // BuildProviderVersion is BuildProvider for the checkout in root, with the given version.
 func BuildProviderVersion(ctx context.Context, root, provider, version string) (string, error) {
-	path := filepath.Join(root, "bin", "test-managers", version, "ichor-"+filepath.Base(provider)+"-manager")
+	path := filepath.Join(root, "bin", "test-managers", version, "ichor-"+strings.ReplaceAll(provider, "/", "-")+"-manager")
 	flags := "-s -w -X main.version=" + version
 	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", path, "./"+provider)
 	build.Dir = root
