@@ -36,7 +36,9 @@ func TestRulesOfCredentialAndDataFlags(t *testing.T) {
 		{server, rules.ClusterSecret, "authorization-config client-ca-file encryption-provider-config etcd-cafile etcd-certfile etcd-keyfile etcd-servers " +
 			"kubelet-client-certificate kubelet-client-key proxy-client-cert-file proxy-client-key-file requestheader-client-ca-file " +
 			"service-account-key-file service-account-signing-key-file tls-cert-file tls-private-key-file"},
-		{server, "", "etcd-servers-overrides"},
+		{server, rules.ComponentFlag, "etcd-servers-overrides"},
+		{strings.Replace(server, "[a]", "'/events#https://a:2379,coordination.k8s.io/leases#https://a:2379'", 1), "", "etcd-servers-overrides"},
+		{strings.Replace(server, "[a]", "'/events#https://a:2379,/secrets#https://a:2379'", 1), rules.RiskyFlag, "etcd-servers-overrides"},
 		{manager, rules.ClusterSecret, "authentication-kubeconfig authorization-kubeconfig cluster-signing-cert-file cluster-signing-key-file " +
 			"root-ca-file service-account-private-key-file"},
 		{manager, rules.ComponentFlag, "cluster-signing-kubelet-serving-cert-file cluster-signing-legacy-unknown-key-file"},

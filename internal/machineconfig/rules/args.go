@@ -195,10 +195,14 @@ func isLoopback(text string) bool {
 	return err == nil && address.IsLoopback()
 }
 
-// openServer rejects flags that bypass authorization or make the API server inaccessible.
+// openServer finds flags that bypass authorization, or make the API server or its objects inaccessible.
 func openServer(flag string, values []string) error {
 	if flag == "bind-address" && slices.ContainsFunc(values, isLoopback) {
 		return errors.New("binds the API server to loopback, where kubelets, other machines and load balancers cannot reach it: remove it")
+	}
+
+	if flag == "etcd-servers-overrides" {
+		return checkEtcdOverrides(values)
 	}
 
 	if flag != "authorization-mode" {
@@ -214,6 +218,24 @@ func openServer(flag string, values []string) error {
 	}
 
 	return nil
+}
+
+// checkEtcdOverrides accepts a separate etcd for events and leases, which their owners create again.
+func checkEtcdOverrides(values []string) (warning error) {
+	for override := range strings.SplitSeq(strings.Join(values, ","), ",") {
+		resource, servers, _ := strings.Cut(override, "#")
+
+		if strings.Count(resource, "/") != 1 || servers == "" {
+			return errors.New("must have the form GROUP/RESOURCE#URL, such as /events#https://192.0.2.1:2379, or the API server does not start")
+		}
+
+		if resource != "/events" && resource != "coordination.k8s.io/leases" {
+			warning = as(RiskyFlag, errors.New("hides the existing objects of its resources, and stores new ones outside Ichor's snapshots: "+
+				"use it only for /events and coordination.k8s.io/leases"))
+		}
+	}
+
+	return warning
 }
 
 // tlsOfServer is the API server's minimum TLS version flag. Talos 1.14 and later set it to TLS 1.3. If the config also sets

@@ -42,6 +42,10 @@ func (m *Machine) Check(merged *merge.Config) (findings []Finding, talosWarnings
 
 	findings = slices.Concat(findings, tag(DuplicateName, duplicates), tag(InstallDisk, m.nowhereToInstall(merged)), controlPlaneOnly(m.ControlPlane, merged))
 
+	if !m.ControlPlane {
+		findings = append(findings, legacyVIPs(merged.Documents())...)
+	}
+
 	// Talos would repeat the errors so far with less detail. Its validation is skipped only if the config is certain to be rejected.
 	if !slices.ContainsFunc(findings, m.Policy.Blocks) {
 		rejected := misplaced(m.Contract, provider.Documents())

@@ -139,7 +139,7 @@ func controlPlaneOnly(controlPlane bool, merged *merge.Config) []Finding {
 		return nil
 	}
 
-	findings := legacyVIPs(merged.Documents())
+	var findings []Finding
 
 	for _, document := range merged.Documents() {
 		switch document.(type) {
