@@ -65,7 +65,7 @@ func (o *diffOptions) compareWithFiles(ctx context.Context, subjects []*inventor
 		}
 
 		diff := after.diffFromFiles(subject.Ref, before)
-		diff.addKubernetesStep(old, subject)
+		diff.addKubernetesStep(old, subject, subjects)
 		diffs = append(diffs, diff)
 	}
 

@@ -5,13 +5,14 @@ package cli
 import (
 	"fmt"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// addKubernetesStep adds the verdict on a machine's new Kubernetes version.
-func (m *machineDiff) addKubernetesStep(before, after *inventory.Subject) {
+// addKubernetesStep adds the verdict on a machine's new Kubernetes version. all are the machines of the new files.
+func (m *machineDiff) addKubernetesStep(before, after *inventory.Subject, all []*inventory.Subject) {
 	sameVersion := before.Machine.KubernetesVersion == after.Machine.KubernetesVersion
 	if sameVersion || before.ControlPlane == nil || after.ControlPlane == nil {
 		return
@@ -22,7 +23,12 @@ func (m *machineDiff) addKubernetesStep(before, after *inventory.Subject) {
 		check = checkControlPlaneStep
 	}
 
-	switch warning, err := check(before, after); {
+	warning, err := check(before, after)
+	if err == nil && after.Machine.ControlPlane {
+		err = checkInPlaceSkew(after, all)
+	}
+
+	switch {
 	case err != nil:
 		m.Effect = impossible
 		m.Notes = append(m.Notes, fmt.Sprintf("cannot change the Kubernetes version: %v", err))
@@ -41,6 +47,26 @@ func checkControlPlaneStep(before, after *inventory.Subject) (warning string, er
 	}
 
 	return rollout.RunningVersions{Oldest: running, Newest: running, Served: true}.CheckChange(wanted)
+}
+
+// checkInPlaceSkew finds a worker whose version keeps the in-place upgrade of its control plane from starting.
+func checkInPlaceSkew(controlPlane *inventory.Subject, all []*inventory.Subject) error {
+	spec := &controlPlane.ControlPlane.Spec
+	if rollout.StrategyOf(spec) != controlplanev1.InPlaceRollout {
+		return nil
+	}
+
+	for _, other := range all {
+		if other.Cluster != controlPlane.Cluster {
+			continue
+		}
+
+		if err := checkWorkerSkew(other, spec.Version); err != nil {
+			return fmt.Errorf("%s: %w", other.Ref.Name, err)
+		}
+	}
+
+	return nil
 }
 
 // checkWorkerStep checks a worker against the version that its control plane will run. A kubelet may skip minor versions.

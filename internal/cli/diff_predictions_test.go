@@ -99,6 +99,10 @@ func TestDiffVersionSteps(t *testing.T) {
 		"Kubernetes patch downgrade": {file: plain, after: edits{"v1.35.2", "v1.35.1"}, want: `lab-cp: Restart.*this is a downgrade to v1.35.1`},
 		"workers catch up":           {file: plain, before: edits{workers, "      version: v1.33.1"}, want: `lab-workers: Restart`},
 		"workers go first":           {file: plain, after: edits{workers, "      version: v1.36.1"}, want: `lab-workers: Impossible.*upgrade the control plane first`, rejected: true},
+		"workers hold back the control plane": {
+			file: plain, before: edits{workers, "      version: v1.32.2"}, after: edits{workers, "      version: v1.32.2", "v1.35.2", "v1.36.1"}, rejected: true,
+			want: `lab-cp: Impossible.*lab-workers: kubelet v1.32.2 is too old for API server v1.36.1`,
+		},
 		"pin blocks an upgrade": {
 			file: pinned, after: edits{target, "version: v1.13.9"}, rejected: true,
 			want: `lab-cp: Impossible.*` + schematicA + `:v1.13.4, which is not tagged v1.13.9.* 0 with a reboot`,
