@@ -81,6 +81,13 @@ func TestConvertEditedFiles(t *testing.T) {
 	}
 }
 
+func TestConvertNamesConfigsWithoutASeparator(t *testing.T) {
+	const config = "version: v1alpha1\nmachine: {type: worker}\n---\napiVersion: v1alpha1\nkind: HostnameConfig\nhostname: a\n"
+
+	got := run(config+config, "convert", "-f", "-", "--name", "a")
+	NewWithT(t).Expect(got.errOut).To(MatchRegexp(`-:7: .*another config starts here`))
+}
+
 func TestConvertConfigsOfOldReleases(t *testing.T) {
 	t.Parallel()
 

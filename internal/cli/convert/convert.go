@@ -177,6 +177,9 @@ func (c *converter) parse(documents []Document) []*source {
 		case !s.done && s.root == nil:
 		case len(found) > 0:
 			resources = append(resources, found...)
+		case s.runsIntoConfig():
+			s.fault("", find(s.root, "/version").Line, `another config starts here without a "---" line: pass the output of talosctl get machineconfig unchanged`)
+			c.faults = append(c.faults, s.faults...)
 		case len(resources) > 0:
 			after = append(after, c.measured(s))
 		default:

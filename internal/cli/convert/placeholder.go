@@ -33,15 +33,18 @@ var (
 	pemField  = regexp.MustCompile(`/(ca|aggregatorCA|serviceAccount|crt|cert|key|privateKey)$|^/acceptedCAs/0$`)
 	textField = regexp.MustCompile(`(/token|/id|/clusterID|/secret|Secret)$`)
 
+	// neverEmptyField matches tokens, and the keys that a worker's config omits. It has the other CAs with an empty key.
+	neverEmptyField = regexp.MustCompile(`/(token|(aggregatorCA|serviceAccount|etcd/ca)/key)$`)
+
 	// placeholderText matches variables, templates, references to a secret store, and redactions.
 	placeholderText = regexp.MustCompile(`(?i)[$<>{}* ]|://|\.\.\.|redacted`)
 )
 
-// isPlaceholder reports whether the value of a secret cannot be the real one. Only tokens are never empty.
+// isPlaceholder reports whether the value of a secret cannot be the real one.
 func isPlaceholder(pointer string, node *yaml.Node) bool {
 	switch {
 	case node.Value == "" || isNull(node):
-		return strings.HasSuffix(pointer, "/token")
+		return neverEmptyField.MatchString(pointer)
 	case pemField.MatchString(pointer):
 		decoded, _ := base64.StdEncoding.DecodeString(node.Value) // a damaged secret is reported later
 

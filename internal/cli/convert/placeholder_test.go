@@ -91,3 +91,10 @@ func FuzzPlaceholder(f *testing.F) {
 		g.Expect(got.Whole.Bundle).To(BeNil())
 	})
 }
+
+func TestBlankKeysArePlaceholders(t *testing.T) {
+	config := completeConfig(t, version.Supported()[0], machine.TypeControlPlane, "/dev/sda")
+
+	got := mustConvert(t, regexp.MustCompile(`(?m)^( +key:) .*$`).ReplaceAllString(config, `$1 ""`))
+	NewWithT(t).Expect(got.Notes).To(ContainElement(withMessage("is a placeholder")))
+}

@@ -116,6 +116,11 @@ func (c *converter) dropRepetitions(sources []*source) []*source {
 	return first
 }
 
+// runsIntoConfig reports whether a legacy config follows a document without a separator, as in the output of jq -r .spec.
+func (s *source) runsIntoConfig() bool {
+	return s.root != nil && find(s.root, "/kind") != nil && find(s.root, "/version") != nil && find(s.root, "/machine") != nil
+}
+
 // decodeAll decodes the sources, and returns false if one of them has errors.
 func decodeAll(sources []*source) ([]config.Document, bool) {
 	var documents []config.Document
