@@ -28,6 +28,9 @@ type audit struct {
 	// cordonAbandoned is true if the user aborted step Restore, and no operation has completed that step since.
 	cordonAbandoned bool
 
+	// postponements counts the consecutive operations that ended as postponed.
+	postponements int
+
 	// healthyBeforeTry is true if nothing was wrong with the node when it last got a config in try mode.
 	healthyBeforeTry bool
 
@@ -142,6 +145,14 @@ func (n *node) checkTransition(previous nodeops.State) {
 	endedByUser := (previous.Abort || n.deleting) && (to == nodeops.StepRestore || to == nodeops.StepEnd)
 	c.never(!endedByUser && !slices.Contains(nodeops.RulesOf(from).Next, to), "the table of steps has no transition from %s to %q", from, to)
 
+	switch {
+	case n.state.Running():
+	case n.state.History.Postponed != nil:
+		n.audit.postponements++
+	default:
+		n.audit.postponements = 0
+	}
+
 	if from == nodeops.StepRestore {
 		n.audit.cordonAbandoned = previous.Abort
 	}
@@ -178,7 +189,10 @@ func (c *cluster) atRest() bool {
 	busy := slices.ContainsFunc(c.nodes, func(n *node) bool { return n.leased() && !n.state.Record.Stuck })
 	waitsForIchor := c.plan.Reason == controlplanev1.PlanOperationRunningReason || c.plan.Reason == controlplanev1.OperationQueuedReason
 
-	return !busy && !waitsForIchor && !c.has(managerDown)
+	// Two blocked nodes can take turns without a pause. Each reports that its work was postponed.
+	takeTurns := count(c.nodes, func(n *node) bool { return n.audit.postponements >= 3 }) > 1
+
+	return (!busy && !waitsForIchor || takeTurns) && !c.has(managerDown)
 }
 
 // converged reports whether all nodes are up to date and in service.

@@ -221,8 +221,11 @@ func (o *Operation) canceled() bool {
 	}
 }
 
+// restoreGrace is how long step Restore runs before an abort skips it.
+const restoreGrace = 30 * time.Second
+
 // abort ends the operation at the user's request, and stops the rollout so that it does not start again. It still takes back a
-// tried config and the cordon, unless that is the step that the user has aborted.
+// tried config and the cordon, unless that is the step that hangs.
 func (o *Operation) abort() State {
 	s := o.State.failed("the operation was aborted at step %s", o.State.Record.Step)
 	s.Abort, s.Record.Verified = false, false
@@ -231,7 +234,13 @@ func (o *Operation) abort() State {
 	case StepTry:
 		return s.At(StepUndo, o.Now)
 	case StepRestore:
-		return s.failed("the operation was aborted at step %s; uncordon the Node yourself", StepRestore).end()
+		if o.elapsed() < restoreGrace {
+			s.Record.Storage = nil
+
+			return s
+		}
+
+		return s.end()
 	case StepHeal:
 		return s.end()
 	case StepInstall:

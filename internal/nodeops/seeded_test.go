@@ -155,6 +155,7 @@ func (s sequence) followAdvice() {
 		for _, n := range s.nodes {
 			if n.audit.cordonAbandoned {
 				s.uncordon(n.name)
+				n.evicting = false
 			}
 		}
 
