@@ -44,6 +44,9 @@ var (
 	// ErrPrecondition means that node or cluster state forbids the call, or that the etcd member is not the expected one.
 	ErrPrecondition = errors.New("precondition failed")
 
+	// ErrTooSoon means that the call was not made, because it would do harm now and none shortly.
+	ErrTooSoon = errors.New("too soon")
+
 	// ErrUnsupported means that the node's Talos has no such call.
 	ErrUnsupported = errors.New("not supported")
 
@@ -58,7 +61,7 @@ var (
 var reasons = map[error]string{
 	ErrNoAddress: "NoAddress", ErrUnreachable: "Unreachable", ErrSlow: "Slow", ErrForeign: "Foreign", ErrAnotherNode: "AnotherNode",
 	ErrMaintenance: "Maintenance", ErrRefused: "Refused", ErrClock: "Clock", ErrNotReady: "NotReady", ErrAlreadyExists: "AlreadyExists",
-	ErrNotFound: "NotFound", ErrPrecondition: "Precondition", ErrUnsupported: "Unsupported", ErrFailed: "Failed", ErrStopped: "Stopped",
+	ErrNotFound: "NotFound", ErrPrecondition: "Precondition", ErrTooSoon: "TooSoon", ErrUnsupported: "Unsupported", ErrFailed: "Failed", ErrStopped: "Stopped",
 }
 
 // Error is a failure on a machine's node. Its message is stable and free of secrets, so it can be used in a condition.

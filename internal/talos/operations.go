@@ -82,7 +82,7 @@ func (n *Nodes) ForwardLeadership(ctx context.Context, machine string, from etcd
 
 // LeaveEtcd makes a node's member leave etcd and verifies the result. It succeeds if the member has already left.
 // ErrPrecondition means that the node runs a different member. ErrNotReady means that etcd is not running there, so the
-// member must be removed through another node.
+// member must be removed through another node. ErrTooSoon means that the node cannot hand over its virtual IP yet.
 func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.MemberID) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		own, err := s.etcdStatus(ctx)
@@ -100,6 +100,12 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 			}
 		}
 
+		if n.cluster.electionHasFormerMember() {
+			if held, _ := s.holdsVIP(ctx); held {
+				return &nodeError{ErrTooSoon, "its node holds the virtual IP, which can move only a minute after the previous member has left etcd"}
+			}
+		}
+
 		if err := s.releaseVIP(ctx); err != nil {
 			logr.FromContextOrDiscard(ctx).Error(err, "Failed to hand over the virtual IP; it may be unavailable for up to a minute", "Machine", machine)
 		}
@@ -112,6 +118,8 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 		if err != nil {
 			return err
 		}
+
+		n.cluster.recordLeave()
 
 		return s.proveGone(ctx, member, false)
 	})

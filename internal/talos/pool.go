@@ -148,6 +148,8 @@ type Cluster struct {
 	silences map[string]silence
 	// concealed holds the values of Conceal.
 	concealed map[string]bool
+	// lastLeave is when a member last left etcd.
+	lastLeave time.Time
 }
 
 // connect returns a connection for a role, which the caller must release. Reader connections are shared; all others are

@@ -17,7 +17,25 @@ import (
 const (
 	vipTimeout      = 10 * time.Second
 	vipPollInterval = 200 * time.Millisecond
+
+	// vipLease covers the 60 seconds for which a node that has left etcd keeps its place in the election.
+	vipLease = 65 * time.Second
 )
+
+func (c *Cluster) recordLeave() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.lastLeave = c.clock.Now()
+}
+
+// electionHasFormerMember reports whether a virtual IP could pass to a node that has left etcd, and then stay down.
+func (c *Cluster) electionHasFormerMember() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	return c.clock.Since(c.lastLeave) < vipLease
+}
 
 // releaseVIP makes a node that holds a Talos virtual IP hand it to another one. The election runs in etcd, so a node that has left etcd
 // cannot resign, and the address stays down until its 60-second lease expires.

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -17,7 +19,8 @@ import (
 func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	t.Parallel()
 
-	w := newWorld(t, talos.Options{})
+	clock := clocktesting.NewFakePassiveClock(time.Now())
+	w := newWorld(t, talos.Options{Clock: clock})
 	config, err := w.cluster.Config(machine.TypeControlPlane, "apiVersion: v1alpha1\nkind: Layer2VIPConfig\nname: 192.0.2.10\nlink: eth0\n")
 	w.Expect(err).NotTo(HaveOccurred())
 
@@ -41,11 +44,17 @@ func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	w.Expect(other.CallCount("ServiceRestart")).To(BeZero())
 	other.PowerOff()
 
+	// The address could pass to the node that has just left.
+	w.Expect(w.open().LeaveEtcd(w.ctx, holder.Name(), member(holder))).To(MatchError(talos.ErrTooSoon))
+	w.Expect(holder.CallCount("ServiceRestart")).To(BeZero())
+
+	clock.SetTime(clock.Now().Add(70 * time.Second))
 	leave(holder)
 	w.Expect(w.sim.VIPHolder()).NotTo(Or(BeNil(), BeIdenticalTo(holder)))
 
 	holder = w.sim.VIPHolder()
 	holder.FailNext("ServiceRestart", errors.New("failed"))
+	clock.SetTime(clock.Now().Add(70 * time.Second))
 	leave(holder)
 	w.Expect(w.sim.VIPHolder()).To(BeNil(), "without a handover the member still leaves, and the address is down")
 }

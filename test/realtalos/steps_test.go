@@ -212,15 +212,20 @@ func (r *run) replaceControlPlane() {
 	r.settle()
 }
 
+// scaleDown lets the restore finish with one spare.
+func (r *run) scaleDown() {
+	if !r.inContainers {
+		r.T.Skip("only containers need a smaller control plane for the restore")
+	}
+
+	object := &controlplanev1.TalosControlPlane{}
+	r.Patch(object, controlPlane, func() { object.Spec.Replicas = new(int32(1)) })
+	r.controlPlanes = 1
+	r.settle()
+}
+
 func (r *run) restore() {
 	r.useSpare()
-
-	if r.inContainers {
-		object := &controlplanev1.TalosControlPlane{}
-		r.Patch(object, controlPlane, func() { object.Spec.Replicas = new(int32(1)) })
-		r.controlPlanes = 1
-		r.settle()
-	}
 
 	// On the simulator, these are watched. A restore discards etcd, and all control-plane nodes with it.
 	for _, invariant := range []invariants.Invariant{invariants.Quorum, invariants.Disturbances, invariants.Bootstrap} {
@@ -235,7 +240,7 @@ func (r *run) restore() {
 		return r.workload().Get(r.Ctx, client.ObjectKeyFromObject(marker(name)), marker(name))
 	}
 
-	r.Expect(r.workload().Create(r.Ctx, marker("before"))).To(Succeed())
+	r.Eventually(func() error { return client.IgnoreAlreadyExists(r.workload().Create(r.Ctx, marker("before"))) }).Should(Succeed())
 
 	output, exit := r.Ichor("etcd", "snapshot", file)
 	r.Expect(exit).To(BeZero(), output)

@@ -143,6 +143,9 @@ func (r *Reconciler) leaveEtcd(ctx context.Context, seen *observation, action ro
 	}
 
 	err = seen.nodes.LeaveEtcd(ctx, action.Machine, action.Member)
+	if errors.Is(err, talos.ErrTooSoon) {
+		return &notYetError{err}
+	}
 
 	// A call that never reached the node can be retried.
 	if err != nil && !errors.Is(err, talos.ErrUnreachable) && !errors.Is(err, talos.ErrNoAddress) {
