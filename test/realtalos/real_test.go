@@ -93,7 +93,7 @@ func (r *run) all() {
 		{"try mode", true, (*run).tryMode},
 		{"Kubernetes upgrade", true, (*run).upgradeKubernetes},
 		{"control-plane replacement", false, (*run).replaceControlPlane},
-		{"scale down", false, (*run).scaleDown},
+		{"scale down", true, (*run).scaleDown},
 		{"snapshot and restore", false, (*run).restore},
 		{"Talos upgrade", false, (*run).upgradeTalos},
 		{"reset", false, (*run).reset},
