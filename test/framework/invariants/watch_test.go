@@ -128,7 +128,7 @@ func TestOneAfterTheOther(t *testing.T) {
 	c.Expect(c.broken()).To(BeEmpty())
 }
 
-// Two of three at once are too many nodes and too few members, also when both have come back before anybody asks.
+// Powering off two of three nodes violates two invariants, and both are still reported after the nodes have returned.
 func TestTwoAtOnce(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
@@ -137,6 +137,7 @@ func TestTwoAtOnce(t *testing.T) {
 	}
 
 	c.Eventually(c.watch.Most).Should(Equal(2))
+	c.Eventually(c.broken).Should(HaveKey(invariants.Quorum))
 
 	for _, node := range c.Nodes()[1:] {
 		c.Expect(node.PowerOn(t.Context())).To(Succeed())
