@@ -49,6 +49,13 @@ spec:
         severity: warning
       annotations:
         summary: Control-plane action {{ $labels.action }} keeps failing. Check status.plan of the TalosControlPlanes and the controller logs.
+    - alert: IchorControlPlaneEndpointDown
+      expr: ichor_control_plane_endpoint_up == 0
+      for: 1m
+      labels:
+        severity: critical
+      annotations:
+        summary: The control-plane endpoint of Cluster {{ $labels.cluster }} is down. Run clusterctl ichor plan.
     - alert: IchorNodeOperationFailed
       expr: ichor_nodes{reason=~"OperationFailed|OperationStuck"} > 0
       for: 5m

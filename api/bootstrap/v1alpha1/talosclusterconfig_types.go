@@ -38,6 +38,10 @@ const (
 type TalosClusterConfigSpec struct {
 	ClusterTargeting `json:",inline"`
 
+	// identity keeps the name and the endpoint URL of a cluster that was created with another tool.
+	// +optional
+	Identity ClusterIdentity `json:"identity,omitempty,omitzero"`
+
 	// talos specifies the Talos version of the nodes and the config format of new machines.
 	// +optional
 	Talos TalosSpec `json:"talos,omitempty,omitzero"`
@@ -83,6 +87,24 @@ type TalosClusterConfigSpec struct {
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	SecretsRef *corev1.LocalObjectReference `json:"secretsRef,omitempty"`
+}
+
+// ClusterIdentity overrides how machine configs spell what Ichor otherwise takes from the Cluster.
+// +kubebuilder:validation:MinProperties=1
+type ClusterIdentity struct {
+	// name is the cluster's name in Talos. Defaults to the name of the Cluster.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	Name string `json:"name,omitempty"`
+
+	// endpoint is the URL of the Cluster's control-plane endpoint, which is also the issuer of service account tokens. It must have that
+	// endpoint's host and port. Defaults to https://HOST:PORT.
+	// +optional
+	// +kubebuilder:validation:MinLength=9
+	// +kubebuilder:validation:MaxLength=512
+	// +kubebuilder:validation:Pattern=`^https://[^/@?#]+/?$`
+	Endpoint string `json:"endpoint,omitempty"`
 }
 
 // EnabledState is a switch.

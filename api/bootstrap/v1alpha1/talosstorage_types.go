@@ -80,7 +80,7 @@ type TalosStorageSpec struct {
 }
 
 // StorageVolumeType is the kind of Talos volume under a storage system.
-// +kubebuilder:validation:Enum=Directory;Partition;Disk
+// +kubebuilder:validation:Enum=Directory;Partition;Disk;Existing
 type StorageVolumeType string
 
 const (
@@ -92,13 +92,17 @@ const (
 
 	// StorageVolumeDisk is a whole disk that the selector matches.
 	StorageVolumeDisk StorageVolumeType = "Disk"
+
+	// StorageVolumeExisting means that patches prepare the nodes, as on an adopted cluster. The TalosStorage adds nothing to their configs,
+	// and only protects the volumes.
+	StorageVolumeExisting StorageVolumeType = "Existing"
 )
 
 // StorageVolume is the Talos volume that a storage system keeps its data on.
-// +kubebuilder:validation:XValidation:rule="self.type == 'Directory' ? !has(self.diskSelector) && !has(self.minSize) && !has(self.maxSize) && !has(self.filesystem) && !has(self.encryption) : has(self.diskSelector)",message="diskSelector must be set with type Partition or Disk; type Directory has none of diskSelector, minSize, maxSize, filesystem, encryption"
+// +kubebuilder:validation:XValidation:rule="self.type in ['Directory', 'Existing'] ? !has(self.diskSelector) && !has(self.minSize) && !has(self.maxSize) && !has(self.filesystem) && !has(self.encryption) : has(self.diskSelector)",message="diskSelector must be set with type Partition or Disk; type Directory has none of diskSelector, minSize, maxSize, filesystem, encryption"
 // +kubebuilder:validation:XValidation:rule="self.type != 'Disk' || (!has(self.minSize) && !has(self.maxSize))",message="type Disk uses the whole disk: minSize and maxSize have no meaning"
 type StorageVolume struct {
-	// type of the volume.
+	// type of the volume. With Existing, patches prepare the nodes, and the TalosStorage only protects the volumes.
 	// +required
 	Type StorageVolumeType `json:"type,omitempty"`
 

@@ -6,6 +6,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
+// MachineNameLabel holds the name of a migrated Machine, so that a patch can select it. clusterctl ichor migrate sets it.
+const MachineNameLabel = "bootstrap.ichor.maesh.dev/machine"
+
 // ClusterTargeting specifies which Clusters an object applies to: one by name, or several by label. Only Clusters in the
 // object's own namespace are considered. No owner reference is set on the object, so deleting a Cluster never deletes what
 // a user wrote for it.

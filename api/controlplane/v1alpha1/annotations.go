@@ -26,6 +26,10 @@ const EtcdLostAnnotation = "controlplane.ichor.maesh.dev/etcd-lost"
 // before bootstrapping.
 const ServedElsewhereAnnotation = "controlplane.ichor.maesh.dev/served-elsewhere"
 
+// AdoptedAnnotation on a TalosControlPlane with origin Adopted records that every etcd member has had a Machine. Ichor sets it, and from
+// then on manages the control plane like any other.
+const AdoptedAnnotation = "controlplane.ichor.maesh.dev/adopted"
+
 // PreTerminateHookAnnotation keeps a Machine's infrastructure until its etcd member has left. Every control-plane Machine
 // is created with it. Removing it manually may leave a stale etcd member.
 const PreTerminateHookAnnotation = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/ichor-etcd"

@@ -14,6 +14,10 @@ const (
 
 	// NodeOperationsEnabledValue is the value of NodeOperationsAnnotation that activates node operations.
 	NodeOperationsEnabledValue = "Enabled"
+
+	// InsistAnnotation on a TalosControlPlane keeps a config change that Ichor would take back. Its value is the ID from the message of
+	// the failure. It ends with the next edit of any input.
+	InsistAnnotation = "controlplane.ichor.maesh.dev/insist"
 )
 
 // NodeOperationsEnabled reports whether node operations are activated for the control plane's Cluster.
@@ -86,6 +90,9 @@ const (
 
 	// NodesUnavailableReason means that too many other nodes are unavailable.
 	NodesUnavailableReason = "NodesUnavailable"
+
+	// EndpointDownReason means that the control-plane endpoint does not serve the Kubernetes API.
+	EndpointDownReason = "EndpointDown"
 
 	// GateClosedReason means that a gate is false or unreadable.
 	GateClosedReason = "GateClosed"

@@ -10,6 +10,10 @@ const (
 	// PlanAdoptingReason means a control-plane Machine without an owner becomes the control plane's.
 	PlanAdoptingReason = "Adopting"
 
+	// PlanAdoptionIncompleteReason means that a running control plane is not fully represented by Machines of the TalosControlPlane, which
+	// therefore creates and removes nothing.
+	PlanAdoptionIncompleteReason = "AdoptionIncomplete"
+
 	// PlanProtectingReason means a Machine gets the hook that keeps its infrastructure until its etcd member has left.
 	PlanProtectingReason = "Protecting"
 

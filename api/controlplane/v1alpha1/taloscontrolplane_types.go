@@ -26,6 +26,11 @@ type TalosControlPlaneSpec struct {
 	// +kubebuilder:validation:MaxLength=64
 	Version string `json:"version,omitempty"`
 
+	// origin is New or Adopted. For an adopted control plane, Ichor creates, deletes and bootstraps nothing, and removes no etcd member,
+	// until every member has a Machine. Defaults to New.
+	// +optional
+	Origin ControlPlaneOrigin `json:"origin,omitempty"`
+
 	// machineTemplate specifies how Machines are created.
 	// +required
 	MachineTemplate TalosControlPlaneMachineTemplate `json:"machineTemplate,omitempty,omitzero"`
@@ -50,6 +55,18 @@ type TalosControlPlaneSpec struct {
 	// +optional
 	NodeOperations NodeOperationsSpec `json:"nodeOperations,omitempty,omitzero"`
 }
+
+// ControlPlaneOrigin specifies whether a control plane ran before its TalosControlPlane existed.
+// +kubebuilder:validation:Enum=New;Adopted
+type ControlPlaneOrigin string
+
+const (
+	// OriginNew means that Ichor creates the first Machine and bootstraps etcd.
+	OriginNew ControlPlaneOrigin = "New"
+
+	// OriginAdopted means that etcd already runs, on Machines that you supply.
+	OriginAdopted ControlPlaneOrigin = "Adopted"
+)
 
 // TalosControlPlaneStatus is the observed state of a TalosControlPlane.
 // +kubebuilder:validation:MinProperties=1

@@ -41,6 +41,12 @@ const (
 	// WaitingForBootstrapDataReason means that the host is claimed, and that its Machine has no config yet.
 	WaitingForBootstrapDataReason = "WaitingForBootstrapData"
 
+	// ConfigUnsuitableReason means that the host gets no config, because it would be erased and then not work with it.
+	ConfigUnsuitableReason = "ConfigUnsuitable"
+
+	// WaitingForSchematicReason means that the host gets no config until the Image Factory has accepted the Cluster's schematics.
+	WaitingForSchematicReason = "WaitingForSchematic"
+
 	// ProvisioningReason means that the host has been sent its config, and has not started with it yet.
 	ProvisioningReason = "Provisioning"
 

@@ -45,7 +45,8 @@ type TalosHostSpec struct {
 	SystemUUID string `json:"systemUUID,omitempty"`
 
 	// certificateFingerprint is the fingerprint that the host prints on its console in maintenance mode. If it is set, no other server
-	// receives the host's config. It changes with every boot, so update it after a reset.
+	// receives the host's config. It changes at every boot, every 12 hours, and with the host's time or address, so set it shortly before
+	// the host is claimed.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9+/]{43}=$`
 	// +kubebuilder:validation:MinLength=44
@@ -82,7 +83,7 @@ const (
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="!has(self.wipeDisks) || !has(self.policy) || self.policy != 'Retain'",message="wipeDisks has no effect with policy Retain"
 type ReleaseSpec struct {
-	// policy is Reset or Retain. By default a host is reset, unless its whole Cluster or control plane is being deleted.
+	// policy is Reset or Retain. By default a host is reset, unless it was adopted, or its whole Cluster or control plane is being deleted.
 	// +optional
 	Policy ReleasePolicy `json:"policy,omitempty"`
 
@@ -246,7 +247,7 @@ type HostDisk struct {
 	// +kubebuilder:validation:MaxLength=256
 	WWID string `json:"wwid,omitempty"`
 
-	// use is what the disk holds. It is unset for an empty disk.
+	// use is what the disk holds. It is unset for a disk without a partition or a known file system.
 	// +optional
 	Use DiskUse `json:"use,omitempty"`
 }

@@ -21,10 +21,29 @@ type HostSelection struct {
 	HostSelector *metav1.LabelSelector `json:"hostSelector,omitempty"`
 }
 
+// HostMode specifies how a host becomes a node.
+// +kubebuilder:validation:Enum=Provision;Adopt
+type HostMode string
+
+const (
+	// HostModeProvision sends a config to a host in maintenance mode.
+	HostModeProvision HostMode = "Provision"
+
+	// HostModeAdopt accepts a host that responds with the cluster's CA and in the Machine's role.
+	HostModeAdopt HostMode = "Adopt"
+)
+
 // TalosHostMachineSpec specifies which host a Machine runs on.
 // +kubebuilder:validation:XValidation:rule="has(oldSelf.hostName) ? has(self.hostName) && self.hostName == oldSelf.hostName : has(self.hostSelector) && self.hostSelector == oldSelf.hostSelector",message="hostName and hostSelector are immutable: replace the Machine"
+// +kubebuilder:validation:XValidation:rule="(has(self.mode) && self.mode == 'Adopt') == (has(oldSelf.mode) && oldSelf.mode == 'Adopt')",message="mode is immutable: replace the Machine"
+// +kubebuilder:validation:XValidation:rule="!has(self.mode) || self.mode != 'Adopt' || has(self.hostName)",message="mode Adopt needs hostName"
 type TalosHostMachineSpec struct {
 	HostSelection `json:",inline"`
+
+	// mode is Provision or Adopt. An adopted host already runs as a node of the cluster, receives no config from this provider, and is
+	// retained on release unless its release policy is Reset. Defaults to Provision.
+	// +optional
+	Mode HostMode `json:"mode,omitempty"`
 
 	// providerID is set by the provider: ichor://NAMESPACE/HOST, or the ID that the host's Node already has.
 	// +optional

@@ -12,7 +12,7 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// decode reads a document in the form that users write.
+// decode parses a Talos config document in the form that users write in a TalosConfigPatch.
 func decode(t *testing.T, source string) *machineconfigv1alpha1.Document {
 	t.Helper()
 
@@ -36,7 +36,7 @@ func asTree(t *testing.T, source string) any {
 	return tree
 }
 
-func TestTalosJSON(t *testing.T) {
+func TestDocumentsEncodeAsTalosJSON(t *testing.T) {
 	for name, tc := range map[string]struct{ document, want string }{
 		"kind and version are added": {
 			`{"kind":"HostnameConfig","hostnameConfig":{"auto":"off"}}`,
@@ -107,7 +107,7 @@ func TestTalosJSON(t *testing.T) {
 	}
 }
 
-func TestTalosJSONErrors(t *testing.T) {
+func TestTalosJSONEncodingReportsErrors(t *testing.T) {
 	for name, tc := range map[string]struct{ document, want string }{
 		"no kind":       {`{"hostnameConfig":{}}`, "kind is not set"},
 		"unknown kind":  {`{"kind":"Hostname","hostnameConfig":{}}`, `kind "Hostname" is not known`},
@@ -117,16 +117,16 @@ func TestTalosJSONErrors(t *testing.T) {
 			`{"kind":"HostnameConfig","hostnameConfig":{},"oomConfig":{}}`,
 			"HostnameConfig: sets hostnameConfig and oomConfig; only hostnameConfig may be set",
 		},
-		"a refused value": {
+		"forbidden value": {
 			`{"kind":"Config","config":{"machine":{"token":"hunter2"}}}`,
 			"Config: machine.token: cluster secret; it comes from the secrets bundle",
 		},
-		"a refused object in a map and a refused list": {
+		"forbidden object in a map and forbidden list": {
 			`{"kind":"Config","config":{"machine":{"acceptedCAs":[{"crt":"hunter2"}],"registries":{"config":{"ghcr.io":{"auth":{"password":"hunter2"}}}}}}}`,
 			"Config: machine.acceptedCAs: trust root; use TalosClusterConfig.spec.acceptedCAsSecretRef; " +
 				"machine.registries.config[ghcr.io].auth.password: a credential; use passwordSecretRef, or TalosClusterConfig.spec.registries[].authSecretRef",
 		},
-		"a refused object in a list": {
+		"forbidden object in a list": {
 			`{"kind":"VolumeConfig","volumeConfig":{"name":"STATE","encryption":{"keys":[{},{"static":{"passphrase":"hunter2"}}]}}}`,
 			"VolumeConfig: encryption.keys[1].static.passphrase: a credential; use passphraseSecretRef",
 		},
@@ -144,7 +144,7 @@ func TestTalosJSONErrors(t *testing.T) {
 	}
 }
 
-func TestBodyAndName(t *testing.T) {
+func TestConfigDocumentExposesItsContentAndName(t *testing.T) {
 	doc := decode(t, `{"kind":"UserVolumeConfig","userVolumeConfig":{"name":"data"}}`)
 
 	kind, body, ok := doc.Body()
@@ -167,7 +167,7 @@ func TestBodyAndName(t *testing.T) {
 	}
 }
 
-func TestRefusedKeepsNoValueAndStaysReadable(t *testing.T) {
+func TestRejectedFieldDropsItsValueAndStillDecodes(t *testing.T) {
 	doc := decode(t, `{"kind":"Config","config":{"machine":{"token":"hunter2","ca":{"key":"hunter2"},"acceptedCAs":[{"crt":"hunter2"}]}}}`)
 
 	got, err := json.Marshal(doc)
@@ -175,7 +175,7 @@ func TestRefusedKeepsNoValueAndStaysReadable(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// What is written back is refused by the API server, not silently dropped.
+	// When the document is written back, the API server rejects the field instead of dropping it silently.
 	want := `{"kind":"Config","config":{"machine":{"token":"","ca":{},"acceptedCAs":[{}]}}}`
 	if diff := cmp.Diff(want, string(got)); diff != "" {
 		t.Errorf("JSON (-want +got):\n%s", diff)

@@ -15,7 +15,7 @@ import (
 const wireguard = `{"kind":"WireguardConfig","wireguardConfig":{"name":"wg0",
 	"peers":[{"publicKey":"a"},{"presharedKeySecretRef":{"name":"wg","key":"psk"}}],"privateKeySecretRef":{"name":"wg","key":"private"}}}`
 
-// inSecret gives the values of one Secret, by key.
+// inSecret returns a reference resolver that serves the keys of one Secret.
 func inSecret(name string, data map[string]string) machineconfigv1alpha1.Values {
 	return func(source machineconfigv1alpha1.Source) (string, bool) {
 		value, ok := data[source.Key]
@@ -24,7 +24,7 @@ func inSecret(name string, data map[string]string) machineconfigv1alpha1.Values 
 	}
 }
 
-func TestReferencesAreResolved(t *testing.T) {
+func TestSecretReferencesAreResolvedToTheirValues(t *testing.T) {
 	doc := decode(t, wireguard)
 
 	got, err := doc.TalosJSON(inSecret("wg", map[string]string{"private": "hunter2\n", "psk": "hunter3\r\n"}))
@@ -50,7 +50,7 @@ func TestReferencesAreResolved(t *testing.T) {
 	}
 }
 
-func TestReferenceErrors(t *testing.T) {
+func TestUnresolvableReferencesAreErrors(t *testing.T) {
 	for name, tc := range map[string]struct {
 		document string
 		data     map[string]string
@@ -69,7 +69,7 @@ func TestReferenceErrors(t *testing.T) {
 			document: wireguard, data: map[string]string{"private": "\n", "psk": "hunter2"},
 			want: `WireguardConfig: privateKeySecretRef: key "private" of Secret "wg" is empty`,
 		},
-		"a credential that is no text": {
+		"binary credential": {
 			document: wireguard, data: map[string]string{"private": "hunter2\xff", "psk": "hunter2"},
 			want: `WireguardConfig: privateKeySecretRef: key "private" of Secret "wg" is not valid UTF-8, which Talos requires here`,
 		},
@@ -95,7 +95,7 @@ func TestReferenceErrors(t *testing.T) {
 	}
 }
 
-func TestNoValuesAreMissingValues(t *testing.T) {
+func TestReferencesWithoutValuesCountAsMissing(t *testing.T) {
 	_, err := decode(t, wireguard).TalosJSON(nil)
 
 	unusable, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err)
@@ -115,16 +115,16 @@ spec:
 
 const smallPod = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"b"},"spec":{"containers":[{"image":"b","name":"b"}]}}`
 
-func TestContentIsResolved(t *testing.T) {
+func TestReferencedContentIsResolved(t *testing.T) {
 	for name, tc := range map[string]struct {
 		document, want string
 		secrets        []string
 	}{
-		"a text as it is": {
+		"string is used verbatim": {
 			document: `{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"configMapKeyRef":{"name":"c","key":"text"}}}}`,
 			want:     `{"apiVersion":"v1alpha1","contents":"text of c\n","kind":"EtcFileConfig","name":"a"}`,
 		},
-		"a map, beside what stands there": {
+		"map is merged with inline entries": {
 			document: `{"kind":"EnvironmentConfig","environmentConfig":{"variables":{"B":"b"},
 				"variablesFrom":{"a/~":{"secretKeyRef":{"name":"s","key":"text"}},"C":{"configMapKeyRef":{"name":"c","key":"text"}}}}}`,
 			want:    `{"apiVersion":"v1alpha1","kind":"EnvironmentConfig","variables":{"B":"b","C":"text of c\n","a/~":"text of s\n"}}`,
@@ -135,13 +135,13 @@ func TestContentIsResolved(t *testing.T) {
 			want:     `{"machine":{"env":{"A":"text of s\n"}},"version":"v1alpha1"}`,
 			secrets:  []string{"/machine/env/A"},
 		},
-		"a list of variables, after what stands there": {
+		"variables are appended to inline ones": {
 			document: `{"kind":"ExtensionServiceConfig","extensionServiceConfig":{"name":"a","environment":["Z=z","Y"],
 				"environmentFrom":{"B":{"secretKeyRef":{"name":"s","key":"text"}},"A":{"configMapKeyRef":{"name":"c","key":"text"}}}}}`,
 			want:    `{"apiVersion":"v1alpha1","environment":["Z=z","Y","A=text of c\n","B=text of s\n"],"kind":"ExtensionServiceConfig","name":"a"}`,
 			secrets: []string{"/environment/3"},
 		},
-		"nothing of an empty map": {
+		"empty map adds nothing": {
 			document: `{"kind":"EnvironmentConfig","environmentConfig":{"variablesFrom":{}}}`,
 			want:     `{"apiVersion":"v1alpha1","kind":"EnvironmentConfig"}`,
 		},
@@ -196,13 +196,13 @@ func TestContentIsResolved(t *testing.T) {
 	}
 }
 
-func TestContentErrors(t *testing.T) {
+func TestInvalidReferencedContentIsAnError(t *testing.T) {
 	const static = `{"kind":"KubeStaticPodConfig","kubeStaticPodConfig":{"name":"a","podFrom":{"secretKeyRef":{"name":"s","key":"a"}}}}`
 
 	public := strings.Replace(static, "secretKeyRef", "configMapKeyRef", 1)
 
 	for name, tc := range map[string]struct{ document, value, want string }{
-		"a text twice": {
+		"string set twice": {
 			document: `{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contents":"","contentsFrom":{"secretKeyRef":{"name":"s","key":"a"}}}}`,
 			want:     "EtcFileConfig: contentsFrom: contents is set as well; set one of the two",
 		},
@@ -226,20 +226,20 @@ func TestContentErrors(t *testing.T) {
 			document: `{"kind":"Config","config":{"machine":{"podsFrom":[{"secretKeyRef":{"name":"s","key":"a"},"configMapKeyRef":{"name":"s","key":"a"}}]}}}`,
 			want:     "Config: machine.podsFrom[0]: set exactly one of secretKeyRef and configMapKeyRef",
 		},
-		"a pod that stands there": {
+		"pod that is also inline": {
 			document: `{"kind":"KubeStaticPodConfig","kubeStaticPodConfig":{"name":"a","pod":{"kind":"hunter2"}}}`,
 			want:     "KubeStaticPodConfig: pod: whole pods are too large for the schema; use podFrom",
 		},
-		"no text": {
+		"binary content": {
 			document: `{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"secretKeyRef":{"name":"s","key":"a"}}}}`,
 			value:    "hunter2\xff",
 			want:     `EtcFileConfig: contentsFrom: key "a" of Secret "s" is not valid UTF-8, which Talos requires here`,
 		},
-		"no pod":         {static, "hunter2", `KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: want apiVersion v1 and kind Pod`},
+		"not a pod":      {static, "hunter2", `KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: want apiVersion v1 and kind Pod`},
 		"another object": {static, "{apiVersion: v1, kind: hunter2}", `KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: want apiVersion v1 and kind Pod`},
 		"an empty pod":   {static, "# hunter2\n---\n", `KubeStaticPodConfig: podFrom: key "a" of Secret "s" is empty; want a Pod`},
-		"no YAML":        {static, "a: 'hunter2", `KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not valid YAML or JSON, or sets a field twice`},
-		"a field twice in public": {
+		"invalid YAML":   {static, "a: 'hunter2", `KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not valid YAML or JSON, or sets a field twice`},
+		"duplicate field in a ConfigMap": {
 			public, "a: 1\na: 2", `KubeStaticPodConfig: podFrom: key "a" of ConfigMap "s" is not valid: yaml: unmarshal errors:` + "\n" +
 				`  line 2: key "a" already set in map`,
 		},
@@ -256,19 +256,19 @@ func TestContentErrors(t *testing.T) {
 			public, "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: 1.25}]}}",
 			`KubeStaticPodConfig: podFrom: key "a" of ConfigMap "s" is not a Pod: spec.containers[0].image: want text`,
 		},
-		"a pod's switch": {
+		"pod with an invalid boolean": {
 			static, "{apiVersion: v1, kind: Pod, spec: {hostNetwork: hunter2}}",
 			`KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: spec.hostNetwork: want true or false`,
 		},
-		"a pod's object": {
+		"pod with an invalid object": {
 			static, "{apiVersion: v1, kind: Pod, metadata: hunter2}",
 			`KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: metadata: want an object`,
 		},
-		"a pod's list": {
+		"pod with an invalid list": {
 			static, "{apiVersion: v1, kind: Pod, spec: {containers: {name: hunter2}}}",
 			`KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: spec.containers: want a list`,
 		},
-		"a pod's quantity": {
+		"pod with an invalid quantity": {
 			static, "{apiVersion: v1, kind: Pod, spec: {containers: [{}, {resources: {limits: {cpu: hunter2}}}]}}",
 			`KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: spec.containers[1].resources.limits[cpu]: want a quantity`,
 		},
@@ -276,11 +276,11 @@ func TestContentErrors(t *testing.T) {
 			static, "{apiVersion: v1, kind: Pod, spec: {volumes: [{name: a, hostPath: {path: [hunter2]}}]}}",
 			`KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a Pod: spec.volumes[0].hostPath.path: want text`,
 		},
-		"a pod with nothing in it": {
+		"pod without content": {
 			static, "{apiVersion: v1, kind: Pod}",
 			`KubeStaticPodConfig: podFrom: key "a" of Secret "s" is not a whole Pod: metadata.name: want a name` + "\n" + "spec.containers: want at least one container",
 		},
-		"containers with nothing in them": {
+		"containers without content": {
 			public, "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: hunter2}], initContainers: [{image: hunter2}]}}",
 			`KubeStaticPodConfig: podFrom: key "a" of ConfigMap "s" is not a whole Pod: spec.containers[0].image: want an image` + "\n" +
 				"spec.initContainers[0].name: want a name",

@@ -153,6 +153,26 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-map-type: atomic
+              identity:
+                description: identity keeps the name and the endpoint URL of a cluster
+                  that was created with another tool.
+                minProperties: 1
+                properties:
+                  endpoint:
+                    description: |-
+                      endpoint is the URL of the Cluster's control-plane endpoint, which is also the issuer of service account tokens. It must have that
+                      endpoint's host and port. Defaults to https://HOST:PORT.
+                    maxLength: 512
+                    minLength: 9
+                    pattern: ^https://[^/@?#]+/?$
+                    type: string
+                  name:
+                    description: name is the cluster's name in Talos. Defaults to
+                      the name of the Cluster.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                type: object
               network:
                 description: network configures the cluster's networking.
                 minProperties: 1

@@ -365,11 +365,13 @@ spec:
                     pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
                     type: string
                   type:
-                    description: type of the volume.
+                    description: type of the volume. With Existing, patches prepare
+                      the nodes, and the TalosStorage only protects the volumes.
                     enum:
                     - Directory
                     - Partition
                     - Disk
+                    - Existing
                     type: string
                 required:
                 - type
@@ -378,9 +380,9 @@ spec:
                 - message: diskSelector must be set with type Partition or Disk; type
                     Directory has none of diskSelector, minSize, maxSize, filesystem,
                     encryption
-                  rule: 'self.type == ''Directory'' ? !has(self.diskSelector) && !has(self.minSize)
-                    && !has(self.maxSize) && !has(self.filesystem) && !has(self.encryption)
-                    : has(self.diskSelector)'
+                  rule: 'self.type in [''Directory'', ''Existing''] ? !has(self.diskSelector)
+                    && !has(self.minSize) && !has(self.maxSize) && !has(self.filesystem)
+                    && !has(self.encryption) : has(self.diskSelector)'
                 - message: 'type Disk uses the whole disk: minSize and maxSize have
                     no meaning'
                   rule: self.type != 'Disk' || (!has(self.minSize) && !has(self.maxSize))

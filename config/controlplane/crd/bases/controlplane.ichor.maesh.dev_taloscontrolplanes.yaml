@@ -975,6 +975,14 @@ spec:
                     there, or take it out of order.pools'
                   rule: '!has(self.order) || !has(self.order.pools) || self.order.pools.all(name,
                     has(self.pools) && self.pools.exists(pool, pool.name == name))'
+              origin:
+                description: |-
+                  origin is New or Adopted. For an adopted control plane, Ichor creates, deletes and bootstraps nothing, and removes no etcd member,
+                  until every member has a Machine. Defaults to New.
+                enum:
+                - New
+                - Adopted
+                type: string
               remediation:
                 description: remediation limits how often unhealthy machines are replaced.
                 minProperties: 1

@@ -118,6 +118,14 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-map-type: atomic
+              mode:
+                description: |-
+                  mode is Provision or Adopt. An adopted host already runs as a node of the cluster, receives no config from this provider, and is
+                  retained on release unless its release policy is Reset. Defaults to Provision.
+                enum:
+                - Provision
+                - Adopt
+                type: string
               providerID:
                 description: 'providerID is set by the provider: ichor://NAMESPACE/HOST,
                   or the ID that the host''s Node already has.'
@@ -130,6 +138,11 @@ spec:
               rule: 'has(oldSelf.hostName) ? has(self.hostName) && self.hostName ==
                 oldSelf.hostName : has(self.hostSelector) && self.hostSelector ==
                 oldSelf.hostSelector'
+            - message: 'mode is immutable: replace the Machine'
+              rule: (has(self.mode) && self.mode == 'Adopt') == (has(oldSelf.mode)
+                && oldSelf.mode == 'Adopt')
+            - message: mode Adopt needs hostName
+              rule: '!has(self.mode) || self.mode != ''Adopt'' || has(self.hostName)'
             - message: exactly one of hostName and hostSelector must be set
               rule: has(self.hostName) != has(self.hostSelector)
           status:

@@ -87,7 +87,8 @@ spec:
               certificateFingerprint:
                 description: |-
                   certificateFingerprint is the fingerprint that the host prints on its console in maintenance mode. If it is set, no other server
-                  receives the host's config. It changes with every boot, so update it after a reset.
+                  receives the host's config. It changes at every boot, every 12 hours, and with the host's time or address, so set it shortly before
+                  the host is claimed.
                 maxLength: 44
                 minLength: 44
                 pattern: ^[A-Za-z0-9+/]{43}=$
@@ -115,7 +116,8 @@ spec:
                 properties:
                   policy:
                     description: policy is Reset or Retain. By default a host is reset,
-                      unless its whole Cluster or control plane is being deleted.
+                      unless it was adopted, or its whole Cluster or control plane
+                      is being deleted.
                     enum:
                     - Reset
                     - Retain
@@ -270,8 +272,8 @@ spec:
                       minLength: 1
                       type: string
                     use:
-                      description: use is what the disk holds. It is unset for an
-                        empty disk.
+                      description: use is what the disk holds. It is unset for a disk
+                        without a partition or a known file system.
                       enum:
                       - System
                       - BootMedium

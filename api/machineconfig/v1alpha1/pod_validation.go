@@ -15,8 +15,8 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// incompletePod says what a pod lacks without which no kubelet runs it. Nobody tells later: Talos hands pods on as they are, and the
-// kubelet only logs that it takes none.
+// incompletePod reports the fields that a pod needs before a kubelet runs it. No later step reports them: Talos passes pods on
+// unchanged, and the kubelet only logs the rejection.
 func incompletePod(pod *corev1.Pod) error {
 	var faults []error
 
