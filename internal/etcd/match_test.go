@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-func TestMatch(t *testing.T) {
+func TestMembersAreMatchedToMachines(t *testing.T) {
 	t.Parallel()
 
 	type match struct {
@@ -18,7 +18,7 @@ func TestMatch(t *testing.T) {
 		Evidence etcd.Evidence
 	}
 
-	// reused is a new machine with the address of cp3, which is gone.
+	// reused is a new machine that has the address of the deleted Machine cp3.
 	reused := func(hosts []etcd.Host, view etcd.View) []etcd.Host {
 		return append(hosts[:2], etcd.Host{Name: "new", Addresses: []string{"10.0.0.3"}, View: view})
 	}
@@ -33,10 +33,10 @@ func TestMatch(t *testing.T) {
 		id    etcd.MemberID
 		want  match
 	}{
-		"its own word":                        {world(3), 3, match{"cp3", etcd.BySelf}},
-		"its earlier word":                    {silent(world(3), "cp3"), 3, match{"cp3", etcd.ByRecord}},
-		"its name and address":                {forgotten(world(3), "cp3"), 3, match{"cp3", etcd.ByNameAndAddress}},
-		"the address of one that has no name": {append(with(world(3), unstarted(4)), etcd.Host{Name: "cp4", Addresses: []string{"10.0.0.4"}}), 4, match{"cp4", etcd.ByNameAndAddress}},
+		"its own word":                 {world(3), 3, match{"cp3", etcd.BySelf}},
+		"its earlier word":             {silent(world(3), "cp3"), 3, match{"cp3", etcd.ByRecord}},
+		"its name and address":         {forgotten(world(3), "cp3"), 3, match{"cp3", etcd.ByNameAndAddress}},
+		"address of an unnamed member": {append(with(world(3), unstarted(4)), etcd.Host{Name: "cp4", Addresses: []string{"10.0.0.4"}}), 4, match{"cp4", etcd.ByNameAndAddress}},
 		"its name only": {
 			edited(forgotten(world(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"10.0.0.33"} }), 3, match{"cp3", etcd.ByNameOrAddress},
 		},
@@ -55,15 +55,15 @@ func TestMatch(t *testing.T) {
 		"an address written in IPv6": {
 			edited(forgotten(world(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"::ffff:10.0.0.3"} }), 3, match{"cp3", etcd.ByNameAndAddress},
 		},
-		"a new life of the node": {
+		"reinstalled node": {
 			edited(with(world(3), member(4)), "cp3", func(h *etcd.Host) { h.View.Self = 4 }), 3, match{"cp3", etcd.ByRecord},
 		},
-		"the address of a new machine that does not answer": {reused(world(3), etcd.View{}), 3, match{"new", etcd.ByNameOrAddress}},
-		"the address of a new machine without data":         {reused(world(3), empty), 3, match{"", etcd.NoEvidence}},
-		"the address of a new machine that runs another": {
+		"address of a new, unreachable machine":     {reused(world(3), etcd.View{}), 3, match{"new", etcd.ByNameOrAddress}},
+		"the address of a new machine without data": {reused(world(3), empty), 3, match{"", etcd.NoEvidence}},
+		"address of a new machine with another member": {
 			reused(world(3), etcd.View{Answered: true, Data: etcd.DataPresent, Self: 9}), 3, match{"", etcd.NoEvidence},
 		},
-		"the address of a new machine without data, of one that has not started": {
+		"address of a new machine without data, for an unstarted member": {
 			reused(with(world(2), unstarted(3)), empty), 3, match{"new", etcd.ByNameAndAddress},
 		},
 		"the name of a node that has started since": {
@@ -92,8 +92,7 @@ func TestMatch(t *testing.T) {
 	}
 }
 
-// TestOrphans tells members that no machine has from those that one may have.
-func TestOrphans(t *testing.T) {
+func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 	t.Parallel()
 
 	empty := etcd.View{Answered: true, Data: etcd.DataAbsent}
@@ -101,11 +100,11 @@ func TestOrphans(t *testing.T) {
 		hosts           []etcd.Host
 		orphan, pending bool
 	}{
-		"a machine's":                 {world(3), false, false},
-		"nobody's":                    {world(3)[:2], true, false},
-		"a silent machine's":          {silent(world(3), "cp3"), false, false},
-		"one that its node has lost":  {edited(world(3), "cp3", func(h *etcd.Host) { h.View = empty }), true, false},
-		"one that has just been made": {append(with(world(2), unstarted(3)), etcd.Host{Name: "cp3", Addresses: []string{"10.0.0.3"}, View: empty}), false, true},
+		"member of a machine":             {world(3), false, false},
+		"nobody's":                        {world(3)[:2], true, false},
+		"an unreachable machine's":        {silent(world(3), "cp3"), false, false},
+		"member whose node lost its data": {edited(world(3), "cp3", func(h *etcd.Host) { h.View = empty }), true, false},
+		"member that was just added":      {append(with(world(2), unstarted(3)), etcd.Host{Name: "cp3", Addresses: []string{"10.0.0.3"}, View: empty}), false, true},
 	}
 
 	for name, tc := range cases {
@@ -119,14 +118,14 @@ func TestOrphans(t *testing.T) {
 		})
 	}
 
-	// One that two machines may have is neither's: all of them are named, so that each protects it.
+	// An etcd member that matches two Machines is assigned to neither. Both are named, so that it is not removed while either exists.
 	m, _ := etcd.Assess(append(edited(silent(world(3), "cp3"), "cp3", func(h *etcd.Host) { h.Recorded = nil }), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(3)
 	if diff := cmp.Diff([]string{"cp3", "twin"}, m.Candidates); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestAccounted(t *testing.T) {
+func TestMachinesEtcdMembershipIsKnownOnlyWithEvidence(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
@@ -137,7 +136,7 @@ func TestAccounted(t *testing.T) {
 		"no data":                              {etcd.Host{Name: "new", View: etcd.View{Answered: true, Data: etcd.DataAbsent}}, true},
 		"data that it cannot tell of":          {etcd.Host{Name: "new", View: etcd.View{Answered: true}}, false},
 		"no answer":                            {etcd.Host{Name: "new"}, false},
-		"no answer, though it had no data":     {etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, false},
+		"unreachable, though it had no data":   {etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, false},
 		"a member that it was, and is no more": {etcd.Host{Name: "old", Recorded: []etcd.MemberID{77}}, true},
 		"a member that it was, and another that may be its own": {
 			etcd.Host{Name: "lost", Recorded: []etcd.MemberID{77}}, false,
@@ -176,7 +175,7 @@ func TestAccounted(t *testing.T) {
 	}
 }
 
-func TestParseMemberID(t *testing.T) {
+func TestParseMemberIDAcceptsOnlyHexIDs(t *testing.T) {
 	t.Parallel()
 
 	if id, err := etcd.ParseMemberID("8e9e05c52164694d"); err != nil || id.String() != "8e9e05c52164694d" {

@@ -10,9 +10,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// TestVerdictsKeepQuorum draws clusters in which nodes are silent, behind, or ill, and compares each verdict with what it promises,
-// counted from the truth that the nodes were drawn from.
-func TestVerdictsKeepQuorum(t *testing.T) {
+// Random etcd clusters have unreachable, lagging or unhealthy nodes. Each decision to add or remove a member is checked against the true
+// state.
+func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 	t.Parallel()
 
 	for seed := range uint64(20_000) {
@@ -32,7 +32,7 @@ func TestVerdictsKeepQuorum(t *testing.T) {
 			}
 		}
 
-		// The leader is one that is well, if any is.
+		// The leader is a healthy member, if there is one.
 		for id := range etcd.MemberID(n) {
 			if well[id+1] {
 				led(hosts, id+1)
@@ -46,7 +46,7 @@ func TestVerdictsKeepQuorum(t *testing.T) {
 		cluster := etcd.Assess(hosts)
 
 		if cluster.MayAdd().OK && n > 1 && len(well) < n {
-			t.Fatalf("seed %d: with %d of %d members well, one more is allowed", seed, len(well), n)
+			t.Fatalf("seed %d: with %d of %d members healthy, one more is allowed", seed, len(well), n)
 		}
 
 		for id := range etcd.MemberID(n) {
@@ -61,22 +61,22 @@ func TestVerdictsKeepQuorum(t *testing.T) {
 			case verdict.OK && n == 1:
 				t.Fatalf("seed %d: the last member may be removed", seed)
 			case verdict.OK && left < etcd.Quorum(n-1):
-				t.Fatalf("seed %d: %d of %d members stay well, and member %s may be removed", seed, left, n-1, id+1)
+				t.Fatalf("seed %d: %d of %d members stay healthy, and member %s may be removed", seed, left, n-1, id+1)
 			case cluster.MaySpare(id+1).OK && left < etcd.Quorum(n):
-				t.Fatalf("seed %d: %d members stay well of %d, and member %s may be spared", seed, left, n, id+1)
+				t.Fatalf("seed %d: %d of %d members stay healthy, and member %s may be taken down", seed, left, n, id+1)
 			case !verdict.OK && len(well) == n && n > 1:
-				t.Fatalf("seed %d: all %d members are well, and member %s may not be removed: %s", seed, n, id+1, verdict.Message)
+				t.Fatalf("seed %d: all %d members are healthy, and member %s may not be removed: %s", seed, n, id+1, verdict.Message)
 			case !verdict.OK && verdict.Message == "":
-				t.Fatalf("seed %d: a no without a word", seed)
+				t.Fatalf("seed %d: a denial has no message", seed)
 			}
 		}
 	}
 }
 
-// TestOneListHasAQuorum draws two configurations that follow each other in raft, of which a member was removed or added, and nodes that have
-// either or do not answer. Raft has the newer one once a quorum of its voters has it: then the older one is never agreed upon by itself, nobody
-// is told of two clusters, and what nobody contradicts is agreed.
-func TestOneListHasAQuorum(t *testing.T) {
+// Two consecutive raft configurations differ by one member, and each random node reports one of them or is unreachable. Once a quorum of
+// its voters has the newer one, the older one is never agreed on alone, no split cluster is reported, and an uncontradicted list is agreed
+// on.
+func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 	t.Parallel()
 
 	seen := map[etcd.Agreement]int{}
@@ -98,7 +98,7 @@ func TestOneListHasAQuorum(t *testing.T) {
 		}
 
 		hosts := world(n)
-		have, all := map[int]int{}, map[int]int{} // how many voters of the newer list, and how many nodes, report which length
+		have, all := map[int]int{}, map[int]int{} // by list length: reporting voters of the newer list, and all reporting nodes
 
 		for i := range hosts {
 			hosts[i].View.Members = older
@@ -107,7 +107,7 @@ func TestOneListHasAQuorum(t *testing.T) {
 			}
 
 			if i == n-1 && len(newer) < n {
-				hosts[i].View.Members = older // it was removed before it could know
+				hosts[i].View.Members = older // it has not learned of its removal
 			}
 
 			if rng.IntN(4) == 0 {
@@ -134,7 +134,7 @@ func TestOneListHasAQuorum(t *testing.T) {
 		case cluster.Agreement == etcd.Agreed && all[len(older)] > 0 && all[len(newer)] > 0:
 			t.Fatalf("seed %d: nodes have both lists, and all is agreed", seed)
 		case committed && all[len(older)] == 0 && cluster.Agreement != etcd.Agreed:
-			t.Fatalf("seed %d: a quorum has the newer list and nobody who votes another, and that is not agreed: %s", seed, cluster.Problem)
+			t.Fatalf("seed %d: a quorum has the newer list and no voter has another, but it is not agreed on: %s", seed, cluster.Problem)
 		}
 	}
 

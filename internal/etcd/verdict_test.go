@@ -25,7 +25,7 @@ func unstarted(i int) etcd.Member {
 	return m
 }
 
-// repeated is an alarm as etcd shows it: in the list of alarms, and in the status of each member, whosoever it is.
+// repeated returns an alarm as etcd reports it: in the alarm list and in every member's status.
 func repeated(hosts []etcd.Host, alarm etcd.Alarm) []etcd.Host {
 	for i := range hosts {
 		hosts[i].View.Alarms = []etcd.Alarm{alarm}
@@ -35,7 +35,7 @@ func repeated(hosts []etcd.Host, alarm etcd.Alarm) []etcd.Host {
 	return hosts
 }
 
-// want is what a verdict says.
+// want is the expected result of a quorum check.
 type want struct {
 	reason  etcd.Reason
 	message string
@@ -53,7 +53,7 @@ func got(v etcd.Verdict) want {
 	return want{v.Reason, v.Message}
 }
 
-func TestMayRemove(t *testing.T) {
+func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
@@ -61,11 +61,11 @@ func TestMayRemove(t *testing.T) {
 		id    etcd.MemberID
 		want  want
 	}{
-		"one of three": {world(3), 2, want{reason: etcd.OK}},
-		"one of two":   {world(2), 2, want{reason: etcd.OK}},
-		"the last":     {world(1), 1, want{etcd.LastMember, "1 (Machine cp1) is the last etcd member"}},
-		"the leader":   {world(3), 1, want{reason: etcd.OK}},
-		"nobody":       {world(3), 9, want{etcd.NotMember, "9 is not an etcd member"}},
+		"one of three":    {world(3), 2, want{reason: etcd.OK}},
+		"one of two":      {world(2), 2, want{reason: etcd.OK}},
+		"the last member": {world(1), 1, want{etcd.LastMember, "1 (Machine cp1) is the last etcd member"}},
+		"the leader":      {world(3), 1, want{reason: etcd.OK}},
+		"nobody":          {world(3), 9, want{etcd.NotMember, "9 is not an etcd member"}},
 		"the dead one of three": {
 			silent(world(3), "cp3"), 3, want{reason: etcd.OK},
 		},
@@ -93,7 +93,7 @@ func TestMayRemove(t *testing.T) {
 		"while another learns": {
 			with(world(3), learner(4)), 2, want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`},
 		},
-		"the one that learns": {with(world(3), learner(4)), 4, want{reason: etcd.OK}},
+		"the learner": {with(world(3), learner(4)), 4, want{reason: etcd.OK}},
 		"while another has not started": {
 			with(world(3), unstarted(4)), 2, want{etcd.MembersChanging, "etcd member 4 (never started) is still joining"},
 		},
@@ -127,7 +127,7 @@ func TestMayRemove(t *testing.T) {
 		"an alarm that every member's status repeats": {
 			repeated(world(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), 3, want{reason: etcd.OK},
 		},
-		"a well one while another has that alarm": {
+		"a healthy one while another has that alarm": {
 			repeated(world(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), 2,
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) has the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
 		},
@@ -149,7 +149,7 @@ func TestMayRemove(t *testing.T) {
 	}
 }
 
-func TestMayAdd(t *testing.T) {
+func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
@@ -172,12 +172,12 @@ func TestMayAdd(t *testing.T) {
 			want{etcd.QuorumAtRisk, "etcd accepts a new member only when all voting members are healthy, and 2 of 3 are: 3 (Machine cp3) is on a node " +
 				"that reports no etcd status: connection refused"},
 		},
-		"while one learns": {with(world(3), learner(4)), want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`}},
+		"while a learner exists": {with(world(3), learner(4)), want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`}},
 		"no space": {
 			edited(world(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 2, Type: "NOSPACE"}} }),
 			want{etcd.AlarmRaised, "etcd member 2 has the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
 		},
-		"an alarm that is no member's": {
+		"alarm without a member ID": {
 			edited(world(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Type: "CORRUPT"}} }),
 			want{etcd.AlarmRaised, "etcd has the alarm CORRUPT (its members' data differ, and etcd cannot tell whose is wrong: compare a snapshot of each member (talosctl etcd snapshot) " +
 				"and delete the Machine of the one that is wrong; when its member has left, run talosctl etcd alarm disarm)"},
@@ -203,11 +203,11 @@ func TestMayAdd(t *testing.T) {
 			edited(world(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 9, Type: "CORRUPT"}} }),
 			want{etcd.AlarmRaised, "etcd member 9 has the alarm CORRUPT (its data differs from the other members': delete its Machine; when its member has left, run talosctl etcd alarm disarm)"},
 		},
-		"an alarm that only a stranger reports": {
+		"alarm that only an unmatched member reports": {
 			append(world(3), etcd.Host{Name: "x", View: etcd.View{Answered: true, Self: 99, Alarms: []etcd.Alarm{{Member: 1, Type: "NOSPACE"}}}}),
 			want{reason: etcd.OK},
 		},
-		"to nothing": {nil, want{etcd.MembersUnknown, "no node reports etcd members"}},
+		"to an empty cluster": {nil, want{etcd.MembersUnknown, "no node reports etcd members"}},
 	}
 
 	for name, tc := range cases {
@@ -221,21 +221,21 @@ func TestMayAdd(t *testing.T) {
 	}
 }
 
-func TestMaySpare(t *testing.T) {
+func TestTakingAMemberDownRequiresEnoughHealthyMembers(t *testing.T) {
 	t.Parallel()
 
-	// Member 4 runs, and no machine has it.
+	// Member 4 is running but matches no machine.
 	orphaned := func(n int) []etcd.Host { return with(world(n), member(9)) }
 
 	cases := map[string]struct {
 		hosts []etcd.Host
 		want  want
 	}{
-		"a fourth beside three":          {orphaned(3), want{reason: etcd.OK}},
-		"a third beside two":             {orphaned(2), want{reason: etcd.OK}},
-		"a second beside one":            {orphaned(1), want{etcd.MembersUnknown, "1 of 2 voting etcd members agree on the member list and the leader, 2 are needed"}},
-		"a fourth beside two and a half": {silent(orphaned(3), "cp3"), want{etcd.MembersUnknown, "2 of 4 voting etcd members agree on the member list and the leader, 3 are needed"}},
-		"a sixth beside four of five":    {silent(orphaned(5), "cp5"), want{reason: etcd.OK}},
+		"a fourth beside three":                          {orphaned(3), want{reason: etcd.OK}},
+		"a third beside two":                             {orphaned(2), want{reason: etcd.OK}},
+		"a second beside one":                            {orphaned(1), want{etcd.MembersUnknown, "1 of 2 voting etcd members agree on the member list and the leader, 2 are needed"}},
+		"a fourth beside three, one of them unreachable": {silent(orphaned(3), "cp3"), want{etcd.MembersUnknown, "2 of 4 voting etcd members agree on the member list and the leader, 3 are needed"}},
+		"a sixth beside four of five":                    {silent(orphaned(5), "cp5"), want{reason: etcd.OK}},
 	}
 
 	for name, tc := range cases {
@@ -249,7 +249,7 @@ func TestMaySpare(t *testing.T) {
 	}
 }
 
-func TestHeirs(t *testing.T) {
+func TestEtcdLeaderCandidatesAreSelected(t *testing.T) {
 	t.Parallel()
 
 	ahead := func(hosts []etcd.Host) []etcd.Host {
@@ -263,8 +263,8 @@ func TestHeirs(t *testing.T) {
 	}{
 		"the one that has applied most": {ahead(world(3)), nil, []string{"cp3", "cp2"}},
 		"the preferred":                 {ahead(world(4)), []string{"cp4", "cp2"}, []string{"cp4", "cp2", "cp3"}},
-		"none that is not healthy":      {silent(world(3), "cp2"), []string{"cp2"}, []string{"cp3"}},
-		"none that learns":              {with(world(2), learner(3)), nil, []string{"cp2"}},
+		"no unhealthy member":           {silent(world(3), "cp2"), []string{"cp2"}, []string{"cp3"}},
+		"no learner":                    {with(world(2), learner(3)), nil, []string{"cp2"}},
 		"nobody":                        {world(1), nil, nil},
 	}
 

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// world is a control plane of cp1, cp2 and so on, with members 1, 2 and so on, all well, led by member 1. Tests break it.
+// world returns a healthy control plane of cp1, cp2 and so on, with etcd members 1, 2 and so on, led by member 1.
 func world(n int) []etcd.Host {
 	var members []etcd.Member
 	for i := range n {
@@ -41,7 +41,7 @@ func host(i int, members []etcd.Member) etcd.Host {
 	}
 }
 
-// silent makes a node answer no more.
+// silent makes a node unreachable.
 func silent(hosts []etcd.Host, names ...string) []etcd.Host {
 	for i := range hosts {
 		if slices.Contains(names, hosts[i].Name) {
@@ -52,7 +52,7 @@ func silent(hosts []etcd.Host, names ...string) []etcd.Host {
 	return hosts
 }
 
-// led has everybody follow another leader.
+// led makes all nodes report another etcd leader.
 func led(hosts []etcd.Host, leader etcd.MemberID) []etcd.Host {
 	for i := range hosts {
 		if hosts[i].View.Answered {
@@ -63,7 +63,7 @@ func led(hosts []etcd.Host, leader etcd.MemberID) []etcd.Host {
 	return hosts
 }
 
-// changed has every node that answers report other members.
+// changed makes every reachable node report a different etcd member list.
 func changed(hosts []etcd.Host, change func([]etcd.Member) []etcd.Member) []etcd.Host {
 	for i := range hosts {
 		if hosts[i].View.Answered && len(hosts[i].View.Members) > 0 {
@@ -74,12 +74,12 @@ func changed(hosts []etcd.Host, change func([]etcd.Member) []etcd.Member) []etcd
 	return hosts
 }
 
-// with adds a member to every list.
+// with adds an etcd member to the list that every node reports.
 func with(hosts []etcd.Host, m etcd.Member) []etcd.Host {
 	return changed(hosts, func(members []etcd.Member) []etcd.Member { return append(members, m) })
 }
 
-// edited changes one host.
+// edited applies a change to one control-plane host.
 func edited(hosts []etcd.Host, name string, edit func(*etcd.Host)) []etcd.Host {
 	for i := range hosts {
 		if hosts[i].Name == name {

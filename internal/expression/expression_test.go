@@ -14,24 +14,24 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-func TestParse(t *testing.T) {
+func TestParseEnforcesExpressionLimits(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct{ text, want string }{
-		"a disk":                               {`disk.transport == "nvme" && !system_disk && disk.size > 100u * GB`, ""},
-		"one over a list":                      {`disk.symlinks.exists(s, s.startsWith("/dev/disk/by-id/"))`, ""},
-		"four inside each other":               {nested(4, "true"), ""},
-		"five inside each other":               {nested(5, "true"), "more than 4 of all, exists, filter and map are nested: simplify the expression"},
-		"five in a list in a map":              {"{1: [" + nested(5, "true") + "]}.size() > 0", "more than 4 of all"},
-		"one after the other":                  {strings.TrimSuffix(strings.Repeat("[1].all(x, true)&&", 100), "&&"), ""},
-		"an unknown field":                     {"disk.sise > 1u", "undefined field 'sise'"},
-		"not true or false":                    {"disk.size", "expression output type is uint, expected bool"},
-		"half an expression":                   {"disk.size >", "Syntax error"},
-		"nothing":                              {"", "Syntax error"},
-		"as long as allowed":                   {"true" + strings.Repeat(" ", expression.MaxLength-4), ""},
-		"a letter too many":                    {"true" + strings.Repeat(" ", expression.MaxLength-3), "the expression has 2049 characters, at most 2048 are allowed"},
-		"nothing but wrong letters":            {strings.Repeat("@", 2000), "..."},
-		"letters are counted, in any alphabet": {`"` + strings.Repeat("ü", 2000) + `" == ""`, ""},
+		"a disk":                            {`disk.transport == "nvme" && !system_disk && disk.size > 100u * GB`, ""},
+		"one macro over a list":             {`disk.symlinks.exists(s, s.startsWith("/dev/disk/by-id/"))`, ""},
+		"four nested macros":                {nested(4, "true"), ""},
+		"five nested macros":                {nested(5, "true"), "more than 4 of all, exists, filter and map are nested: simplify the expression"},
+		"five in a list in a map":           {"{1: [" + nested(5, "true") + "]}.size() > 0", "more than 4 of all"},
+		"one after the other":               {strings.TrimSuffix(strings.Repeat("[1].all(x, true)&&", 100), "&&"), ""},
+		"an unknown field":                  {"disk.sise > 1u", "undefined field 'sise'"},
+		"not a boolean":                     {"disk.size", "expression output type is uint, expected bool"},
+		"incomplete expression":             {"disk.size >", "Syntax error"},
+		"nothing":                           {"", "Syntax error"},
+		"as long as allowed":                {"true" + strings.Repeat(" ", expression.MaxLength-4), ""},
+		"one character too long":            {"true" + strings.Repeat(" ", expression.MaxLength-3), "the expression has 2049 characters, at most 2048 are allowed"},
+		"only invalid characters":           {strings.Repeat("@", 2000), "..."},
+		"characters are counted, not bytes": {`"` + strings.Repeat("ü", 2000) + `" == ""`, ""},
 	}
 
 	for name, test := range tests {
@@ -54,8 +54,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// TestParseSelector refuses what selects nothing whatever there is, and no more.
-func TestParseSelector(t *testing.T) {
+func TestParseSelectorRejectsOnlySelectorsThatCanNeverMatch(t *testing.T) {
 	t.Parallel()
 
 	const never = "is always false"
@@ -108,7 +107,7 @@ func TestParseSelector(t *testing.T) {
 	}
 }
 
-func TestParseDouble(t *testing.T) {
+func TestParseDoubleRequiresANumericResult(t *testing.T) {
 	t.Parallel()
 
 	if _, err := expression.ParseDouble("1.0", celenv.OOMCgroupScoring()); err != nil {
@@ -120,9 +119,9 @@ func TestParseDouble(t *testing.T) {
 	}
 }
 
-// What is made to be slow is refused or read in a time in which others do not notice. Every text is as long as is allowed.
-func TestHostile(t *testing.T) {
-	// Many times what the slowest takes, since tests share the machine; without bounds some of these take minutes.
+// Each input has the maximum length and is designed to be slow.
+func TestHostileExpressionsAreParsedOrRejectedQuickly(t *testing.T) {
+	// The limit is generous because tests share the host. Without bounds, some of these inputs take minutes.
 	const (
 		limit  = 10 * time.Second
 		memory = 64 << 20
@@ -143,7 +142,7 @@ func TestHostile(t *testing.T) {
 		"sums":                 fill("1+"),
 		"alternatives":         strings.Repeat("true||", 300) + "true",
 		"an open string":       "'" + strings.Repeat("a", 2000),
-		"wrong letters":        fill("@#$"),
+		"invalid characters":   fill("@#$"),
 		"a list":               "[" + strings.Repeat("1,", 900) + "1].size()>1",
 		"a map of lists":       "{" + strings.Repeat("1:[1],", 300) + "2:[2]}.size()>1",
 		"regular expression":   "disk.model.matches('" + strings.Repeat("(a{1,1000}){1,1000}", 90) + "')",

@@ -20,7 +20,7 @@ func use(extension string) schematic.Use {
 	return schematic.Use{Schematic: &bootstrapv1.Schematic{Extensions: []string{extension}, ExtraKernelArgs: []string{"noapic"}}, Version: "v1.14.1"}
 }
 
-func TestRegister(t *testing.T) {
+func TestSchematicIsRegisteredWithTheFactory(t *testing.T) {
 	g, factory := NewWithT(t), factorysim.Start(t, "siderolabs/zfs")
 	spec := bootstrapv1.ImageFactorySpec{URL: factory.URL}
 
@@ -31,6 +31,13 @@ func TestRegister(t *testing.T) {
 
 	factory.AuthenticateAs("team")
 	g.Expect(imagefactory.Register(t.Context(), spec, use("siderolabs/zfs"))).To(MatchError(ContainSubstring("set schematicID")))
+}
+
+func TestTheFormerNameOfAnExtensionIsAccepted(t *testing.T) {
+	g, spec := NewWithT(t), bootstrapv1.ImageFactorySpec{URL: factorysim.Start(t, "siderolabs/i915").URL}
+
+	g.Expect(imagefactory.Register(t.Context(), spec, use("siderolabs/i915-ucode"))).To(Succeed())
+	g.Expect(imagefactory.Register(t.Context(), spec, use("siderolabs/amdgpu-firmware"))).To(MatchError(ContainSubstring("no extension")))
 }
 
 func TestErrorsDoNotQuoteTheServer(t *testing.T) {

@@ -34,8 +34,8 @@ func liveState(g Gomega, s *model.State) *storage.State {
 	return storage.NewState(&objects)
 }
 
-// The states come from the simulator, so the verdicts meet objects as Longhorn leaves them.
-func TestEvictionObstacles(t *testing.T) {
+// The states come from the Longhorn simulator, so the checks see objects as Longhorn leaves them.
+func TestEvictionObstaclesAreFoundInSimulatedStates(t *testing.T) {
 	on := func(nodes ...string) *longhornsim.VolumeBuilder { return longhornsim.NewVolume("data").On(nodes...) }
 	unchanged := func(*model.State) {}
 	missingNode := func(s *model.State) { delete(s.KubeNodes, "c") }

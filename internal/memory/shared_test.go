@@ -20,7 +20,7 @@ func sameMap(a, b map[string]string) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }
 
-func TestSharedText(t *testing.T) {
+func TestEqualStringsAreShared(t *testing.T) {
 	shared := NewShared()
 	first := shared.Text(strings.Clone("cluster"))
 
@@ -38,7 +38,7 @@ func TestSharedText(t *testing.T) {
 	}
 }
 
-func TestSharedMap(t *testing.T) {
+func TestEqualMapsAreShared(t *testing.T) {
 	shared := NewShared()
 	labels := map[string]string{"cluster": "c", "pool": "p"}
 	first := shared.Map(maps.Clone(labels))
@@ -68,8 +68,7 @@ func TestSharedMap(t *testing.T) {
 	}
 }
 
-// What is different in every object does not fill the memory.
-func TestSharedIsBounded(t *testing.T) {
+func TestUniqueValuesDoNotGrowThePoolWithoutBound(t *testing.T) {
 	shared := NewShared()
 
 	for i := range maxTexts + maxMaps {
@@ -100,8 +99,8 @@ func TestSharedIsBounded(t *testing.T) {
 	}
 }
 
-// Caches of several kinds share at once.
-func TestSharedByMany(t *testing.T) {
+// The caches of several kinds use the string pool concurrently.
+func TestSharingIsSafeForConcurrentUse(t *testing.T) {
 	shared := NewShared()
 
 	var wait sync.WaitGroup

@@ -17,11 +17,11 @@ import (
 )
 
 // document has the factory's field order, on which the ID depends.
-type document struct {
+type document[Option any] struct {
 	Overlay struct {
 		Image   string            `yaml:"image"`
 		Name    string            `yaml:"name"`
-		Options map[string]string `yaml:"options,omitempty"`
+		Options map[string]Option `yaml:"options,omitempty"`
 	} `yaml:"overlay,omitempty"`
 
 	Customization struct {
@@ -34,21 +34,27 @@ type document struct {
 
 // Canonical returns the YAML from which the factory derives the ID.
 func Canonical(schematic *bootstrapv1.Schematic) []byte {
-	var d document
+	return encode(schematic, schematic.Overlay.Options)
+}
 
-	d.Overlay.Image, d.Overlay.Name, d.Overlay.Options = schematic.Overlay.Image, schematic.Overlay.Name, schematic.Overlay.Options
+func encode[Option any](schematic *bootstrapv1.Schematic, options map[string]Option) []byte {
+	var d document[Option]
+
+	d.Overlay.Image, d.Overlay.Name, d.Overlay.Options = schematic.Overlay.Image, schematic.Overlay.Name, options
 	d.Customization.ExtraKernelArgs = schematic.ExtraKernelArgs
 	d.Customization.SystemExtensions.OfficialExtensions = schematic.Extensions
 
 	encoded, err := yaml.Marshal(d)
-	utilruntime.Must(err) // Strings can always be encoded.
+	utilruntime.Must(err) // Strings and booleans can always be encoded.
 
 	return encoded
 }
 
 // ID returns the schematic's ID: 64 hex digits.
-func ID(schematic *bootstrapv1.Schematic) string {
-	sum := sha256.Sum256(Canonical(schematic))
+func ID(schematic *bootstrapv1.Schematic) string { return digest(Canonical(schematic)) }
+
+func digest(canonical []byte) string {
+	sum := sha256.Sum256(canonical)
 
 	return hex.EncodeToString(sum[:])
 }
@@ -56,7 +62,7 @@ func ID(schematic *bootstrapv1.Schematic) string {
 // Parse returns the schematic that has the ID, from the YAML that a node reports. It returns false if that has fields that Schematic
 // lacks.
 func Parse(id, content string) (bootstrapv1.Schematic, bool) {
-	var d document
+	var d document[string]
 
 	err := yaml.Unmarshal([]byte(content), &d)
 	parsed := bootstrapv1.Schematic{
@@ -65,6 +71,41 @@ func Parse(id, content string) (bootstrapv1.Schematic, bool) {
 	}
 
 	return parsed, err == nil && ID(&parsed) == id
+}
+
+// QuotedOptions returns a warning for each overlay option that looks like a boolean, by field path. Options are always strings, and an
+// installer that decodes one as a boolean rejects a string.
+func QuotedOptions(spec *bootstrapv1.TalosSpec) map[string]string {
+	warnings := map[string]string{}
+
+	check := func(path string, schematic *bootstrapv1.Schematic) {
+		for name, value := range schematic.Overlay.Options {
+			if value == "true" || value == "false" {
+				warnings[path+".overlay.options["+name+"]"] = "is sent as a string, which an overlay that expects a boolean rejects during the install: " +
+					"upload the schematic with a boolean to the Image Factory, and replace it here with schematicID: " + idWithBooleans(schematic)
+			}
+		}
+	}
+
+	check("spec.talos.schematic", &spec.Schematic)
+
+	for i := range spec.Pools {
+		check("spec.talos.pools["+spec.Pools[i].Name+"].schematic", &spec.Pools[i].Schematic)
+	}
+
+	return warnings
+}
+
+func idWithBooleans(schematic *bootstrapv1.Schematic) string {
+	options := map[string]any{}
+
+	for name, value := range schematic.Overlay.Options {
+		if options[name] = value; value == "true" || value == "false" {
+			options[name] = value == "true"
+		}
+	}
+
+	return digest(encode(schematic, options))
 }
 
 // Use is a schematic with the Talos version that nodes run it with. The version may be empty.
@@ -103,4 +144,15 @@ func ToRegister(spec *bootstrapv1.TalosSpec) []Use {
 	}
 
 	return uses
+}
+
+// IDs returns the IDs of the schematics of the cluster and its pools, in either form.
+func IDs(spec *bootstrapv1.TalosSpec) []string {
+	ids := []string{cmp.Or(spec.SchematicID, ID(&spec.Schematic))}
+
+	for i := range spec.Pools {
+		ids = append(ids, cmp.Or(spec.Pools[i].SchematicID, ID(&spec.Pools[i].Schematic)))
+	}
+
+	return ids
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/schematic"
 )
 
-// The IDs are those that the Image Factory publishes for these schematics.
-func TestIDMatchesTheFactory(t *testing.T) {
+// The expected IDs are those that the Talos Image Factory publishes for these schematics.
+func TestSchematicIDMatchesTheImageFactory(t *testing.T) {
 	for want, content := range map[string]bootstrapv1.Schematic{
 		"376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba": {},
 		"9cba8e32753f91a16c1837ab8abf356af021706ef284aef07380780177d9a06c": {ExtraKernelArgs: []string{"noapic", "nolapic"}},
@@ -25,8 +25,8 @@ func TestIDMatchesTheFactory(t *testing.T) {
 	}
 }
 
-// A change of this form, for example by a new YAML library, would upgrade every node.
-func TestCanonicalFormIsStable(t *testing.T) {
+// A change in the encoding, for example by a new YAML library, would change every schematic ID and upgrade every node.
+func TestSchematicEncodingIsStable(t *testing.T) {
 	got := schematic.Canonical(&bootstrapv1.Schematic{
 		Extensions:      []string{"siderolabs/zfs", "siderolabs/btrfs"},
 		ExtraKernelArgs: []string{"console=ttyS0,115200", "-quiet", "true", "dyndbg=\"file drivers/usb/core/hub.c +p; file drivers/usb/core/message.c +p; module nvme +p\""},
@@ -57,7 +57,7 @@ customization:
 	}
 }
 
-func TestToRegister(t *testing.T) {
+func TestSchematicsInUseAreListedForRegistration(t *testing.T) {
 	zfs := bootstrapv1.Schematic{Extensions: []string{"siderolabs/zfs"}}
 	spec := &bootstrapv1.TalosSpec{Version: "v1.14.1", Schematic: zfs, Pools: []bootstrapv1.TalosPool{
 		{Name: "same"},

@@ -46,7 +46,7 @@ func (n *Nodes) Try(ctx context.Context, machine string, config, previous []byte
 }
 
 // Confirm persists a config that is in try mode, provided that the node accepts a new connection with it. A firewall lets established
-// connections pass, so only a new one shows that the node stays reachable.
+// connections pass, so only a new one shows that the node stays reachable. With Sharing, that is the connection of the preceding probe.
 func (n *Nodes) Confirm(ctx context.Context, machine string, config []byte) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if s.way.node != "" {

@@ -32,7 +32,7 @@ func TestConfirmThroughAnEndpoint(t *testing.T) {
 	try := func(patches ...string) []byte {
 		config, err := w.cluster.Config(machine.TypeWorker, patches...)
 		w.Expect(err).NotTo(HaveOccurred())
-		w.Expect(nodes.Try(w.ctx, "w1", config, nil, patience, talos.Once{BootID: worker.BootID(), Claim: func(context.Context) error { return nil }})).To(Succeed())
+		w.Expect(nodes.Try(w.ctx, "w1", config, nil, waitTimeout, talos.Once{BootID: worker.BootID(), Claim: func(context.Context) error { return nil }})).To(Succeed())
 
 		node, err := nodes.Probe(w.ctx, "w1")
 		w.Expect(err).NotTo(HaveOccurred(), "the endpoint reuses its connection")
@@ -63,4 +63,54 @@ func TestProbeReadsBootLoaderAndKeys(t *testing.T) {
 	n.SetFaults(talossim.Faults{TPMFails: true})
 	w.Expect(n.Crash(w.ctx)).To(Succeed())
 	w.Expect(w.open(machineOf(n)).Probe(w.ctx, "cp1")).To(HaveField("FailedKeySyncs", map[string]int{"EPHEMERAL": 1}))
+}
+
+func TestSharingVerifiesTheNodeOncePerConnection(t *testing.T) {
+	w := newWorld(t, talos.Options{})
+	w.growBare(2)
+
+	first, second := w.nodes[0], w.nodes[1]
+	nodes, stop := w.open().Sharing()
+	connections := func(n *talossim.Node) int { return n.CallCount("Version") }
+
+	probed, err := nodes.Probe(w.ctx, "cp1")
+	w.Expect(err).NotTo(HaveOccurred())
+	w.Expect(nodes.Confirm(w.ctx, "cp1", probed.Active)).To(Succeed())
+	w.Expect(connections(first)).To(Equal(1))
+
+	w.Expect(nodes.Probe(w.ctx, "cp2")).To(HaveField("BootID", second.BootID()), "another Machine needs its own connection")
+
+	w.Expect(nodes.Confirm(w.ctx, "cp1", []byte("another config"))).To(MatchError(talos.ErrNotReady))
+	w.Expect(nodes.Confirm(w.ctx, "cp1", probed.Active)).To(Succeed())
+	w.Expect(connections(first)).To(Equal(2), "a failed call closes the connection")
+
+	stop()
+	w.Expect(nodes.Confirm(w.ctx, "cp1", probed.Active)).To(Succeed())
+	w.Expect(nodes.Confirm(w.ctx, "cp1", probed.Active)).To(Succeed())
+	w.Expect(connections(first)).To(Equal(4))
+}
+
+func TestSharedConnectionStillDetectsARebootBeforeTry(t *testing.T) {
+	w := newWorld(t, talos.Options{})
+	w.growBare(1)
+
+	worker := w.start("w1", machine.TypeWorker)
+	target := machineOf(worker)
+	target.ControlPlane = false
+
+	// The connection to the endpoint outlives the worker's reboot.
+	reach := talos.Reach{API: bootstrapv1.TalosAPISpec{Endpoints: []string{w.nodes[0].Address()}}}
+	nodes, stop := w.client().Nodes(reach, []talos.Machine{target}).Sharing()
+
+	defer stop()
+
+	probed, err := nodes.Probe(w.ctx, "w1")
+	w.Expect(err).NotTo(HaveOccurred())
+	w.Expect(worker.Crash(w.ctx)).To(Succeed())
+
+	claimed := false
+	once := talos.Once{BootID: probed.BootID, Claim: func(context.Context) error { claimed = true; return nil }}
+
+	w.Expect(nodes.Try(w.ctx, "w1", probed.Active, nil, waitTimeout, once)).NotTo(Succeed())
+	w.Expect(claimed).To(BeFalse())
 }

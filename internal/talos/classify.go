@@ -4,6 +4,7 @@ package talos
 
 import (
 	"context"
+	"crypto/tls"
 	stdx509 "crypto/x509"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -99,6 +101,10 @@ func (f failure) refusal(where candidate) *nodeError {
 
 // untrusted classifies a failed TLS handshake.
 func (f failure) untrusted(where candidate) *nodeError {
+	if f.maintenanceCertificate() {
+		return errStarting
+	}
+
 	if invalid, ok := errors.AsType[stdx509.CertificateInvalidError](f.handshake); ok && invalid.Reason == stdx509.Expired {
 		return &nodeError{ErrClock, fmt.Sprintf(
 			"the certificate of its node at %s is expired or not valid yet: the node and controller clocks differ; synchronize both with NTP", where)}
@@ -116,6 +122,15 @@ func (f failure) untrusted(where candidate) *nodeError {
 	}
 
 	return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: TLS handshake failed: %s", where, spoken(f.handshake))}
+}
+
+// errStarting is the error of a node that still has its maintenance certificate, which it keeps for some seconds after its first config.
+var errStarting = &nodeError{ErrNotReady, "its node is starting, and has no certificate of the cluster yet"}
+
+func (f failure) maintenanceCertificate() bool {
+	rejected, ok := errors.AsType[*tls.CertificateVerificationError](f.handshake)
+
+	return ok && rejected.UnverifiedCertificates[0].Subject.CommonName == constants.MaintenanceServiceCommonName
 }
 
 // foreign reports whether the server's certificate is not from a trusted CA, as is also the case in maintenance mode.

@@ -57,6 +57,16 @@ func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Clu
 	return opened.Nodes(reach, machines), nil
 }
 
+// ConnectDirectly is Connect for a cluster without a TalosClusterConfig. It may dial any address that only one Machine has.
+func (p *Pool) ConnectDirectly(cluster client.ObjectKey, bundle *secrets.Bundle, machines []Machine) (*Nodes, error) {
+	opened, err := p.open(cluster, Credentials{Bundle: bundle})
+	if err != nil {
+		return nil, fmt.Errorf("connect to the nodes: %w", err)
+	}
+
+	return opened.Nodes(Reach{}, machines), nil
+}
+
 // ClusterConfig returns the TalosClusterConfig that specifies how to reach a Cluster's nodes, or nil. More than one is an error, because
 // guessing could dial wrong addresses or distrust valid nodes. One with an invalid selector is ignored, so that it cannot disconnect
 // every Cluster of its namespace.

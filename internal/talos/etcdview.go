@@ -126,18 +126,24 @@ func (s *session) etcdMembers(ctx context.Context, local bool) ([]etcd.Member, e
 			return err
 		}
 
-		for _, message := range response.GetMessages() {
-			for _, member := range message.GetMembers() {
-				members = append(members, etcd.Member{
-					ID: etcd.MemberID(member.GetId()), Name: member.GetHostname(), PeerURLs: member.GetPeerUrls(), Learner: member.GetIsLearner(),
-				})
-			}
-		}
+		members = membersIn(response)
 
 		return nil
 	})
 
 	return members, err
+}
+
+func membersIn(response *machineapi.EtcdMemberListResponse) (members []etcd.Member) {
+	for _, message := range response.GetMessages() {
+		for _, member := range message.GetMembers() {
+			members = append(members, etcd.Member{
+				ID: etcd.MemberID(member.GetId()), Name: member.GetHostname(), PeerURLs: member.GetPeerUrls(), Learner: member.GetIsLearner(),
+			})
+		}
+	}
+
+	return members
 }
 
 func (s *session) etcdAlarms(ctx context.Context) ([]etcd.Alarm, error) {

@@ -9,7 +9,7 @@ func (p *Pool) Open(key types.NamespacedName, credentials Credentials) (*Cluster
 	return p.open(key, credentials)
 }
 
-// Connections counts those that are kept.
+// Connections returns the number of pooled connections.
 func (c *Cluster) Connections() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -17,7 +17,7 @@ func (c *Cluster) Connections() int {
 	return len(c.connections)
 }
 
-// ConnectionTo is the one to an address, or nil.
+// ConnectionTo returns the connection to an address, or nil.
 func (c *Cluster) ConnectionTo(address string) any {
 	c.mu.Lock()
 	defer c.mu.Unlock()

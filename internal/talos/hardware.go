@@ -51,29 +51,39 @@ func readSystem(ctx context.Context, resources state.State, into *hosts.Node) er
 	}
 
 	for extension := range extensions.All() {
-		if metadata := extension.TypedSpec().Metadata; metadata.Name == schematicExtension {
+		switch metadata := extension.TypedSpec().Metadata; metadata.Name {
+		case schematicExtension:
 			into.SchematicID, into.SchematicYAML = reportable(metadata.Version), metadata.ExtraInfo
+		case "modules.dep": // The imager generates it for the kernel modules of other extensions.
+		default:
+			into.Extensions = firstItems(append(into.Extensions, reportable(metadata.Name)))
 		}
 	}
 
 	return nil
 }
 
-// readDisks returns the disks of a host in the order of their names. It leaves out empty drives and virtual devices.
-func readDisks(ctx context.Context, resources state.State) ([]infrastructurev1.HostDisk, error) {
-	all, err := safe.StateListAll[*block.Disk](ctx, resources)
-	if err != nil {
-		return nil, err
+// readDisks reads the disks of a host in the order of their names. It leaves out empty drives and virtual devices.
+func readDisks(ctx context.Context, resources state.State, into *hosts.Node) error {
+	disks, disksErr := safe.StateListAll[*block.Disk](ctx, resources)
+	volumes, volumesErr := safe.StateListAll[*block.DiscoveredVolume](ctx, resources)
+	devices, devicesErr := safe.StateListAll[*block.Device](ctx, resources)
+
+	if err := cmp.Or(disksErr, volumesErr, devicesErr); err != nil {
+		return err
 	}
 
-	uses, err := readDiskUses(ctx, resources)
-	if err != nil {
-		return nil, err
+	uses, formats := recognizedContent(volumes)
+
+	partitions := map[string][]string{}
+	for device := range devices.All() {
+		parent := device.TypedSpec().Parent
+		partitions[parent] = append(partitions[parent], reportable(device.Metadata().ID()))
 	}
 
-	var disks []infrastructurev1.HostDisk
+	into.DiskDetails = map[string]hosts.DiskDetails{}
 
-	for disk := range all.All() {
+	for disk := range disks.All() {
 		id, spec := disk.Metadata().ID(), disk.TypedSpec()
 
 		virtual := slices.ContainsFunc([]string{"loop", "ram", "zram", "dm-"}, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
@@ -81,33 +91,35 @@ func readDisks(ctx context.Context, resources state.State) ([]infrastructurev1.H
 			continue
 		}
 
-		if spec.CDROM || spec.Readonly {
+		switch {
+		case spec.CDROM || spec.Readonly:
 			uses[id] = infrastructurev1.DiskBootMedium
+		case uses[id] == "" && len(partitions[id]) > 0:
+			uses[id] = infrastructurev1.DiskData
 		}
 
-		disks = append(disks, infrastructurev1.HostDisk{
-			Path: reportable(spec.DevPath), SizeBytes: int64(spec.Size), Use: uses[id],
+		path := reportable(spec.DevPath)
+
+		into.DiskDetails[path] = hosts.DiskDetails{BusPath: reportable(spec.BusPath), Format: reportable(formats[id]), Partitions: firstItems(partitions[id])}
+		into.Disks = append(into.Disks, infrastructurev1.HostDisk{
+			Path: path, SizeBytes: int64(spec.Size), Use: uses[id],
 			Transport: reportable(spec.Transport), Model: reportable(spec.Model), Serial: reportable(spec.Serial), WWID: reportable(spec.WWID),
 		})
 	}
 
-	return firstItems(disks), nil
+	into.Disks = firstItems(into.Disks)
+
+	return nil
 }
 
-// readDiskUses returns what each disk holds, by its ID.
-func readDiskUses(ctx context.Context, resources state.State) (map[string]infrastructurev1.DiskUse, error) {
-	volumes, err := safe.StateListAll[*block.DiscoveredVolume](ctx, resources)
-	if err != nil {
-		return nil, err
-	}
-
-	uses := map[string]infrastructurev1.DiskUse{}
+// recognizedContent returns what Talos finds on each disk, by its ID.
+func recognizedContent(volumes safe.List[*block.DiscoveredVolume]) (uses map[string]infrastructurev1.DiskUse, formats map[string]string) {
+	uses, formats = map[string]infrastructurev1.DiskUse{}, map[string]string{}
 
 	for volume := range volumes.All() {
-		spec, disk := volume.TypedSpec(), volume.Metadata().ID()
-		if spec.Parent != "" {
-			disk = spec.Parent
-		}
+		spec := volume.TypedSpec()
+		disk := cmp.Or(spec.Parent, volume.Metadata().ID())
+		formats[volume.Metadata().ID()] = spec.Name
 
 		// Tools that copy an ISO to a FAT partition keep its label. Ventoy boots ISO files from another partition.
 		bootable := spec.Name == "iso9660" || strings.HasPrefix(spec.Label, "TALOS_") || spec.Label == "VTOYEFI"
@@ -123,7 +135,7 @@ func readDiskUses(ctx context.Context, resources state.State) (map[string]infras
 		}
 	}
 
-	return uses, nil
+	return uses, formats
 }
 
 // readLinks returns the physical links of a host, and any other link with a routable address.

@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestChecksOfStaticPods(t *testing.T) {
+func TestHealthCheckRequiresTheEnabledStaticPods(t *testing.T) {
 	t.Parallel()
 
 	wanted := map[string]nodeops.StaticPod{"kube-apiserver": {}}
@@ -46,7 +46,7 @@ func TestChecksOfStaticPods(t *testing.T) {
 	}
 }
 
-func TestQuotedErrorsHideConcealedValues(t *testing.T) {
+func TestQuotedNodeErrorsHideSecretValues(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -59,7 +59,7 @@ func TestQuotedErrorsHideConcealedValues(t *testing.T) {
 	w.nodes = append(w.nodes, node)
 	quoted := func() string { return w.open().Inspect(w.ctx, "cp1").ServiceError() }
 
-	w.Eventually(quoted, patience).Should(HaveSuffix(`unknown policy: "hunter"`))
+	w.Eventually(quoted, waitTimeout).Should(HaveSuffix(`unknown policy: "hunter"`))
 	w.open().Conceal("hunter")
 	w.Expect(quoted()).To(HaveSuffix(`unknown policy: "********"`))
 }

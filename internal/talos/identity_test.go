@@ -15,7 +15,7 @@ import (
 
 const (
 	uuidOne = "4c4c4544-0051-3510-8052-b4c04f4b4d33"
-	// uuidOneSwapped is the same as older firmware writes it.
+	// uuidOneSwapped is the same UUID in the byte order of older firmware.
 	uuidOneSwapped = "44454c4c-5100-1035-8052-B4C04F4B4D33"
 	uuidTwo        = "11111111-2222-3333-4444-555555555555"
 )
@@ -29,7 +29,7 @@ func internal(addresses ...string) []clusterv1.MachineAddress {
 	return all
 }
 
-func TestProve(t *testing.T) {
+func TestNodeIdentityIsVerified(t *testing.T) {
 	t.Parallel()
 
 	addressed := func(addresses ...string) []netip.Addr {
@@ -57,8 +57,8 @@ func TestProve(t *testing.T) {
 		"a system without a UUID":              {Machine{NodeName: "a", SystemUUID: "00000000-0000-0000-0000-000000000000"}, facts{uuid: "00000000-0000-0000-0000-000000000000"}, 0, ErrNotReady},
 		"by address":                           {Machine{Addresses: internal("10.0.0.1")}, facts{addresses: addressed("10.0.0.1", "172.16.0.1")}, byAddress, nil},
 		"by dialling, behind NAT":              {Machine{Addresses: internal("192.0.2.1")}, facts{addresses: addressed("172.16.0.1")}, byDialling, nil},
-		"addresses of another":                 {Machine{Addresses: internal("10.0.0.1")}, facts{addresses: addressed("10.0.0.9")}, 0, ErrAnotherNode},
-		"name of another":                      {Machine{Addresses: internal("10.0.0.1")}, facts{nodeName: "other", addresses: addressed("172.16.0.1")}, 0, ErrAnotherNode},
+		"addresses of another machine":         {Machine{Addresses: internal("10.0.0.1")}, facts{addresses: addressed("10.0.0.9")}, 0, ErrAnotherNode},
+		"name of another machine":              {Machine{Addresses: internal("10.0.0.1")}, facts{nodeName: "other", addresses: addressed("172.16.0.1")}, 0, ErrAnotherNode},
 		"a worker":                             {Machine{ControlPlane: true}, facts{}, 0, ErrAnotherNode},
 	}
 
@@ -78,8 +78,7 @@ func TestProve(t *testing.T) {
 	}
 }
 
-// TestSeparate is about one node that answers for several Machines.
-func TestSeparate(t *testing.T) {
+func TestOneNodeRespondingForSeveralMachinesIsDetected(t *testing.T) {
 	t.Parallel()
 
 	seen := func(name, boot string, by proof) Node {
@@ -90,11 +89,11 @@ func TestSeparate(t *testing.T) {
 		nodes []Node
 		want  map[string]string
 	}{
-		"the one with a proof keeps it": {
+		"the verified machine keeps it": {
 			[]Node{seen("a", "1", byNodeName), seen("b", "1", byAddress), seen("c", "2", byAddress)},
 			map[string]string{"a": "", "b": "machine b: the node of Machine a responded at x", "c": ""},
 		},
-		"nobody keeps it without": {
+		"no machine keeps it without proof": {
 			[]Node{seen("a", "1", byDialling), seen("b", "1", byDialling)},
 			map[string]string{
 				"a": "machine a: one node (h) responds for the Machines a, b, and its owner cannot be determined",
@@ -137,8 +136,8 @@ func TestSeparate(t *testing.T) {
 	}
 }
 
-// That ways were left out is told as long as the node may be on one of them.
-func TestLeftOut(t *testing.T) {
+// Skipped addresses are reported as long as the node may be at one of them.
+func TestSkippedAddressesAreReported(t *testing.T) {
 	t.Parallel()
 
 	const why = "1 more"
@@ -155,7 +154,7 @@ func TestLeftOut(t *testing.T) {
 	}
 }
 
-func TestCandidates(t *testing.T) {
+func TestCandidateAddressesAreFilteredAndOrdered(t *testing.T) {
 	t.Parallel()
 
 	external := clusterv1.MachineAddress{Type: clusterv1.MachineExternalIP, Address: "198.51.100.7"}
@@ -167,7 +166,7 @@ func TestCandidates(t *testing.T) {
 		want      []string
 		why       string
 	}{
-		"internal before external, each once, names not": {
+		"internal before external, deduplicated, without names": {
 			addresses: append(internal("10.0.0.1", "10.0.0.1", "fd00::1"), external, name),
 			want:      []string{"10.0.0.1:50000", "[fd00::1]:50000", "198.51.100.7:50000"},
 		},
@@ -191,7 +190,7 @@ func TestCandidates(t *testing.T) {
 			addresses: internal("10.0.0.1"),
 			want:      []string{"10.0.0.1 through lb.example:50000", "10.0.0.1 through [fd00::9]:444"},
 		},
-		"each load balancer and each address once before any again": {
+		"each load balancer and address once before any repeats": {
 			reach:     Reach{API: bootstrapv1.TalosAPISpec{Endpoints: []string{"a", "b"}}},
 			addresses: internal("10.0.0.1", "10.0.0.2"),
 			want:      []string{"10.0.0.1 through a:50000", "10.0.0.2 through b:50000", "10.0.0.1 through b:50000", "10.0.0.2 through a:50000"},

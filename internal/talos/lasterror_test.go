@@ -4,7 +4,7 @@ package talos
 
 import "testing"
 
-func TestLastErrorHasNoTimesOrProcessIDs(t *testing.T) {
+func TestQuotedLogErrorHasNoTimesOrProcessIDs(t *testing.T) {
 	for log, want := range map[string]string{
 		`2026-01-02T03:04:05.6Z stderr F I0102 03:04:05.000001       1 options.go:249] external host was not specified
 2026-01-02T03:04:05.7Z stderr F E0102 03:04:05.000002       1 run.go:72] "command failed" err="stat \"/var/x\": no such file"

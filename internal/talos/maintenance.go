@@ -133,7 +133,7 @@ func (c *maintenanceConnection) describe(ctx context.Context) (hosts.Node, error
 		return hosts.Node{}, err
 	}
 
-	if node.Disks, err = readDisks(ctx, c.state); err != nil {
+	if err := readDisks(ctx, c.state, &node); err != nil {
 		return hosts.Node{}, err
 	}
 

@@ -102,6 +102,9 @@ func (n Node) StaticPod(component string) (StaticPod, bool) {
 	return StaticPod{}, false
 }
 
+// Addresses returns the node's current addresses.
+func (n Node) Addresses() []netip.Addr { return n.addresses }
+
 // identity returns a key that is equal for observations of the same node.
 func (n Node) identity() string {
 	if n.BootID != "" {

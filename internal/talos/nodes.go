@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -60,6 +61,9 @@ type Nodes struct {
 	reach    Reach
 	machines map[string]*Machine
 	shared   map[string][]string
+
+	// idle is set by Sharing.
+	idle *idleSession
 }
 
 // Nodes returns a client for the given Machines and closes connections to addresses no longer in use. Pass all Machines of
@@ -82,6 +86,9 @@ func (c *Cluster) Nodes(reach Reach, machines []Machine) *Nodes {
 
 	return n
 }
+
+// Machines returns the names of all Machines, in order.
+func (n *Nodes) Machines() []string { return slices.Sorted(maps.Keys(n.machines)) }
 
 // Observe concurrently queries the nodes of the named Machines, by default the whole control plane. Failures are reported in
 // Node.Err. It waits at most the pool's timeout, and gives up on a recently unreachable node shortly after the others

@@ -21,20 +21,20 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestObserveWhatANodeSays(t *testing.T) {
+func TestNodeProbeReturnsTheNodesState(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
 	w.grow(3)
 
-	// Etcd votes a moment before the node shows that its boot has ended and its API server is ready.
+	// Etcd becomes a voter shortly before the node reports that it has booted and its API server is ready.
 	for _, n := range w.nodes {
 		w.Eventually(func() bool {
 			node := w.observe(n)
 			server, _ := node.StaticPod("kube-apiserver")
 
 			return node.Stage == "running" && node.Ready && server.Ready
-		}, patience, "5ms").Should(BeTrue(), n.Name())
+		}, waitTimeout, "5ms").Should(BeTrue(), n.Name())
 	}
 
 	seen := w.open().Observe(w.ctx)
@@ -72,8 +72,8 @@ func TestObserveWhatANodeSays(t *testing.T) {
 	w.Expect(judged.Healthy()).To(Equal(3))
 }
 
-// TestLeastRole proves that observing takes no more than a reader's certificate, and that an administrator's is used where Talos wants one.
-func TestLeastRole(t *testing.T) {
+// Probing a node needs only a reader certificate. An admin certificate is used only where Talos requires it.
+func TestCallsUseTheLeastPrivilegedRole(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -96,20 +96,19 @@ func TestLeastRole(t *testing.T) {
 	}
 }
 
-// TestThreeOfTenAreBlackHoles proves that nodes that accept connections and say nothing cost the others nothing, on connections that are new
-// and on such that exist.
-func TestThreeOfTenAreBlackHoles(t *testing.T) {
+// Three of ten nodes accept connections but never respond. Both new and existing connections are covered.
+func TestUnresponsiveNodesDoNotDelayTheOthers(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
 
-	// A third of it is for connecting, of all to all at once.
+	// A third of the timeout is reserved for connecting, to all nodes at once.
 	const timeout = 15 * time.Second
 
 	w := newWorld(t, talos.Options{Timeout: timeout})
 	w.grow(10)
 
-	// With one, all could be asked in turn within the time.
+	// With only one unresponsive node, probing sequentially would also finish in time.
 	holes := []*talossim.Node{w.nodes[1], w.nodes[4], w.nodes[8]}
 
 	for what, class := range map[string]error{"a connection that exists": talos.ErrSlow, "a new connection": talos.ErrUnreachable} {
@@ -154,7 +153,7 @@ func TestThreeOfTenAreBlackHoles(t *testing.T) {
 	}
 }
 
-func TestFaultsHaveClassesAndWords(t *testing.T) {
+func TestTalosAPIErrorsAreClassifiedAndExplained(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -175,7 +174,7 @@ func TestFaultsHaveClassesAndWords(t *testing.T) {
 				"from the management cluster",
 		},
 		"slow": {
-			// A third of the time is for connecting, which must not be too slow.
+			// A third of the timeout is for connecting, which must succeed in that time.
 			faults: talossim.Faults{Delay: time.Hour}, timeout: 9 * time.Second, class: talos.ErrSlow,
 			words: "machine cp1: its node at ADDRESS:50000 did not respond in time: it may be overloaded, or the network may be dropping packets",
 		},
@@ -223,7 +222,7 @@ func TestFaultsHaveClassesAndWords(t *testing.T) {
 				test.machine(&m)
 			}
 
-			for range 2 { // the same words for the same facts
+			for range 2 { // the same state gives the same message
 				node := w.open(m).Observe(w.ctx, "cp1")["cp1"]
 				w.Expect(node.Err).To(MatchError(test.class))
 				w.Expect(node.Err.Error()).To(Equal(atAddress(test.words, w.nodes[0])))
@@ -235,7 +234,7 @@ func TestFaultsHaveClassesAndWords(t *testing.T) {
 	}
 }
 
-func TestNodesOfOthersAndWithoutConfiguration(t *testing.T) {
+func TestForeignAndUnconfiguredNodesAreRecognized(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -252,12 +251,12 @@ func TestNodesOfOthersAndWithoutConfiguration(t *testing.T) {
 
 	seen := w.open(machineOf(blank), machineOf(foreign)).Observe(w.ctx)
 	w.Expect(seen["blank"].Err).To(MatchError(talos.ErrMaintenance))
-	w.Expect(seen["blank"].Etcd.Data).To(Equal(etcd.DataUnknown), "what an unknown node says proves nothing")
+	w.Expect(seen["blank"].Etcd.Data).To(Equal(etcd.DataUnknown), "an unknown node's response is not trusted")
 	w.Expect(seen["foreign"].Err).To(MatchError(talos.ErrForeign))
 }
 
-// TestAddressOfAnotherNode is about an address that has moved: a virtual one, or one that was given to the next machine.
-func TestAddressOfAnotherNode(t *testing.T) {
+// The Machine's address now leads to another node: it is a virtual IP, or was reassigned to a new machine.
+func TestAnotherNodeAtTheAddressIsDetected(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -324,7 +323,7 @@ func TestAddressOfAnotherNode(t *testing.T) {
 	})
 }
 
-func TestThroughALoadBalancer(t *testing.T) {
+func TestNodesAreReachedThroughALoadBalancer(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -347,7 +346,7 @@ func TestThroughALoadBalancer(t *testing.T) {
 	w.Expect(seen["cp3"].Etcd.Data).To(Equal(etcd.DataUnknown))
 }
 
-func TestEtcdOfANode(t *testing.T) {
+func TestNodeProbeReportsTheNodesEtcdState(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -360,7 +359,7 @@ func TestEtcdOfANode(t *testing.T) {
 	w.Expect([]any{node.Stage, node.Ready}).To(Equal([]any{"booting", false}), "it waits for etcd")
 
 	w.Expect(w.open().Bootstrap(w.ctx, "cp1")).To(Succeed())
-	w.Eventually(func() etcd.DataState { return w.observe(w.nodes[0]).Etcd.Data }, patience, "5ms").Should(Equal(etcd.DataPresent))
+	w.Eventually(func() etcd.DataState { return w.observe(w.nodes[0]).Etcd.Data }, waitTimeout, "5ms").Should(Equal(etcd.DataPresent))
 
 	t.Run("a member that never starts", func(t *testing.T) {
 		stuck, err := w.sim.NewNode(talossim.NodeOptions{Name: "cp2"})
@@ -370,7 +369,7 @@ func TestEtcdOfANode(t *testing.T) {
 		w.Expect(stuck.PowerOn(w.ctx)).To(Succeed())
 		w.nodes = append(w.nodes, stuck)
 
-		w.Eventually(func() []etcd.Member { return w.observe(w.nodes[0]).Etcd.Members }, patience, "5ms").Should(HaveLen(2))
+		w.Eventually(func() []etcd.Member { return w.observe(w.nodes[0]).Etcd.Members }, waitTimeout, "5ms").Should(HaveLen(2))
 		node := w.observe(stuck)
 		w.Expect(node.Err).NotTo(HaveOccurred())
 		w.Expect(node.Etcd.Self).To(BeZero())
@@ -383,14 +382,14 @@ func TestEtcdOfANode(t *testing.T) {
 
 	t.Run("a learner", func(t *testing.T) {
 		w.nodes[1].SetFaults(talossim.Faults{EtcdNeverCatchesUp: true})
-		w.Eventually(func() bool { return w.observe(w.nodes[1]).Learner }, patience, "5ms").Should(BeTrue())
+		w.Eventually(func() bool { return w.observe(w.nodes[1]).Learner }, waitTimeout, "5ms").Should(BeTrue())
 		node := w.observe(w.nodes[1])
 		w.Expect(node.Etcd.Self).To(Equal(member(w.nodes[1])))
 		w.Expect(node.Etcd.Members).To(BeEmpty())
 		w.Expect(node.Etcd.Problem).To(BeEmpty())
 		w.Expect(node.Gaps).To(BeEmpty())
 		w.nodes[1].SetFaults(talossim.Faults{})
-		w.Eventually(func() bool { return w.votes(w.nodes[1]) }, patience, "5ms").Should(BeTrue())
+		w.Eventually(func() bool { return w.votes(w.nodes[1]) }, waitTimeout, "5ms").Should(BeTrue())
 	})
 
 	t.Run("an alarm", func(t *testing.T) {
@@ -413,16 +412,16 @@ func TestEtcdOfANode(t *testing.T) {
 	})
 }
 
-// TestEmptyIsProved goes through everything that looks like a node without etcd data, and is none.
-func TestEmptyIsProved(t *testing.T) {
+// The cases cover every state that only resembles a node without etcd data.
+func TestNodeIsReportedWithoutEtcdDataOnlyIfVerified(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]func(*world){
-		"the volume is not mounted": func(w *world) { w.nodes[0].SetFaults(talossim.Faults{NotMounted: "EPHEMERAL"}) },
+		"volume is not mounted": func(w *world) { w.nodes[0].SetFaults(talossim.Faults{NotMounted: "EPHEMERAL"}) },
 		"it cannot be listed": func(w *world) {
 			w.nodes[0].FailNext("List", status.Error(codes.Unknown, "lstat: no such file or directory"))
 		},
-		"its mounts are not told": func(w *world) { w.nodes[0].FailNext("State/Get", status.Error(codes.Unavailable, "no")) },
+		"mounts are not reported": func(w *world) { w.nodes[0].FailNext("State/Get", status.Error(codes.Unavailable, "no")) },
 	}
 
 	for name, spoil := range tests {
@@ -442,8 +441,7 @@ func TestEmptyIsProved(t *testing.T) {
 	}
 }
 
-// TestGaps is about a node that answers, and not to everything.
-func TestGaps(t *testing.T) {
+func TestFailedQueriesAreReportedWithThePartialNodeState(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -459,7 +457,7 @@ func TestGaps(t *testing.T) {
 	w.Expect(node.Etcd.Data).To(Equal(etcd.DataPresent), "its disk says so")
 	w.Expect(node.Etcd.Problem).To(Equal("its node did not report the state of etcd"))
 
-	// The wanted pods and the running pods are listed concurrently.
+	// The desired and the running static pods are listed concurrently, so either list may fail.
 	w.nodes[0].FailNext("State/List", status.Error(codes.Internal, "no"))
 	w.nodes[0].FailNext("State/List", status.Error(codes.Internal, "no"))
 	node = w.observe(w.nodes[0])

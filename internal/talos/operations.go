@@ -181,20 +181,35 @@ func (n *Nodes) operate(ctx context.Context, machine string, of role.Role, do fu
 		return (&nodeError{ErrNotFound, "is not a Machine of the cluster"}).of(machine)
 	}
 
-	finding, cancel := context.WithTimeout(ctx, n.cluster.timeout)
-	defer cancel()
-
-	s, err := n.open(finding, m, of)
+	s, err := n.sessionFor(ctx, m, of)
 	if err != nil {
 		return asNodeError(err).of(machine)
 	}
-	defer s.close()
 
 	if err := do(ctx, s); err != nil {
+		s.close()
+
 		return asNodeError(err).of(machine)
 	}
 
+	if kept := of == admin && n.idle.keep(s); !kept {
+		s.close()
+	}
+
 	return nil
+}
+
+func (n *Nodes) sessionFor(ctx context.Context, m *Machine, of role.Role) (*session, error) {
+	if of == admin {
+		if s := n.idle.take(m); s != nil {
+			return s, nil
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, n.cluster.timeout)
+	defer cancel()
+
+	return n.open(ctx, m, of)
 }
 
 // proveEmpty fails unless the node confirms that it has no etcd data.

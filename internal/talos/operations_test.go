@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestBootstrap(t *testing.T) {
+func TestBootstrapClassifiesTheNodesResponse(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -33,10 +33,10 @@ func TestBootstrap(t *testing.T) {
 	w.Expect(w.open().Bootstrap(w.ctx, "cp1")).To(MatchError(talos.ErrRefused))
 
 	w.Expect(w.open().Bootstrap(w.ctx, "cp1")).To(Succeed())
-	w.Eventually(func() bool { return w.votes(w.nodes[0]) }, patience, "5ms").Should(BeTrue(), "it answers before etcd has started")
+	w.Eventually(func() bool { return w.votes(w.nodes[0]) }, waitTimeout, "5ms").Should(BeTrue(), "it responds before etcd has started")
 	w.Expect(w.open().Bootstrap(w.ctx, "cp1")).To(MatchError(talos.ErrAlreadyExists))
-	w.Expect(w.nodes[0].CallCount("Bootstrap")).To(Equal(1), "a node with data is not asked")
-	w.Eventually(func() bool { return w.votes(w.nodes[1]) }, patience, "5ms").Should(BeTrue())
+	w.Expect(w.nodes[0].CallCount("Bootstrap")).To(Equal(1), "a node with data is not called")
+	w.Eventually(func() bool { return w.votes(w.nodes[1]) }, waitTimeout, "5ms").Should(BeTrue())
 	w.Expect(w.open().Bootstrap(w.ctx, "cp2")).To(MatchError(talos.ErrAlreadyExists))
 	w.Expect(w.nodes[1].CallCount("Bootstrap")).To(BeZero())
 
@@ -47,7 +47,7 @@ func TestBootstrap(t *testing.T) {
 	w.Expect(w.open(worker).Bootstrap(w.ctx, "w1")).To(MatchError(talos.ErrPrecondition))
 }
 
-// TestBootstrapIsNotCalledOnTheWrongNode is about an operation at an address that has moved: nothing reaches the node that is there now.
+// The Machine's address now leads to another node, which must not receive the call.
 func TestBootstrapIsNotCalledOnTheWrongNode(t *testing.T) {
 	t.Parallel()
 
@@ -61,15 +61,15 @@ func TestBootstrapIsNotCalledOnTheWrongNode(t *testing.T) {
 	w.Expect(w.nodes[0].CallCount("Bootstrap")).To(BeZero())
 }
 
-func TestShutDown(t *testing.T) {
+func TestShutdownSkipsNodesThatAreEtcdMembers(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
 	w.grow(1)
 	w.Expect(w.open().ShutDown(w.ctx, "cp1")).To(MatchError(talos.ErrAlreadyExists))
-	w.Expect(w.nodes[0].CallCount("Shutdown")).To(BeZero(), "a member is not asked: it has to leave")
+	w.Expect(w.nodes[0].CallCount("Shutdown")).To(BeZero(), "a member is not shut down: it has to leave first")
 
-	// With the only voter off nobody can join.
+	// While the only etcd voter is powered off, no node can join.
 	w.nodes[0].PowerOff()
 	w.growBare(1)
 
@@ -83,11 +83,11 @@ func TestShutDown(t *testing.T) {
 	w.Expect(w.open().ShutDown(w.ctx, "cp2")).To(MatchError(talos.ErrUnsupported))
 
 	w.Expect(w.open().ShutDown(w.ctx, "cp2")).To(Succeed())
-	w.Eventually(coming.On, patience, "5ms").Should(BeFalse())
+	w.Eventually(coming.On, waitTimeout, "5ms").Should(BeFalse())
 	w.Expect(w.open().ShutDown(w.ctx, "cp2")).To(MatchError(talos.ErrUnreachable))
 }
 
-func TestStopContainer(t *testing.T) {
+func TestContainerNodeCanBeStopped(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -100,10 +100,10 @@ func TestStopContainer(t *testing.T) {
 
 	w.nodes = append(w.nodes, node)
 	w.Expect(w.open().StopContainer(w.ctx, "cp1", w.open().InspectHost(w.ctx, "cp1").Boot)).To(Succeed())
-	w.Eventually(node.On, patience, "5ms").Should(BeFalse())
+	w.Eventually(node.On, waitTimeout, "5ms").Should(BeFalse())
 }
 
-func TestForwardLeadership(t *testing.T) {
+func TestLeadershipIsForwardedToAnotherMember(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -123,7 +123,7 @@ func TestForwardLeadership(t *testing.T) {
 	w.Expect(w.observe(w.nodes[0]).Etcd.Leader).NotTo(Equal(member(w.nodes[0])))
 }
 
-func TestLeaveEtcd(t *testing.T) {
+func TestLeaveEtcdVerifiesTheMemberFirst(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -156,12 +156,11 @@ func TestLeaveEtcd(t *testing.T) {
 
 	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left)).To(Succeed(), "it is gone already")
 	w.Expect(w.nodes[2].CallCount("EtcdLeaveCluster")).To(Equal(2))
-	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", member(w.nodes[1]))).To(MatchError(talos.ErrNotReady), "it is another's, who is there")
+	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", member(w.nodes[1]))).To(MatchError(talos.ErrNotReady), "the member belongs to another running node")
 }
 
-// TestLeaveWithoutAnAnswer is about a node that dies when it has left, before anyone hears of it: the answer is not taken for a yes, and asking
-// again tells.
-func TestLeaveWithoutAnAnswer(t *testing.T) {
+// The node dies after leaving etcd, before it responds. The call fails, and a later call detects that the member is gone.
+func TestLeaveWithoutAResponseIsNotASuccess(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -171,11 +170,11 @@ func TestLeaveWithoutAnAnswer(t *testing.T) {
 
 	w.nodes[2].CrashAfter("EtcdLeaveCluster")
 	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left)).To(Or(MatchError(talos.ErrUnreachable), MatchError(talos.ErrNotReady)))
-	w.Eventually(func() error { return w.open().LeaveEtcd(w.ctx, "cp3", left) }, patience, "20ms").Should(Succeed())
+	w.Eventually(func() error { return w.open().LeaveEtcd(w.ctx, "cp3", left) }, waitTimeout, "20ms").Should(Succeed())
 	w.Expect(w.nodes[2].CallCount("EtcdLeaveCluster")).To(BeNumerically("<=", 1))
 }
 
-func TestRemoveEtcdMember(t *testing.T) {
+func TestEtcdMemberIsRemovedThroughAnotherNode(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -196,6 +195,6 @@ func TestRemoveEtcdMember(t *testing.T) {
 	w.Expect(w.observe(w.nodes[0]).Etcd.Members).To(HaveLen(2))
 
 	w.nodes[1].PowerOff()
-	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", member(w.nodes[1]))).NotTo(Succeed(), "without a quorum nobody knows who is a member")
+	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", member(w.nodes[1]))).NotTo(Succeed(), "without a quorum the membership is unknown")
 	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", etcd.MemberID(1))).NotTo(Succeed())
 }

@@ -13,14 +13,13 @@ import (
 	. "github.com/onsi/gomega"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// ofClients finds goroutines of connections: those of this package, and of gRPC's clients.
+// ofClients finds the connection goroutines of this package and of gRPC clients.
 var ofClients = regexp.MustCompile(`internal/talos\.\(|grpc\.\(\*ClientConn\)|grpc\.\(\*addrConn\)|transport\.newHTTP2Client`)
 
 func leftovers() []string {
@@ -42,9 +41,9 @@ func leftovers() []string {
 	return found
 }
 
-// TestNothingIsLeft closes a pool in the middle of everything: connections that are used, one to a node that does not answer, one to a machine
-// that is gone. It is not parallel, since it looks at all goroutines.
-func TestNothingIsLeft(t *testing.T) {
+// The pool is closed with active connections, one to an unresponsive node and one to a deleted machine. The test is serial because it
+// inspects all goroutines.
+func TestCloseLeaksNoGoroutines(t *testing.T) {
 	w := newWorld(t, talos.Options{Timeout: 10 * time.Second})
 	w.grow(3)
 	w.Expect(leftovers()).NotTo(BeEmpty(), "the test looks for the wrong thing")
@@ -63,14 +62,14 @@ func TestNothingIsLeft(t *testing.T) {
 	stop()
 	<-done
 	w.pool.Close()
-	w.Eventually(leftovers, patience, "20ms").Should(BeEmpty())
+	w.Eventually(leftovers, waitTimeout, "20ms").Should(BeEmpty())
 
 	_, err := w.pool.Open(key, talos.Credentials{Bundle: w.cluster.Bundle()})
 	w.Expect(err).To(MatchError(talos.ErrStopped))
 }
 
-// TestMachinesThatAreGone proves that connections to addresses that no Machine has any more are closed, and those of a cluster that is forgotten.
-func TestMachinesThatAreGone(t *testing.T) {
+// Forgetting a cluster also closes its connections.
+func TestConnectionsToDeletedMachinesAreClosed(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	w.grow(2)
 	w.Expect(w.open().Observe(w.ctx)).To(HaveLen(2))
@@ -82,7 +81,7 @@ func TestMachinesThatAreGone(t *testing.T) {
 	client := w.client()
 	w.pool.Forget(key)
 	w.Expect(client.Connections()).To(BeZero())
-	w.Eventually(leftovers, patience, "20ms").Should(BeEmpty())
+	w.Eventually(leftovers, waitTimeout, "20ms").Should(BeEmpty())
 
 	node := client.Nodes(talos.Reach{}, w.machines()).Observe(w.ctx)["cp1"]
 	w.Expect(node.Err).To(MatchError(talos.ErrStopped), "a client that was forgotten is of no use")
@@ -91,8 +90,7 @@ func TestMachinesThatAreGone(t *testing.T) {
 func TestConnectionsAreReusedAndReplaced(t *testing.T) {
 	t.Parallel()
 
-	// Ours is a little ahead of the node's, whose certificate is valid from the moment on that it is made.
-	clock := clocktesting.NewFakePassiveClock(time.Now().Add(4 * time.Minute))
+	clock := frozenClock()
 	w := newWorld(t, talos.Options{Clock: clock})
 	w.growBare(1)
 
@@ -105,7 +103,7 @@ func TestConnectionsAreReusedAndReplaced(t *testing.T) {
 	w.Expect(first.ConnectionTo(w.nodes[0].Address()+":50000")).To(BeIdenticalTo(one), "it is used again")
 	w.Expect(w.client()).To(BeIdenticalTo(first))
 
-	// At half of the certificate's life. The node's clock goes with ours.
+	// Advance both clocks to half of the certificate's lifetime.
 	const half = 31 * time.Minute
 
 	clock.SetTime(clock.Now().Add(half))
@@ -114,9 +112,8 @@ func TestConnectionsAreReusedAndReplaced(t *testing.T) {
 	w.Expect(first.ConnectionTo(w.nodes[0].Address()+":50000")).NotTo(BeIdenticalTo(one), "its certificate is about to expire")
 }
 
-// TestRefusedCallsLeaveTheConnection is about a node that answers that a reader may not ask something, as an older Talos does: the connection on
-// which it has answered is a good one.
-func TestRefusedCallsLeaveTheConnection(t *testing.T) {
+// An older Talos denies some calls to the reader role. The connection itself is healthy and stays open.
+func TestPermissionDeniedKeepsTheConnection(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -130,14 +127,14 @@ func TestRefusedCallsLeaveTheConnection(t *testing.T) {
 	w.Expect(w.observe(w.nodes[0]).Gaps).To(ContainElement(ContainSubstring("not authorized")))
 	w.Expect(w.client().ConnectionTo(address)).To(BeIdenticalTo(one))
 
-	// Who is not known at all may be on a connection with a certificate that is of no use any more.
+	// An unauthenticated error may mean that the connection's certificate is no longer valid.
 	w.nodes[0].FailNext("ServiceList", status.Error(codes.Unauthenticated, "who is it"))
 	w.Expect(w.observe(w.nodes[0]).Gaps).To(ContainElement(ContainSubstring("who is it")))
 	w.Expect(w.client().ConnectionTo(address)).NotTo(BeIdenticalTo(one))
 }
 
-// TestRotation is about another authority: the connections of before are closed, and a node that has not changed over is told.
-func TestRotation(t *testing.T) {
+// The test also checks that a node which has not switched to the new CA is reported.
+func TestCARotationClosesOldConnections(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -156,7 +153,7 @@ func TestRotation(t *testing.T) {
 	w.Expect(before.Connections()).To(BeZero())
 	w.Expect(after.Nodes(talos.Reach{}, w.machines()).Observe(w.ctx)["cp1"].Err).To(MatchError(talos.ErrForeign))
 
-	// The authority of before is accepted still: the node is trusted, and does not know us.
+	// The old CA is still accepted, so the client trusts the node, but the node rejects the client.
 	both, err := w.pool.Open(key, talos.Credentials{Bundle: other.Bundle(), AcceptedCAs: w.cluster.Bundle().Certs.OS.Crt})
 	w.Expect(err).NotTo(HaveOccurred())
 
@@ -165,7 +162,7 @@ func TestRotation(t *testing.T) {
 	w.Expect(refused.Error()).To(HaveSuffix("it was configured with a different CA"))
 }
 
-func TestCredentialsThatCannotBeUsed(t *testing.T) {
+func TestUnusableCredentialsAreRejected(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
@@ -185,10 +182,10 @@ func TestCredentialsThatCannotBeUsed(t *testing.T) {
 		credentials talos.Credentials
 		want        string
 	}{
-		"no bundle":     {talos.Credentials{}, "cluster sim: secrets bundle: certs.os is missing"},
-		"empty bundle":  {talos.Credentials{Bundle: secrets.Empty(nil)}, "cluster sim: secrets bundle: certs.os is missing"},
-		"damaged key":   {talos.Credentials{Bundle: &damaged}, "cluster sim: client certificate for cluster sim: certs.os.key is not a PEM private key of a kind that Talos reads (RSA, ECDSA, Ed25519)"},
-		"accepted none": {talos.Credentials{Bundle: cluster.Bundle(), AcceptedCAs: []byte("x")}, "cluster sim: accepted CAs: no PEM certificate found"},
+		"no bundle":           {talos.Credentials{}, "cluster sim: secrets bundle: certs.os is missing"},
+		"empty bundle":        {talos.Credentials{Bundle: secrets.Empty(nil)}, "cluster sim: secrets bundle: certs.os is missing"},
+		"damaged key":         {talos.Credentials{Bundle: &damaged}, "cluster sim: client certificate for cluster sim: certs.os.key is not a PEM private key of a kind that Talos reads (RSA, ECDSA, Ed25519)"},
+		"invalid accepted CA": {talos.Credentials{Bundle: cluster.Bundle(), AcceptedCAs: []byte("x")}, "cluster sim: accepted CAs: no PEM certificate found"},
 	} {
 		_, err := pool.Open(key, test.credentials)
 		g.Expect(err).To(MatchError(test.want), name)

@@ -23,7 +23,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-// Probe reads what node operations need to know about a node. It uses a new connection, so it also proves that the node accepts one.
+// Probe reads what node operations need to know about a node. Unless it follows another call with Sharing, it uses a new
+// connection, and so also proves that the node accepts one.
 func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error) {
 	var node nodeops.Node
 
@@ -81,10 +82,15 @@ func (s *session) bootID(ctx context.Context) (string, error) {
 		return s.facts.bootID, nil
 	}
 
+	return s.readFile(ctx, "/proc/sys/kernel/random/boot_id")
+}
+
+// readFile returns the trimmed content of a file that is not empty.
+func (s *session) readFile(ctx context.Context, path string) (string, error) {
 	var content []byte
 
 	err := s.ask(ctx, func(ctx context.Context) error {
-		stream, err := s.conn.machine.Read(ctx, &machineapi.ReadRequest{Path: "/proc/sys/kernel/random/boot_id"})
+		stream, err := s.conn.machine.Read(ctx, &machineapi.ReadRequest{Path: path})
 		if err != nil {
 			return err
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// TestWaysLeftOut has a machine have more addresses than are tried, none of which leads anywhere: what is said of it tells so.
-func TestWaysLeftOut(t *testing.T) {
+// The machine has more addresses than are tried, and none of them is reachable.
+func TestErrorMentionsUntriedAddresses(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})

@@ -98,6 +98,10 @@ func (s *session) readServices(ctx context.Context) ([]Service, error) {
 	return services, err
 }
 
+// awaitsSandbox ends the error with which cri waits for sandboxd during a normal boot of Talos 1.14. Source: Talos,
+// internal/app/machined/pkg/system/runner/process.
+const awaitsSandbox = "sandbox namespace not available yet"
+
 // serviceOf reads a service's events, which are oldest first. Source: Talos, internal/app/machined/pkg/system, ServiceRunner and
 // runner/restart.
 func serviceOf(info *machineapi.ServiceInfo) Service {
@@ -108,6 +112,7 @@ func serviceOf(info *machineapi.ServiceInfo) Service {
 
 	for _, event := range info.GetEvents().GetEvents() {
 		switch state, message := event.GetState(), event.GetMsg(); {
+		case strings.HasSuffix(message, awaitsSandbox):
 		case state == serviceFailed, strings.HasPrefix(message, "Error running "):
 			s.exits++
 			s.lastFailure = message

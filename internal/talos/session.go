@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/role"
@@ -36,6 +37,10 @@ type session struct {
 
 	facts facts
 	proof proof
+
+	// reused is true if an earlier call has used the session, and failed if a call has lost its connection.
+	reused bool
+	failed atomic.Bool
 }
 
 // open returns a session on the first working route to a Machine's node, or the most informative error. The caller must
@@ -192,7 +197,9 @@ func (s *session) introduce(ctx context.Context) error {
 
 // explain checks whether a node with an untrusted certificate is in maintenance mode.
 func (n *Nodes) explain(ctx context.Context, err error, way candidate) error {
-	if errors.Is(err, ErrForeign) && way.node == "" && n.cluster.inMaintenance(ctx, way) {
+	untrusted := errors.Is(err, ErrForeign) || errors.Is(err, errStarting)
+
+	if untrusted && way.node == "" && n.cluster.inMaintenance(ctx, way) {
 		return &nodeError{ErrMaintenance, "its node at " + way.String() + " is in maintenance mode: it has no configuration or rejected it; check its console"}
 	}
 
@@ -230,6 +237,7 @@ func (s *session) call(ctx context.Context, bound time.Duration, call func(conte
 	refused := errors.Is(failed, ErrRefused) && codeOf(err) != codes.PermissionDenied
 
 	if refused || slices.ContainsFunc([]error{ErrUnreachable, ErrSlow, ErrForeign, ErrClock, ErrNotReady}, func(class error) bool { return errors.Is(failed, class) }) {
+		s.failed.Store(true)
 		s.nodes.cluster.discard(s.conn, s.way.dial)
 	}
 

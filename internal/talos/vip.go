@@ -10,6 +10,7 @@ import (
 
 	"github.com/cosi-project/runtime/pkg/safe"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 	"k8s.io/apimachinery/pkg/util/wait"
 )
@@ -66,8 +67,8 @@ func (n *Nodes) MoveVIP(ctx context.Context, machine string) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { return s.releaseVIP(ctx) })
 }
 
-// VIPs are the virtual IPs that a node campaigns for, and those of them that it holds.
-type VIPs struct{ Configured, Held []netip.Addr }
+// VIPs are the virtual IPs in a node's config, those of them whose link is up, and those that it holds.
+type VIPs struct{ Configured, Campaigning, Held []netip.Addr }
 
 // VIPs reads a node's virtual IPs.
 func (n *Nodes) VIPs(ctx context.Context, machine string) (vips VIPs, err error) {
@@ -97,9 +98,27 @@ func (s *session) readVIPs(ctx context.Context) (VIPs, error) {
 		return vips, err
 	}
 
+	links, err := safe.StateListAll[*network.LinkStatus](ctx, s.conn.state)
+	if err != nil {
+		return vips, err
+	}
+
+	up := map[string]bool{}
+	for link := range links.All() {
+		state := link.TypedSpec().OperationalState
+		up[link.Metadata().ID()] = state == nethelpers.OperStateUp || state == nethelpers.OperStateUnknown
+	}
+
 	for operator := range operators.All() {
-		if spec := operator.TypedSpec(); spec.Operator == network.OperatorVIP {
-			vips.Configured = append(vips.Configured, spec.VIP.IP)
+		spec := operator.TypedSpec()
+		if spec.Operator != network.OperatorVIP {
+			continue
+		}
+
+		vips.Configured = append(vips.Configured, spec.VIP.IP)
+
+		if up[spec.LinkName] {
+			vips.Campaigning = append(vips.Campaigning, spec.VIP.IP)
 		}
 	}
 

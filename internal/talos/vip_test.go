@@ -10,7 +10,6 @@ import (
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
-	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -19,7 +18,7 @@ import (
 func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	t.Parallel()
 
-	clock := clocktesting.NewFakePassiveClock(time.Now())
+	clock := frozenClock()
 	w := newWorld(t, talos.Options{Clock: clock})
 	config, err := w.cluster.Config(machine.TypeControlPlane, "apiVersion: v1alpha1\nkind: Layer2VIPConfig\nname: 192.0.2.10\nlink: eth0\n")
 	w.Expect(err).NotTo(HaveOccurred())
@@ -32,7 +31,7 @@ func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	}
 
 	w.grow(0)
-	w.Eventually(w.sim.VIPHolder, patience).ShouldNot(BeNil())
+	w.Eventually(w.sim.VIPHolder, waitTimeout).ShouldNot(BeNil())
 
 	leave := func(n *talossim.Node) {
 		w.Expect(w.open().LeaveEtcd(w.ctx, n.Name(), member(n))).To(Succeed())
@@ -44,7 +43,7 @@ func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	w.Expect(other.CallCount("ServiceRestart")).To(BeZero())
 	other.PowerOff()
 
-	// The address could pass to the node that has just left.
+	// Otherwise the virtual IP could pass to the node that has just left etcd.
 	w.Expect(w.open().LeaveEtcd(w.ctx, holder.Name(), member(holder))).To(MatchError(talos.ErrTooSoon))
 	w.Expect(holder.CallCount("ServiceRestart")).To(BeZero())
 

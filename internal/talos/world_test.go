@@ -13,6 +13,7 @@ import (
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"k8s.io/apimachinery/pkg/types"
+	clocktesting "k8s.io/utils/clock/testing"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/etcd"
@@ -20,12 +21,21 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// patience is for what must happen, however busy the machine is.
-const patience = time.Minute
+const (
+	// waitTimeout is the timeout for expected events, generous enough for a busy host.
+	waitTimeout = time.Minute
+	testTimeout = 2 * waitTimeout
+)
+
+// frozenClock returns a clock for the pool, which verifies certificates with it. A node's certificate is valid only from its creation,
+// so the clock starts later than any node of the test can.
+func frozenClock() *clocktesting.FakePassiveClock {
+	return clocktesting.NewFakePassiveClock(time.Now().Add(testTimeout))
+}
 
 var key = types.NamespacedName{Namespace: "default", Name: "sim"}
 
-// simulated makes the secrets of a cluster once: the keys take most of the time of a test.
+// simulated generates a cluster's secrets once, because key generation dominates the test time.
 var simulated = map[string]func() (*talossim.Cluster, error){
 	"v1.12": sync.OnceValues(func() (*talossim.Cluster, error) { return newSimulated("v1.12") }),
 	"v1.14": sync.OnceValues(func() (*talossim.Cluster, error) { return newSimulated("v1.14") }),
@@ -36,7 +46,7 @@ func newSimulated(contract string) (*talossim.Cluster, error) {
 	return talossim.NewCluster("sim", "https://127.0.0.1:6443", contract, "v1.35.0")
 }
 
-// world is a cluster of simulated nodes and the pool that asks them.
+// world is a test environment: a cluster of simulated nodes, and the connection pool for them.
 type world struct {
 	*WithT
 
@@ -51,10 +61,10 @@ func newWorld(t *testing.T, options talos.Options) *world {
 	t.Helper()
 
 	if options.Timeout == 0 {
-		options.Timeout = patience // a machine that has too much to do is no fault of a node
+		options.Timeout = waitTimeout // a busy test host must not look like a node failure
 	}
 
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 
 	w := &world{WithT: NewWithT(t), ctx: ctx, sim: talossim.ForTest(t, talossim.Options{}), pool: talos.NewPool(options)}
@@ -67,7 +77,7 @@ func newWorld(t *testing.T, options talos.Options) *world {
 	return w
 }
 
-// start boots a node of the world's cluster.
+// start boots a simulated node of the test cluster.
 func (w *world) start(name string, kind machine.Type) *talossim.Node {
 	config, err := w.cluster.Config(kind)
 	w.Expect(err).NotTo(HaveOccurred())
@@ -78,13 +88,13 @@ func (w *world) start(name string, kind machine.Type) *talossim.Node {
 	return n
 }
 
-// grow adds control-plane nodes named cp1, cp2 and so on. The first is bootstrapped through the pool, and all come to vote.
+// grow adds control-plane nodes named cp1, cp2 and so on, bootstraps the first through the pool, and waits until all are voters.
 func (w *world) grow(count int) {
 	w.growBare(count)
 	w.Expect(w.open().Bootstrap(w.ctx, "cp1")).To(Succeed())
 
 	for _, n := range w.nodes {
-		w.Eventually(func() bool { return w.votes(n) }, patience, "5ms").Should(BeTrue(), "etcd on %s", n.Name())
+		w.Eventually(func() bool { return w.votes(n) }, waitTimeout, "5ms").Should(BeTrue(), "etcd on %s", n.Name())
 	}
 }
 
@@ -100,7 +110,7 @@ func (w *world) votes(n *talossim.Node) bool {
 	return seen.Etcd.Self != 0 && !seen.Learner && len(seen.Etcd.Members) > 0
 }
 
-// machineOf is the Machine of a node that has joined.
+// machineOf returns the Machine of a node that has joined.
 func machineOf(n *talossim.Node) talos.Machine {
 	return talos.Machine{
 		Name: n.Name(), NodeName: n.Name(), ControlPlane: true,
@@ -124,7 +134,7 @@ func (w *world) client() *talos.Cluster {
 	return client
 }
 
-// open are the world's nodes, or those of other Machines.
+// open returns a client for all simulated nodes, or for the given Machines.
 func (w *world) open(machines ...talos.Machine) *talos.Nodes {
 	if len(machines) == 0 {
 		machines = w.machines()
@@ -133,14 +143,14 @@ func (w *world) open(machines ...talos.Machine) *talos.Nodes {
 	return w.client().Nodes(talos.Reach{}, machines)
 }
 
-// observe asks one node.
+// observe probes one node.
 func (w *world) observe(n *talossim.Node) talos.Node {
 	return w.open().Observe(w.ctx, n.Name())[n.Name()]
 }
 
 func member(n *talossim.Node) etcd.MemberID { return etcd.MemberID(n.EtcdMemberID()) }
 
-// judged is what the etcd cluster is by what its nodes say.
+// judged returns the etcd cluster's state as assessed from the nodes' responses.
 func (w *world) judged() etcd.Cluster {
 	var hosts []etcd.Host
 	for name, node := range w.open().Observe(w.ctx) {
@@ -150,7 +160,7 @@ func (w *world) judged() etcd.Cluster {
 	return etcd.Assess(hosts)
 }
 
-// atAddress puts a node's address into an expected message.
+// atAddress replaces the placeholder in an expected message with a node's address.
 func atAddress(message string, n *talossim.Node) string {
 	return strings.ReplaceAll(message, "ADDRESS", n.Address())
 }

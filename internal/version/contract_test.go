@@ -39,7 +39,7 @@ func mustTalos(t *testing.T, s string) version.Talos {
 	return talos
 }
 
-// errorText is what a table compares: the empty string for no error.
+// errorText returns the error's message, or an empty string for nil.
 func errorText(err error) string {
 	if err == nil {
 		return ""
@@ -48,7 +48,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-func TestParseContract(t *testing.T) {
+func TestParseContractAcceptsOnlyKnownMinors(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -61,7 +61,7 @@ func TestParseContract(t *testing.T) {
 		want string
 	}{
 		"newest":                {in: "v1.14"},
-		"oldest of nodes":       {in: "v1.12"},
+		"oldest for nodes":      {in: "v1.12"},
 		"older than any node":   {in: "v1.5"},
 		"oldest":                {in: "v1.0"},
 		"next minor":            {in: "v1.15", want: `config contract "v1.15"` + unknown},
@@ -96,7 +96,7 @@ func TestParseContract(t *testing.T) {
 	}
 }
 
-func TestSupportedFollowsMachinery(t *testing.T) {
+func TestSupportedContractsFollowTheMachineryVersion(t *testing.T) {
 	t.Parallel()
 
 	got := []string{}
@@ -104,7 +104,7 @@ func TestSupportedFollowsMachinery(t *testing.T) {
 		got = append(got, contract.String())
 	}
 
-	// Not computed: an upgrade of machinery must make somebody look at the new contract.
+	// Hard-coded, so that upgrading machinery forces a review of the new contract.
 	if diff := cmp.Diff([]string{"v1.12", "v1.13", "v1.14"}, got); diff != "" {
 		t.Errorf("supported contracts (-want +got):\n%s", diff)
 	}
@@ -114,7 +114,7 @@ func TestSupportedFollowsMachinery(t *testing.T) {
 	}
 }
 
-// Every contract that is accepted must be one that machinery really produces a config for, and it must not be taken for the current one.
+// Machinery must generate a config for every accepted contract, and must not confuse it with the current one.
 func TestMachineryProducesEveryContract(t *testing.T) {
 	t.Parallel()
 
@@ -166,7 +166,7 @@ func (metal) String() string        { return "metal" }
 func (metal) RequiresInstall() bool { return true }
 func (metal) InContainer() bool     { return false }
 
-func TestContractOrder(t *testing.T) {
+func TestContractsAreOrderedByMinor(t *testing.T) {
 	t.Parallel()
 
 	v12, v14 := mustContract(t, "v1.12"), mustContract(t, "v1.14")
@@ -194,7 +194,7 @@ func TestContractOrder(t *testing.T) {
 	}
 }
 
-func TestContractTalos(t *testing.T) {
+func TestContractMapsToItsFirstSupportedTalos(t *testing.T) {
 	t.Parallel()
 
 	got := []string{mustContract(t, "v1.14").Talos().String(), mustContract(t, "v1.12").Talos().String(), mustContract(t, "v1.5").Talos().String(), version.Contract{}.Talos().String()}
@@ -203,7 +203,7 @@ func TestContractTalos(t *testing.T) {
 	}
 }
 
-func TestUnsetContractHasNoMachineryForm(t *testing.T) {
+func TestUnsetContractDoesNotConvertToAMachineryContract(t *testing.T) {
 	t.Parallel()
 
 	defer func() {
@@ -215,7 +215,7 @@ func TestUnsetContractHasNoMachineryForm(t *testing.T) {
 	version.Contract{}.Machinery()
 }
 
-func TestCheckContract(t *testing.T) {
+func TestContractMustNotBeNewerThanTalos(t *testing.T) {
 	t.Parallel()
 
 	unset := errors.New("config contract: neither the contract nor the Talos version may be unset").Error()

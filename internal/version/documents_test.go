@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-func TestFirstSupported(t *testing.T) {
+func TestFieldMapsToTheTalosReleaseThatIntroducedIt(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -60,7 +60,7 @@ func TestFirstSupported(t *testing.T) {
 	}
 }
 
-func TestCheckDocument(t *testing.T) {
+func TestFieldsTooNewForTheTalosVersionAreRejected(t *testing.T) {
 	t.Parallel()
 
 	volume := []string{"/name", "/provisioning/diskSelector/match", "/mount/disableAccessTime", "/mount/secure", "/trim/enabled"}
@@ -118,7 +118,7 @@ func TestCheckDocument(t *testing.T) {
 	}
 }
 
-func TestTooNewErrorTellsTheField(t *testing.T) {
+func TestTooNewErrorNamesTheField(t *testing.T) {
 	t.Parallel()
 
 	err := version.CheckDocument(mustTalos(t, "v1.13.2"), "UserVolumeConfig", "/scrub/interval")
@@ -134,9 +134,8 @@ func TestTooNewErrorTellsTheField(t *testing.T) {
 	}
 }
 
-// The table must have exactly the kinds that machinery registers, read from its source: a kind that a new machinery brings has to get
-// its row, else a node of an older Talos would be sent a document that it refuses.
-func TestKindsAreThoseOfMachinery(t *testing.T) {
+// The kinds are read from machinery's source. A new kind needs a row, or an older Talos would be sent a document that it rejects.
+func TestKindsTableMatchesMachinery(t *testing.T) {
 	t.Parallel()
 
 	registered := registeredKinds(t)

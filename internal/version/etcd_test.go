@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// A newer machinery may bring a newer etcd, whose flags nobody has looked at.
-func TestEtcdOfTheNewestTalos(t *testing.T) {
+// A newer machinery may bring a newer etcd, whose flags need a review.
+func TestEtcdOfTheNewestTalosIsKnown(t *testing.T) {
 	t.Parallel()
 
 	want := strings.TrimPrefix(constants.DefaultEtcdVersion, "v")
@@ -34,7 +34,7 @@ func TestEtcdOfTheNewestTalos(t *testing.T) {
 	}
 }
 
-func TestCheckEtcd(t *testing.T) {
+func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
 	t.Parallel()
 
 	for _, tc := range []struct {

@@ -21,7 +21,7 @@ func mustKubernetes(t *testing.T, s string) version.Kubernetes {
 	return kubernetes
 }
 
-func TestParseTalos(t *testing.T) {
+func TestParseTalosAcceptsOnlySupportedReleases(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -75,7 +75,7 @@ func TestParseTalos(t *testing.T) {
 	}
 }
 
-func TestReleaseOrder(t *testing.T) {
+func TestReleasesAreOrderedSemantically(t *testing.T) {
 	t.Parallel()
 
 	ascending := []string{"v1.12.0", "v1.12.10", "v1.13.0-beta.0", "v1.13.0-rc.0", "v1.13.0", "v1.14.1"}
@@ -100,7 +100,7 @@ func TestReleaseOrder(t *testing.T) {
 	}
 }
 
-func TestParseKubernetes(t *testing.T) {
+func TestParseKubernetesRequiresAFullVersion(t *testing.T) {
 	t.Parallel()
 
 	const full = `: must be a full version: v<major>.<minor>.<patch>, with an optional pre-release, for example "v1.36.1"`
@@ -140,7 +140,7 @@ func TestParseKubernetes(t *testing.T) {
 	}
 }
 
-func TestCheckKubernetes(t *testing.T) {
+func TestKubernetesVersionMustSuitTheTalosVersion(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -174,16 +174,16 @@ func TestCheckKubernetes(t *testing.T) {
 	}
 
 	if version.CheckKubernetes(version.Talos{}, mustKubernetes(t, "v1.36.1")) == nil {
-		t.Error("an unset Talos goes with everything")
+		t.Error("an unset Talos version is accepted as compatible")
 	}
 
 	if version.CheckKubernetes(mustTalos(t, "v1.14.1"), version.Kubernetes{}) == nil {
-		t.Error("an unset Kubernetes goes with everything")
+		t.Error("an unset Kubernetes version is accepted as compatible")
 	}
 }
 
-// A Talos that ParseTalos accepts must have a row in machinery's Kubernetes tables, or every machine of it would be refused.
-func TestEverySupportedTalosHasKubernetes(t *testing.T) {
+// A version that ParseTalos accepts needs a row in machinery's Kubernetes tables, or all its machines would be rejected.
+func TestEverySupportedTalosSupportsAKubernetesVersion(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range version.Supported() {
@@ -196,7 +196,7 @@ func TestEverySupportedTalosHasKubernetes(t *testing.T) {
 		}
 
 		if !found {
-			t.Errorf("no Kubernetes goes with Talos %s", talos)
+			t.Errorf("no Kubernetes version is compatible with Talos %s", talos)
 		}
 	}
 }

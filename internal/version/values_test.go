@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-func TestCheckValues(t *testing.T) {
+func TestValuesTooNewForTheTalosVersionAreRejected(t *testing.T) {
 	t.Parallel()
 
 	const advice = ": set another value, or upgrade the machine first"
@@ -33,7 +33,7 @@ func TestCheckValues(t *testing.T) {
 			want: "field /provisioning/maxSize of SwapVolumeConfig: a negative size needs Talos v1.13 or newer, and the machine runs v1.12.3" + advice,
 		},
 		"old system volume": {talos: "v1.12.3", kind: "VolumeConfig", values: map[string]string{"/name": "IMAGECACHE"}},
-		// That no Talos has it is for Talos to say.
+		// A value that no Talos version supports is left for Talos to reject.
 		"unknown system volume":         {talos: "v1.12.3", kind: "VolumeConfig", values: map[string]string{"/name": "ROOT"}},
 		"new system volume, new enough": {talos: "v1.14.0", kind: "VolumeConfig", values: map[string]string{"/name": "LOG"}},
 		"name of a user volume":         {talos: "v1.12.3", kind: "UserVolumeConfig", values: map[string]string{"/name": "LOG"}},

@@ -7,9 +7,9 @@ import (
 	"fmt"
 
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
-	"sigs.k8s.io/cluster-api/util/kubeconfig"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/workload/restconfig"
 )
 
 // Connect returns an uncached client for a workload cluster. If clients has no connection, it builds one from the kubeconfig Secret:
@@ -39,14 +39,9 @@ func connectDirectly(ctx context.Context, management client.Reader, cluster clie
 }
 
 func restConfig(ctx context.Context, reader client.Reader, cluster client.ObjectKey) (*rest.Config, error) {
-	content, err := kubeconfig.FromSecret(ctx, reader, cluster)
+	config, err := restconfig.Read(ctx, reader, cluster)
 	if err != nil {
-		return nil, fmt.Errorf("kubeconfig of cluster %s: %w", cluster.Name, err)
-	}
-
-	config, err := clientcmd.RESTConfigFromKubeConfig(content)
-	if err != nil {
-		return nil, fmt.Errorf("kubeconfig of cluster %s: it cannot be read", cluster.Name) // The error may quote it.
+		return nil, err
 	}
 
 	config.Timeout = timeout

@@ -62,7 +62,7 @@ func withVolume(pod *corev1.Pod) {
 	pod.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
 }
 
-// attached returns the objects with the attached Longhorn volume that withVolume mounts.
+// attached returns the given objects plus the PersistentVolume and attachment of the Longhorn volume that test pods mount.
 func attached(objects ...runtime.Object) []runtime.Object {
 	meta := metav1.ObjectMeta{Name: "pv"}
 
@@ -105,7 +105,7 @@ func onMachines(machineLabels, clusterLabels string) func(*clusterv1.MachineDrai
 	}
 }
 
-// readRules returns the rules for a Machine with the label pool=web, in a Cluster with the label stage=prod.
+// readRules returns the MachineDrainRules for a Machine with the label pool=web, in a Cluster with the label stage=prod.
 func readRules(t *testing.T, rules ...runtime.Object) (DrainRules, error) {
 	t.Helper()
 
@@ -153,7 +153,7 @@ func testDrains(t *testing.T, cases map[string]drainCase) {
 	}
 }
 
-func TestPodsThatStay(t *testing.T) {
+func TestDrainDeterminesWhichPodsStay(t *testing.T) {
 	testDrains(t, map[string]drainCase{
 		"workload":                {workload: objects{newPod("a", "")}, want: evictsA},
 		"recreated":               {workload: objects{newPod("a", "", afterCordon)}},
@@ -165,7 +165,7 @@ func TestPodsThatStay(t *testing.T) {
 	})
 }
 
-func TestDrainLabel(t *testing.T) {
+func TestDrainRespectsThePodLabel(t *testing.T) {
 	testDrains(t, map[string]drainCase{
 		"skip":                  {workload: objects{newPod("a", labelSkip)}},
 		"skip in any case":      {workload: objects{newPod("a", clusterv1.PodDrainLabel+"=Skip")}},
@@ -179,7 +179,7 @@ func TestDrainLabel(t *testing.T) {
 	})
 }
 
-func TestDrainRules(t *testing.T) {
+func TestDrainRespectsMachineDrainRules(t *testing.T) {
 	a, ab := objects{newPod("a", "app=a")}, objects{newPod("a", "app=a"), newPod("b", "app=b")}
 	elsewhere := func(rule *clusterv1.MachineDrainRule) { rule.Namespace = "other" }
 
@@ -200,7 +200,7 @@ func TestDrainRules(t *testing.T) {
 	})
 }
 
-func TestDrainWithLonghorn(t *testing.T) {
+func TestDrainHandlesLonghornPods(t *testing.T) {
 	const (
 		shares        = longhorn.ComponentLabel + "=share-manager"
 		evictsManager = "waiting for pods to terminate: longhorn-system/manager"
@@ -223,7 +223,7 @@ func TestDrainWithLonghorn(t *testing.T) {
 	})
 }
 
-func TestInvalidDrainRule(t *testing.T) {
+func TestInvalidDrainRuleIsReported(t *testing.T) {
 	invalid := &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: "app", Operator: "Near"}}}
 
 	for field, change := range map[string]func(*clusterv1.MachineDrainRule){

@@ -27,10 +27,16 @@ func Readyz(ctx context.Context, management client.Reader, cluster client.Object
 		return false, err.Error()
 	}
 
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+hostPort+"/readyz", nil)
+	return readyz(ctx, transport, "https://"+hostPort)
+}
+
+func readyz(ctx context.Context, transport http.RoundTripper, server string) (responded bool, problem string) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/readyz", nil)
 	if err != nil {
 		return false, err.Error()
 	}
+
+	hostPort := request.URL.Host
 
 	response, err := transport.RoundTrip(request)
 

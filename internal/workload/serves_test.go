@@ -26,8 +26,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// Only what shows a certificate of the authority, and has its key, is proof, whatever else it says or does not say.
-func TestServes(t *testing.T) {
+// A server counts as the cluster's API server only if it has a certificate from the CA and the matching key, whatever it responds.
+func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 	t.Parallel()
 
 	server := func(start func(*httptest.Server), handle http.HandlerFunc) *httptest.Server {
@@ -58,7 +58,7 @@ func TestServes(t *testing.T) {
 		s.StartTLS()
 	}, well)
 
-	// Those of a control plane that nobody has looked after for a year.
+	// Create the certificates of a control plane that was unmaintained for a year.
 	expired, root, renewed := expiredOf(t)
 	old := server(func(s *httptest.Server) {
 		s.TLS = &tls.Config{Certificates: []tls.Certificate{expired}, MinVersion: tls.VersionTLS12}
@@ -66,7 +66,7 @@ func TestServes(t *testing.T) {
 	}, well)
 	authority = append(authority, root...)
 
-	// A load balancer without a backend takes connections, and nothing comes.
+	// A load balancer without a backend accepts connections but never responds.
 	mute, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -76,18 +76,18 @@ func TestServes(t *testing.T) {
 
 	tests := map[string]struct {
 		server string
-		// want is in the error; empty when it is proved.
+		// want is a substring of the expected error, or empty if the server is verified.
 		want string
 	}{
-		"well":                                 {secure.URL, ""},
-		"by another name":                      {strings.Replace(secure.URL, "127.0.0.1", "localhost", 1), ""},
-		"its certificate has expired":          {old.URL, ""},
-		"not ready":                            {server((*httptest.Server).StartTLS, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }).URL, ""},
-		"it shows who it is, and says nothing": {server((*httptest.Server).StartTLS, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }).URL, ""},
-		"of another authority":                 {foreign.URL, "certificate signed by unknown authority"},
-		"without a certificate":                {strings.Replace(server((*httptest.Server).Start, well).URL, "http:", "https:", 1), "tls: first record does not look like a TLS handshake"},
-		"nobody":                               {"https://127.0.0.1:1", "connection refused"},
-		"a load balancer without a backend":    {"https://" + mute.Addr().String(), "context deadline exceeded"},
+		"well":                        {secure.URL, ""},
+		"by another name":             {strings.Replace(secure.URL, "127.0.0.1", "localhost", 1), ""},
+		"its certificate has expired": {old.URL, ""},
+		"not ready":                   {server((*httptest.Server).StartTLS, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }).URL, ""},
+		"it presents its certificate, and sends no response": {server((*httptest.Server).StartTLS, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }).URL, ""},
+		"of another authority":                               {foreign.URL, "certificate signed by unknown authority"},
+		"without a certificate":                              {strings.Replace(server((*httptest.Server).Start, well).URL, "http:", "https:", 1), "tls: first record does not look like a TLS handshake"},
+		"nobody":                                             {"https://127.0.0.1:1", "connection refused"},
+		"a load balancer without a backend":                  {"https://" + mute.Addr().String(), "context deadline exceeded"},
 	}
 
 	for name, test := range tests {
@@ -117,11 +117,11 @@ func TestServes(t *testing.T) {
 	}
 
 	if err := workload.Serves(t.Context(), secure.URL, []byte("none")); err == nil {
-		t.Error("proved without an authority")
+		t.Error("verified without a CA")
 	}
 }
 
-// expiredOf is a server's certificate that was valid until a month ago, and the authority that it is of; and the same authority, renewed today.
+// expiredOf returns a serving certificate that expired a month ago, its CA, and the same CA renewed today.
 func expiredOf(t *testing.T) (serving tls.Certificate, authority, renewed []byte) {
 	t.Helper()
 
@@ -152,7 +152,7 @@ func expiredOf(t *testing.T) (serving tls.Certificate, authority, renewed []byte
 	return tls.Certificate{Certificate: [][]byte{shown}, PrivateKey: key}, encode(signed), encode(again)
 }
 
-// signedBy makes a certificate with a key of its own. Without a signer it signs itself.
+// signedBy issues a certificate with a new key. Without a signer it is self-signed.
 func signedBy(t *testing.T, template, parent *x509.Certificate, signer *ecdsa.PrivateKey) (key *ecdsa.PrivateKey, content []byte) {
 	t.Helper()
 

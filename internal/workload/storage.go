@@ -50,14 +50,20 @@ func (s Storage) Fresh(ctx context.Context, namespace string) *storage.State {
 
 // ReadStorage reads the storage of a workload cluster once, for a command.
 func ReadStorage(ctx context.Context, management client.Reader, cluster client.ObjectKey) *storage.State {
-	reader, readerErr := connectDirectly(ctx, management, cluster)
-	config, configErr := restConfig(ctx, management, cluster)
-
-	if err := cmp.Or(readerErr, configErr); err != nil {
+	source, err := StorageSource(ctx, management, cluster)
+	if err != nil {
 		return storage.Unreadable(err)
 	}
 
-	return longhorn.Source{Reader: reader, Config: config}.Read(ctx, storage.LonghornDefaultNamespace)
+	return source.Read(ctx, storage.LonghornDefaultNamespace)
+}
+
+// StorageSource connects to a workload cluster with its kubeconfig Secret, for a command.
+func StorageSource(ctx context.Context, management client.Reader, cluster client.ObjectKey) (longhorn.Source, error) {
+	reader, readerErr := connectDirectly(ctx, management, cluster)
+	config, configErr := restConfig(ctx, management, cluster)
+
+	return longhorn.Source{Reader: reader, Config: config}, cmp.Or(readerErr, configErr)
 }
 
 // Nodes returns the cluster's Nodes, from the ClusterCache if that is connected. They must not be modified.

@@ -29,7 +29,7 @@ import (
 
 var key = client.ObjectKey{Namespace: "default", Name: "prod"}
 
-// clients has one cluster's client, or says why it has none.
+// clients is a fake that returns one workload cluster's client, or an error.
 type clients struct {
 	client client.Client
 	err    error
@@ -39,8 +39,8 @@ func (c clients) GetUncachedClient(context.Context, client.ObjectKey) (client.Cl
 	return c.client, c.err
 }
 
-// The Nodes and the API server are real; it plays management and workload cluster at once.
-func TestWorkload(t *testing.T) {
+// One real API server acts as both the management and the workload cluster.
+func TestWorkloadClientReadsARealAPIServer(t *testing.T) {
 	t.Parallel()
 
 	mc := harness.ForTest(t, harness.Options{})
@@ -93,7 +93,7 @@ func nodes(t *testing.T, c client.Client) {
 	g.Expect(err).To(MatchError(context.Canceled))
 }
 
-// secretOf is what a kubeconfig's user proves itself by.
+// secretOf returns the credential of a kubeconfig's user.
 func secretOf(g Gomega, content []byte) string {
 	config, err := clientcmd.Load(content)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -158,9 +158,9 @@ func answers(t *testing.T, mc *harness.ManagementCluster) {
 			edited(func(c *api.Cluster) { c.Server = unready.URL }), "certificate signed by unknown authority",
 		},
 		"no kubeconfig yet":  {nil, "kubeconfig of cluster prod: "},
-		"not to be read":     {[]byte("{" + mine), "kubeconfig of cluster prod: it cannot be read"},
+		"not to be read":     {[]byte("{" + mine), "invalid kubeconfig in Secret prod-kubeconfig: it cannot be read"},
 		"not to be used":     {edited(func(c *api.Cluster) { c.CertificateAuthorityData = []byte(mine) }), "kubeconfig of cluster prod: it cannot be used"},
-		"nothing in its key": {[]byte{}, "kubeconfig of cluster prod: "},
+		"nothing in its key": {[]byte{}, "invalid kubeconfig in Secret prod-kubeconfig: it cannot be read"},
 	}
 
 	c := mc.Client()

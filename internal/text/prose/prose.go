@@ -119,3 +119,12 @@ func (f *Findings) String() string {
 
 	return strings.Join(parts, "; ")
 }
+
+// Plural formats a count of a noun whose plural ends in "s": "1 host", "2 hosts".
+func Plural(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+
+	return fmt.Sprintf("%d %ss", n, what)
+}

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestNamed(t *testing.T) {
+func TestNameListsAreSortedAndCapped(t *testing.T) {
 	many := make([]string, 9)
 	for i := range many {
 		many[len(many)-1-i] = fmt.Sprintf("fault %d", i)
@@ -38,8 +38,7 @@ func TestNamed(t *testing.T) {
 	}
 }
 
-// A text of characters of several bytes is cut between two of them.
-func TestShorten(t *testing.T) {
+func TestShortenCutsAtCharacterBoundaries(t *testing.T) {
 	for length := maxLength - 5; length < maxLength+5; length++ {
 		for _, character := range []string{"a", "ä", "節", "🦀"} {
 			text := strings.Repeat("x", length%4) + strings.Repeat(character, length/len(character))
@@ -56,7 +55,7 @@ func TestShorten(t *testing.T) {
 	}
 }
 
-func TestShortenTo(t *testing.T) {
+func TestShortenedTextRespectsTheByteLimit(t *testing.T) {
 	for text, want := range map[string]string{"short": "short", "longer": "lo...", "äöü": "ä..."} {
 		if got := ShortenTo(text, 5); got != want {
 			t.Errorf("%s: got %q, want %q", text, got, want)
@@ -64,8 +63,8 @@ func TestShortenTo(t *testing.T) {
 	}
 }
 
-// One fault on many machines is told once, whatever the order in which it was found.
-func TestFindings(t *testing.T) {
+// The message does not depend on the order in which findings are added.
+func TestSameFindingOnManyMachinesIsReportedOnce(t *testing.T) {
 	var forth, back Findings
 
 	add := func(f *Findings, i int) {
@@ -91,12 +90,12 @@ func TestFindings(t *testing.T) {
 
 	var none Findings
 	if !none.Empty() || none.String() != "" || forth.Empty() {
-		t.Error("emptiness is told wrong")
+		t.Error("emptiness is reported wrongly")
 	}
 }
 
-// However much is found, and however long the words and names are, a condition has room for it.
-func TestFindingsFit(t *testing.T) {
+// The message fits for any number of findings and any length of messages and names.
+func TestFindingsFitIntoACondition(t *testing.T) {
 	var f Findings
 
 	for i := range 300 {
@@ -108,8 +107,8 @@ func TestFindingsFit(t *testing.T) {
 	}
 }
 
-// A terminal does not obey what a user has named.
-func TestPrintable(t *testing.T) {
+// A user-supplied name must not be able to control the terminal.
+func TestControlCharactersAreMadePrintable(t *testing.T) {
 	for text, want := range map[string][2]string{
 		"plain, and Ä":          {"plain, and Ä", "plain, and Ä"},
 		"a\x7fb\u0085\x1b[31mc": {`a\u007fb\u0085\u001b[31mc`, `a\u007fb\u0085\u001b[31mc`},

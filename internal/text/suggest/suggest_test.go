@@ -8,7 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
-func TestNearest(t *testing.T) {
+func TestMisspelledNameGetsASimilarSuggestion(t *testing.T) {
 	t.Parallel()
 
 	fields := []string{"provisioning", "mount", "name", "minSize", "maxSize", "up"}
@@ -18,18 +18,18 @@ func TestNearest(t *testing.T) {
 		candidates []string
 		want       string
 	}{
-		"letter too many":         {"provisionning", fields, "provisioning"},
-		"letter missing":          {"mont", fields, "mount"},
-		"letters changed":         {"mounds", fields, "mount"},
-		"case":                    {"MAXSIZE", fields, "maxSize"},
-		"case wins over letters":  {"MINSIZE", []string{"MINSIZ", "minSize"}, "minSize"},
-		"as near, by alphabet":    {"mixSize", fields, "maxSize"},
-		"nothing near":            {"filesystem", fields, ""},
-		"all letters wrong":       {"xy", fields, ""},
-		"too short to be told":    {"u", fields, ""},
-		"nothing to choose from":  {"mount", nil, ""},
-		"the name as it is":       {"mount", fields, "mount"},
-		"three letters are wrong": {"moxxxt", fields, ""},
+		"extra character":                 {"provisionning", fields, "provisioning"},
+		"missing character":               {"mont", fields, "mount"},
+		"changed characters":              {"mounds", fields, "mount"},
+		"case":                            {"MAXSIZE", fields, "maxSize"},
+		"case difference wins over edits": {"MINSIZE", []string{"MINSIZ", "minSize"}, "minSize"},
+		"ties are alphabetical":           {"mixSize", fields, "maxSize"},
+		"nothing near":                    {"filesystem", fields, ""},
+		"all characters wrong":            {"xy", fields, ""},
+		"too short to match":              {"u", fields, ""},
+		"nothing to choose from":          {"mount", nil, ""},
+		"exact name":                      {"mount", fields, "mount"},
+		"three characters wrong":          {"moxxxt", fields, ""},
 	}
 
 	for name, tc := range tests {
@@ -43,7 +43,7 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-func TestLonger(t *testing.T) {
+func TestNamesThatContainTheWordAreSuggested(t *testing.T) {
 	t.Parallel()
 
 	fields := []string{"bondMode", "vlanMode", "lacpRate", "hardwareAddr", "mtu", "minSize"}

@@ -10,10 +10,10 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 )
 
-// Every character that a string may have comes back, as a key and as a value, whoever reads it.
-func TestMarshal(t *testing.T) {
+// Every character survives as a key and as a value, with every parser.
+func TestMarshalPreservesEveryCharacter(t *testing.T) {
 	for r := rune(0); r <= 0x10ffff; r++ {
-		// All are tried where readers make differences, and some of the others.
+		// Test all characters in the ranges where parsers differ, and a sample of the rest.
 		if !utf8.ValidRune(r) || r > 0x2100 && r%0x101 != 0 && (r < 0xfe00 || r > 0x10100) {
 			continue
 		}

@@ -8,7 +8,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-func TestPathTokens(t *testing.T) {
+func TestFieldPathsAreSplitIntoTokens(t *testing.T) {
 	t.Parallel()
 
 	for in, want := range map[string][]string{

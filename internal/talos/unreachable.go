@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// patience is how often an unreachable node gets the full timeout. In between, its query is canceled shortly after the
+// fullTimeoutInterval is how often an unreachable node gets the full timeout. In between, its query is canceled shortly after the
 // others respond, so that a powered-off machine does not delay every rollout step. The periodic full timeout lets a
 // high-latency node be detected when it returns.
-const patience = 30 * time.Second
+const fullTimeoutInterval = 30 * time.Second
 
 // silence records a timed-out observation.
 type silence struct {
@@ -20,13 +20,13 @@ type silence struct {
 	node  Node
 }
 
-// silent returns the node's last observation if it timed out less than patience ago.
+// silent returns the node's last observation if it timed out less than fullTimeoutInterval ago.
 func (c *Cluster) silent(machine string) (Node, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	last, ok := c.silences[machine]
-	if !ok || !c.clock.Now().Before(last.since.Add(patience)) {
+	if !ok || !c.clock.Now().Before(last.since.Add(fullTimeoutInterval)) {
 		return Node{}, false
 	}
 

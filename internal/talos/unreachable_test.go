@@ -7,22 +7,20 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
-	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// TestSilentNodesDelayNobodyTwice proves that a node that was waited for in vain is given up soon after the others have answered, and is waited for again
-// after a while: one that has come back may take longer than others.
-func TestSilentNodesDelayNobodyTwice(t *testing.T) {
+// After a node has timed out once, it is abandoned soon after the others respond. It later gets the full timeout again, because a recovered
+// node may be slower than the others.
+func TestUnreachableNodeDelaysObservationOnlyOnce(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
 
-	// It stands still, and certificates are made while the test goes on.
-	clock := clocktesting.NewFakePassiveClock(time.Now().Add(time.Minute))
+	clock := frozenClock()
 	w := newWorld(t, talos.Options{Timeout: 15 * time.Second, Clock: clock})
 	w.grow(3)
 
@@ -43,10 +41,10 @@ func TestSilentNodesDelayNobodyTwice(t *testing.T) {
 	first, waited := look()
 	again, hurried := look()
 	w.Expect(first.Err).To(HaveOccurred())
-	w.Expect(again).To(Equal(first), "the same is said of it")
+	w.Expect(again).To(Equal(first), "the same error is reported for it")
 	w.Expect(hurried).To(BeNumerically("<", waited/2))
 
-	// It is back, and needs longer than the others by more than they wait.
+	// The node is back, but slower than the shortened timeout allows.
 	odd.SetFaults(talossim.Faults{Delay: 1500 * time.Millisecond})
 	clock.SetTime(clock.Now().Add(time.Minute))
 
@@ -55,13 +53,13 @@ func TestSilentNodesDelayNobodyTwice(t *testing.T) {
 	w.Expect(back.Etcd.Self).To(Equal(member(odd)))
 }
 
-// TestTimeIsOverBeforeEtcdIsAsked is about a node that answers too slowly to say everything: that is no word about its etcd member.
-func TestTimeIsOverBeforeEtcdIsAsked(t *testing.T) {
+// The node responds too slowly to finish the probe, which implies nothing about its etcd member.
+func TestTimeoutBeforeTheEtcdQueryLeavesEtcdUnknown(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{Timeout: 9 * time.Second})
 	w.grow(1)
-	w.nodes[0].SetFaults(talossim.Faults{Delay: 4 * time.Second}) // once to say who it is, once for its services, and then for etcd
+	w.nodes[0].SetFaults(talossim.Faults{Delay: 4 * time.Second}) // for its identity, for its services, and then for etcd
 
 	node := w.observe(w.nodes[0])
 	w.Expect(node.Err).To(MatchError(talos.ErrSlow))

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import "sync"
+
+// Sharing returns a client whose privileged calls to a node follow each other on one connection, and a function that closes it. Only
+// the first call then proves that the node accepts a new connection. Use it for the calls of one reconcile.
+func (n *Nodes) Sharing() (_ *Nodes, stop func()) {
+	sharing := *n
+	sharing.idle = &idleSession{}
+
+	return &sharing, sharing.idle.stop
+}
+
+// idleSession holds a session between two calls. A nil one holds none.
+type idleSession struct {
+	mu      sync.Mutex
+	session *session
+	stopped bool
+}
+
+// take returns the session if it is that of the Machine, or nil.
+func (i *idleSession) take(m *Machine) *session {
+	if i == nil {
+		return nil
+	}
+
+	i.mu.Lock()
+	defer i.mu.Unlock()
+
+	s := i.session
+	if s == nil || s.m != m {
+		return nil
+	}
+
+	i.session = nil
+	s.reused = true
+
+	return s
+}
+
+// keep reports whether it has taken over the session.
+func (i *idleSession) keep(s *session) bool {
+	if i == nil || s.failed.Load() {
+		return false
+	}
+
+	i.mu.Lock()
+	defer i.mu.Unlock()
+
+	if i.stopped || i.session != nil {
+		return false
+	}
+
+	i.session = s
+
+	return true
+}
+
+func (i *idleSession) stop() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+
+	if i.session != nil {
+		i.session.close()
+	}
+
+	i.session, i.stopped = nil, true
+}
