@@ -15,13 +15,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// problemKinds are those of testdata/errors/problems.
+// problemKinds are the kinds in testdata/errors/problems.
 var problemKinds = []string{
 	"Good", "SpecialStruct", "SpecialEnum", "ShortEnum", "OtherMerge", "FreeForm", "AnyField", "FloatField", "IntKeys", "Untagged", "Recursive", "Nameless",
 	"SoundsSecret", "SameGoName", "SameWireName", "InlineMap", "NoStruct", "SameTypeName",
 }
 
-// only offers one kind of the package problems and denies the others.
+// only returns generator tables that enable one kind of testdata/errors/problems and exclude the others.
 func only(kind string) model.Tables {
 	t := base(kind)
 
@@ -34,7 +34,7 @@ func only(kind string) model.Tables {
 	return t
 }
 
-// good offers the kind that has nothing wrong, with a change to the tables.
+// good returns generator tables that enable the valid kind, with a change applied.
 func good(change func(*model.Tables)) model.Tables {
 	t := only("Good")
 	change(&t)
@@ -42,7 +42,7 @@ func good(change func(*model.Tables)) model.Tables {
 	return t
 }
 
-func TestModelErrors(t *testing.T) {
+func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 	const owner = "errors/problems.Good."
 
 	row := func(change func(*model.ScalarRow)) model.Tables {
@@ -147,7 +147,7 @@ func TestModelErrors(t *testing.T) {
 			only("SoundsSecret"),
 			"kind SoundsSecret: inner[].apiToken: field errors/problems.sounding.Text is called like a secret; refuse it, let it come by reference, or say why it is harmless",
 		},
-		"secret that its name does not tell": {
+		"secret without a secret-like name": {
 			good(func(t *model.Tables) { t.Secrets = []model.SecretRow{{Go: owner + "Text", Reason: "why"}} }),
 			"kind Good: text: field errors/problems.Good.Text is called like a secret",
 		},
@@ -155,7 +155,7 @@ func TestModelErrors(t *testing.T) {
 			good(func(t *model.Tables) { t.Secrets = []model.SecretRow{{Go: owner + "Gone", Reason: "why"}} }),
 			"secret errors/problems.Good.Gone: the row matches nothing",
 		},
-		"harmless field that sounds like nothing": {
+		"harmless field without a secret-like name": {
 			good(func(t *model.Tables) { t.Harmless = []model.HarmlessRow{{Go: owner + "Text", Reason: "why"}} }),
 			"harmless errors/problems.Good.Text: the row matches nothing",
 		},
@@ -175,14 +175,14 @@ func TestModelErrors(t *testing.T) {
 			}),
 			"reference for errors/problems.Good.Text: the row gives no reason",
 		},
-		"reference for a field that is refused": {
+		"reference for a forbidden field": {
 			good(func(t *model.Tables) {
 				t.Refusals = []model.Refusal{{Go: owner + "Text", Message: "text: secret"}}
 				t.References = []model.ReferenceRow{{Go: owner + "Text", As: model.Credential, Reason: "why"}}
 			}),
 			"field errors/problems.Good.Text is refused by a row and comes by reference by another",
 		},
-		"content that is no text": {
+		"content that is not a string": {
 			good(func(t *model.Tables) {
 				t.References = []model.ReferenceRow{{Go: owner + "Flag", As: model.Content, Reason: "why"}}
 			}),
@@ -198,7 +198,7 @@ func TestModelErrors(t *testing.T) {
 			good(func(t *model.Tables) { t.Objects = []model.ObjectRow{{Go: "registry.Gone", Reason: "why"}} }),
 			"object registry.Gone: the row matches nothing",
 		},
-		"object that is no struct": {
+		"object that is not a struct": {
 			func() model.Tables {
 				t := only("FreeForm")
 				t.Objects = []model.ObjectRow{{Go: "registry.Free", Reason: "why"}}
@@ -293,7 +293,7 @@ func TestModelErrors(t *testing.T) {
 	}
 }
 
-// problems is loaded once: it takes much longer than all cases together.
+// The package problems is loaded once, because that takes much longer than all cases together.
 var loaded *load.Catalog
 
 func problems(t *testing.T) *load.Catalog {
@@ -311,7 +311,7 @@ func problems(t *testing.T) *load.Catalog {
 	return loaded
 }
 
-func TestLoadErrors(t *testing.T) {
+func TestGeneratorReportsInvalidSourcePackages(t *testing.T) {
 	for name, want := range map[string]string{
 		"notconstant": "the kind is not a constant string",
 		"notliteral":  "kind A: registered with something other than a function literal",
@@ -341,7 +341,7 @@ func TestLoadErrors(t *testing.T) {
 	})
 }
 
-func TestWriteRemovesStaleFiles(t *testing.T) {
+func TestGeneratorRemovesStaleOutputFiles(t *testing.T) {
 	dir := t.TempDir()
 
 	for _, name := range []string{"zz_generated.gone.go", "zz_generated.deepcopy.go", "doc.go"} {

@@ -23,7 +23,7 @@ const (
 	register = testdata + "registry.Register"
 )
 
-// source is an input package below testdata.
+// source returns a generator input package below testdata.
 func source(dirs ...string) load.Source {
 	s := load.Source{Dir: ".", Register: register}
 	for _, dir := range dirs {
@@ -33,7 +33,7 @@ func source(dirs ...string) load.Source {
 	return s
 }
 
-// base has what most inputs need.
+// base returns the generator tables that most inputs need.
 func base(offered ...string) model.Tables {
 	t := model.Tables{
 		Prefix: testdata,
@@ -141,7 +141,7 @@ func overrideTables() model.Tables {
 	return t
 }
 
-func TestGolden(t *testing.T) {
+func TestGeneratedCodeMatchesGoldenFiles(t *testing.T) {
 	for feature, tables := range map[string]model.Tables{
 		"documents":  unionTables(),
 		"plain":      scalarTables(),

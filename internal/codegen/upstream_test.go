@@ -14,7 +14,7 @@ import (
 
 const otherModule = testdata + "upstream"
 
-// upstreamTables give a free-form field a type of another module.
+// upstreamTables are generator tables that assign a type from another module to a free-form field.
 func upstreamTables() model.Tables {
 	const why = "special"
 
@@ -57,7 +57,7 @@ func upstreamSource(tables model.Tables) load.Source {
 	return s
 }
 
-func TestGoldenOfUpstreamTypes(t *testing.T) {
+func TestUpstreamTypesMatchGoldenFiles(t *testing.T) {
 	tables := upstreamTables()
 
 	files, err := generate(t.Context(), upstreamSource(tables), tables, "v1")
@@ -68,8 +68,8 @@ func TestGoldenOfUpstreamTypes(t *testing.T) {
 	compareGolden(t, filepath.Join("testdata", "features", "upstream"), files)
 }
 
-func TestUpstreamErrors(t *testing.T) {
-	// The whole of it names types that a change may add.
+func TestInvalidUpstreamTablesAreReported(t *testing.T) {
+	// Load the full tables, because they name types that a test case may add.
 	all := upstreamTables()
 	all.Overrides[0].As.Type = otherModule + ".Wrong"
 
@@ -136,7 +136,7 @@ func TestUpstreamErrors(t *testing.T) {
 	}
 }
 
-func TestLoadErrorsOfTypes(t *testing.T) {
+func TestGeneratorReportsInvalidUpstreamTypes(t *testing.T) {
 	for name, want := range map[string]string{
 		"Configuration":                        `want it as "import/path.Type"`,
 		otherModule + ".Gone":                  "package " + otherModule + " has no such type",

@@ -25,7 +25,7 @@ func legacySpec(content string) string {
 	return "documents: [{kind: Config, config: {" + content + "}}]"
 }
 
-func TestAllowCoversOnlyItsPatch(t *testing.T) {
+func TestAllowAnnotationCoversOnlyItsOwnPatch(t *testing.T) {
 	t.Parallel()
 	g, in := NewWithT(t), input(t, "v1.13", true)
 
@@ -41,7 +41,7 @@ func TestAllowCoversOnlyItsPatch(t *testing.T) {
 	g.Expect(machineconfig.Errors(err)).To(ConsistOf(MatchError(MatchRegexp(`TalosConfigPatch b .*\[rule: etcd-config\]$`))))
 }
 
-func TestAllowCannotOverrideTalosOrSecrets(t *testing.T) {
+func TestAllowAnnotationCannotOverrideTalosOrSecretRules(t *testing.T) {
 	t.Parallel()
 
 	for name, spec := range map[string]string{
@@ -71,7 +71,7 @@ func TestAllowingComponentFlagsDoesNotEndangerEtcd(t *testing.T) {
 	}
 }
 
-func TestNewErrorIsAWarningOnStoredObjects(t *testing.T) {
+func TestNewValidationRuleOnlyWarnsOnStoredObjects(t *testing.T) {
 	t.Parallel()
 	g, in := NewWithT(t), input(t, "v1.13", false)
 
@@ -90,7 +90,7 @@ func TestNewErrorIsAWarningOnStoredObjects(t *testing.T) {
 	g.Expect(machineconfig.Render(in)).Error().NotTo(HaveOccurred())
 }
 
-func TestLegacyFormReplacesDeletedDocument(t *testing.T) {
+func TestLegacySettingMayReplaceADeletedDocument(t *testing.T) {
 	t.Parallel()
 
 	for _, tc := range []struct{ deletions, legacy, want string }{
@@ -112,13 +112,13 @@ func TestLegacyFormReplacesDeletedDocument(t *testing.T) {
 	}
 }
 
-func TestDataLossBlocksUnlessAllowed(t *testing.T) {
+func TestPatchThatLosesDataIsRejectedUnlessAllowed(t *testing.T) {
 	t.Parallel()
 
 	for _, spec := range []string{
 		legacySpec("cluster: {etcd: {extraArgs: {unsafe-no-fsync: ['true']}}}"),
 		legacySpec("cluster: {etcd: {extraArgs: {strict-reconfig-check: ['false']}}}"),
-		"documents: [{kind: UserVolumeConfig, userVolumeConfig: {name: a, provisioning: {diskSelector: {match: system_disk}, minSize: 1GiB}}}, " +
+		"documents: [{kind: UserVolumeConfig, userVolumeConfig: {name: a, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 1GiB}}}, " +
 			"{kind: Config, config: {machine: {kubelet: {extraMounts: [{source: /var/data, destination: /var/mnt/a, type: bind}]}}}}]",
 	} {
 		g, in := NewWithT(t), input(t, "v1.13", true)

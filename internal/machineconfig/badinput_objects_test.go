@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// badObjects are mistakes outside patches.
+// badObjects are user mistakes in objects other than patches.
 var badObjects = map[string]badInput{
 	"Kubernetes too new for Talos": {
 		change: func(t *testing.T, in *machineconfig.Input) {

@@ -6,7 +6,7 @@ import "strings"
 
 const bad = "Cluster layer: TalosConfigPatch bad "
 
-// badPatches are mistakes in patches.
+// badPatches are user mistakes in TalosConfigPatches.
 var badPatches = map[string]badInput{
 	"volume without a size": {
 		documents: "  - {kind: UserVolumeConfig, userVolumeConfig: {name: data, provisioning: {diskSelector: {match: system_disk}}}}",

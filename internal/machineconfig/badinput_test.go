@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// badInput is a mistake as people make it. The golden file says what they are told.
+// badInput is a common user mistake. The golden file has the resulting message.
 type badInput struct {
 	contract     string // v1.14 unless set
 	controlPlane bool
@@ -21,10 +21,10 @@ type badInput struct {
 	// documents are the documents of a patch named "bad", in layer Cluster.
 	documents string
 
-	// deletions are its deletions.
+	// deletions are the spec.deletions of the patch named "bad".
 	deletions string
 
-	// at is where the first Error must point: source, document and field, joined by " | ".
+	// at is the expected location of the first error: source, document and field, joined by " | ".
 	at string
 }
 
@@ -43,9 +43,8 @@ func talosVersion(talos string) func(*testing.T, *machineconfig.Input) {
 	return change(func(in *machineconfig.Input) { clusterConfig(in).Spec.Talos.Version = talos })
 }
 
-// TestBadInput renders every mistake. The Error must name the layer, the object, the document and the field; the golden file
-// has what users read.
-func TestBadInput(t *testing.T) {
+// Each error must name the layer, object, document and field. The golden file has the messages that users see.
+func TestBadInputErrorsNameTheirSource(t *testing.T) {
 	t.Parallel()
 
 	cases := badInputs()

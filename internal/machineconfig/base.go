@@ -5,10 +5,7 @@ package machineconfig
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
-	"strconv"
-	"strings"
 
 	"github.com/siderolabs/crypto/x509"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
@@ -28,9 +25,9 @@ func Base(in *Input) (machineryconfig.Provider, error) {
 		return nil, machineError(in, "spec.version", err)
 	}
 
-	endpoint := in.Cluster.Spec.ControlPlaneEndpoint
-	if endpoint.Host == "" || endpoint.Port == 0 {
-		return nil, clusterError(in, "spec.controlPlaneEndpoint", errors.New("host and port must be set before a machine config can be rendered"))
+	identity, err := identityOf(in)
+	if err != nil {
+		return nil, err
 	}
 
 	network := in.Cluster.Spec.ClusterNetwork
@@ -44,12 +41,7 @@ func Base(in *Input) (machineryconfig.Provider, error) {
 		options = append(options, generate.WithDNSDomain(network.ServiceDomain))
 	}
 
-	generator, err := generate.NewInput(
-		in.Cluster.Name,
-		"https://"+net.JoinHostPort(strings.Trim(endpoint.Host, "[]"), strconv.Itoa(int(endpoint.Port))),
-		kubernetes.Number(),
-		options...,
-	)
+	generator, err := generate.NewInput(identity.Name, identity.Endpoint, kubernetes.Number(), options...)
 	if err != nil {
 		return nil, clusterError(in, "", fmt.Errorf("generate the base config: %w", err))
 	}

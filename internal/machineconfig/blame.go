@@ -90,9 +90,9 @@ func (r *render) settledFindings(partial *merge.Config) []rules.Finding {
 }
 
 // mayAffect reports whether the step can cause or resolve a finding. That requires touching the finding's document, or the legacy document
-// that others are checked against. Any step can affect a finding without a document.
+// that others are checked against. Any step can affect a finding without a document, or an enforced one, which spans documents.
 func (s step) mayAffect(f rules.Finding) bool {
-	return f.Document == (merge.ID{}) || slices.ContainsFunc(s.touches, func(id merge.ID) bool {
+	return f.Document == (merge.ID{}) || f.Enforced || slices.ContainsFunc(s.touches, func(id merge.ID) bool {
 		return id == f.Document || id.Kind == merge.LegacyKind || f.Document.Kind == merge.LegacyKind
 	})
 }

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
@@ -24,6 +26,21 @@ func (r *render) platform() bootstrapv1.Platform {
 	}
 }
 
+// addressing returns what besides the config can give the machine an address.
+func (r *render) addressing() rules.Addressing {
+	_, onHost := r.in.Machine.Labels[infrastructurev1.HostLabel]
+	platform := r.settings.installer.Platform
+
+	switch schematic := r.settings.schematic; {
+	case r.platform() != bootstrapv1.PlatformMetal, schematic != nil && rules.ConfiguresIP(schematic.ExtraKernelArgs):
+		return rules.AddressedElsewhere
+	case onHost && (platform == "" || platform == "metal"):
+		return rules.AddressedByConfig
+	default:
+		return rules.AddressingUnknown
+	}
+}
+
 // check validates the merged config. It returns either the warnings or all errors, each attributed to the object that caused it.
 func (r *render) check(merged *merge.Config) ([]string, error) {
 	talos, err := r.talos()
@@ -34,6 +51,14 @@ func (r *render) check(merged *merge.Config) ([]string, error) {
 	r.machine = rules.Machine{
 		Talos: talos, Contract: r.in.Contract, KubernetesVersion: r.in.Machine.KubernetesVersion, ControlPlane: r.in.Machine.ControlPlane,
 		Platform: r.platform(), Base: r.provider.Documents(), Policy: rules.Policy{Strict: r.in.Strict},
+		Endpoint: r.in.Cluster.Spec.ControlPlaneEndpoint, Running: runningDocuments(r.in.Running), FirstInstall: r.in.FirstInstall,
+		Proposed: r.in.Proposed, HadVIP: r.hadVIP, ControlPlanes: sync.OnceValue(r.otherControlPlanes),
+		SoleControlPlane: soleControlPlane(r.in.Cluster), SoleMachine: soleMachine(r.in.Cluster),
+		Namesake: r.namesake, Addressing: r.addressing(),
+	}
+
+	if config := r.in.ClusterConfig; config != nil {
+		r.machine.KubePrismPort = config.Spec.Network.KubePrismPort
 	}
 
 	for _, patch := range r.patches {
@@ -71,7 +96,7 @@ func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 	}
 
 	for i, culprit := range r.culprits(overridden, r.findings) {
-		if culprit < 0 {
+		if culprit < 0 || r.allowedWithPort(overridden[i]) {
 			continue
 		}
 
@@ -80,11 +105,54 @@ func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 		}
 	}
 
-	return blocking
+	return r.withoutInUse(blocking)
 }
 
+// allowedWithPort reports whether the patch that sets the API server's port allows the mismatch with the endpoint. The culprit is
+// another patch if that one adds the virtual IP and is merged later.
+func (r *render) allowedWithPort(found rules.Finding) bool {
+	if found.Rule != rules.EndpointPort {
+		return false
+	}
+
+	setter := r.setters()[address{found.Document, found.Field}]
+
+	for _, each := range r.steps {
+		if each.patch != nil && each.source == setter {
+			return slices.Contains(each.patch.policy.Allowed, found.Rule)
+		}
+	}
+
+	return false
+}
+
+// withoutInUse drops the enforced findings whose cause other nodes already run, so that a running cluster can still replace its machines.
+func (r *render) withoutInUse(findings []rules.Finding) []rules.Finding {
+	if len(r.in.InUse) == 0 {
+		return findings
+	}
+
+	var kept []rules.Finding
+
+	for i, culprit := range r.culprits(findings, r.settledFindings) {
+		cause := ObjectKey{Kind: KindCluster, Name: r.in.Cluster.Name}
+		if culprit >= 0 {
+			cause = ObjectKey{Kind: r.steps[culprit].source.Kind, Name: r.steps[culprit].source.Name}
+		}
+
+		if inUse := findings[i].Enforced && r.in.InUse[cause] && r.worksElsewhere(findings[i].Rule); !inUse {
+			kept = append(kept, findings[i])
+		}
+	}
+
+	return kept
+}
+
+// findings checks a partly merged config. An error that a later step resolves, such as a missing install disk, must not hide others.
 func (r *render) findings(merged *merge.Config) []rules.Finding {
-	findings, _ := r.machine.Check(merged)
+	machine := r.machine
+	machine.Exhaustive = true
+	findings, _ := machine.Check(merged)
 
 	return findings
 }

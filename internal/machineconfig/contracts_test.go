@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// everyContract is every one that ParseContract takes: clusters keep theirs for life.
+// everyContract lists every contract that ParseContract accepts, because a cluster keeps its contract forever.
 func everyContract(t *testing.T) []version.Contract {
 	t.Helper()
 
@@ -33,15 +33,14 @@ func everyContract(t *testing.T) []version.Contract {
 	return contracts
 }
 
-// TestEveryContract renders for a machine of every contract, which must load and validate.
-func TestEveryContract(t *testing.T) {
+func TestEveryContractRendersAValidConfig(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range everyContract(t) {
 		for _, controlPlane := range []bool{false, true} {
 			for variant, with := range variants {
 				if variant == "all-settings" && !slices.Contains(version.Supported(), contract) {
-					continue // some settings have no place in old contracts, and the version is the contract's own
+					continue // old contracts lack some settings, and the version is the contract's own
 				}
 
 				t.Run(fmt.Sprintf("%s/%s/control plane %t", contract, variant, controlPlane), func(t *testing.T) {
@@ -63,9 +62,9 @@ func TestEveryContract(t *testing.T) {
 	}
 }
 
-// TestEncryptionKeys wants each key of the bundle under the provider of its own cipher, as the API server that wrote the
-// cluster's data had it.
-func TestEncryptionKeys(t *testing.T) {
+// Each encryption key in the secrets bundle must be listed under its own cipher's provider, as on the API server that wrote the cluster's
+// data.
+func TestEncryptionKeysKeepTheirProviders(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -105,8 +104,8 @@ func TestEncryptionKeys(t *testing.T) {
 	}
 }
 
-// encryptionKeys are provider, name and secret of each key, the one that new data is written with first. In the legacy layout Talos
-// makes the providers: secretbox with key2 before AES-CBC with key1.
+// encryptionKeys returns the provider, name and secret of each key, starting with the one that encrypts new data. In the legacy layout
+// Talos builds the providers: secretbox with key2, then AES-CBC with key1.
 func encryptionKeys(r rendered, contract version.Contract) []string {
 	var keys []string
 

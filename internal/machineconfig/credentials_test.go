@@ -18,7 +18,7 @@ import (
 
 func ref(name string) *corev1.LocalObjectReference { return &corev1.LocalObjectReference{Name: name} }
 
-func TestResolveCredentials(t *testing.T) {
+func TestRegistryCredentialsAreResolvedOrRejected(t *testing.T) {
 	t.Parallel()
 
 	const source = "System layer: TalosClusterConfig c1 spec.registries[r.example.com]: "
@@ -53,7 +53,7 @@ func TestResolveCredentials(t *testing.T) {
 			registry: bootstrapv1.Registry{Username: "u", AuthSecretRef: ref("creds")}, secret: map[string][]byte{"password": []byte("\n")},
 			want: `authSecretRef: secret "creds" has an empty key "password": fill it`,
 		},
-		"password that is no text": {
+		"binary password": {
 			registry: bootstrapv1.Registry{Username: "u", AuthSecretRef: ref("creds")}, secret: map[string][]byte{"password": []byte(registryPassword + "\xff")},
 			want: `authSecretRef: secret "creds": the key "password" is not valid UTF-8, which Talos requires here`,
 		},
@@ -92,7 +92,7 @@ func TestResolveCredentials(t *testing.T) {
 		"certificate authority": {
 			registry: bootstrapv1.Registry{TLS: bootstrapv1.RegistryTLS{CASecretRef: ref("creds")}}, secret: map[string][]byte{"ca.crt": certs.K8s.Crt},
 		},
-		"certificate authority that is no certificate": {
+		"CA that is not a certificate": {
 			registry: bootstrapv1.Registry{TLS: bootstrapv1.RegistryTLS{CASecretRef: ref("creds")}}, secret: map[string][]byte{"ca.crt": secretText},
 			want: `tls.caSecretRef: secret "creds" has no PEM certificate under the key "ca.crt": put one or more there`,
 		},
@@ -106,11 +106,11 @@ func TestResolveCredentials(t *testing.T) {
 		"client certificate with a key of Ed25519": {
 			registry: bootstrapv1.Registry{TLS: bootstrapv1.RegistryTLS{ClientCertificateSecretRef: ref("creds")}}, secret: pair(certs.OS.Crt, certs.OS.Key),
 		},
-		"client certificate that is none": {
+		"invalid client certificate": {
 			registry: bootstrapv1.Registry{TLS: bootstrapv1.RegistryTLS{ClientCertificateSecretRef: ref("creds")}}, secret: pair(secretText, certs.K8s.Key),
 			want: `tls.clientCertificateSecretRef: secret "creds" has no PEM certificate under the key "tls.crt": put one or more there`,
 		},
-		"client key that is none": {
+		"invalid client key": {
 			registry: bootstrapv1.Registry{TLS: bootstrapv1.RegistryTLS{ClientCertificateSecretRef: ref("creds")}}, secret: pair(certs.K8s.Crt, secretText),
 			want: `tls.clientCertificateSecretRef: secret "creds" has no PEM private key under the key "tls.key": put it there`,
 		},
@@ -161,7 +161,7 @@ func TestResolveCredentials(t *testing.T) {
 	}
 }
 
-func TestSecretNames(t *testing.T) {
+func TestSecretsReferencedByRegistriesAreListed(t *testing.T) {
 	t.Parallel()
 
 	config := &bootstrapv1.TalosClusterConfig{}

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// TestMistypedDeletions: none of them finds anything, which without a word would be taken for done. No machine has the documents.
-func TestMistypedDeletions(t *testing.T) {
+// None of these deletions matches anything in any machine's config, so without a report a typo would look like success.
+func TestMistypedDeletionsAreReported(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.14", false)
@@ -54,8 +54,8 @@ spec:
 	}
 }
 
-// TestForbiddenDeletions: what the base has and no patch may remove is refused with the patch already.
-func TestForbiddenDeletions(t *testing.T) {
+// Deleting a protected setting is rejected from the patch alone, without rendering a machine.
+func TestDeletionsOfProtectedBaseSettingsAreRejected(t *testing.T) {
 	t.Parallel()
 
 	const (

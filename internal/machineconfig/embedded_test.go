@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// An embedded config stands in another document with each layout.
+// embeddedPlaces locates each embedded component config, which is in a different document before and after Talos 1.14.
 var embeddedPlaces = map[string]struct {
 	modern, legacy             string // the document, with %s for the config
 	modernPointer, legacyPlace string
@@ -55,8 +55,8 @@ const (
 	byFile       = "connectionInfo: {type: KubeConfigFile, kubeConfigFile: /var/webhook.yaml}"
 )
 
-// TestWrongEmbedded has what the programs that Talos runs would not start with, or would ignore.
-func TestWrongEmbedded(t *testing.T) {
+// Kubernetes components would fail to start with these embedded configs, or would ignore them.
+func TestInvalidEmbeddedConfigsAreRejected(t *testing.T) {
 	t.Parallel()
 
 	for place, cases := range map[string]map[string]struct{ config, field, says string }{
@@ -219,8 +219,7 @@ var wrongAuthorizer = map[string]struct{ config, field, says string }{
 	"wrong expression": {"{" + webhook + ", " + byFile + ", matchConditions: [{expression: request.usr}]}", "/matchConditions/0/expression", "compilation failed"},
 }
 
-// TestRightEmbedded has what people really set: it must go through.
-func TestRightEmbedded(t *testing.T) {
+func TestCommonEmbeddedConfigsAreAccepted(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct{ place, config string }{
@@ -298,8 +297,7 @@ func renderTalos(t *testing.T, contract, document string) error {
 	return err
 }
 
-// TestDoubles has what may stand there once.
-func TestDoubles(t *testing.T) {
+func TestDuplicateEntriesAreRejected(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct{ contract, document, want string }{
@@ -311,7 +309,7 @@ func TestDoubles(t *testing.T) {
 			"v1.13", "{cluster: {apiServer: {authorizationConfig: [{name: a, type: Node}, {name: b, type: Node}]}}}",
 			"Config: /cluster/apiServer/authorizationConfig/1/type: an authorizer of type Node already exists, named a",
 		},
-		"a name that is none": {
+		"invalid name": {
 			"v1.14", "{apiVersion: v1alpha1, kind: KubeAuthorizerConfig, name: My_Hook, type: Webhook, webhook: {" + webhook + ", " + byFile + "}}",
 			"KubeAuthorizerConfig/My_Hook: /name: the name may contain only lowercase",
 		},
@@ -326,8 +324,8 @@ func TestDoubles(t *testing.T) {
 	}
 }
 
-// TestKubeletFlagsGoBefore has configs of the kubelet that are wrong by themselves, and right with the flags beside them.
-func TestKubeletFlagsGoBefore(t *testing.T) {
+// These kubelet configs are invalid alone, but valid with the accompanying flags.
+func TestKubeletFlagsOverrideTheKubeletConfig(t *testing.T) {
 	t.Parallel()
 
 	const pinned, memory, cgroups = "cpuManagerPolicy: static, systemReserved: {memory: 1Gi}", "memoryManagerPolicy: Static", "cgroupsPerQOS: false"

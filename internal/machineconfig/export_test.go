@@ -7,8 +7,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// TalosPatch makes a patch of a document as Talos writes it, so that checks of the merged config can be tested with what the API's own
-// types do not let through. It is in the layer of the object, and targets its cluster.
+// TalosPatch builds a patch from a document in Talos' format, so that tests can check the merged config with values that the API types
+// reject. The patch is in the object's layer and targets its cluster.
 func TalosPatch(object *bootstrapv1.TalosConfigPatch, document string) (*Patch, error) {
 	loaded, err := merge.Load([]byte(document))
 	if err != nil {

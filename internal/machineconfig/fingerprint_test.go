@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// fingerprinted is an input with something of every sort.
+// fingerprinted returns a render input in which every type of source is set.
 func fingerprinted(t *testing.T) machineconfig.Input {
 	t.Helper()
 
@@ -49,9 +49,9 @@ func refer(in *machineconfig.Input, key string) {
 	})
 }
 
-// The fingerprint is kept on objects for years: another form would make all of them differ, and every Secret of a MachinePool be written again.
-// If this test fails because of a new input, leave the encoding of inputs that do not have it as it was.
-func TestFingerprintStays(t *testing.T) {
+// MachinePool Secrets store the fingerprint of their inputs for years. A new encoding would rewrite all of them. If a new input fails this
+// test, keep the old encoding for inputs that do not use it.
+func TestRenderInputFingerprintIsStableAcrossReleases(t *testing.T) {
 	t.Parallel()
 
 	const want = "bb50cbdc58b072879bf49e569ba35b6d0e5ed482ac3530c63a5320c713d26e45"
@@ -62,8 +62,7 @@ func TestFingerprintStays(t *testing.T) {
 	}
 }
 
-// What goes in makes a difference, and nothing else does.
-func TestFingerprint(t *testing.T) {
+func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 	t.Parallel()
 
 	before, err := machineconfig.Fingerprint(fingerprinted(t))
@@ -119,8 +118,8 @@ func TestFingerprint(t *testing.T) {
 			info.Token = "another"
 			bundle.TrustdInfo, in.Bundle = &info, &bundle
 		}, false},
-		// Without it nobody can try whether a value that they guess gives the fingerprint.
-		"key of the Talos authority": {func(in *machineconfig.Input) {
+		// The fingerprint is keyed with the CA key, so that nobody can test guessed secret values against it.
+		"key of the Talos CA": {func(in *machineconfig.Input) {
 			bundle, certs, authority := *in.Bundle, *in.Bundle.Certs, *in.Bundle.Certs.OS
 			authority.Key = []byte("another")
 			certs.OS, bundle.Certs, in.Bundle = &authority, &certs, &bundle
@@ -146,8 +145,8 @@ func TestFingerprint(t *testing.T) {
 	}
 }
 
-// What a render would refuse has no fingerprint; without a bundle there is no key.
-func TestFingerprintFaults(t *testing.T) {
+// The fingerprint is keyed with the secrets bundle, so an input without one has no fingerprint.
+func TestInvalidInputHasNoFingerprint(t *testing.T) {
 	t.Parallel()
 
 	in := fingerprinted(t)

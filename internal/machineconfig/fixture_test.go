@@ -21,7 +21,7 @@ import (
 
 const namespace = "default"
 
-// registryPassword and the other values that no output may show.
+// registryPassword and the other constants are values that no output may show.
 const registryPassword = "correct-horse-battery-staple"
 
 func testBundle(t testing.TB) *machinerysecrets.Bundle {
@@ -40,7 +40,7 @@ func testBundle(t testing.TB) *machinerysecrets.Bundle {
 	return bundle
 }
 
-// input is what a worker of a plain cluster is rendered from.
+// input returns the render input for a worker of a plain cluster.
 func input(t testing.TB, contract string, controlPlane bool) machineconfig.Input {
 	t.Helper()
 
@@ -107,12 +107,12 @@ func withRegistries(t testing.TB, in *machineconfig.Input) {
 	resolve(t, in, nil)
 }
 
-// secretWith is a user's Secret.
+// secretWith returns a user-supplied Secret.
 func secretWith(data map[string][]byte) machineconfig.Object {
 	return machineconfig.SecretObject(&corev1.Secret{Type: corev1.SecretTypeOpaque, Data: data})
 }
 
-// resolve gives the Secrets of the registries, and the one named "roots" with trust roots.
+// resolve adds the registries' Secrets to the input, and the Secret "roots" with trusted CAs.
 func resolve(t testing.TB, in *machineconfig.Input, roots map[string][]byte) {
 	t.Helper()
 
@@ -128,7 +128,7 @@ func resolve(t testing.TB, in *machineconfig.Input, roots map[string][]byte) {
 	in.Credentials = credentials
 }
 
-// withAllSettings sets everything in TalosConfig and TalosClusterConfig that the contract has a place for.
+// withAllSettings sets every TalosConfig and TalosClusterConfig field that the contract supports.
 func withAllSettings(t testing.TB, in *machineconfig.Input) {
 	withStorage(in)
 	withRegistries(t, in)
@@ -168,10 +168,10 @@ func withAllSettings(t testing.TB, in *machineconfig.Input) {
 	resolve(t, in, roots)
 }
 
-// schematic is an Image Factory ID.
+// schematic returns an Image Factory ID.
 func schematic(digit string) string { return strings.Repeat(digit, 64) }
 
-// withStorage has Longhorn prepared.
+// withStorage adds the settings that prepare a node for Longhorn.
 func withStorage(in *machineconfig.Input) {
 	in.Storages = []bootstrapv1.TalosStorage{{
 		ObjectMeta: metav1.ObjectMeta{Name: "longhorn", Namespace: namespace},
@@ -197,7 +197,7 @@ func clusterConfig(in *machineconfig.Input) *bootstrapv1.TalosClusterConfig {
 	return in.ClusterConfig
 }
 
-// patch makes a TalosConfigPatch of its YAML; metadata.namespace and a clusterName are added where they are missing.
+// patch decodes a TalosConfigPatch from YAML, adding metadata.namespace and a clusterName if they are missing.
 func patch(t testing.TB, text string) *machineconfig.Patch {
 	t.Helper()
 

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
-// The flags under cluster-secret are from the deny lists of Talos 1.12 to 1.14. Talos denies none of the others.
-func TestRulesOfCredentialAndDataFlags(t *testing.T) {
+// The flags that the rule cluster-secret rejects are from the deny lists of Talos 1.12 to 1.14. Talos denies none of the others.
+func TestCredentialAndDataFlagsAreRejectedOrCauseWarnings(t *testing.T) {
 	t.Parallel()
 
 	const (

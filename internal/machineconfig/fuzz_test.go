@@ -17,8 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// referring are documents with a reference to a key, in each form that there is: a credential, a text, an entry of a map and of a list of
-// variables, bytes, a pod and pods.
+// referring has one document for each form of key reference: credential, string, map entry, variable list entry, bytes, pod and pod list.
 var referring = []string{
 	"{kind: WireguardConfig, wireguardConfig: {name: wg0, privateKeySecretRef: {name: s, key: k}}}",
 	"{kind: RegistryAuthConfig, registryAuthConfig: {name: r.example.com, username: u, passwordSecretRef: {name: s, key: k}}}",
@@ -35,8 +34,8 @@ var referring = []string{
 	"{kind: Config, config: {machine: {podsFrom: [{secretKeyRef: {name: s, key: k}}]}}}",
 }
 
-// FuzzReferences: whatever a Secret holds and whatever field refers to it, a render ends with faults that name their place or with a
-// config, the same each time; and nothing that is shown has the value.
+// FuzzReferences checks that, for any Secret value and referencing field, a render deterministically yields a config or errors with a
+// location, and that no output reveals the value.
 func FuzzReferences(f *testing.F) {
 	around := [][2]string{
 		{"", ""},
@@ -96,8 +95,8 @@ func FuzzReferences(f *testing.F) {
 	})
 }
 
-// FuzzProvenance: whatever two patches say, what is recorded of them changes neither the config nor the error, has every value of the
-// config once and no other, says of each who set it, and leaves the patches as they were.
+// FuzzProvenance checks, for any two patches, that recording provenance changes neither the config, the error nor the patches, and that it
+// lists exactly the config's values, each once and with its source.
 func FuzzProvenance(f *testing.F) {
 	specs := []string{
 		"{documents: [{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: '1'}}}]}",

@@ -19,9 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "regenerate the golden files")
 
-// variants are what a config is rendered with. test/integration/compat validates the same golden files with older machinery.
+// variants are the inputs of the golden configs. test/integration/compat validates the same files with older machinery.
 var variants = map[string]func(testing.TB, *machineconfig.Input){
 	"plain":                  func(testing.TB, *machineconfig.Input) {},
 	"registries":             withRegistries,
@@ -30,9 +30,8 @@ var variants = map[string]func(testing.TB, *machineconfig.Input){
 	"registries-and-storage": func(t testing.TB, in *machineconfig.Input) { withRegistries(t, in); withStorage(in) },
 }
 
-// TestGolden renders every supported contract. A newer contract without golden files fails it: what the format changed must
-// be looked at before anybody gets it.
-func TestGolden(t *testing.T) {
+// A new contract without golden files fails this test, which forces a review of the format's changes.
+func TestEverySupportedContractMatchesGoldenFiles(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range version.Supported() {
@@ -69,8 +68,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// TestGoldenFilesAreCurrent finds golden files that no render writes any more.
-func TestGoldenFilesAreCurrent(t *testing.T) {
+func TestNoGoldenFileIsObsolete(t *testing.T) {
 	t.Parallel()
 
 	want := map[string]bool{}
@@ -120,7 +118,7 @@ func compareGolden(t *testing.T, path string, got []byte) {
 	}
 }
 
-// metal is how Talos validates the golden configs on a node that it is installed on.
+// metal is the mode in which an installed node validates the golden configs.
 type metal struct{}
 
 func (metal) String() string        { return "metal" }
@@ -140,8 +138,8 @@ func loadsAndValidates(t *testing.T, config []byte) {
 	}
 }
 
-// TestMaskedShowsNoSecret searches a masked config for every secret of the golden one.
-func TestMaskedShowsNoSecret(t *testing.T) {
+// The masked config is searched for every secret in the golden config.
+func TestMaskedConfigShowsNoSecret(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range version.Supported() {
@@ -175,7 +173,7 @@ func TestMaskedShowsNoSecret(t *testing.T) {
 	}
 }
 
-// secretsOf are the secrets in play, by what they are.
+// secretsOf returns the secret values, by description.
 func secretsOf(in machineconfig.Input) map[string]string {
 	bundle := in.Bundle
 

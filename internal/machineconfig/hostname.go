@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
 var hostnameConfig = merge.ID{Kind: network.HostnameKind}
@@ -68,7 +68,7 @@ func (r *render) checkHostname(documents []config.Document) error {
 	case len(host) > maxHostLabel:
 		fault = fmt.Sprintf("has %d characters before the first dot, but the limit is %d: use %s, or give the machine a shorter name",
 			len(host), maxHostLabel, bootstrapv1.HostnameSourceAutomatic)
-	case dotted && !registersWithFQDN(documents):
+	case dotted && !rules.RegistersWithFQDN(documents):
 		fault = fmt.Sprintf("contains a dot, and Talos names the Node after the part before it, so several machines could share one Node: use %s, "+
 			"give the machine a name without a dot, or set registerWithFQDN with a patch", bootstrapv1.HostnameSourceAutomatic)
 	default:
@@ -80,16 +80,4 @@ func (r *render) checkHostname(documents []config.Document) error {
 		Source: Source{Layer: LayerSystem, Kind: KindTalosConfig, Name: r.in.TalosConfig.Name, Path: "spec.hostname"}, Field: "source",
 		Err: fmt.Errorf("the name %q %s", hostname.ConfigHostname, fault),
 	}
-}
-
-// registersWithFQDN reports whether the Node is named by host and domain.
-func registersWithFQDN(documents []config.Document) bool {
-	machine, _ := merge.Legacy(documents)
-	if kubelet := machine.MachineKubelet; kubelet != nil && kubelet.KubeletRegisterWithFQDN != nil {
-		return *kubelet.KubeletRegisterWithFQDN
-	}
-
-	node, ok := merge.Find[*k8s.KubeNodeConfigV1Alpha1](documents)
-
-	return ok && node.RegisterWithFQDN()
 }

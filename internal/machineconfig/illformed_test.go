@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// wrongAlone has what a node cannot use whatever it is merged with: both a render and admission refuse it.
+// wrongAlone lists patches that are invalid whatever they are merged with. Both rendering and admission reject them.
 var wrongAlone = map[string]struct{ contract, document, want string }{
 	"state for the API server": {
 		"v1.13", "{cluster: {apiServer: {extraVolumes: [{hostPath: /system/secrets/etcd, mountPath: /etcd}]}}}",
@@ -46,7 +46,7 @@ var wrongAlone = map[string]struct{ contract, document, want string }{
 		"v1.12", "{machine: {kubelet: {extraArgs: {anonymous-auth: 'true'}}}}",
 		"Config: /machine/kubelet/extraArgs/anonymous-auth: is managed by Talos",
 	},
-	"a kubelet that asks nobody": {
+	"a kubelet without authorization": {
 		"v1.14", "{apiVersion: v1alpha1, kind: KubeletConfig, extraArgs: {authorization-mode: [Webhook, AlwaysAllow]}}",
 		"KubeletConfig: /extraArgs/authorization-mode: is managed by Talos",
 	},
@@ -69,7 +69,7 @@ var wrongAlone = map[string]struct{ contract, document, want string }{
 	},
 }
 
-func TestWrongAlone(t *testing.T) {
+func TestPatchesThatAreInvalidAloneAreRejected(t *testing.T) {
 	t.Parallel()
 
 	cases := maps.Clone(wrongAlone)
@@ -97,23 +97,23 @@ func TestWrongAlone(t *testing.T) {
 	}
 }
 
-// TestRightAlone has what looks like the above and is meant.
-func TestRightAlone(t *testing.T) {
+// The patches are valid variants of those in wrongAlone.
+func TestPatchesThatAreValidAloneAreAccepted(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct{ contract, document string }{
-		"folder of the API server":   {"v1.13", "{cluster: {apiServer: {extraVolumes: [{hostPath: /var/lib/auth, mountPath: /etc/kubernetes/auth, readonly: true}]}}}"},
-		"folder of the kubelet":      {"v1.13", "{machine: {kubelet: {extraMounts: [{source: /var/lib/kubelet-plugins, destination: /var/lib/kubelet-plugins, type: bind}]}}}"},
-		"no anonymous requests":      {"v1.12", "{cluster: {apiServer: {extraArgs: {anonymous-auth: 'false', authorization-mode: 'Node,RBAC'}}}}"},
-		"kubelet's own values":       {"v1.13", "{machine: {kubelet: {extraArgs: {anonymous-auth: 'false', authorization-mode: Webhook, authentication-token-webhook: 'true'}}}}"},
-		"etcd without a quota":       {"v1.14", "{cluster: {etcd: {extraArgs: {quota-backend-bytes: '-1'}}}}"},
-		"sysctl of a VLAN":           {"v1.14", "{apiVersion: v1alpha1, kind: SysctlConfig, params: {net/ipv6/conf/eth0.100/disable_ipv6: '1', net.ipv4.conf.br-0.rp_filter: '2'}}"},
-		"sysctl twice, same value":   {"v1.14", "{apiVersion: v1alpha1, kind: SysctlConfig, params: {net/ipv4/ip_forward: '1', net.ipv4.ip_forward: '1'}}"},
-		"udev rule that goes on":     {"v1.14", "{apiVersion: v1alpha1, kind: UdevRulesConfig, rules: [\"KERNEL==\\\"a\\\",\\n  MODE=\\\"0660\\\"\\n\"]}"},
-		"paths without a login":      {"v1.14", "{apiVersion: v1alpha1, kind: KubeAuthenticationConfig, configuration: {anonymous: {enabled: true, conditions: [{path: /livez}]}}}"},
-		"module with both dashes":    {"v1.14", "{apiVersion: v1alpha1, kind: KernelModuleConfig, name: snd-hda_intel}"},
-		"TOML with a dotted table":   {"v1.14", "{apiVersion: v1alpha1, kind: CRICustomizationConfig, name: a, content: \"[plugins.'io.containerd.cri.v1.runtime']\\n  a = true\\n\"}"},
-		"container beside the state": {"v1.14", "{apiVersion: v1alpha1, kind: ContainerConfig, name: c, image: registry.example.com/agent:1.2.3, mounts: [{hostPath: {source: /var/log, destination: /logs}}]}"},
+		"folder of the API server":           {"v1.13", "{cluster: {apiServer: {extraVolumes: [{hostPath: /var/lib/auth, mountPath: /etc/kubernetes/auth, readonly: true}]}}}"},
+		"folder of the kubelet":              {"v1.13", "{machine: {kubelet: {extraMounts: [{source: /var/lib/kubelet-plugins, destination: /var/lib/kubelet-plugins, type: bind}]}}}"},
+		"no anonymous requests":              {"v1.12", "{cluster: {apiServer: {extraArgs: {anonymous-auth: 'false', authorization-mode: 'Node,RBAC'}}}}"},
+		"kubelet's own values":               {"v1.13", "{machine: {kubelet: {extraArgs: {anonymous-auth: 'false', authorization-mode: Webhook, authentication-token-webhook: 'true'}}}}"},
+		"etcd without a quota":               {"v1.14", "{cluster: {etcd: {extraArgs: {quota-backend-bytes: '-1'}}}}"},
+		"sysctl of a VLAN":                   {"v1.14", "{apiVersion: v1alpha1, kind: SysctlConfig, params: {net/ipv6/conf/eth0.100/disable_ipv6: '1', net.ipv4.conf.br-0.rp_filter: '2'}}"},
+		"sysctl twice, same value":           {"v1.14", "{apiVersion: v1alpha1, kind: SysctlConfig, params: {net/ipv4/ip_forward: '1', net.ipv4.ip_forward: '1'}}"},
+		"udev rule with a continuation line": {"v1.14", "{apiVersion: v1alpha1, kind: UdevRulesConfig, rules: [\"KERNEL==\\\"a\\\",\\n  MODE=\\\"0660\\\"\\n\"]}"},
+		"paths without a login":              {"v1.14", "{apiVersion: v1alpha1, kind: KubeAuthenticationConfig, configuration: {anonymous: {enabled: true, conditions: [{path: /livez}]}}}"},
+		"module with both dashes":            {"v1.14", "{apiVersion: v1alpha1, kind: KernelModuleConfig, name: snd-hda_intel}"},
+		"TOML with a dotted table":           {"v1.14", "{apiVersion: v1alpha1, kind: CRICustomizationConfig, name: a, content: \"[plugins.'io.containerd.cri.v1.runtime']\\n  a = true\\n\"}"},
+		"container beside the state":         {"v1.14", "{apiVersion: v1alpha1, kind: ContainerConfig, name: c, image: registry.example.com/agent:1.2.3, mounts: [{hostPath: {source: /var/log, destination: /logs}}]}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-func TestInfrastructureWarnings(t *testing.T) {
+func TestInfrastructureLimitsCauseWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
 		port  int32
 		kind  string

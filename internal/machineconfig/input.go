@@ -51,6 +51,30 @@ type Input struct {
 	// Strict also enforces rules that reject input that an earlier release accepted. The CLI sets it. Controllers must not, so that
 	// stored objects keep rendering.
 	Strict bool
+
+	// Proposed is set for manifests under review, which may be meant for a running cluster. What is certain to cause an outage there is
+	// then an error, even without Running.
+	Proposed bool
+
+	// Running is the config that the node runs, if there is a node. A change from it that is certain to cause an outage is an error.
+	// What the node already runs is only a warning. It holds secrets.
+	Running []byte
+
+	// FirstInstall is set for the config that a new machine boots from. What is certain to fail is then an error, unless the object that
+	// causes it is in InUse.
+	FirstInstall bool
+
+	// InUse are the objects that a node of the cluster runs in their current generation.
+	InUse map[ObjectKey]bool
+
+	// Joined are the machines that have a Node. An install rule is no error if one of them works with the same finding.
+	Joined []Peer
+
+	// ControlPlanes are the cluster's control-plane machines, for rules that span machines. They do not affect the rendered bytes.
+	ControlPlanes []Peer
+
+	// Machines are the cluster's machines, for finding a hostname that two of them share. They do not affect the rendered bytes either.
+	Machines []Peer
 }
 
 // Machine holds the render inputs from a Cluster API Machine or MachinePool.

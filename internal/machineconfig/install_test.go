@@ -19,7 +19,7 @@ import (
 // vanilla is the Image Factory's schematic without any extension.
 const vanilla = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba"
 
-func TestInstallerImage(t *testing.T) {
+func TestInstallerImageFollowsClusterAndPoolSettings(t *testing.T) {
 	t.Parallel()
 
 	metal := bootstrapv1.InstallerSpec{Platform: "metal"}
@@ -32,7 +32,7 @@ func TestInstallerImage(t *testing.T) {
 		return pool
 	}
 
-	// The machine has the label pool=storage.
+	// In all cases, the machine has the label pool=storage.
 	cases := map[string]struct {
 		talos bootstrapv1.TalosSpec
 		image string
@@ -112,8 +112,8 @@ func TestInstallerImage(t *testing.T) {
 	}
 }
 
-// TestKernelArguments wants Talos' condition for them kept: no command line of a unified kernel image beside them.
-func TestKernelArguments(t *testing.T) {
+// Talos does not allow kernel arguments together with the command line of a unified kernel image.
+func TestKernelArgumentsDisableTheUKICommandLine(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range []string{"v1.12", "v1.13"} {
@@ -138,7 +138,7 @@ func TestKernelArguments(t *testing.T) {
 	}
 }
 
-func TestDiskSelector(t *testing.T) {
+func TestDiskSelectorReachesTheInstallDocument(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, version.Newest().String(), true)
@@ -154,8 +154,8 @@ func TestDiskSelector(t *testing.T) {
 	}
 }
 
-// TestPlatform wants the platform to decide how a config is validated: metal demands an install disk before contract 1.14.
-func TestPlatform(t *testing.T) {
+// Before config contract 1.14, Talos requires an install disk on the metal platform.
+func TestPlatformDeterminesWhetherAnInstallDiskIsRequired(t *testing.T) {
 	t.Parallel()
 
 	for platform, refused := range map[bootstrapv1.Platform]bool{
@@ -171,8 +171,8 @@ func TestPlatform(t *testing.T) {
 	}
 }
 
-// TestHostnameSource wants no hostname of ours where Talos chooses, and one that a patch sets to win.
-func TestHostnameSource(t *testing.T) {
+// Ichor sets no hostname if Talos chooses it, and a patch's hostname takes precedence.
+func TestHostnameFollowsItsSourceUnlessPatched(t *testing.T) {
 	t.Parallel()
 
 	for _, source := range []bootstrapv1.HostnameSource{"", bootstrapv1.HostnameSourceAutomatic} {
@@ -209,8 +209,8 @@ func TestHostnameSource(t *testing.T) {
 	}
 }
 
-// Two machines must never be one Node because Talos cuts their names at the first dot.
-func TestHostnameThatIsCut(t *testing.T) {
+// Talos truncates hostnames at the first dot, which must never give two machines the same Node.
+func TestHostnameThatTalosWouldTruncateIsRejected(t *testing.T) {
 	t.Parallel()
 
 	const modern, legacy = "{kind: KubeNodeConfig, kubeNodeConfig: {registerWithFQDN: true}}", "{kind: Config, config: {machine: {kubelet: {registerWithFQDN: true}}}}"
@@ -218,16 +218,16 @@ func TestHostnameThatIsCut(t *testing.T) {
 	long := strings.Repeat("m", 63)
 
 	tests := map[string]struct{ contract, machine, document, want string }{
-		"as long as may be":                   {contract: "v1.14", machine: long},
-		"longer":                              {contract: "v1.14", machine: long + "m", want: "64 characters before the first dot"},
-		"longer, and a patch names it":        {contract: "v1.14", machine: long + "m", document: "{kind: HostnameConfig, hostnameConfig: {hostname: mine}}"},
-		"longer, and a legacy patch names it": {contract: "v1.13", machine: long + "m", document: "{kind: Config, config: {machine: {network: {hostname: mine}}}}"},
-		"dotted":                              {contract: "v1.14", machine: "pool.a-x7f2k", want: "contains a dot"},
-		"dotted, contract 1.13":               {contract: "v1.13", machine: "pool.a-x7f2k", want: "contains a dot"},
-		"dotted, and the Node has all of it":  {contract: "v1.14", machine: "w1.example.com", document: modern},
-		"the same, contract 1.13":             {contract: "v1.13", machine: "w1.example.com", document: legacy},
-		"the same, switched off":              {contract: "v1.13", machine: "w1.example.com", document: strings.Replace(legacy, "true", "false", 1), want: "contains a dot"},
-		"dotted and longer":                   {contract: "v1.14", machine: long + "m.example.com", document: modern, want: "64 characters"},
+		"maximum length":                                {contract: "v1.14", machine: long},
+		"longer":                                        {contract: "v1.14", machine: long + "m", want: "64 characters before the first dot"},
+		"longer, and a patch names it":                  {contract: "v1.14", machine: long + "m", document: "{kind: HostnameConfig, hostnameConfig: {hostname: mine}}"},
+		"longer, and a legacy patch names it":           {contract: "v1.13", machine: long + "m", document: "{kind: Config, config: {machine: {network: {hostname: mine}}}}"},
+		"dotted":                                        {contract: "v1.14", machine: "pool.a-x7f2k", want: "contains a dot"},
+		"dotted, contract 1.13":                         {contract: "v1.13", machine: "pool.a-x7f2k", want: "contains a dot"},
+		"dotted, and the Node has all of it":            {contract: "v1.14", machine: "w1.example.com", document: modern},
+		"dotted with the full Node name, contract 1.13": {contract: "v1.13", machine: "w1.example.com", document: legacy},
+		"dotted with the full Node name switched off":   {contract: "v1.13", machine: "w1.example.com", document: strings.Replace(legacy, "true", "false", 1), want: "contains a dot"},
+		"dotted and longer":                             {contract: "v1.14", machine: long + "m.example.com", document: modern, want: "64 characters"},
 	}
 
 	for name, test := range tests {
@@ -254,8 +254,8 @@ func TestHostnameThatIsCut(t *testing.T) {
 	}
 }
 
-// A container has the files of its host, so that a directory may be there which a booted Talos cannot have.
-func TestMountOfTheHost(t *testing.T) {
+// A container sees its host's files, so it can mount directories that a booted Talos cannot have.
+func TestContainersMayMountHostDirectories(t *testing.T) {
 	t.Parallel()
 
 	for platform, refused := range map[bootstrapv1.Platform]bool{bootstrapv1.PlatformContainer: false, bootstrapv1.PlatformCloud: true} {

@@ -14,15 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// TestNotices: what may be meant is rendered, and told.
-func TestNotices(t *testing.T) {
+func TestQuestionableSettingsRenderWithANotice(t *testing.T) {
 	t.Parallel()
-
-	const blocks = "{apiVersion: v1alpha1, kind: NetworkDefaultActionConfig, ingress: block}"
-
-	opens := func(name, ports string) string {
-		return "\n---\n" + document("NetworkRuleConfig", "name: "+name+", portSelector: {protocol: tcp, ports: ["+ports+"]}, ingress: [{subnet: 10.0.0.0/8}]")
-	}
 
 	for name, tc := range map[string]struct {
 		contract     string
@@ -30,12 +23,6 @@ func TestNotices(t *testing.T) {
 		document     string
 		want, not    string
 	}{
-		"closed worker":        {contract: "v1.14", document: blocks, want: "blocks traffic, and no NetworkRuleConfig opens TCP port 50000 (the Talos API, without which the machine can neither be upgraded nor repaired), 10250 (the kubelet)"},
-		"open worker":          {contract: "v1.14", document: blocks + opens("a", "50000, 10240-10260"), not: "blocks"},
-		"half open worker":     {contract: "v1.13", document: blocks + opens("a", "10250"), want: "opens TCP port 50000 (the Talos API"},
-		"open by UDP alone":    {contract: "v1.14", document: blocks + strings.ReplaceAll(opens("a", "50000, 10250"), "tcp", "udp"), want: "opens TCP port 50000"},
-		"closed control plane": {contract: "v1.14", controlPlane: true, document: blocks + opens("a", "50000, 10250, 6443, 50001"), want: "opens TCP port 2379 (etcd), 2380 (etcd peers)"},
-		"open control plane":   {contract: "v1.14", controlPlane: true, document: blocks + opens("a", "50000-50001, 10250, 6443, 2379-2380"), not: "blocks"},
 		"Longhorn's guide": {
 			contract: "v1.13", document: document("UserVolumeConfig", "name: longhorn, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 10GiB}") +
 				"\n---\nmachine: {kubelet: {extraMounts: [{destination: /var/mnt/longhorn, source: /var/mnt/longhorn/, type: bind, options: [bind, rshared, rw]}]}}",
@@ -54,7 +41,7 @@ func TestNotices(t *testing.T) {
 			contract: "v1.13", controlPlane: true, not: "flag-typo",
 			document: "{cluster: {apiServer: {extraArgs: {event-ttl: 3h}}, controllerManager: {extraArgs: {bind-address: 0.0.0.0}}, scheduler: {extraArgs: {bind-address: 0.0.0.0, leader-elect: 'true'}}, proxy: {extraArgs: {ipvs-strict-arp: 'true', metrics-bind-address: '0.0.0.0:10249'}}}, machine: {kubelet: {extraArgs: {node-labels: a=b, v: '2'}}}}",
 		},
-		"flag that the next etcd has no more": {
+		"flag that the next etcd removed": {
 			contract: "v1.13", controlPlane: true, document: "{cluster: {etcd: {extraArgs: {experimental-corrupt-check-time: 4h}}}}",
 			want: "Config: /cluster/etcd/extraArgs/experimental-corrupt-check-time: was removed in etcd 3.7, so etcd would not start on Talos 1.14: write corrupt-check-time, which etcd 3.6 and 3.7 both support",
 		},
@@ -66,9 +53,9 @@ func TestNotices(t *testing.T) {
 			contract: "v1.12", controlPlane: true, document: "{cluster: {etcd: {extraArgs: {feature-gates: 'SetMemberLocalAddr=true'}}}}",
 			want: "Config: /cluster/etcd/extraArgs/feature-gates: is managed by Talos since 1.14, and etcd will not start with it in the config: remove it before the upgrade",
 		},
-		"flag that both have":    {contract: "v1.13", controlPlane: true, document: "{cluster: {etcd: {extraArgs: {corrupt-check-time: 4h}}}}", not: "etcd"},
-		"what Talos warns of":    {contract: "v1.14", document: document("ImageVerificationConfig", "rules: [{image: library/nginx, deny: true}]"), want: "Talos warns: rule 0: imagePattern \"library/nginx\" cannot match any image"},
-		"older forms, which are": {contract: "v1.13", document: "{machine: {files: [{path: /var/a, op: create, content: a, permissions: 0600}]}}", not: "Talos warns"},
+		"flag that both have": {contract: "v1.13", controlPlane: true, document: "{cluster: {etcd: {extraArgs: {corrupt-check-time: 4h}}}}", not: "etcd"},
+		"warning from Talos":  {contract: "v1.14", document: document("ImageVerificationConfig", "rules: [{image: library/nginx, deny: true}]"), want: "Talos warns: rule 0: imagePattern \"library/nginx\" cannot match any image"},
+		"legacy forms":        {contract: "v1.13", document: "{machine: {files: [{path: /var/a, op: create, content: a, permissions: 0600}]}}", not: "Talos warns"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -100,8 +87,8 @@ func TestNotices(t *testing.T) {
 	}
 }
 
-// TestNoticesOfAPatch: what is told of a patch wherever it is looked at, with its place and nothing of its values.
-func TestNoticesOfAPatch(t *testing.T) {
+// A patch gets the same warnings at admission and at render time.
+func TestPatchNoticesGiveTheLocationButNoValues(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -110,8 +97,8 @@ func TestNoticesOfAPatch(t *testing.T) {
 	)
 
 	for name, tc := range map[string]struct{ contract, document, want string }{
-		"requests without a login":    {"v1.13", fmt.Sprintf(server, "true"), at + "Config: /cluster/apiServer/extraArgs/anonymous-auth: allows unauthenticated requests"},
-		"no requests without a login": {"v1.13", fmt.Sprintf(server, "false"), ""},
+		"anonymous requests":    {"v1.13", fmt.Sprintf(server, "true"), at + "Config: /cluster/apiServer/extraArgs/anonymous-auth: allows unauthenticated requests"},
+		"no anonymous requests": {"v1.13", fmt.Sprintf(server, "false"), ""},
 		"key twice in a legacy manifest": {
 			"v1.13", inlineManifest("{}\n---\napiVersion: v1\nkind: Namespace\nmetadata: {name: a}\n---\napiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: a\n  name: b\n"),
 			at + "Config: /cluster/inlineManifests/0/contents: has a duplicate key on line 11, and Talos uses the last one",
@@ -141,9 +128,9 @@ func TestNoticesOfAPatch(t *testing.T) {
 	}
 }
 
-// TestGoneFlags: a patch tells by itself of the flags with which the next etcd does not start, to whoever writes it and to whoever brings that etcd; not
-// when it brings an etcd of its own, nor when no machine that it applies to has one.
-func TestGoneFlags(t *testing.T) {
+// Flags that the next etcd rejects are reported both when the patch is written and when etcd is upgraded. They are not if the patch pins
+// its own etcd image or targets no machine that runs etcd.
+func TestRemovedEtcdFlagsAreReported(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -157,7 +144,7 @@ func TestGoneFlags(t *testing.T) {
 		spec string
 		want []string
 	}{
-		"flags that are gone, and one that both have": {
+		"removed flags, and one that both versions have": {
 			"layer: Cluster, documents: [" + fmt.Sprintf(flags, "") + "]",
 			[]string{fmt.Sprintf(place, 0, "experimental-corrupt-check-time"), fmt.Sprintf(place, 0, "experimental-memory-mlock")},
 		},
@@ -165,9 +152,9 @@ func TestGoneFlags(t *testing.T) {
 			"layer: Role, role: ControlPlane, documents: [" + other + ", " + fmt.Sprintf(flags, "") + "]",
 			[]string{fmt.Sprintf(place, 1, "experimental-corrupt-check-time"), fmt.Sprintf(place, 1, "experimental-memory-mlock")},
 		},
-		"an etcd of its own": {"layer: Cluster, documents: [" + fmt.Sprintf(flags, "image: 'registry.k8s.io/etcd:v3.6.8', ") + "]", nil},
-		"workers":            {"layer: Role, role: Worker, documents: [" + fmt.Sprintf(flags, "") + "]", nil},
-		"nothing of etcd":    {"layer: Cluster, documents: [" + other + "]", nil},
+		"pinned etcd image": {"layer: Cluster, documents: [" + fmt.Sprintf(flags, "image: 'registry.k8s.io/etcd:v3.6.8', ") + "]", nil},
+		"workers":           {"layer: Role, role: Worker, documents: [" + fmt.Sprintf(flags, "") + "]", nil},
+		"no etcd settings":  {"layer: Cluster, documents: [" + other + "]", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -188,8 +175,8 @@ func TestGoneFlags(t *testing.T) {
 	}
 }
 
-// A worker has no etcd, by which machines agree on who has a virtual address.
-func TestVirtualAddressOfAWorker(t *testing.T) {
+// Machines elect the holder of a virtual IP through etcd, which a worker does not run.
+func TestVirtualIPOnAWorkerIsReported(t *testing.T) {
 	t.Parallel()
 
 	patch := patch(t, `{metadata: {name: bad}, spec: {clusterName: c1, layer: Cluster, documents: [{kind: Layer2VIPConfig, layer2VIPConfig: {name: 10.0.0.5, link: eth0}}]}}`)

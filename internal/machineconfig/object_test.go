@@ -19,8 +19,8 @@ import (
 const takenFromNowhere = "holds cluster secrets or bootstrap data and cannot be referenced: " +
 	"copy the value to a separate Secret and reference that"
 
-// TestSecretsOfClusters refers to Secrets that are not for patches and registries, and to some that look like them.
-func TestSecretsOfClusters(t *testing.T) {
+// Patches and registries must not reference a cluster's own Secrets, but may reference Secrets with similar names.
+func TestReferencesToClusterSecretsAreRejected(t *testing.T) {
 	t.Parallel()
 
 	label := map[string]string{clusterv1.ClusterNameLabel: "c2"}
@@ -36,9 +36,9 @@ func TestSecretsOfClusters(t *testing.T) {
 		refused bool
 	}{
 		"bundle of the cluster":         {name: "c1-talos", refused: true},
-		"authority of the cluster":      {name: "c1-ca", refused: true},
-		"etcd's authority":              {name: "c1-etcd", refused: true},
-		"aggregator's authority":        {name: "c1-proxy", refused: true},
+		"CA of the cluster":             {name: "c1-ca", refused: true},
+		"etcd CA":                       {name: "c1-etcd", refused: true},
+		"aggregator CA":                 {name: "c1-proxy", refused: true},
 		"key of service accounts":       {name: "c1-sa", refused: true},
 		"kubeconfig of the cluster":     {name: "c1-kubeconfig", refused: true},
 		"talosconfig of the cluster":    {name: "c1-talosconfig", refused: true},
@@ -48,7 +48,7 @@ func TestSecretsOfClusters(t *testing.T) {
 		"owned by a Cluster":            {name: "x", meta: metav1.ObjectMeta{Labels: label, OwnerReferences: owner("cluster.x-k8s.io/v1beta2", "Cluster")}, refused: true},
 		"owned by a control plane":      {name: "x", meta: metav1.ObjectMeta{Labels: label, OwnerReferences: owner("controlplane.cluster.x-k8s.io/v1beta2", "KubeadmControlPlane")}, refused: true},
 		"data of a machine":             {name: "w-1", meta: metav1.ObjectMeta{OwnerReferences: owner("bootstrap.ichor.maesh.dev/v1alpha1", "TalosConfig")}, refused: true},
-		"authority of a company":        {name: "corp-ca"},
+		"company CA":                    {name: "corp-ca"},
 		"user's Secret with the label":  {name: "wg", meta: metav1.ObjectMeta{Labels: label}},
 		"user's Secret with an owner":   {name: "wg", meta: metav1.ObjectMeta{OwnerReferences: owner("external-secrets.io/v1", "ExternalSecret")}},
 		"name of another cluster's key": {name: "c2-sa"},

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// A Machine keeps the format of its first render whatever is asked for later; a pool gets the one that is asked for, for its next instances.
-func TestMachinePin(t *testing.T) {
+// A Machine keeps the Talos config contract of its first render. A MachinePool uses the requested contract for its new instances.
+func TestContractIsPinnedForMachinesButNotPools(t *testing.T) {
 	tests := map[string]struct {
 		kind, spec, status, want string
 	}{

@@ -20,7 +20,7 @@ func documentPatch(t *testing.T, document string) *machineconfig.Patch {
 	return patch(t, "metadata: {name: p}\nspec: {layer: Cluster, clusterName: c1, documents: ["+document+"]}")
 }
 
-// inlineManifest writes the manifest, which must not have a single quote, as the legacy document has it.
+// inlineManifest wraps the manifest, which must not contain a single quote, in a legacy document.
 func inlineManifest(manifest string) string {
 	return fmt.Sprintf("{kind: Config, config: {cluster: {inlineManifests: [{name: m, contents: %q}]}}}", manifest)
 }
@@ -29,8 +29,8 @@ func legacyFile(content string) string {
 	return fmt.Sprintf("{kind: Config, config: {machine: {files: [{path: /var/x, op: create, permissions: 420, content: %q}]}}}", content)
 }
 
-// TestSecretsInPlainFields writes secrets where Talos does not expect them. Each is refused with document and field, and not shown.
-func TestSecretsInPlainFields(t *testing.T) {
+// The error for a secret in a plain field names the document and field, but does not quote the secret.
+func TestSecretsInPlainFieldsAreRejected(t *testing.T) {
 	t.Parallel()
 
 	const volume = "{kind: UserVolumeConfig, userVolumeConfig: {name: d, provisioning: {diskSelector: {match: system_disk}, maxSize: 1GiB}, " +
@@ -73,7 +73,7 @@ func TestSecretsInPlainFields(t *testing.T) {
 			"{kind: Config, config: {cluster: {extraManifests: ['https://" + plainValue + "@raw.example.com/m.yaml']}}}",
 			"Config | /cluster/extraManifests/0",
 		},
-		"key server": {fmt.Sprintf(volume, "https://u:"+plainValue+"@kms.example.com"), "UserVolumeConfig/d | /encryption/keys/0/kms/endpoint"},
+		"key server URL": {fmt.Sprintf(volume, "https://u:"+plainValue+"@kms.example.com"), "UserVolumeConfig/d | /encryption/keys/0/kms/endpoint"},
 		"event sink": {
 			"{kind: EventSinkConfig, eventSinkConfig: {endpoint: 'u:" + plainValue + "@m.example.com:9000'}}",
 			"EventSinkConfig | /endpoint",
@@ -130,7 +130,7 @@ func TestSecretsInPlainFields(t *testing.T) {
 		"user inside a file":      {legacyFile("git clone ssh://git@host/x and https://a/b@c\n"), ""},
 		"image with a digest":     {"{kind: Config, config: {machine: {kubelet: {image: 'reg.example.com:5000/k:v1@sha256:" + strings.Repeat("0a", 32) + "'}}}}", ""},
 		"plain addresses":         {fmt.Sprintf(volume, "https://kms.example.com:4050/a@b"), ""},
-		"at in a label":           {"{kind: KubeNodeConfig, kubeNodeConfig: {annotations: {example.com/owner: 'mailto:a@b.example.com'}}}", ""},
+		"at sign in a label":      {"{kind: KubeNodeConfig, kubeNodeConfig: {annotations: {example.com/owner: 'mailto:a@b.example.com'}}}", ""},
 		"variable named a secret": {"{kind: Config, config: {machine: {env: {API_TOKEN: " + plainValue + "}}}}", ""},
 	}
 
@@ -160,8 +160,7 @@ func TestSecretsInPlainFields(t *testing.T) {
 	}
 }
 
-// TestSecretsInPlainFieldsFailTheRender: the same fault, for the machine that the patch is for. What the system layer brings for
-// registries has credentials by right.
+// Rendering a targeted machine gives the same error as admission. Registry credentials that Ichor adds itself are exempt.
 func TestSecretsInPlainFieldsFailTheRender(t *testing.T) {
 	t.Parallel()
 
@@ -183,8 +182,8 @@ func TestSecretsInPlainFieldsFailTheRender(t *testing.T) {
 	}
 }
 
-// TestVariablesNamedSecret: a warning, which names the variable and not its value.
-func TestVariablesNamedSecret(t *testing.T) {
+// The warning names the environment variable, but not its value.
+func TestVariablesWithSecretNamesCauseAWarning(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.13", false)

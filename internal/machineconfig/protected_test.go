@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// TestWhatIsProtected has the list by itself, so that a row that is lost where the renderer takes it from is missed here.
-func TestWhatIsProtected(t *testing.T) {
+// The test has its own copy of the list of protected settings, so that it notices a row missing from the renderer's.
+func TestProtectedSettingsMatchTheExpectedList(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -70,8 +70,8 @@ func TestWhatIsProtected(t *testing.T) {
 	}
 }
 
-// TestKindsAreOfferedOrProtected: Talos has no kind that patches can hold and that is the base's as well, and none that is neither.
-func TestKindsAreOfferedOrProtected(t *testing.T) {
+// Every Talos kind is either allowed in patches or reserved for the base config, never both.
+func TestEveryTalosKindIsEitherPatchableOrProtected(t *testing.T) {
 	t.Parallel()
 
 	for _, kind := range version.Kinds() {
@@ -93,8 +93,8 @@ func TestKindsAreOfferedOrProtected(t *testing.T) {
 	}
 }
 
-// TestSecretsOfTheBaseAreProtected asks Talos what is secret in the configs that no patch has touched.
-func TestSecretsOfTheBaseAreProtected(t *testing.T) {
+// Talos' redaction determines which fields of an unpatched config are secret.
+func TestSecretsInTheBaseConfigCannotBePatched(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range everyContract(t) {

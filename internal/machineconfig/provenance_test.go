@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// explained is a leaf as a reader sees it.
+// explained is a config value with its source, as the explain command shows it.
 type explained struct {
 	Value, SetBy string
 	Covered      []string
@@ -59,7 +59,7 @@ func layered(t *testing.T, in *machineconfig.Input) {
 	in.Provenance = true
 }
 
-func TestProvenance(t *testing.T) {
+func TestProvenanceNamesTheSourceOfEachValue(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.14", false)
@@ -107,8 +107,7 @@ func TestProvenance(t *testing.T) {
 	}
 }
 
-// TestOrigins asks where values of the base come from.
-func TestOrigins(t *testing.T) {
+func TestBaseConfigValuesHaveARecordedSource(t *testing.T) {
 	t.Parallel()
 
 	const bundle = "Base layer: Secret c1-talos"
@@ -149,8 +148,8 @@ func TestOrigins(t *testing.T) {
 	}
 }
 
-// TestProvenanceIsComplete asks for every leaf of every contract: each has a source, and the record changes no byte.
-func TestProvenanceIsComplete(t *testing.T) {
+// With every config contract, each value has a recorded source, and recording sources does not change the config.
+func TestEveryConfigValueHasARecordedSource(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range version.Supported() {

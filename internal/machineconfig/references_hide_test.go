@@ -24,8 +24,8 @@ func parsed(t *testing.T, documents string) *Patch {
 	return ParsePatch(object)
 }
 
-// TestHide masks what patches refer to, nothing else that the Secret holds, and loses no part of an error.
-func TestHide(t *testing.T) {
+// Unreferenced keys of the Secret are not masked, and no other part of an error is lost.
+func TestOnlyReferencedValuesAreMaskedInErrors(t *testing.T) {
 	t.Parallel()
 
 	patch := parsed(t, "{kind: WireguardConfig, wireguardConfig: {name: wg0, privateKeySecretRef: {name: wg, key: private}}}, "+
@@ -42,8 +42,8 @@ func TestHide(t *testing.T) {
 		want   string
 		faults int
 	}{
-		"a fault":              {fault, "D: /f: ******** of admin is true and public", 1},
-		"a fault and another":  {errors.Join(fault, errors.New("no hunter2")), "D: /f: ******** of admin is true and public\nno ********", 1},
+		"one error":            {fault, "D: /f: ******** of admin is true and public", 1},
+		"two errors":           {errors.Join(fault, errors.New("no hunter2")), "D: /f: ******** of admin is true and public\nno ********", 1},
 		"lists in a list":      {errors.Join(errors.New("a"), errors.Join(fault, fault)), "a\nD: /f: ******** of admin is true and public\nD: /f: ******** of admin is true and public", 2},
 		"wrapped":              {fmt.Errorf("render hunter2: %w", fault), "render ********: D: /f: ******** of admin is true and public", 1},
 		"nothing of the value": {errors.New("admin"), "admin", 0},
@@ -63,8 +63,8 @@ func TestHide(t *testing.T) {
 	}
 }
 
-// TestStandIns says which fields stand-ins are in, whatever keys of maps are called.
-func TestStandIns(t *testing.T) {
+// Placeholders are located correctly even under map keys with unusual names.
+func TestReferencePlaceholdersAreLocatedByField(t *testing.T) {
 	t.Parallel()
 
 	const from = ": {secretKeyRef: {name: s, key: k}}"

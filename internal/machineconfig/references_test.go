@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// wireguardKey is a private key of WireGuard, as a Secret has it: with the newline that `wg genkey` writes.
+// wireguardKey is a WireGuard private key as stored in a Secret, with the newline that `wg genkey` writes.
 const wireguardKey = "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="
 
 const tunnel = `metadata: {name: tunnel}
@@ -24,17 +24,17 @@ spec:
   - {kind: WireguardConfig, wireguardConfig: {name: wg0, privateKeySecretRef: {name: wg, key: private}, listenPort: 51820}}
 `
 
-// secretOf is a Secret with one key.
+// secretOf returns a Secret with one key.
 func secretOf(name, key, value string) map[machineconfig.ObjectKey]machineconfig.Object {
 	return objectOf(machineconfig.KindSecret, name, key, value)
 }
 
-// objectOf is an object with one key.
+// objectOf returns a referenced Secret or ConfigMap with one key.
 func objectOf(kind, name, key, value string) map[machineconfig.ObjectKey]machineconfig.Object {
 	return map[machineconfig.ObjectKey]machineconfig.Object{{Kind: kind, Name: name}: secretWith(map[string][]byte{key: []byte(value)})}
 }
 
-func TestReferences(t *testing.T) {
+func TestReferencesAreResolvedIntoTheConfig(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.14", false)
@@ -87,8 +87,8 @@ func TestReferences(t *testing.T) {
 	}
 }
 
-// TestMissingReferences names patch, document, field, object and key.
-func TestMissingReferences(t *testing.T) {
+// The error for a missing reference names the patch, document, field, object and key.
+func TestMissingReferencesAreReported(t *testing.T) {
 	t.Parallel()
 
 	const at = "Cluster layer: TalosConfigPatch tunnel spec.documents[1]: WireguardConfig: /privateKeySecretRef: "
@@ -124,14 +124,14 @@ func TestMissingReferences(t *testing.T) {
 	}
 }
 
-// TestErrorsHideReferences has a value that Talos refuses: its words must not show it.
-func TestErrorsHideReferences(t *testing.T) {
+// Talos rejects the value from the Secret, and the error must not reveal it.
+func TestErrorsHideReferencedValues(t *testing.T) {
 	t.Parallel()
 
 	for name, value := range map[string]string{
-		"a text":     "correct-horse-battery-staple",
-		"a template": `"quoted" and {braced: [}`,
-		"lines":      "-----BEGIN PRIVATE KEY-----\ncorrect-horse-battery-staple\n-----END PRIVATE KEY-----\n",
+		"string value": "correct-horse-battery-staple",
+		"a template":   `"quoted" and {braced: [}`,
+		"lines":        "-----BEGIN PRIVATE KEY-----\ncorrect-horse-battery-staple\n-----END PRIVATE KEY-----\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -159,8 +159,7 @@ func TestErrorsHideReferences(t *testing.T) {
 	}
 }
 
-// TestWithout leaves out what cannot be had, and nothing else.
-func TestWithout(t *testing.T) {
+func TestOnlyUnavailableReferencesAreOmittedFromAPatch(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.14", false)
@@ -182,8 +181,8 @@ func TestWithout(t *testing.T) {
 	}
 }
 
-// TestReferencedContent has free-form content from Secrets and ConfigMaps, with what no plain field may have.
-func TestReferencedContent(t *testing.T) {
+// Free-form content from Secrets and ConfigMaps may hold values that are forbidden in plain fields.
+func TestReferencedContentIsRenderedAndHidden(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -208,7 +207,7 @@ func TestReferencedContent(t *testing.T) {
 			kind:     machineconfig.KindConfigMap, value: secretManifest, hidden: "correct-horse", fails: true,
 			want: at + "KubeInlineManifestConfig/m: /manifest: has a manifest of kind Secret with data",
 		},
-		"manifest that is none": {
+		"invalid manifest": {
 			document: "{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: m, manifestFrom: {secretKeyRef: {name: o, key: k}}}}",
 			kind:     machineconfig.KindSecret, value: "correct-horse: [", hidden: "correct-horse", fails: true,
 			want: at + "KubeInlineManifestConfig/m: /manifest: is not valid YAML",

@@ -125,6 +125,9 @@ type render struct {
 
 	// userHostname is set if a patch contains a HostnameConfig.
 	userHostname bool
+
+	// hadVIP is set if the endpoint was a virtual IP of the config after any step.
+	hadVIP bool
 }
 
 // prepare generates the base config and collects the steps to apply to it.
@@ -271,6 +274,8 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 		if err := each.apply(merged, provenance.observer(each.source)); err != nil {
 			return nil, nil, stepError(each.source, err)
 		}
+
+		r.hadVIP = r.hadVIP || r.in.Machine.ControlPlane && rules.HoldsVIP(merged.Documents(), r.in.Cluster.Spec.ControlPlaneEndpoint)
 	}
 
 	if err := r.settle(merged); err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// TestUnresolvedSecrets is a mistake of the caller, which must not make a config without what the Secrets hold.
-func TestUnresolvedSecrets(t *testing.T) {
+// Rendering without resolving Secrets first is a caller error, and must not yield a config that lacks their values.
+func TestUnresolvedSecretsFailTheRender(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.14", false)
@@ -25,8 +25,8 @@ func TestUnresolvedSecrets(t *testing.T) {
 	}
 }
 
-// TestConcurrentRenders share the bundle, the patches and the objects. The race detector watches.
-func TestConcurrentRenders(t *testing.T) {
+// The renders share the bundle, patches and objects, so that the race detector can find writes to them.
+func TestConcurrentRendersDoNotRace(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.14", false)
@@ -57,8 +57,7 @@ func TestConcurrentRenders(t *testing.T) {
 	group.Wait()
 }
 
-// TestStrayReference warns of a patch for another cluster that a TalosConfig refers to.
-func TestStrayReference(t *testing.T) {
+func TestReferenceToAPatchForAnotherClusterWarns(t *testing.T) {
 	t.Parallel()
 
 	const patchOfOther = "metadata: {name: p}\nspec: {layer: Pool, clusterName: c2, documents: [{kind: SysctlConfig, sysctlConfig: {params: {a.b: c}}}]}"

@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-func TestSelectContract(t *testing.T) {
+func TestContractIsSelectedByPrecedence(t *testing.T) {
 	t.Parallel()
 
 	type objects struct {
@@ -29,10 +29,10 @@ func TestSelectContract(t *testing.T) {
 	cases := map[string]struct {
 		in     objects
 		want   string
-		at     string // the fault's source
+		at     string // the error's source
 		reason machineconfig.Reason
 	}{
-		"what the machine was first rendered with, before all": {
+		"the machine's first contract takes precedence": {
 			in:   objects{pins: machineconfig.Pins{Machine: "v1.10", Cluster: "v1.11"}, talosConfig: "v1.12", clusterConfig: "v1.13", clusterTalos: "v1.14.1"},
 			want: "v1.10",
 		},
@@ -64,7 +64,7 @@ func TestSelectContract(t *testing.T) {
 		"no version": {
 			in: objects{clusterTalos: "latest"}, at: "Base layer: TalosClusterConfig c1 spec.talos.version", reason: machineconfig.ReasonRenderFailed,
 		},
-		"a machine's pin that is none": {
+		"invalid pin on the machine": {
 			in: objects{pins: machineconfig.Pins{Machine: "1.13"}, clusterTalos: "v1.14.1"},
 			at: "Base layer: TalosConfig w1 status.configContract", reason: machineconfig.ReasonRenderFailed,
 		},
@@ -101,7 +101,7 @@ func TestSelectContract(t *testing.T) {
 	}
 }
 
-func TestSelectClusterConfig(t *testing.T) {
+func TestClusterConfigIsSelectedByNameOrLabel(t *testing.T) {
 	t.Parallel()
 
 	config := func(name, namespace, cluster string, labels map[string]string) bootstrapv1.TalosClusterConfig {
@@ -164,8 +164,7 @@ func TestSelectClusterConfig(t *testing.T) {
 	}
 }
 
-// TestSelectPatches wants the patches of a machine, and their order.
-func TestSelectPatches(t *testing.T) {
+func TestPatchesAreSelectedAndOrderedForAMachine(t *testing.T) {
 	t.Parallel()
 
 	// The machine is w1, a Worker with pool=storage, of cluster c1 with site=lab.
@@ -203,9 +202,9 @@ func TestSelectPatches(t *testing.T) {
 			patches: []string{"cluster-late", "cluster-b", "every-cluster", "cluster-a", "cluster-early"},
 			want:    []string{"Cluster cluster-early", "Cluster cluster-a", "Cluster cluster-b", "Cluster every-cluster", "Cluster cluster-late"},
 		},
-		"not what is meant for others": {patches: []string{"other-cluster", "other-site", "control-planes", "other-pool"}},
-		"not without a target":         {patches: []string{"by-reference", "low-by-reference"}},
-		"not of another namespace":     {patches: []string{"cluster-a"}, other: "cluster-a"},
+		"skips patches for other machines": {patches: []string{"other-cluster", "other-site", "control-planes", "other-pool"}},
+		"skips patches without a target":   {patches: []string{"by-reference", "low-by-reference"}},
+		"skips other namespaces":           {patches: []string{"cluster-a"}, other: "cluster-a"},
 		"by reference, after the selected ones of the Pool layer, in the order of the references": {
 			patches: []string{"by-reference", "low-by-reference", "machine", "pool"}, refs: []string{"low-by-reference", "by-reference"},
 			want: []string{"Pool pool", "Pool low-by-reference", "Pool by-reference", "Machine machine"},
@@ -260,7 +259,7 @@ func TestSelectPatches(t *testing.T) {
 	}
 }
 
-func TestNewMachine(t *testing.T) {
+func TestMachineInputIsBuiltFromTheMachine(t *testing.T) {
 	t.Parallel()
 
 	taints := []clusterv1.MachineTaint{{Key: "a", Effect: corev1.TaintEffectNoSchedule, Propagation: clusterv1.MachineTaintPropagationAlways}}
@@ -283,7 +282,7 @@ func TestNewMachine(t *testing.T) {
 		t.Errorf("role %s", got.Role())
 	}
 
-	// The label's value says nothing.
+	// Only the presence of the control-plane label matters, not its value.
 	machine.Labels = map[string]string{clusterv1.MachineControlPlaneLabel: "false"}
 	if got = machineconfig.NewMachine(machine); !got.ControlPlane || got.Role() != bootstrapv1.MachineRoleControlPlane {
 		t.Errorf("a machine with the control-plane label is a %s", got.Role())

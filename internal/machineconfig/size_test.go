@@ -22,8 +22,8 @@ spec:
     config: {machine: {files: [{path: /var/etc/NAME, op: create, permissions: 420, CONTENT}]}}
 `
 
-// TestConfigTooLarge names what makes the config large, be it a patch or what one refers to.
-func TestConfigTooLarge(t *testing.T) {
+// The error names the largest source: a patch, or an object that a patch references.
+func TestOversizedConfigNamesTheLargestSource(t *testing.T) {
 	t.Parallel()
 
 	const most = 1 << 20
@@ -86,8 +86,7 @@ func TestConfigTooLarge(t *testing.T) {
 	}
 }
 
-// TestConfigTooLargeByTrustRoots: the Secrets of a TalosClusterConfig count too.
-func TestConfigTooLargeByTrustRoots(t *testing.T) {
+func TestTrustRootsCountTowardTheConfigSize(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.14", false)

@@ -12,8 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// TestStorageFaults wants each fault of a TalosStorage said of that TalosStorage and its field.
-func TestStorageFaults(t *testing.T) {
+func TestStorageErrorsNameTheObjectAndField(t *testing.T) {
 	t.Parallel()
 
 	broken := &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: "pool", Operator: "Is"}}}

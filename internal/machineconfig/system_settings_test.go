@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// settings are each setting of the system layer alone.
+// settings lists each TalosClusterConfig and TalosConfig setting that Ichor translates into the machine config.
 var settings = map[string]setting{
 	"network.kubeProxy Disabled": {
 		change: cluster(func(s *bootstrapv1.TalosClusterConfigSpec) { s.Network.KubeProxy = bootstrapv1.Disabled }),
@@ -108,7 +108,7 @@ var settings = map[string]setting{
 
 			return len(r.legacy().ClusterConfig.ClusterAcceptedCAs)
 		},
-		// A worker of the modern layout has the cluster's own there, beside the accepted one.
+		// From contract 1.14 on, a worker lists the cluster's own CA in addition to the accepted one.
 		want:      choose(func(o on) bool { return o.modern() && !o.controlPlane }, 2, 1),
 		effective: everywhere,
 	},

@@ -15,10 +15,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// controlPlaneTaint keeps pods off control planes, and is what allowSchedulingOnControlPlanes is about.
+// controlPlaneTaint keeps pods off control-plane nodes. allowSchedulingOnControlPlanes removes it.
 const controlPlaneTaint = "node-role.kubernetes.io/control-plane"
 
-// on is the contract and role that a setting's effect is looked at.
+// on is the config contract and machine role for which a setting's effect is checked.
 type on struct {
 	contract     version.Contract
 	controlPlane bool
@@ -30,8 +30,8 @@ func (o on) modern() bool { return o.contract.AtLeast(14) }
 type setting struct {
 	change func(*testing.T, *machineconfig.Input)
 
-	// see gives what the config says of it, in whichever document, and want what it should say. Where effective holds, the config
-	// must say something else without the setting, and elsewhere the same.
+	// see extracts the setting's value from the config, and want returns the expected value. Where effective is true, the value must differ
+	// without the setting; elsewhere it must be the same.
 	see       func(rendered, on) any
 	want      func(on) any
 	effective func(on) bool
@@ -41,7 +41,8 @@ func everywhere(on) bool        { return true }
 func onControlPlanes(o on) bool { return o.controlPlane }
 func onWorkers(o on) bool       { return !o.controlPlane }
 
-// whereManifestsAre is where the pod network is spoken of: in the legacy layout on every machine, though control planes deploy it.
+// whereManifestsAre selects the configs that describe the pod network. Before contract 1.14 every machine has it, although only control
+// planes deploy it.
 func whereManifestsAre(o on) bool { return o.controlPlane || !o.modern() }
 
 func fixed(value any) func(on) any   { return func(on) any { return value } }
@@ -64,7 +65,7 @@ type rendered struct {
 	warnings []string
 }
 
-// legacy is the legacy document, with nothing in it nil that the tests look into.
+// legacy returns the legacy document, with every field that tests read non-nil.
 func (r rendered) legacy() *v1alpha1.Config {
 	document := *r.RawV1Alpha1()
 	if document.ClusterConfig == nil {
@@ -97,7 +98,7 @@ func documentsOf[T any](r rendered) []T {
 	return found
 }
 
-// first is the one document of a type, or an empty one.
+// first returns the only document of a type, or an empty one.
 func first[D any](r rendered) *D {
 	if documents := documentsOf[*D](r); len(documents) > 0 {
 		return documents[0]
@@ -122,8 +123,8 @@ func renderOf(t *testing.T, in machineconfig.Input) rendered {
 	return rendered{provider, config.Warnings}
 }
 
-// TestSettings sets each setting alone and looks for its effect in the config, for each supported contract and both roles.
-func TestSettings(t *testing.T) {
+// Each setting is applied alone, for every supported config contract and both machine roles.
+func TestEachSettingTakesEffectInTheConfig(t *testing.T) {
 	t.Parallel()
 
 	for name, each := range settings {

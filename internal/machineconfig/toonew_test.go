@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// TestOlderTalosIsNotGivenWhatItCannotRead renders patches whose kinds and fields an older Talos knows, and whose values it does not.
-func TestOlderTalosIsNotGivenWhatItCannotRead(t *testing.T) {
+// The older Talos supports the patches' kinds and fields, but not their values.
+func TestValuesTooNewForTalosAreRejected(t *testing.T) {
 	t.Parallel()
 
 	const (

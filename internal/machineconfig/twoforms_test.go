@@ -12,8 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// TestTwoForms renders a document in the Cluster layer beside a legacy one in the Pool layer. Talos joins the two on the node.
-func TestTwoForms(t *testing.T) {
+// A cluster-wide patch sets a value in its own document kind, and a pool's patch sets it in the legacy document. Talos would combine them
+// on the node.
+func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -23,8 +24,8 @@ func TestTwoForms(t *testing.T) {
 	)
 
 	for name, tc := range map[string]struct {
-		modern, legacy string // documents, as Talos has them
-		at, other      string // the legacy field, and the other's document and field; none when both are fine
+		modern, legacy string // documents in Talos' format
+		at, other      string // the legacy field, and the conflicting document and field; empty if valid
 		write          string
 	}{
 		"sysctl":          {document + "SysctlConfig, params: {vm.swappiness: '1'}}", "{machine: {sysctls: {vm.swappiness: '60'}}}", "/machine/sysctls/vm.swappiness", "SysctlConfig /params/vm.swappiness", "SysctlConfig (params)"},
@@ -91,8 +92,9 @@ func TestTwoForms(t *testing.T) {
 	}
 }
 
-// TestTwoFormsOfOneObject: an object that contradicts itself is named once, and what the cluster's settings make is named too.
-func TestTwoFormsOfOneObject(t *testing.T) {
+// An object that sets a value in both the legacy and the new form is named once. Documents generated from the cluster's settings are named
+// too.
+func TestConflictingFormsInOneObjectNameItOnce(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.14", false)
@@ -117,7 +119,7 @@ func TestTwoFormsOfOneObject(t *testing.T) {
 	}
 }
 
-// talosPatch is a patch of documents as Talos writes them.
+// talosPatch returns a patch built from documents in Talos' own format.
 func talosPatch(t *testing.T, name string, layer bootstrapv1.PatchLayer, document string) *machineconfig.Patch {
 	t.Helper()
 

@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// document is one that Talos reads.
+// document returns a document in Talos' format.
 func document(kind, rest string) string {
 	return fmt.Sprintf("{apiVersion: v1alpha1, kind: %s, %s}", kind, rest)
 }
@@ -26,7 +26,7 @@ const (
 	agentImage = "image: registry.example.com/agent:1.2.3"
 )
 
-// wrongValues has values that machinery takes and nothing on a node does. They are cases of TestWrongAlone.
+// wrongValues are values that machinery accepts but a node cannot use. They are cases of TestPatchesThatAreInvalidAloneAreRejected.
 var wrongValues = map[string]struct{ contract, document, want string }{
 	"bond with a long name":    {"v1.14", document("BondConfig", "name: bond-of-the-storage, links: [eth0], bondMode: active-backup"), "BondConfig/bond-of-the-storage: /name: is not a valid link name"},
 	"VLAN with a slash":        {"v1.13", document("VLANConfig", "name: eth0/5, vlanID: 5, parent: eth0"), "VLANConfig/eth0/5: /name: is not a valid link name"},
@@ -86,7 +86,7 @@ var wrongValues = map[string]struct{ contract, document, want string }{
 	"kubelet's directory":                        {"v1.14", document("KubeletConfig", "extraArgs: {root-dir: /var/kubelet}"), "KubeletConfig: /extraArgs/root-dir: is managed by Talos"},
 }
 
-// wrongLegacy has the same of the legacy document, and names. They are cases of TestWrongAlone.
+// wrongLegacy are unusable values and invalid names in the legacy document. They are cases of TestPatchesThatAreInvalidAloneAreRejected.
 var wrongLegacy = map[string]struct{ contract, document, want string }{
 	"link by a sentence":     {"v1.14", document("DHCPv4Config", "name: the first one"), "DHCPv4Config/the first one: /name: is not a valid link name"},
 	"member by a path":       {"v1.14", document("BridgeConfig", "name: br0, links: [/dev/eth0]"), "BridgeConfig/br0: /links/0: is not a valid link name"},
@@ -110,104 +110,104 @@ var wrongLegacy = map[string]struct{ contract, document, want string }{
 	"manifest from a text":   {"v1.13", "{cluster: {extraManifests: [not a url]}}", "Config: /cluster/extraManifests/0: is not a URL"},
 }
 
-// wrongTogether has what only the merged config shows: a patch of it may be right.
+// wrongTogether lists errors that only the merged config shows. Each patch may be valid alone.
 var wrongTogether = map[string]struct{ contract, document, want string }{
-	"a link in two others": {
+	"link in two parents": {
 		"v1.14", document("BondConfig", "name: bond0, links: [eth0, eth1], bondMode: active-backup") + "\n---\n" + document("BridgeConfig", "name: br0, links: [eth1]"),
 		"BridgeConfig/br0: /links/0: eth1 is in BondConfig/bond0 (/links/1) too, but a link can have only one master",
 	},
-	"legacy bond of nothing": {"v1.12", "{machine: {network: {interfaces: [{interface: bond0, dhcp: true, bond: {mode: 802.3ad}}]}}}", "Config: /machine/network/interfaces/0/bond/interfaces: is empty"},
-	"a link twice":           {"v1.14", document("BondConfig", "name: bond0, links: [eth0, eth0], bondMode: active-backup"), "BondConfig/bond0: /links/1: eth0 is in this list twice"},
+	"legacy bond without links": {"v1.12", "{machine: {network: {interfaces: [{interface: bond0, dhcp: true, bond: {mode: 802.3ad}}]}}}", "Config: /machine/network/interfaces/0/bond/interfaces: is empty"},
+	"a link twice":              {"v1.14", document("BondConfig", "name: bond0, links: [eth0, eth0], bondMode: active-backup"), "BondConfig/bond0: /links/1: eth0 is in this list twice"},
 	"a link in a legacy bond too": {
 		"v1.13", "{machine: {network: {interfaces: [{interface: bond0, bond: {mode: active-backup, interfaces: [eth0]}}]}}}\n---\n" + document("BridgeConfig", "name: br0, links: [eth0]"),
 		"BridgeConfig/br0: /links/0: eth0 is in Config (/machine/network/interfaces/0/bond/interfaces/0) too",
 	},
-	"a bond of itself": {"v1.14", document("BondConfig", "name: bond0, links: [bond0], bondMode: active-backup"), "BondConfig/bond0: /links/0: makes the link depend on itself (bond0 on bond0)"},
-	"a VLAN of itself": {"v1.14", document("VLANConfig", "name: a.5, vlanID: 5, parent: a.5"), "VLANConfig/a.5: /parent: makes the link depend on itself"},
-	"a circle of three": {
+	"bond that contains itself": {"v1.14", document("BondConfig", "name: bond0, links: [bond0], bondMode: active-backup"), "BondConfig/bond0: /links/0: makes the link depend on itself (bond0 on bond0)"},
+	"VLAN on itself":            {"v1.14", document("VLANConfig", "name: a.5, vlanID: 5, parent: a.5"), "VLANConfig/a.5: /parent: makes the link depend on itself"},
+	"cycle of three links": {
 		"v1.14", document("BridgeConfig", "name: br0, links: [vlan5]") + "\n---\n" + document("VLANConfig", "name: vlan5, vlanID: 5, parent: bond0") + "\n---\n" +
 			document("BondConfig", "name: bond0, links: [br0], bondMode: active-backup"),
 		"VLANConfig/vlan5: /parent: makes the link depend on itself (bond0 on br0 on vlan5 on bond0)",
 	},
-	"a tag twice": {
+	"duplicate VLAN tag": {
 		"v1.14", document("VLANConfig", "name: a, vlanID: 5, parent: eth0") + "\n---\n" + document("VLANConfig", "name: b, vlanID: 5, parent: eth0"),
 		"VLANConfig/b: /vlanID: VLANConfig/a has the same VLAN ID on eth0",
 	},
-	"two links of a name": {
+	"two links with one name": {
 		"v1.14", document("BondConfig", "name: a, links: [eth0], bondMode: active-backup") + "\n---\n" + document("DummyLinkConfig", "name: a"),
 		"DummyLinkConfig/a: /name: BondConfig/a has the same name, but each link needs a unique one",
 	},
-	"a peer of the name of a link": {
+	"peer named like a link": {
 		"v1.14", document("DummyLinkConfig", "name: a") + "\n---\n" + document("VethConfig", "name: b, peer: {name: a}"),
 		"VethConfig/b: /peer/name: DummyLinkConfig/a has the same name",
 	},
-	"two volumes of a name": {
+	"two volumes with one name": {
 		"v1.14", document("UserVolumeConfig", "name: a, volumeType: directory") + "\n---\n" + document("ExistingVolumeConfig", "name: a, discovery: {volumeSelector: {match: 'true'}}"),
 		"ExistingVolumeConfig/a: /name: UserVolumeConfig/a has the same name, but each volume below /var/mnt needs a unique one",
 	},
-	"links checked in two ways":        {"v1.14", document("BondConfig", "name: b, links: [eth0], bondMode: active-backup, miimon: 100, arpInterval: 100, arpIpTargets: [10.0.0.1]"), "BondConfig/b: /arpInterval: conflicts with miimon"},
-	"links checked by nobody":          {"v1.14", document("BondConfig", "name: b, links: [eth0], bondMode: active-backup, arpInterval: 100"), "BondConfig/b: /arpInterval: requires a target address"},
-	"a quantity that is none":          {"v1.14", document("KubeAPIServerConfig", "resources: {requests: {cpu: lots}}"), "KubeAPIServerConfig: /resources/requests/cpu: is not a valid quantity"},
+	"links monitored in two ways":      {"v1.14", document("BondConfig", "name: b, links: [eth0], bondMode: active-backup, miimon: 100, arpInterval: 100, arpIpTargets: [10.0.0.1]"), "BondConfig/b: /arpInterval: conflicts with miimon"},
+	"links not monitored":              {"v1.14", document("BondConfig", "name: b, links: [eth0], bondMode: active-backup, arpInterval: 100"), "BondConfig/b: /arpInterval: requires a target address"},
+	"invalid quantity":                 {"v1.14", document("KubeAPIServerConfig", "resources: {requests: {cpu: lots}}"), "KubeAPIServerConfig: /resources/requests/cpu: is not a valid quantity"},
 	"a limit below the request":        {"v1.14", document("KubeSchedulerConfig", "resources: {requests: {memory: 2Gi}, limits: {memory: 1Gi}}"), "KubeSchedulerConfig: /resources/limits/memory: is 1Gi, less than the 2Gi"},
-	"a limit below what Talos asks":    {"v1.14", document("KubeAPIServerConfig", "resources: {limits: {memory: 256Mi}}"), "KubeAPIServerConfig: /resources/limits/memory: is 256Mi, less than the 512Mi"},
+	"limit below Talos' request":       {"v1.14", document("KubeAPIServerConfig", "resources: {limits: {memory: 256Mi}}"), "KubeAPIServerConfig: /resources/limits/memory: is 256Mi, less than the 512Mi"},
 	"a legacy limit below the request": {"v1.13", "{cluster: {controllerManager: {resources: {requests: {cpu: '2'}, limits: {cpu: '1'}}}}}", "Config: /cluster/controllerManager/resources/limits/cpu: is 1, less than the 2"},
 	"KubePrism on the API's port":      {"v1.14", document("KubePrismConfig", "port: 6443"), "KubePrismConfig: /port: 6443 is the port of the API server"},
 	"KubePrism on etcd's port":         {"v1.13", "{machine: {features: {kubePrism: {enabled: true, port: 2379}}}}", "Config: /machine/features/kubePrism/port: 2379 is the port of etcd"},
-	"a pod of Talos' name": {
+	"pod named like one of Talos'": {
 		"v1.14", document("KubeStaticPodConfig", "name: a, pod: {apiVersion: v1, kind: Pod, metadata: {name: kube-apiserver, namespace: kube-system}, spec: {containers: [{name: a, image: b}]}}"),
 		"KubeStaticPodConfig/a: /pod: has the name of Talos' own pod kube-system/kube-apiserver",
 	},
-	"networks of pods":                 {"v1.14", document("KubeNetworkConfig", "podSubnets: [10.1.0.0/16]"), "KubeNetworkConfig: /podSubnets: comes from spec.clusterNetwork.pods of the Cluster"},
-	"legacy networks":                  {"v1.13", "{cluster: {network: {serviceSubnets: [nonsense]}}}", "Config: /cluster/network/serviceSubnets: comes from spec.clusterNetwork.services"},
-	"kubelet of another version":       {"v1.14", document("KubeletConfig", "image: 'registry.example.com/kubelet:v1.33.0'"), "KubeletConfig: /image: has Kubernetes version v1.33.0, but the Machine specifies v1.34.2"},
-	"legacy API server of another":     {"v1.13", "{cluster: {apiServer: {image: 'registry.k8s.io/kube-apiserver:v1.34.1'}}}", "Config: /cluster/apiServer/image: has Kubernetes version v1.34.1"},
-	"image that is none":               {"v1.14", "{cluster: {etcd: {image: No Image}}}", "Config: /cluster/etcd/image: is not a valid image reference"},
-	"etcd flag with a typo":            {"v1.13", "{cluster: {etcd: {extraArgs: {election-timout: '5000'}}}}", "Config: /cluster/etcd/extraArgs/election-timout: etcd 3.6 has no such flag, and would not start: did you mean election-timeout?"},
-	"etcd flag of long ago":            {"v1.12", "{cluster: {etcd: {extraArgs: {enable-v2: 'true'}}}}", "Config: /cluster/etcd/extraArgs/enable-v2: etcd 3.6 has no such flag"},
-	"etcd flag of the one before":      {"v1.14", "{cluster: {etcd: {extraArgs: {experimental-corrupt-check-time: 4h}}}}", "Config: /cluster/etcd/extraArgs/experimental-corrupt-check-time: was removed in etcd 3.7, which would not start with it: write corrupt-check-time"},
-	"mount that cannot be made":        {"v1.13", "{machine: {kubelet: {extraMounts: [{destination: /var/data, type: bind, source: /data, options: [bind, rw]}]}}}", "Config: /machine/kubelet/extraMounts/0/source: \"/data\" does not exist and cannot be created"},
-	"etcd gate of the one before":      {"v1.14", "{cluster: {etcd: {extraArgs: {experimental-enable-lease-checkpoint: 'true'}}}}", "Config: /cluster/etcd/extraArgs/experimental-enable-lease-checkpoint: was removed in etcd 3.7, which would not start with it: remove it, because Talos manages"},
-	"etcd gates of Talos":              {"v1.14", "{cluster: {etcd: {extraArgs: {feature-gates: 'SetMemberLocalAddr=true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: is managed by Talos, and etcd would not start with it in the config: remove it"},
-	"etcd gates of Talos and an image": {"v1.14", "{cluster: {etcd: {image: 'registry.k8s.io/etcd:v3.6.8', extraArgs: {feature-gates: 'SetMemberLocalAddr=true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: is managed by Talos, and etcd would not start with it in the config: remove it"},
-	"etcd progress of the next Talos":  {"v1.14", "{cluster: {etcd: {extraArgs: {watch-progress-notify-interval: 5m}}}}", "Config: /cluster/etcd/extraArgs/watch-progress-notify-interval: is managed by Talos, and etcd would not start with it in the config: remove it"},
-	"etcd by HTTP":                     {"v1.14", "{cluster: {etcd: {extraArgs: {listen-client-http-urls: 'http://127.0.0.1:2390'}}}}", "Config: /cluster/etcd/extraArgs/listen-client-http-urls: is managed by Talos, and etcd would not start with it in the config: remove it"},
-	"etcd gate of old Talos":           {"v1.13", "{cluster: {etcd: {extraArgs: {feature-gates: 'SetMemberLocalAddr=true,InitialCorruptCheck=true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: names InitialCorruptCheck, which Talos sets itself with the flag experimental-initial-corrupt-check"},
-	"etcd gate of older Talos":         {"v1.12", "{cluster: {etcd: {extraArgs: {feature-gates: 'CompactHashCheck=false'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: names CompactHashCheck, which Talos sets itself"},
-	"etcd gate and its flag":           {"v1.13", "{cluster: {etcd: {extraArgs: {feature-gates: 'LeaseCheckpoint=true', experimental-enable-lease-checkpoint: 'true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: names LeaseCheckpoint, which the flag experimental-enable-lease-checkpoint sets as well"},
-	"etcd gate of the next one":        {"v1.13", "{cluster: {etcd: {extraArgs: {feature-gates: 'FastLeaseKeepAlive=true'}}}}", `Config: /cluster/etcd/extraArgs/feature-gates: is "FastLeaseKeepAlive=true", but etcd requires the names of its feature gates`},
-	"etcd origin without a port":       {"v1.13", "{cluster: {etcd: {extraArgs: {cors: 'https://ui.example.com'}}}}", `Config: /cluster/etcd/extraArgs/cors: is "https://ui.example.com", but etcd requires * alone, or URLs with a port and no path`},
-	"etcd origin with a path":          {"v1.14", "{cluster: {etcd: {extraArgs: {cors: 'https://ui.example.com:443/'}}}}", `Config: /cluster/etcd/extraArgs/cors: is "https://ui.example.com:443/"`},
-	"etcd origin and all":              {"v1.14", "{cluster: {etcd: {extraArgs: {cors: '*,https://ui.example.com:443'}}}}", `Config: /cluster/etcd/extraArgs/cors: is "*,https://ui.example.com:443"`},
-	"etcd origin of a file":            {"v1.14", "{cluster: {etcd: {extraArgs: {cors: 'ftp://ui.example.com:21'}}}}", `Config: /cluster/etcd/extraArgs/cors: is "ftp://ui.example.com:21"`},
-	"etcd too old for Talos":           {"v1.14", "{cluster: {etcd: {image: 'registry.k8s.io/etcd:3.5.21-0', extraArgs: {enable-v2: 'false'}}}}", "Config: /cluster/etcd/image: is etcd 3.5, which does not start with the flags that Talos v1.14.0 passes"},
-	"etcd too new for Talos":           {"v1.13", "{cluster: {etcd: {image: 'registry.k8s.io/etcd:v3.7.1'}}}", "Config: /cluster/etcd/image: is etcd 3.7, which does not start with the flags that Talos v1.13.0 passes"},
-	"etcd duration":                    {"v1.13", "{cluster: {etcd: {extraArgs: {corrupt-check-time: '12'}}}}", `Config: /cluster/etcd/extraArgs/corrupt-check-time: is "12", but etcd requires a duration`},
-	"etcd experimental duration":       {"v1.13", "{cluster: {etcd: {extraArgs: {experimental-corrupt-check-time: '12'}}}}", `Config: /cluster/etcd/extraArgs/experimental-corrupt-check-time: is "12", but etcd requires a duration`},
-	"etcd yes":                         {"v1.13", "{cluster: {etcd: {extraArgs: {enable-pprof: 'yes'}}}}", `Config: /cluster/etcd/extraArgs/enable-pprof: is "yes", but etcd requires true or false`},
-	"etcd metrics without a URL":       {"v1.13", "{cluster: {etcd: {extraArgs: {listen-metrics-urls: '0.0.0.0:2381'}}}}", "Config: /cluster/etcd/extraArgs/listen-metrics-urls: is \"0.0.0.0:2381\", but etcd requires URLs with an IP address and a port"},
-	"etcd log level":                   {"v1.13", "{cluster: {etcd: {extraArgs: {log-level: verbose}}}}", "Config: /cluster/etcd/extraArgs/log-level: is \"verbose\", but etcd requires one of debug, info"},
-	"etcd version of TLS":              {"v1.13", "{cluster: {etcd: {extraArgs: {tls-min-version: '1.2'}}}}", "Config: /cluster/etcd/extraArgs/tls-min-version: is \"1.2\", but etcd requires one of TLS1.2, TLS1.3"},
-	"etcd cipher":                      {"v1.13", "{cluster: {etcd: {extraArgs: {cipher-suites: TLS_FOO}}}}", "Config: /cluster/etcd/extraArgs/cipher-suites: is \"TLS_FOO\", but etcd requires names of cipher suites"},
-	"TLS of the API server":            {"v1.14", document("KubeAPIServerConfig", "extraArgs: {tls-min-version: VersionTLS13}"), "KubeAPIServerConfig: /extraArgs/tls-min-version: is managed by Talos since 1.14"},
-	"etcd feature gate":                {"v1.13", "{cluster: {etcd: {extraArgs: {feature-gates: 'Fast=true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: is \"Fast=true\", but etcd requires the names of its feature gates"},
-	"etcd revisions in hours":          {"v1.13", "{cluster: {etcd: {extraArgs: {auto-compaction-mode: revision, auto-compaction-retention: 8h}}}}", "Config: /cluster/etcd/extraArgs/auto-compaction-retention: must be a number of revisions"},
-	"snapshots below zero":             {"v1.14", "{cluster: {etcd: {extraArgs: {snapshot-count: '-1'}}}}", `Config: /cluster/etcd/extraArgs/snapshot-count: is "-1", but etcd requires a whole number`},
-	"quota with a unit":                {"v1.14", "{cluster: {etcd: {extraArgs: {quota-backend-bytes: 8GiB}}}}", `Config: /cluster/etcd/extraArgs/quota-backend-bytes: is "8GiB", but etcd requires a whole number`},
-	"mode of compaction":               {"v1.14", "{cluster: {etcd: {extraArgs: {auto-compaction-mode: hourly}}}}", `Config: /cluster/etcd/extraArgs/auto-compaction-mode: is "hourly", but etcd requires one of periodic, revision`},
-	"times of etcd":                    {"v1.14", "{cluster: {etcd: {extraArgs: {heartbeat-interval: '500'}}}}", "Config: /cluster/etcd/extraArgs/heartbeat-interval: etcd would not start: its election-timeout (1000 ms) must be at least 5 times"},
-	"addresses of etcd":                {"v1.14", "{cluster: {etcd: {advertisedSubnets: [10.0.0.0/8, '!10.0.0.0/8']}}}", "Config: /cluster/etcd/advertisedSubnets: matches no address"},
-	"no address to listen on":          {"v1.13", "{cluster: {etcd: {listenSubnets: ['!0.0.0.0/0', '!::/0']}}}", "Config: /cluster/etcd/listenSubnets: matches no address"},
-	"addresses of the kubelet":         {"v1.14", document("KubeNodeConfig", "nodeIP: {validSubnets: [10.1.0.0/16, '!10.0.0.0/8']}"), "KubeNodeConfig: /nodeIP/validSubnets: matches no address"},
-	"legacy addresses":                 {"v1.12", "{machine: {kubelet: {nodeIP: {validSubnets: [10.1.0.0/16, '!10.1.0.0/16']}}}}", "Config: /machine/kubelet/nodeIP/validSubnets: matches no address"},
-	"tiny EPHEMERAL":                   {"v1.13", document("VolumeConfig", "name: EPHEMERAL, provisioning: {maxSize: 100MiB}"), "VolumeConfig/EPHEMERAL: /provisioning/maxSize: is 100 MiB, and a machine needs at least 2048 MiB"},
-	"nodes to score":                   {"v1.14", document("KubeSchedulerConfig", "config: {percentageOfNodesToScore: 500}"), "KubeSchedulerConfig: /config/percentageOfNodesToScore: is 500"},
-	"profiles of a name":               {"v1.13", "{cluster: {scheduler: {config: {profiles: [{schedulerName: a}, {schedulerName: a}]}}}}", "Config: /cluster/scheduler/config/profiles/1/schedulerName: is a as in another profile"},
-	"mode of kube-proxy":               {"v1.14", document("KubeProxyConfig", "config: {mode: eBPF}"), `KubeProxyConfig: /config/mode: is "eBPF"`},
-	"pods of kube-proxy":               {"v1.14", document("KubeProxyConfig", "config: {clusterCIDR: '10.244.0.0/16,nope'}"), "KubeProxyConfig: /config/clusterCIDR: is not a valid CIDR"},
-	"address of a metric":              {"v1.14", document("KubeProxyConfig", "config: {metricsBindAddress: 0.0.0.0}"), "KubeProxyConfig: /config/metricsBindAddress: must be an IP address and a port"},
+	"networks of pods":                     {"v1.14", document("KubeNetworkConfig", "podSubnets: [10.1.0.0/16]"), "KubeNetworkConfig: /podSubnets: comes from spec.clusterNetwork.pods of the Cluster"},
+	"legacy networks":                      {"v1.13", "{cluster: {network: {serviceSubnets: [nonsense]}}}", "Config: /cluster/network/serviceSubnets: comes from spec.clusterNetwork.services"},
+	"kubelet of another version":           {"v1.14", document("KubeletConfig", "image: 'registry.example.com/kubelet:v1.33.0'"), "KubeletConfig: /image: has Kubernetes version v1.33.0, but the Machine specifies v1.34.2"},
+	"legacy API server of another version": {"v1.13", "{cluster: {apiServer: {image: 'registry.k8s.io/kube-apiserver:v1.34.1'}}}", "Config: /cluster/apiServer/image: has Kubernetes version v1.34.1"},
+	"invalid image":                        {"v1.14", "{cluster: {etcd: {image: No Image}}}", "Config: /cluster/etcd/image: is not a valid image reference"},
+	"etcd flag with a typo":                {"v1.13", "{cluster: {etcd: {extraArgs: {election-timout: '5000'}}}}", "Config: /cluster/etcd/extraArgs/election-timout: etcd 3.6 has no such flag, and would not start: did you mean election-timeout?"},
+	"long-removed etcd flag":               {"v1.12", "{cluster: {etcd: {extraArgs: {enable-v2: 'true'}}}}", "Config: /cluster/etcd/extraArgs/enable-v2: etcd 3.6 has no such flag"},
+	"etcd flag of the one before":          {"v1.14", "{cluster: {etcd: {extraArgs: {experimental-corrupt-check-time: 4h}}}}", "Config: /cluster/etcd/extraArgs/experimental-corrupt-check-time: was removed in etcd 3.7, which would not start with it: write corrupt-check-time"},
+	"mount that cannot be created":         {"v1.13", "{machine: {kubelet: {extraMounts: [{destination: /var/data, type: bind, source: /data, options: [bind, rw]}]}}}", "Config: /machine/kubelet/extraMounts/0/source: \"/data\" does not exist and cannot be created"},
+	"etcd gate of the previous release":    {"v1.14", "{cluster: {etcd: {extraArgs: {experimental-enable-lease-checkpoint: 'true'}}}}", "Config: /cluster/etcd/extraArgs/experimental-enable-lease-checkpoint: was removed in etcd 3.7, which would not start with it: remove it, because Talos manages"},
+	"etcd gates of Talos":                  {"v1.14", "{cluster: {etcd: {extraArgs: {feature-gates: 'SetMemberLocalAddr=true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: is managed by Talos, and etcd would not start with it in the config: remove it"},
+	"etcd gates of Talos and an image":     {"v1.14", "{cluster: {etcd: {image: 'registry.k8s.io/etcd:v3.6.8', extraArgs: {feature-gates: 'SetMemberLocalAddr=true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: is managed by Talos, and etcd would not start with it in the config: remove it"},
+	"etcd progress of the next Talos":      {"v1.14", "{cluster: {etcd: {extraArgs: {watch-progress-notify-interval: 5m}}}}", "Config: /cluster/etcd/extraArgs/watch-progress-notify-interval: is managed by Talos, and etcd would not start with it in the config: remove it"},
+	"etcd over HTTP":                       {"v1.14", "{cluster: {etcd: {extraArgs: {listen-client-http-urls: 'http://127.0.0.1:2390'}}}}", "Config: /cluster/etcd/extraArgs/listen-client-http-urls: is managed by Talos, and etcd would not start with it in the config: remove it"},
+	"etcd gate of old Talos":               {"v1.13", "{cluster: {etcd: {extraArgs: {feature-gates: 'SetMemberLocalAddr=true,InitialCorruptCheck=true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: names InitialCorruptCheck, which Talos sets itself with the flag experimental-initial-corrupt-check"},
+	"etcd gate of older Talos":             {"v1.12", "{cluster: {etcd: {extraArgs: {feature-gates: 'CompactHashCheck=false'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: names CompactHashCheck, which Talos sets itself"},
+	"etcd gate and its flag":               {"v1.13", "{cluster: {etcd: {extraArgs: {feature-gates: 'LeaseCheckpoint=true', experimental-enable-lease-checkpoint: 'true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: names LeaseCheckpoint, which the flag experimental-enable-lease-checkpoint sets as well"},
+	"etcd gate of the next release":        {"v1.13", "{cluster: {etcd: {extraArgs: {feature-gates: 'FastLeaseKeepAlive=true'}}}}", `Config: /cluster/etcd/extraArgs/feature-gates: is "FastLeaseKeepAlive=true", but etcd requires the names of its feature gates`},
+	"etcd origin without a port":           {"v1.13", "{cluster: {etcd: {extraArgs: {cors: 'https://ui.example.com'}}}}", `Config: /cluster/etcd/extraArgs/cors: is "https://ui.example.com", but etcd requires * alone, or URLs with a port and no path`},
+	"etcd origin with a path":              {"v1.14", "{cluster: {etcd: {extraArgs: {cors: 'https://ui.example.com:443/'}}}}", `Config: /cluster/etcd/extraArgs/cors: is "https://ui.example.com:443/"`},
+	"etcd origin and all":                  {"v1.14", "{cluster: {etcd: {extraArgs: {cors: '*,https://ui.example.com:443'}}}}", `Config: /cluster/etcd/extraArgs/cors: is "*,https://ui.example.com:443"`},
+	"etcd origin of a file":                {"v1.14", "{cluster: {etcd: {extraArgs: {cors: 'ftp://ui.example.com:21'}}}}", `Config: /cluster/etcd/extraArgs/cors: is "ftp://ui.example.com:21"`},
+	"etcd too old for Talos":               {"v1.14", "{cluster: {etcd: {image: 'registry.k8s.io/etcd:3.5.21-0', extraArgs: {enable-v2: 'false'}}}}", "Config: /cluster/etcd/image: is etcd 3.5, which does not start with the flags that Talos v1.14.0 passes"},
+	"etcd too new for Talos":               {"v1.13", "{cluster: {etcd: {image: 'registry.k8s.io/etcd:v3.7.1'}}}", "Config: /cluster/etcd/image: is etcd 3.7, which does not start with the flags that Talos v1.13.0 passes"},
+	"etcd duration":                        {"v1.13", "{cluster: {etcd: {extraArgs: {corrupt-check-time: '12'}}}}", `Config: /cluster/etcd/extraArgs/corrupt-check-time: is "12", but etcd requires a duration`},
+	"etcd experimental duration":           {"v1.13", "{cluster: {etcd: {extraArgs: {experimental-corrupt-check-time: '12'}}}}", `Config: /cluster/etcd/extraArgs/experimental-corrupt-check-time: is "12", but etcd requires a duration`},
+	"etcd boolean as yes":                  {"v1.13", "{cluster: {etcd: {extraArgs: {enable-pprof: 'yes'}}}}", `Config: /cluster/etcd/extraArgs/enable-pprof: is "yes", but etcd requires true or false`},
+	"etcd metrics without a URL":           {"v1.13", "{cluster: {etcd: {extraArgs: {listen-metrics-urls: '0.0.0.0:2381'}}}}", "Config: /cluster/etcd/extraArgs/listen-metrics-urls: is \"0.0.0.0:2381\", but etcd requires URLs with an IP address and a port"},
+	"etcd log level":                       {"v1.13", "{cluster: {etcd: {extraArgs: {log-level: verbose}}}}", "Config: /cluster/etcd/extraArgs/log-level: is \"verbose\", but etcd requires one of debug, info"},
+	"etcd version of TLS":                  {"v1.13", "{cluster: {etcd: {extraArgs: {tls-min-version: '1.2'}}}}", "Config: /cluster/etcd/extraArgs/tls-min-version: is \"1.2\", but etcd requires one of TLS1.2, TLS1.3"},
+	"etcd cipher":                          {"v1.13", "{cluster: {etcd: {extraArgs: {cipher-suites: TLS_FOO}}}}", "Config: /cluster/etcd/extraArgs/cipher-suites: is \"TLS_FOO\", but etcd requires names of cipher suites"},
+	"TLS of the API server":                {"v1.14", document("KubeAPIServerConfig", "extraArgs: {tls-min-version: VersionTLS13}"), "KubeAPIServerConfig: /extraArgs/tls-min-version: is managed by Talos since 1.14"},
+	"etcd feature gate":                    {"v1.13", "{cluster: {etcd: {extraArgs: {feature-gates: 'Fast=true'}}}}", "Config: /cluster/etcd/extraArgs/feature-gates: is \"Fast=true\", but etcd requires the names of its feature gates"},
+	"etcd revisions in hours":              {"v1.13", "{cluster: {etcd: {extraArgs: {auto-compaction-mode: revision, auto-compaction-retention: 8h}}}}", "Config: /cluster/etcd/extraArgs/auto-compaction-retention: must be a number of revisions"},
+	"snapshots below zero":                 {"v1.14", "{cluster: {etcd: {extraArgs: {snapshot-count: '-1'}}}}", `Config: /cluster/etcd/extraArgs/snapshot-count: is "-1", but etcd requires a whole number`},
+	"quota with a unit":                    {"v1.14", "{cluster: {etcd: {extraArgs: {quota-backend-bytes: 8GiB}}}}", `Config: /cluster/etcd/extraArgs/quota-backend-bytes: is "8GiB", but etcd requires a whole number`},
+	"mode of compaction":                   {"v1.14", "{cluster: {etcd: {extraArgs: {auto-compaction-mode: hourly}}}}", `Config: /cluster/etcd/extraArgs/auto-compaction-mode: is "hourly", but etcd requires one of periodic, revision`},
+	"times of etcd":                        {"v1.14", "{cluster: {etcd: {extraArgs: {heartbeat-interval: '500'}}}}", "Config: /cluster/etcd/extraArgs/heartbeat-interval: etcd would not start: its election-timeout (1000 ms) must be at least 5 times"},
+	"addresses of etcd":                    {"v1.14", "{cluster: {etcd: {advertisedSubnets: [10.0.0.0/8, '!10.0.0.0/8']}}}", "Config: /cluster/etcd/advertisedSubnets: matches no address"},
+	"no address to listen on":              {"v1.13", "{cluster: {etcd: {listenSubnets: ['!0.0.0.0/0', '!::/0']}}}", "Config: /cluster/etcd/listenSubnets: matches no address"},
+	"addresses of the kubelet":             {"v1.14", document("KubeNodeConfig", "nodeIP: {validSubnets: [10.1.0.0/16, '!10.0.0.0/8']}"), "KubeNodeConfig: /nodeIP/validSubnets: matches no address"},
+	"legacy addresses":                     {"v1.12", "{machine: {kubelet: {nodeIP: {validSubnets: [10.1.0.0/16, '!10.1.0.0/16']}}}}", "Config: /machine/kubelet/nodeIP/validSubnets: matches no address"},
+	"tiny EPHEMERAL":                       {"v1.13", document("VolumeConfig", "name: EPHEMERAL, provisioning: {maxSize: 100MiB}"), "VolumeConfig/EPHEMERAL: /provisioning/maxSize: is 100 MiB, and a machine needs at least 2048 MiB"},
+	"nodes to score":                       {"v1.14", document("KubeSchedulerConfig", "config: {percentageOfNodesToScore: 500}"), "KubeSchedulerConfig: /config/percentageOfNodesToScore: is 500"},
+	"two profiles with one name":           {"v1.13", "{cluster: {scheduler: {config: {profiles: [{schedulerName: a}, {schedulerName: a}]}}}}", "Config: /cluster/scheduler/config/profiles/1/schedulerName: is a as in another profile"},
+	"mode of kube-proxy":                   {"v1.14", document("KubeProxyConfig", "config: {mode: eBPF}"), `KubeProxyConfig: /config/mode: is "eBPF"`},
+	"pods of kube-proxy":                   {"v1.14", document("KubeProxyConfig", "config: {clusterCIDR: '10.244.0.0/16,nope'}"), "KubeProxyConfig: /config/clusterCIDR: is not a valid CIDR"},
+	"address of a metric":                  {"v1.14", document("KubeProxyConfig", "config: {metricsBindAddress: 0.0.0.0}"), "KubeProxyConfig: /config/metricsBindAddress: must be an IP address and a port"},
 }
 
-func TestWrongTogether(t *testing.T) {
+func TestErrorsInTheMergedConfigAreRejected(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range wrongTogether {
@@ -226,7 +226,7 @@ func TestWrongTogether(t *testing.T) {
 	}
 }
 
-// admitTalos looks at a patch of a document as Talos writes it as admission does.
+// admitTalos runs the admission checks on a patch built from a document in Talos' format.
 func admitTalos(t *testing.T, document string) error {
 	t.Helper()
 
@@ -241,8 +241,8 @@ func admitTalos(t *testing.T, document string) error {
 	return patch.Check()
 }
 
-// TestRightValues has what looks like the above and is meant.
-func TestRightValues(t *testing.T) {
+// The values are valid variants of those in wrongValues.
+func TestValidValuesInPatchesAreAccepted(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct{ contract, document string }{
@@ -296,10 +296,10 @@ func TestRightValues(t *testing.T) {
 		"many settings of etcd": {"v1.14", "{cluster: {etcd: {extraArgs: {metrics: extensive, log-level: warn, log-format: json, log-outputs: stderr, quota-backend-bytes: '0x200000000', max-learners: '2', enable-pprof: 'false', " +
 			"cipher-suites: 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256', tls-min-version: TLS1.2, compact-hash-check-time: 1m, " +
 			"auto-compaction-mode: revision, auto-compaction-retention: '1000', listen-metrics-urls: 'http://127.0.0.1:2381,http://[::1]:2381', backend-bbolt-freelist-type: map}}}}"},
-		"mounts of what is there": {"v1.13", "{machine: {kubelet: {extraMounts: [{destination: /etc/x, type: bind, source: /etc/x, options: [bind, ro]}, {destination: /opt/x, type: bind, source: /opt/x, options: [bind, rw]}, {destination: /lib/modules, type: bind, source: /lib/modules, options: [bind, ro]}]}}}"},
-		"legacy registries":       {"v1.13", "{machine: {registries: {mirrors: {'*': {endpoints: ['https://m.example.com/v2/all'], overridePath: true}, 'localhost:5000': {endpoints: ['http://10.0.0.1:5000']}}, config: {'10.0.0.1:5000': {tls: {insecureSkipVerify: true}}}}, logging: {destinations: [{endpoint: 'udp://127.0.0.1:12345/', format: json_lines}]}}}"},
-		"small volumes":           {"v1.14", document("UserVolumeConfig", "name: a, provisioning: {diskSelector: {match: 'true'}, maxSize: 64MiB}") + "\n---\n" + document("UserVolumeConfig", "name: b, filesystem: {type: ext4}, provisioning: {diskSelector: {match: system_disk}, maxSize: 8MiB}") + "\n---\n" + document("VolumeConfig", "name: EPHEMERAL, provisioning: {maxSize: 50%}")},
-		"devices":                 {"v1.14", document("PCIDriverRebindConfig", "name: '0000:04:00.0', targetDriver: vfio-pci") + "\n---\n" + document("WatchdogTimerConfig", "device: /dev/watchdog0, timeout: 1m")},
+		"mounts of existing paths": {"v1.13", "{machine: {kubelet: {extraMounts: [{destination: /etc/x, type: bind, source: /etc/x, options: [bind, ro]}, {destination: /opt/x, type: bind, source: /opt/x, options: [bind, rw]}, {destination: /lib/modules, type: bind, source: /lib/modules, options: [bind, ro]}]}}}"},
+		"legacy registries":        {"v1.13", "{machine: {registries: {mirrors: {'*': {endpoints: ['https://m.example.com/v2/all'], overridePath: true}, 'localhost:5000': {endpoints: ['http://10.0.0.1:5000']}}, config: {'10.0.0.1:5000': {tls: {insecureSkipVerify: true}}}}, logging: {destinations: [{endpoint: 'udp://127.0.0.1:12345/', format: json_lines}]}}}"},
+		"small volumes":            {"v1.14", document("UserVolumeConfig", "name: a, provisioning: {diskSelector: {match: 'true'}, maxSize: 64MiB}") + "\n---\n" + document("UserVolumeConfig", "name: b, filesystem: {type: ext4}, provisioning: {diskSelector: {match: system_disk}, maxSize: 8MiB}") + "\n---\n" + document("VolumeConfig", "name: EPHEMERAL, provisioning: {maxSize: 50%}")},
+		"devices":                  {"v1.14", document("PCIDriverRebindConfig", "name: '0000:04:00.0', targetDriver: vfio-pci") + "\n---\n" + document("WatchdogTimerConfig", "device: /dev/watchdog0, timeout: 1m")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

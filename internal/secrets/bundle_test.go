@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-func TestNewIsCompleteForEveryContract(t *testing.T) {
+func TestNewBundleIsCompleteForEveryContract(t *testing.T) {
 	t.Parallel()
 
 	for _, each := range append([]version.Contract{contract(t, "v1.0"), contract(t, "v1.2"), contract(t, "v1.3")}, version.Supported()...) {
@@ -31,7 +31,7 @@ func TestNewIsCompleteForEveryContract(t *testing.T) {
 			t.Errorf("%s: %v", each, err)
 		}
 
-		// Machinery must take for complete what Check does.
+		// Talos machinery and Check must agree on which bundles are complete.
 		if err := bundle.Validate(each.Machinery()); err != nil {
 			t.Errorf("%s: machinery: %v", each, err)
 		}
@@ -42,7 +42,7 @@ func TestNewIsCompleteForEveryContract(t *testing.T) {
 	}
 }
 
-func TestEncodeDecodeRoundTrip(t *testing.T) {
+func TestBundleSurvivesEncodingAndDecoding(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -70,7 +70,7 @@ func TestEncodeDecodeRoundTrip(t *testing.T) {
 		t.Error("encoded twice, the bytes differ")
 	}
 
-	// Machinery, and with it talosctl and the existing providers, reads what is written here.
+	// Machinery, and therefore talosctl and other Talos providers, can read the encoded bundle.
 	path := t.TempDir() + "/secrets.yaml"
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestEncodeDecodeRoundTrip(t *testing.T) {
 	}
 }
 
-func TestDecode(t *testing.T) {
+func TestOnlyWellFormedSecretsBundlesAreDecoded(t *testing.T) {
 	t.Parallel()
 
 	data, err := secrets.Encode(newBundle(t))
@@ -103,20 +103,20 @@ func TestDecode(t *testing.T) {
 		"as written":                  {yaml: good},
 		"with a comment and a marker": {yaml: "---\n# secrets\n" + good},
 		"with the former admin pair":  {yaml: strings.Replace(good, "certs:\n", "certs:\n    admin:\n        crt: anything\n        key: anything\n", 1)},
-		"a section of nothing":        {yaml: "cluster: null\ncerts: {etcd: null}\n"},
+		"empty section":               {yaml: "cluster: null\ncerts: {etcd: null}\n"},
 		"empty":                       {yaml: "", want: "secrets bundle: is empty"},
 		"a comment only":              {yaml: "# nothing\n", want: "secrets bundle: is empty"},
 		"null":                        {yaml: "null\n", want: "secrets bundle: must have the fields cluster, secrets, trustdinfo and certs"},
 		"a word":                      {yaml: "hunter2\n", want: "secrets bundle: must have the fields cluster, secrets, trustdinfo and certs"},
 		"a list":                      {yaml: "- hunter2\n", want: "secrets bundle: must have the fields cluster, secrets, trustdinfo and certs"},
-		"no YAML":                     {yaml: "cluster: {id: hunter2", want: "secrets bundle: not YAML"},
+		"invalid YAML":                {yaml: "cluster: {id: hunter2", want: "secrets bundle: not YAML"},
 		"two documents":               {yaml: good + "---\n" + good, want: "secrets bundle: must be one YAML document"},
 		"unknown section":             {yaml: good + "hunter2:\n    a: b\n", want: "unknown field"},
 		"unknown field":               {yaml: "cluster:\n    id: a\n    hunter2: b\n", want: "secrets bundle: cluster: line 3: unknown field"},
 		"machinery's JSON names":      {yaml: "Cluster:\n    Id: hunter2\n", want: "secrets bundle: line 1: unknown field"},
 		"a field given twice":         {yaml: "cluster:\n    id: hunter2\n    id: hunter3\n", want: "secrets bundle: cluster.id: line 3: given twice"},
-		"a section that is a text":    {yaml: "cluster: hunter2\n", want: "secrets bundle: cluster: line 1: must be a mapping"},
-		"a text that is a section":    {yaml: "cluster:\n    id: {hunter2: a}\n", want: "secrets bundle: cluster.id: line 2: must be a string"},
+		"string instead of a section": {yaml: "cluster: hunter2\n", want: "secrets bundle: cluster: line 1: must be a mapping"},
+		"section instead of a string": {yaml: "cluster:\n    id: {hunter2: a}\n", want: "secrets bundle: cluster.id: line 2: must be a string"},
 		"a key that is not in base64": {yaml: "certs:\n    etcd:\n        crt: \"\"\n        key: hunter2!\n", want: "secrets bundle: certs.etcd.key: line 4: must be PEM data in base64"},
 		"a redacted key":              {yaml: "certs:\n    os:\n        key: '******'\n", want: "secrets bundle: certs.os.key: line 3: must be PEM data in base64"},
 		"an alias":                    {yaml: "cluster: &a\n    id: hunter2\nsecrets: *a\n", want: "secrets bundle: secrets: line 3: must be a mapping"},
@@ -134,14 +134,14 @@ func TestDecode(t *testing.T) {
 			}
 
 			if strings.Contains(errorText(err), "hunter") {
-				t.Errorf("the error tells content: %v", err)
+				t.Errorf("the error reveals content: %v", err)
 			}
 		})
 	}
 }
 
-// However a bundle is mangled, no error may carry a piece of a secret.
-func TestErrorsCarryNoSecret(t *testing.T) {
+// However a bundle is corrupted, no error may contain part of a secret.
+func TestErrorsContainNoSecret(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -151,7 +151,7 @@ func TestErrorsCarryNoSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// Six characters are more than any word of a message has in common with random text.
+	// Six characters are too many for a message to match random text by chance.
 	pieces := map[string]bool{}
 
 	for _, value := range secretValues(bundle) {
@@ -194,13 +194,13 @@ func secretValues(bundle *secrets.Bundle) []string {
 
 	return []string{
 		bundle.Cluster.Secret, bundle.Cluster.ID, bundle.Secrets.BootstrapToken, bundle.Secrets.SecretboxEncryptionSecret, bundle.TrustdInfo.Token,
-		// What all keys begin with is no secret.
+		// The prefix that all keys share is not secret.
 		encoded(bundle.Certs.OS.Key)[48:], encoded(bundle.Certs.K8s.Key)[48:], encoded(bundle.Certs.Etcd.Key)[48:],
 		encoded(bundle.Certs.K8sAggregator.Key)[48:], encoded(bundle.Certs.K8sServiceAccount.Key)[48:],
 	}
 }
 
-// mangle cuts, swaps, doubles and overwrites pieces.
+// mangle deletes, swaps, duplicates and overwrites parts of the input.
 func mangle(random *rand.Rand, data []byte) []byte {
 	const noise = "{}[]:\n -&*!|>'\"%@`\x00\xffaZ9="
 
@@ -234,7 +234,7 @@ func mangle(random *rand.Rand, data []byte) []byte {
 	return out
 }
 
-func TestCheck(t *testing.T) {
+func TestIncompleteSecretsBundleIsRejected(t *testing.T) {
 	t.Parallel()
 
 	const empty = `secrets bundle: cluster.id is missing
@@ -255,10 +255,10 @@ secrets bundle: certs is missing`
 		"both encryption keys": {change: func(_ *testing.T, b *secrets.Bundle) {
 			b.Secrets.AESCBCEncryptionSecret = b.Secrets.SecretboxEncryptionSecret
 		}},
-		"an authority of RSA": {change: func(t *testing.T, b *secrets.Bundle) {
+		"RSA CA": {change: func(t *testing.T, b *secrets.Bundle) {
 			b.Certs.K8s.Crt, b.Certs.K8s.Key = authority(t, x509.RSA(true), x509.Bits(2048))
 		}},
-		"an authority that may not sign certificates": {
+		"CA that may not sign certificates": {
 			change: func(t *testing.T, b *secrets.Bundle) {
 				b.Certs.K8s.Crt = unsigning(t, b.Certs.K8s)
 			},

@@ -23,7 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// allSecrets are the Secrets of one cluster.
+// allSecrets returns the Secrets of one cluster.
 func allSecrets(t *testing.T, bundle *secrets.Bundle) []*corev1.Secret {
 	t.Helper()
 
@@ -40,7 +40,7 @@ func allSecrets(t *testing.T, bundle *secrets.Bundle) []*corev1.Secret {
 	return append(objects, own, issued(t, bundle, year))
 }
 
-func TestSecretsAreWhatClusterAPIWants(t *testing.T) {
+func TestSecretsFollowClusterAPIConventions(t *testing.T) {
 	t.Parallel()
 
 	got := map[string][]string{}
@@ -98,8 +98,8 @@ func TestSecretsAreWhatClusterAPIWants(t *testing.T) {
 	}
 }
 
-// Cluster API's own helpers make kubeconfigs from <cluster>-ca, so they must be able to read it, whatever its kind of key.
-func TestClusterAPIReadsTheAuthorities(t *testing.T) {
+// Cluster API's helpers generate kubeconfigs from <cluster>-ca, so they must be able to read it with any key type.
+func TestClusterAPICanReadTheCAs(t *testing.T) {
 	t.Parallel()
 
 	for _, object := range allSecrets(t, newBundle(t))[:4] {
@@ -134,7 +134,7 @@ func TestClusterAPIReadsTheAuthorities(t *testing.T) {
 	}
 }
 
-func TestFromSecret(t *testing.T) {
+func TestInvalidBundleSecretsAreRejected(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -191,7 +191,7 @@ func TestFromSecret(t *testing.T) {
 	}
 }
 
-func TestAdopt(t *testing.T) {
+func TestAdoptImportsSuppliedCAs(t *testing.T) {
 	t.Parallel()
 
 	certificate, key := authority(t)
@@ -235,7 +235,7 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-func TestAdoptRefuses(t *testing.T) {
+func TestAdoptRejectsUnusableInput(t *testing.T) {
 	t.Parallel()
 
 	certificate, key := authority(t)
@@ -252,7 +252,7 @@ func TestAdoptRefuses(t *testing.T) {
 		"empty":               {object: secretOf("c-proxy", nil), want: `secret c-proxy: key "tls.crt" is missing`},
 		"expired":             {object: tlsSecret("c-ca", oldCertificate, oldKey), want: `secret c-ca: key "tls.crt": the certificate has expired (2025-03-01)`},
 		"another key":         {object: tlsSecret("c-ca", certificate, otherKey), want: "secret c-ca: tls.key does not belong to the certificate"},
-		"no authority":        {object: clientCertificate(t, leaf), want: "secret c-ca: tls.crt is not a CA certificate"},
+		"not a CA":            {object: clientCertificate(t, leaf), want: "secret c-ca: tls.crt is not a CA certificate"},
 		"no PEM":              {object: tlsSecret("c-ca", []byte("hunter2"), key), want: "secret c-ca: tls.crt is not a PEM certificate"},
 		"no PEM key":          {object: tlsSecret("c-ca", certificate, []byte("hunter2")), want: "secret c-ca: tls.key is not a PEM private key"},
 		"no service key":      {object: secretOf("c-sa", map[string][]byte{"tls.crt": certificate}), want: `secret c-sa: key "tls.key" is missing`},
@@ -271,13 +271,13 @@ func TestAdoptRefuses(t *testing.T) {
 			}
 
 			if strings.Contains(errorText(err), "hunter") {
-				t.Errorf("the error tells content: %v", err)
+				t.Errorf("the error reveals content: %v", err)
 			}
 		})
 	}
 }
 
-func TestCheckSupplied(t *testing.T) {
+func TestSuppliedSecretsMustMatchTheBundle(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -289,16 +289,16 @@ func TestCheckSupplied(t *testing.T) {
 		mismatch string
 		want     string
 	}{
-		"the same":                     {object: tlsSecret("c-ca", own.K8s.Crt, own.K8s.Key)},
-		"the same in other form":       {object: tlsSecret("c-ca", append([]byte("\n"), own.K8s.Crt...), append(bytes.Clone(own.K8s.Key), '\n'))},
-		"the same without key":         {object: secretOf("c-ca", map[string][]byte{"tls.crt": own.K8s.Crt})},
-		"the same service account key": {object: secretOf("c-sa", map[string][]byte{"tls.key": own.K8sServiceAccount.Key})},
-		"a Secret of another sort":     {object: secretOf("c-kubeconfig", nil)},
-		"another authority":            {object: tlsSecret("c-ca", certificate, key), mismatch: "the certificate authority"},
-		"the etcd authority as -ca":    {object: tlsSecret("c-ca", own.Etcd.Crt, own.Etcd.Key), mismatch: "the certificate authority"},
-		"another key":                  {object: tlsSecret("c-etcd", own.Etcd.Crt, key), mismatch: "the key of the certificate authority"},
-		"another service account key":  {object: secretOf("c-sa", map[string][]byte{"tls.key": key}), mismatch: "the service account key"},
-		"unreadable":                   {object: tlsSecret("c-ca", []byte("hunter2"), nil), want: `secret c-ca: key "tls.crt" is not a PEM certificate`},
+		"identical":                     {object: tlsSecret("c-ca", own.K8s.Crt, own.K8s.Key)},
+		"identical in another encoding": {object: tlsSecret("c-ca", append([]byte("\n"), own.K8s.Crt...), append(bytes.Clone(own.K8s.Key), '\n'))},
+		"identical without key":         {object: secretOf("c-ca", map[string][]byte{"tls.crt": own.K8s.Crt})},
+		"the same service account key":  {object: secretOf("c-sa", map[string][]byte{"tls.key": own.K8sServiceAccount.Key})},
+		"Secret of another type":        {object: secretOf("c-kubeconfig", nil)},
+		"another authority":             {object: tlsSecret("c-ca", certificate, key), mismatch: "the certificate authority"},
+		"etcd CA as -ca":                {object: tlsSecret("c-ca", own.Etcd.Crt, own.Etcd.Key), mismatch: "the certificate authority"},
+		"another key":                   {object: tlsSecret("c-etcd", own.Etcd.Crt, key), mismatch: "the key of the certificate authority"},
+		"another service account key":   {object: secretOf("c-sa", map[string][]byte{"tls.key": key}), mismatch: "the service account key"},
+		"unreadable":                    {object: tlsSecret("c-ca", []byte("hunter2"), nil), want: `secret c-ca: key "tls.crt" is not a PEM certificate`},
 	}
 
 	for name, tc := range tests {
@@ -324,7 +324,7 @@ func TestCheckSupplied(t *testing.T) {
 	}
 }
 
-func TestCheckSameBundle(t *testing.T) {
+func TestDifferentSecretsBundleIsReportedAsAMismatch(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)

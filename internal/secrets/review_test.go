@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// issued is the Secret with a talosconfig that has just been made at birth.
+// issued returns a Secret with a talosconfig issued when the test cluster was created.
 func issued(t *testing.T, bundle *secrets.Bundle, ttl time.Duration) *corev1.Secret {
 	t.Helper()
 
@@ -28,7 +28,7 @@ func issued(t *testing.T, bundle *secrets.Bundle, ttl time.Duration) *corev1.Sec
 	return object
 }
 
-// written is the Secret with a talosconfig of somebody else's.
+// written returns a Secret with a talosconfig from another tool or a user.
 func written(data []byte) *corev1.Secret {
 	return secretOf("c-talosconfig", map[string][]byte{"talosconfig": data})
 }
@@ -60,7 +60,7 @@ const (
 	clockSkew = 5 * time.Minute
 )
 
-func TestReviewTalosconfig(t *testing.T) {
+func TestTalosconfigIsRenewedOnlyWhenNecessary(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -75,7 +75,7 @@ func TestReviewTalosconfig(t *testing.T) {
 		c.Contexts["c"].Crt = base64.StdEncoding.EncodeToString(reader.Crt)
 		c.Contexts["c"].Key = base64.StdEncoding.EncodeToString(reader.Key)
 	})
-	// Its authority is the bundle's, its certificate is of another.
+	// This talosconfig has the bundle's CA, but a client certificate from another CA.
 	mixed := edited(t, talosconfig(t, newBundle(t), year), func(c *clientconfig.Config) {
 		c.Contexts["c"].CA = base64.StdEncoding.EncodeToString(bundle.Certs.OS.Crt)
 	})
@@ -85,7 +85,7 @@ func TestReviewTalosconfig(t *testing.T) {
 		c.Contexts["c"].Nodes = []string{"192.0.2.3"}
 	})
 
-	// The certificate's life begins before its birth, for nodes whose clocks are behind.
+	// The certificate is backdated for nodes whose clocks are behind.
 	next := birth.Add(year / 2)
 
 	annotated := func(object *corev1.Secret, values ...string) *corev1.Secret {
@@ -118,33 +118,33 @@ func TestReviewTalosconfig(t *testing.T) {
 		"after half of its life":     {object: ours, after: year/2 + time.Minute, want: secrets.Review{Renew: true, Reason: halfLife}},
 		"expired":                    {object: ours, after: 2 * year, want: secrets.Review{Renew: true, Reason: halfLife}},
 		"another authority":          {object: ours, bundle: newBundle(t), want: secrets.Review{Renew: true, Reason: otherCA}},
-		"as long as its authority":   {object: issued(t, bundle, 100*year), after: 9 * year, want: secrets.Review{}},
-		"with contexts of a user's":  {object: kept, want: secrets.Review{Next: next}},
-		"renewed with a user's":      {object: kept, after: year, want: secrets.Review{Renew: true, Reason: halfLife}},
+		"valid as long as its CA":    {object: issued(t, bundle, 100*year), after: 9 * year, want: secrets.Review{}},
+		"with user contexts":         {object: kept, want: secrets.Review{Next: next}},
+		"renewed with user contexts": {object: kept, after: year, want: secrets.Review{Renew: true, Reason: halfLife}},
 		"rotate":                     {object: annotated(ours, secrets.RotateAnnotation, "leaked"), want: secrets.Review{Renew: true, Reason: askedFor}},
 		"rotate with an empty value": {object: annotated(ours, secrets.RotateAnnotation, ""), want: secrets.Review{Renew: true, Reason: askedFor}},
 		"rotated":                    {object: annotated(ours, secrets.RotateAnnotation, "a", secrets.RotatedAnnotation, "a"), want: secrets.Review{Next: next}},
 		"rotate once more":           {object: annotated(ours, secrets.RotateAnnotation, "b", secrets.RotatedAnnotation, "a"), want: secrets.Review{Renew: true, Reason: askedFor}},
 
-		// What another Talos provider or talosctl has made with the cluster's authority is renewed as ours is.
-		"another tool's":                    {object: written(good), want: secrets.Review{Next: next}},
-		"another tool's, at its half-life":  {object: written(good), after: year, want: secrets.Review{Renew: true, Reason: halfLife}},
-		"a user's, of another authority":    {object: written(mixed), want: secrets.Review{Foreign: true, Reason: otherCA}},
-		"a user's, of another cluster":      {object: written(good), bundle: newBundle(t), want: secrets.Review{Foreign: true, Reason: otherCA}},
-		"a user's, of a reader":             {object: written(readers), want: secrets.Review{Foreign: true, Reason: noAdmin}},
-		"a user's in ours":                  {object: replaced, want: secrets.Review{Foreign: true, Reason: noAdmin}},
-		"a user's in ours, to rotate":       {object: annotated(replaced, secrets.RotateAnnotation, "1"), want: secrets.Review{Renew: true, Reason: askedFor}},
+		// A talosconfig that another provider or talosctl issued from the cluster's CA is renewed like Ichor's own.
+		"another tool's":                             {object: written(good), want: secrets.Review{Next: next}},
+		"another tool's, at its half-life":           {object: written(good), after: year, want: secrets.Review{Renew: true, Reason: halfLife}},
+		"user-owned, from another CA":                {object: written(mixed), want: secrets.Review{Foreign: true, Reason: otherCA}},
+		"user-owned, for another cluster":            {object: written(good), bundle: newBundle(t), want: secrets.Review{Foreign: true, Reason: otherCA}},
+		"user-owned, with the reader role":           {object: written(readers), want: secrets.Review{Foreign: true, Reason: noAdmin}},
+		"user's config in Ichor's Secret":            {object: replaced, want: secrets.Review{Foreign: true, Reason: noAdmin}},
+		"user's config in Ichor's Secret, to rotate": {object: annotated(replaced, secrets.RotateAnnotation, "1"), want: secrets.Review{Renew: true, Reason: askedFor}},
 		"no data":                           {object: written(nil), want: secrets.Review{Renew: true, Reason: "it was empty"}},
 		"no data at all":                    {object: secretOf("c-talosconfig", nil), want: secrets.Review{Renew: true, Reason: "it was empty"}},
 		"a word":                            {object: written([]byte("hunter2")), want: secrets.Review{Foreign: true, Reason: unusable}},
-		"no YAML":                           {object: written([]byte("{hunter2")), want: secrets.Review{Foreign: true, Reason: unusable}},
+		"invalid YAML":                      {object: written([]byte("{hunter2")), want: secrets.Review{Foreign: true, Reason: unusable}},
 		"a list":                            {object: written([]byte("- hunter2")), want: secrets.Review{Foreign: true, Reason: unusable}},
 		"no context":                        {object: written([]byte("context: c\ncontexts: {}\n")), want: secrets.Review{Foreign: true, Reason: unusable}},
 		"a context that is null":            {object: written([]byte("context: c\ncontexts: {c: }\n")), want: secrets.Review{Foreign: true, Reason: unusable}},
 		"no certificate":                    {object: written([]byte("context: c\ncontexts: {c: {endpoints: [a]}}\n")), want: secrets.Review{Foreign: true, Reason: unusable}},
 		"a bundle that can renew nothing":   {object: ours, bundle: &secrets.Bundle{}, after: 2 * year},
-		"an empty one that nothing renews":  {object: written(nil), bundle: &secrets.Bundle{}},
-		"a cluster's context of other name": {object: written(edited(t, good, rename)), want: secrets.Review{Next: next}},
+		"empty and not renewable":           {object: written(nil), bundle: &secrets.Bundle{}},
+		"cluster context with another name": {object: written(edited(t, good, rename)), want: secrets.Review{Next: next}},
 	}
 
 	for name, tc := range tests {
@@ -169,8 +169,7 @@ func rename(c *clientconfig.Config) {
 	c.Context = "admin"
 }
 
-// A renewal changes the certificate and leaves what a user has added.
-func TestRenewTalosconfig(t *testing.T) {
+func TestRenewalReplacesTheCertificateAndKeepsUserAdditions(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -187,8 +186,8 @@ func TestRenewTalosconfig(t *testing.T) {
 			c.Contexts["other"] = &clientconfig.Context{Endpoints: []string{"192.0.2.9"}, CA: "b3RoZXI=", Crt: "b3RoZXI=", Key: "b3RoZXI="}
 			c.Context = "other"
 		}},
-		"a name of the user's": {name: "admin", edit: rename},
-		"nothing":              {name: "c", edit: func(*clientconfig.Config) {}},
+		"user-chosen name": {name: "admin", edit: rename},
+		"nothing":          {name: "c", edit: func(*clientconfig.Config) {}},
 	}
 
 	for name, tc := range tests {
@@ -202,7 +201,7 @@ func TestRenewTalosconfig(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			// The same but for the certificate and its key.
+			// The renewed talosconfig differs only in the certificate and its key.
 			want := edited(t, before, func(c *clientconfig.Config) { c.Contexts[tc.name].Crt, c.Contexts[tc.name].Key = "", "" })
 
 			var key string
@@ -233,7 +232,7 @@ func TestRenewTalosconfig(t *testing.T) {
 		})
 	}
 
-	t.Run("what cannot be read", func(t *testing.T) {
+	t.Run("unreadable config", func(t *testing.T) {
 		t.Parallel()
 
 		after, err := secrets.RenewTalosconfig([]byte("{hunter2"), bundle, "c", year, later)
@@ -249,8 +248,8 @@ func TestRenewTalosconfig(t *testing.T) {
 	})
 }
 
-// An authority that a user brings may have a key of any kind that Talos reads.
-func TestTalosconfigOfAnRSAAuthority(t *testing.T) {
+// A user-supplied CA may have any key type that Talos supports.
+func TestTalosconfigCanBeIssuedByAnRSACA(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -263,8 +262,8 @@ func TestTalosconfigOfAnRSAAuthority(t *testing.T) {
 	}
 }
 
-// A request for a rotation is answered once, is not forgotten while it stands, and may be made again once it was taken back.
-func TestSettleRotation(t *testing.T) {
+// A rotation request is fulfilled once, is remembered while its annotation is set, and can be repeated after that was removed.
+func TestRotationRequestIsFulfilledOnce(t *testing.T) {
 	t.Parallel()
 
 	const asked, answered = secrets.RotateAnnotation, secrets.RotatedAnnotation
@@ -275,9 +274,9 @@ func TestSettleRotation(t *testing.T) {
 		"by an empty value": {
 			map[string]string{asked: ""}, map[string]string{asked: "", answered: ""},
 		},
-		"answered":   {map[string]string{asked: "1", answered: "1"}, map[string]string{asked: "1", answered: "1"}},
-		"again":      {map[string]string{asked: "2", answered: "1"}, map[string]string{asked: "2", answered: "2"}},
-		"taken back": {map[string]string{answered: "1"}, map[string]string{}},
+		"answered":          {map[string]string{asked: "1", answered: "1"}, map[string]string{asked: "1", answered: "1"}},
+		"again":             {map[string]string{asked: "2", answered: "1"}, map[string]string{asked: "2", answered: "2"}},
+		"request withdrawn": {map[string]string{answered: "1"}, map[string]string{}},
 	}
 
 	for name, tc := range tests {

@@ -30,7 +30,7 @@ func talosconfig(t *testing.T, bundle *secrets.Bundle, ttl time.Duration) []byte
 	return data
 }
 
-// clientCertificate is a Secret with a certificate of the bundle's Talos authority that is none of an authority itself.
+// clientCertificate returns a Secret with a non-CA certificate signed by the bundle's Talos CA.
 func clientCertificate(t *testing.T, bundle *secrets.Bundle) *corev1.Secret {
 	t.Helper()
 
@@ -42,7 +42,7 @@ func clientCertificate(t *testing.T, bundle *secrets.Bundle) *corev1.Secret {
 	return tlsSecret("c-ca", pair.Crt, pair.Key)
 }
 
-func TestTalosconfig(t *testing.T) {
+func TestTalosconfigHasOneContextForTheCluster(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -62,7 +62,7 @@ func TestTalosconfig(t *testing.T) {
 	}
 
 	if current.CA != base64.StdEncoding.EncodeToString(bundle.Certs.OS.Crt) {
-		t.Error("the authority is not the Talos API's")
+		t.Error("the CA is not the Talos API's")
 	}
 
 	data, err := base64.StdEncoding.DecodeString(current.Crt)
@@ -81,8 +81,8 @@ func TestTalosconfig(t *testing.T) {
 	}
 }
 
-// A client certificate is valid from a little before it is made, and never from before its authority is: nobody would trust it then.
-func TestTalosconfigBeginsWithItsAuthority(t *testing.T) {
+// A client certificate is backdated slightly, but never to before its CA, when it would not be trusted.
+func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -122,8 +122,8 @@ func TestTalosconfigBeginsWithItsAuthority(t *testing.T) {
 	}
 }
 
-// Authorities that nobody takes yet are named, with the time from when all are taken.
-func TestPending(t *testing.T) {
+// The report includes the time from which all CAs are valid.
+func TestCAsThatAreNotYetValidAreReported(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -138,7 +138,7 @@ func TestPending(t *testing.T) {
 	}
 }
 
-func TestTalosconfigDoesNotOutliveItsAuthority(t *testing.T) {
+func TestTalosconfigDoesNotOutliveItsCA(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)
@@ -164,11 +164,11 @@ func TestTalosconfigDoesNotOutliveItsAuthority(t *testing.T) {
 	}
 
 	if !client.NotAfter.Equal(own.NotAfter) {
-		t.Errorf("ends %s, its authority %s", client.NotAfter, own.NotAfter)
+		t.Errorf("expires %s, its CA %s", client.NotAfter, own.NotAfter)
 	}
 }
 
-func TestTalosconfigRefuses(t *testing.T) {
+func TestTalosconfigRejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -178,8 +178,8 @@ func TestTalosconfigRefuses(t *testing.T) {
 		want   string
 	}{
 		"no time to live":    {change: func(*secrets.Bundle) {}, now: birth, want: "talosconfig of cluster c: the time to live 0s must be above zero"},
-		"expired authority":  {change: func(*secrets.Bundle) {}, ttl: year, now: birth.AddDate(11, 0, 0), want: "talosconfig of cluster c: the Talos certificate authority has expired: rotate it"},
-		"no authority":       {change: func(b *secrets.Bundle) { b.Certs.OS = nil }, ttl: year, now: birth, want: "talosconfig of cluster c: certs.os is missing"},
+		"expired CA":         {change: func(*secrets.Bundle) {}, ttl: year, now: birth.AddDate(11, 0, 0), want: "talosconfig of cluster c: the Talos certificate authority has expired: rotate it"},
+		"no CA":              {change: func(b *secrets.Bundle) { b.Certs.OS = nil }, ttl: year, now: birth, want: "talosconfig of cluster c: certs.os is missing"},
 		"no certificates":    {change: func(b *secrets.Bundle) { b.Certs = nil }, ttl: year, now: birth, want: "talosconfig of cluster c: certs.os is missing"},
 		"another pair's key": {change: func(b *secrets.Bundle) { b.Certs.OS.Key = b.Certs.K8s.Key }, ttl: year, now: birth, want: "talosconfig of cluster c: certs.os.key does not belong to the certificate"},
 	}

@@ -29,7 +29,7 @@ func expression(key string, operator metav1.LabelSelectorOperator, values ...str
 	return &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: key, Operator: operator, Values: values}}}
 }
 
-func TestCluster(t *testing.T) {
+func TestClustersAreTargetedByNameOrLabelSelector(t *testing.T) {
 	t.Parallel()
 
 	production := &metav1.LabelSelector{MatchLabels: map[string]string{"env": "production"}}
@@ -71,7 +71,7 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-func TestMachine(t *testing.T) {
+func TestMachinesAreTargetedByLabelSelector(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {

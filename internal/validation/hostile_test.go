@@ -14,14 +14,15 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/hostile"
 )
 
-// What a look at a hostile patch may allocate, which does not depend on the machine as its time does: some tenths of a second of work.
+// Allocation limits for validating a worst-case patch, equal to a few tenths of a second of work. Unlike time, they do not depend on the
+// host.
 const (
 	maxHostileBytes = allocationFactor * 120 << 20
 	maxHostileCount = 1_200_000
 )
 
-// TestHostileAllocations bounds what is done for a hostile patch: sizes and counts are looked at first, and enough faults end the search.
-func TestHostileAllocations(t *testing.T) {
+// Validation checks sizes and counts first, and stops after enough errors.
+func TestHostilePatchHasBoundedAllocations(t *testing.T) {
 	specs := hostile.Specs()
 
 	for _, name := range slices.Sorted(maps.Keys(specs)) {

@@ -4,5 +4,5 @@
 
 package validation
 
-// allocationFactor is how much more the race detector has allocated: pools forget much of what they are given, by chance.
+// allocationFactor accounts for the race detector, which makes sync.Pool drop items at random.
 const allocationFactor = 6

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/validation"
 )
 
-// What Cluster API refuses of every Machine is refused of what Machines are made from.
-func TestTaints(t *testing.T) {
+// Cluster API would reject invalid taints on every Machine, so they are rejected in the template.
+func TestInvalidTaintsAreRejected(t *testing.T) {
 	for key, want := range map[string]string{
 		"example.com/a":                           "",
 		"node.kubernetes.io/out-of-service":       "",

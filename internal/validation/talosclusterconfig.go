@@ -5,8 +5,10 @@ package validation
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/schematic"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -59,6 +62,11 @@ func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 		if err := version.CheckContract(contract, talos); err != nil {
 			r.fail(path.Child("configContract"), err.Error())
 		}
+	}
+
+	quoted := schematic.QuotedOptions(spec)
+	for _, option := range slices.Sorted(maps.Keys(quoted)) {
+		r.Warnings = append(r.Warnings, Warning{option, quoted[option]})
 	}
 
 	r.imageRegistry(path.Child("installer"), spec.Installer)

@@ -10,8 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A selector that nobody could mean is counted, and its parts are not looked at.
-func TestLargeSelector(t *testing.T) {
+func TestOversizedSelectorIsRejectedByCountAlone(t *testing.T) {
 	labels, values := make([]string, 65), make([]string, 257)
 	for i := range labels {
 		labels[i] = fmt.Sprintf("l%d: a b", i)

@@ -16,7 +16,7 @@ import (
 const takenFromNowhere = "holds cluster secrets or bootstrap data and cannot be referenced: " +
 	"copy the value to a separate Secret and reference that"
 
-// look reads an object of the kind and looks at it.
+// look decodes an object of the given kind and validates it.
 func look(t *testing.T, kind, spec string) validation.Report {
 	t.Helper()
 
@@ -59,8 +59,8 @@ func look(t *testing.T, kind, spec string) validation.Report {
 	}
 }
 
-// Several faults are told at once, each where it is, in order. The whole texts are those that the API server shows.
-func TestFaults(t *testing.T) {
+// The expected messages are those that the API server shows to users.
+func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -172,7 +172,7 @@ func TestFaults(t *testing.T) {
 				"spec.documents[4].httpProbeConfig.url: Invalid value: HTTPProbeConfig/p: has a user or password in a URL",
 			},
 		},
-		"sparse documents, which Talos' own validation refuses": {
+		"sparse documents, which Talos' own validation rejects": {
 			"TalosConfigPatch",
 			`{layer: Cluster, clusterName: a, documents: [
 			    {kind: KubeletConfig, kubeletConfig: {extraArgs: {v: ["2"]}}},
@@ -188,7 +188,7 @@ func TestFaults(t *testing.T) {
 			    {kind: Config, config: {machine: {env: {A: b}, envFrom: {TOKEN: {secretKeyRef: {name: s, key: k}}}}}}]}`,
 			nil,
 		},
-		"what is wrong beside references": {
+		"errors next to references": {
 			"TalosConfigPatch",
 			`{layer: Cluster, clusterName: a, documents: [
 			    {kind: Config, config: {machine: {nodeLabels: {"my label": x}, files: [{op: create, path: /opt/x, permissions: 420, contentFrom: {secretKeyRef: {name: s, key: k}}}]}}}]}`,
@@ -232,7 +232,7 @@ func TestFaults(t *testing.T) {
 			report := look(t, test.kind, test.spec)
 			for i, fault := range report.Faults {
 				text := fault.Error().Error()
-				// A text that ends early in the table is a beginning.
+				// An expected string may be a prefix of the message.
 				if i < len(test.want) && strings.HasPrefix(text, test.want[i]) {
 					text = test.want[i]
 				}
@@ -251,7 +251,7 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-func TestWarnings(t *testing.T) {
+func TestSuspiciousObjectsCauseWarnings(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -259,7 +259,7 @@ func TestWarnings(t *testing.T) {
 		want       []string
 	}{
 		"nothing": {"TalosClusterConfig", "{clusterName: a}", []string{}},
-		"a pool's Talos is older than the format that the cluster will get": {
+		"a pool's Talos is older than the cluster's contract": {
 			"TalosClusterConfig", "{clusterName: a, talos: {version: v1.14.1, pools: [{name: old, version: v1.13.4, machineSelector: {}}]}}",
 			[]string{"spec.talos.pools[old].version: Talos v1.13.4 cannot read config contract v1.14"},
 		},
@@ -279,11 +279,11 @@ func TestWarnings(t *testing.T) {
 			"TalosConfigPatch", "{layer: Cluster, clusterName: a, documents: [{kind: KubeNodeConfig, kubeNodeConfig: {labels: {node-role.kubernetes.io/worker: ''}}}]}",
 			[]string{"Cluster layer: TalosConfigPatch x spec.documents[0]: KubeNodeConfig: /labels/node-role.kubernetes.io~1worker: the patch selects workers too, which then get no config"},
 		},
-		"the same for machines that a selector chooses": {
+		"a label that workers may not have, for selected machines": {
 			"TalosConfigPatch", "{layer: Pool, clusterName: a, machineSelector: {matchLabels: {pool: cp}}, documents: [{kind: KubeNodeConfig, kubeNodeConfig: {labels: {node-role.kubernetes.io/worker: ''}}}]}",
 			[]string{},
 		},
-		"a variable that says that it is a secret": {
+		"a variable with a secret name": {
 			"TalosConfigPatch", "{layer: Cluster, clusterName: a, documents: [{kind: Config, config: {machine: {env: {API_TOKEN: hunter2}}}}]}",
 			[]string{"Cluster layer: TalosConfigPatch x spec.documents[0]: Config: /machine/env/API_TOKEN: the variable API_TOKEN appears to hold a secret"},
 		},
@@ -304,7 +304,7 @@ func TestWarnings(t *testing.T) {
 
 			got := report.Sentences()
 			for i := range got {
-				// As above.
+				// An expected warning may be a prefix of the message.
 				if i < len(test.want) && strings.HasPrefix(got[i], test.want[i]) {
 					got[i] = test.want[i]
 				}
@@ -321,8 +321,8 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-// A machine's Secret has the TalosConfig's name, and the names that clusters give their own are not for it, whether the cluster exists or not.
-func TestReservedNames(t *testing.T) {
+// A machine's Secret is named after its TalosConfig, so the names of cluster-wide Secrets are reserved, whether or not the cluster exists.
+func TestReservedSecretNamesAreRejected(t *testing.T) {
 	tests := map[string]struct {
 		name string
 		want string

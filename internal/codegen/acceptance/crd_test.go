@@ -25,7 +25,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// maxCRDBytes is the ceiling for a served CRD: what client-side kubectl apply can still put into an annotation.
+// maxCRDBytes is the size limit for a served CRD: what client-side kubectl apply can store in an annotation.
 const maxCRDBytes = 262144
 
 func moduleDir(t *testing.T, module ...string) string {
@@ -66,7 +66,7 @@ func makeCRD(t *testing.T) *apiextensionsv1.CustomResourceDefinition {
 	return crd
 }
 
-// internalCRD is the CRD as the API server handles it.
+// internalCRD converts the CRD to the API server's internal type.
 var internalCRD = struct {
 	sync.Once
 	crd  *apiextensions.CustomResourceDefinition
@@ -107,10 +107,10 @@ func patchCRD(t *testing.T) *apiextensions.CustomResourceDefinition {
 	return internalCRD.crd
 }
 
-func TestCRDIsAccepted(t *testing.T) {
+func TestCRDIsAcceptedByTheAPIServer(t *testing.T) {
 	crd := patchCRD(t)
 
-	// This is what the API server runs: structural schema, rules compile, cost budget.
+	// The API server runs the same validation: structural schema, rule compilation and cost budget.
 	for _, err := range crdvalidation.ValidateCustomResourceDefinition(t.Context(), crd) {
 		t.Error(err)
 	}
@@ -122,7 +122,7 @@ func TestCRDIsAccepted(t *testing.T) {
 	}
 }
 
-// apiServer validates objects as an API server does that serves the CRD.
+// apiServer validates objects like an API server that serves the CRD.
 type apiServer struct {
 	structural *schema.Structural
 	schema     validation.SchemaValidator
@@ -156,7 +156,7 @@ func newAPIServer(t *testing.T) *apiServer {
 	}
 }
 
-// validate takes documents in JSON.
+// validate validates documents given as JSON.
 func (s *apiServer) validate(t *testing.T, documents ...string) field.ErrorList {
 	t.Helper()
 
@@ -173,7 +173,7 @@ func (s *apiServer) validate(t *testing.T, documents ...string) field.ErrorList 
 
 	errs := validation.ValidateCustomResource(nil, object, s.schema)
 	if len(errs) > 0 {
-		return errs // the API server runs rules only on what fits the schema
+		return errs // the API server evaluates rules only if the schema matches
 	}
 
 	errs, _ = s.rules.Validate(context.Background(), nil, s.structural, object, nil, celconfig.RuntimeCELCostBudget)
@@ -201,7 +201,7 @@ func normalize(v any) any {
 	return v
 }
 
-func TestUnion(t *testing.T) {
+func TestDocumentKindMustMatchItsContent(t *testing.T) {
 	server := newAPIServer(t)
 
 	for name, tc := range map[string]struct {
@@ -213,20 +213,20 @@ func TestUnion(t *testing.T) {
 		"another field":               {`{"kind":"KubePrismConfig","hostnameConfig":{}}`, "sets the field that its kind names"},
 		"no field":                    {`{"kind":"HostnameConfig"}`, "sets the field that its kind names"},
 		"two fields":                  {`{"kind":"HostnameConfig","hostnameConfig":{},"kubePrismConfig":{}}`, "documents[0]: Too many: 3: must have at most 2"},
-		"a text from one place":       {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"configMapKeyRef":{"name":"a","key":"b"}}}}`, ""},
-		"a text from two places":      {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contents":"","contentsFrom":{"configMapKeyRef":{"name":"a","key":"b"}}}}`, "set one of contents and contentsFrom"},
-		"a source that is none":       {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{}}}`, "set exactly one of secretKeyRef and configMapKeyRef"},
+		"string from one source":      {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"configMapKeyRef":{"name":"a","key":"b"}}}}`, ""},
+		"string from two sources":     {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contents":"","contentsFrom":{"configMapKeyRef":{"name":"a","key":"b"}}}}`, "set one of contents and contentsFrom"},
+		"invalid source":              {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{}}}`, "set exactly one of secretKeyRef and configMapKeyRef"},
 		"two sources of a value":      {`{"kind":"EtcFileConfig","etcFileConfig":{"name":"a","contentsFrom":{"secretKeyRef":{"name":"a","key":"b"},"configMapKeyRef":{"name":"a","key":"b"}}}}`, "set exactly one of secretKeyRef and configMapKeyRef"},
 		"a reference without a key":   {`{"kind":"HCloudVIPConfig","hcloudVIPConfig":{"name":"a","apiTokenSecretRef":{"name":"a"}}}`, "apiTokenSecretRef.key: Required value"},
 		"a key with a slash":          {`{"kind":"HCloudVIPConfig","hcloudVIPConfig":{"name":"a","apiTokenSecretRef":{"name":"a","key":"b/c"}}}`, "apiTokenSecretRef.key"},
 		"no kind":                     {`{"hostnameConfig":{}}`, "Required value"},
 		"unknown kind":                {`{"kind":"v1alpha1","config":{}}`, "Unsupported value"},
-		"no name where Talos needs":   {`{"kind":"UserVolumeConfig","userVolumeConfig":{}}`, "name: Required value"},
+		"missing required name":       {`{"kind":"UserVolumeConfig","userVolumeConfig":{}}`, "name: Required value"},
 		"a port as a number":          {`{"kind":"NetworkRuleConfig","networkRuleConfig":{"name":"a","portSelector":{"ports":[80]}}}`, ""},
 		"a port as a string":          {`{"kind":"NetworkRuleConfig","networkRuleConfig":{"name":"a","portSelector":{"ports":["80"]}}}`, "ports[0]"},
 		"a boolean for off":           {`{"kind":"HostnameConfig","hostnameConfig":{"auto":false}}`, "auto"},
 		"a quantity as a number":      {`{"kind":"Config","config":{"cluster":{"apiServer":{"resources":{"limits":{"cpu":2}}}}}}`, ""},
-		"a quantity that is none":     {`{"kind":"Config","config":{"cluster":{"apiServer":{"resources":{"limits":{"cpu":"lots"}}}}}}`, "limits.cpu"},
+		"invalid quantity":            {`{"kind":"Config","config":{"cluster":{"apiServer":{"resources":{"limits":{"cpu":"lots"}}}}}}`, "limits.cpu"},
 		"an argument as a string":     {`{"kind":"Config","config":{"machine":{"kubelet":{"extraArgs":{"v":"4"}}}}}`, "extraArgs.v"},
 		"a size without digits":       {`{"kind":"UserVolumeConfig","userVolumeConfig":{"name":"a","provisioning":{"minSize":"GiB"}}}`, "minSize"},
 		"a port that is out of range": {`{"kind":"Config","config":{"machine":{"network":{"interfaces":[{"vlans":[{"vlanId":65536}]}]}}}}`, "vlanId"},

@@ -12,7 +12,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/emit"
 )
 
-// TestGeneratedFilesAreCurrent: what is committed is what the generator makes.
 func TestGeneratedFilesAreCurrent(t *testing.T) {
 	api := buildModel(t)
 

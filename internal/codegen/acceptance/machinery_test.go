@@ -29,12 +29,12 @@ import (
 
 const machineryModule = "github.com/siderolabs/talos/pkg/machinery"
 
-// read loads documents strictly, as a node does, but accepts documents that are not valid together.
+// read loads Talos documents strictly, as a node does, but skips validation across documents.
 func read(source []byte) (config.Provider, error) {
 	return configloader.NewFromBytes(source, configloader.WithNoValidation())
 }
 
-// canonical is a document's YAML as machinery writes it.
+// canonical returns a document's YAML as machinery writes it.
 func canonical(t *testing.T, doc talos.Document) []byte {
 	t.Helper()
 
@@ -80,7 +80,7 @@ func readOne(t *testing.T, source []byte) talos.Document {
 	return nil
 }
 
-// offeredKind maps machinery's kind to the union's, empty for a kind that is not offered.
+// offeredKind maps a Talos document kind to its name in a TalosConfigPatch, or to "" if patches cannot hold it.
 func offeredKind(doc talos.Document) string {
 	kind := doc.Kind()
 	if kind == "v1alpha1" {
@@ -144,12 +144,12 @@ func machinerysDocuments(t *testing.T, f func(name string, doc talos.Document)) 
 	}
 }
 
-// withoutTestData are the kinds for which machinery has no document in a file; maximal documents cover them.
+// withoutTestData lists the kinds for which Talos machinery has no test file. The tests of fully populated documents cover them.
 var withoutTestData = map[string]bool{"ContainerConfig": true}
 
-// TestRoundTripOfMachinerysTestData takes machinery -> typed -> machinery. A document with refused fields must be refused by
-// name; what is left of it without them must come back.
-func TestRoundTripOfMachinerysTestData(t *testing.T) {
+// Each document is converted from Talos' format to the API type and back. Forbidden fields must be rejected by name, and the rest must
+// survive.
+func TestMachineryTestDataSurvivesARoundTrip(t *testing.T) {
 	documents, refusing := map[string]int{}, map[string]int{}
 
 	machinerysDocuments(t, func(name string, doc talos.Document) {
@@ -162,7 +162,7 @@ func TestRoundTripOfMachinerysTestData(t *testing.T) {
 			source := toJSON(t, canonical(t, doc))
 
 			if kind == string(machineconfigv1alpha1.KindConfig) {
-				// A legacy patch may leave the version out; the typed document always says it.
+				// A legacy patch may omit the version, but the API type always has it.
 				source = bytes.Replace(source, []byte(`"version":""`), []byte(`"version":"v1alpha1"`), 1)
 				doc = readOne(t, source)
 			}
@@ -216,7 +216,7 @@ func TestRoundTripOfMachinerysTestData(t *testing.T) {
 
 var pathStep = regexp.MustCompile(`[^.\[\]]+|\[[^\]]*\]`)
 
-// without removes fields by the paths that a RefusedError gives.
+// without removes the fields at the paths in a RefusedError.
 func without(t *testing.T, source []byte, fields []machineconfigv1alpha1.RefusedField) []byte {
 	t.Helper()
 

@@ -23,7 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/tables"
 )
 
-// buildModel runs the generator up to its last step.
+// buildModel runs the code generator without writing its output.
 func buildModel(t *testing.T) *model.API {
 	t.Helper()
 
@@ -49,7 +49,7 @@ func buildModel(t *testing.T) *model.API {
 	return api
 }
 
-// firstVersions reads all releases of machinery.
+// firstVersions reads all Talos machinery releases to find the one that introduced each field.
 func firstVersions(t *testing.T) *history.Table {
 	t.Helper()
 
@@ -73,17 +73,17 @@ var (
 	cachedVersions *history.Table
 )
 
-// filler sets every field of a document. The turn chooses among the permitted values, so that all of them are used.
+// filler sets every field of a document. turn selects among the permitted values, so that repeated runs use all of them.
 type filler struct {
 	scalars map[string]*model.Scalar // by Go name
 	structs map[string]*model.Struct // by Go name
 	turn    int
-	texts   int // how many texts were made up so far
+	texts   int // strings generated so far
 	turns   int // how many turns it takes to use every value
 	sources sources
 }
 
-// fillers makes fillers for what the model describes.
+// fillers returns a function for each generated type that sets all its fields.
 func fillers(api *model.API) func() *filler {
 	scalars, structs := map[string]*model.Scalar{}, map[string]*model.Struct{}
 
@@ -134,7 +134,7 @@ func (f *filler) fill(t *testing.T, v reflect.Value) {
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(reflect.ValueOf("key"), elem)
 	case reflect.String:
-		// No two alike: Talos refuses a veth pair whose ends have one name.
+		// Every string is unique, because Talos rejects a veth pair whose ends have the same name.
 		f.texts++
 		v.SetString("text" + strconv.Itoa(f.texts))
 	case reflect.Bool:
@@ -172,7 +172,7 @@ func (f *filler) fillStruct(t *testing.T, v reflect.Value) {
 	f.choose(v)
 }
 
-// field is what the model says of a field, nothing for a type that is not generated.
+// field returns the generator's description of a field, or none if the type is not generated.
 func (f *filler) field(structName, name string) model.Field {
 	if s := f.structs[structName]; s != nil {
 		for _, field := range s.Fields {
@@ -185,7 +185,7 @@ func (f *filler) field(structName, name string) model.Field {
 	return model.Field{}
 }
 
-// choose leaves of a field whose content follows from another one what belongs to one of that one's values.
+// choose handles a field whose content depends on another field: it keeps only the content for one of that field's values.
 func (f *filler) choose(v reflect.Value) {
 	for i := range v.NumField() {
 		choice := f.field(v.Type().Name(), v.Type().Field(i).Name).Choice
@@ -262,9 +262,9 @@ func (f *filler) fillScalar(t *testing.T, v reflect.Value, scalar *model.Scalar)
 	}
 }
 
-// rewritten are the values that machinery writes in another form than it was given, with that form; nil is nothing.
+// rewritten maps values that machinery normalizes to their normalized form. nil means that the value is omitted.
 var rewritten = map[string]any{
-	// The zero value of an enum is what Talos takes for an absent field, so it writes nothing.
+	// Talos treats an enum's zero value as an absent field, and omits it.
 	"RAIDArrayConfig metadata 1.0":                nil,
 	"ResolverConfig nameservers[0].protocol Do53": nil,
 	"RoutingRuleConfig action unspec":             nil,
@@ -273,8 +273,8 @@ var rewritten = map[string]any{
 	"Config machine.disks[0].partitions[0].size 10GiB": float64(10 << 30),
 }
 
-// TestRoundTripOfMaximalDocuments takes typed -> machinery -> typed with every field set, to every value that is listed.
-func TestRoundTripOfMaximalDocuments(t *testing.T) {
+// Each document is converted from the API type to Talos' format and back, with every field set to every listed value.
+func TestFullyPopulatedDocumentsSurviveARoundTrip(t *testing.T) {
 	server := newAPIServer(t)
 	newFiller := fillers(buildModel(t))
 
@@ -318,7 +318,7 @@ func TestRoundTripOfMaximalDocuments(t *testing.T) {
 	}
 }
 
-// encodeJSON is a config as machinery writes it, in JSON.
+// encodeJSON returns a config as machinery writes it, in JSON.
 func encodeJSON(t *testing.T, c config.Provider) []byte {
 	t.Helper()
 
@@ -330,7 +330,7 @@ func encodeJSON(t *testing.T, c config.Provider) []byte {
 	return toJSON(t, out)
 }
 
-// withoutRefused removes the refused fields, which machinery writes even if they are empty.
+// withoutRefused removes the forbidden fields, which Talos machinery writes even if they are empty.
 func withoutRefused(t *testing.T, source []byte) []byte {
 	t.Helper()
 
@@ -343,7 +343,7 @@ func withoutRefused(t *testing.T, source []byte) []byte {
 	return source
 }
 
-// compareLeaves checks that machinery wrote every value that it was given.
+// compareLeaves checks that Talos machinery wrote every value that it was given.
 func compareLeaves(t *testing.T, kind string, want, got []byte) {
 	t.Helper()
 

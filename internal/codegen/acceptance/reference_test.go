@@ -22,14 +22,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// onMetal is where the examples are meant to run.
+// onMetal is the runtime mode for which the examples are validated.
 type onMetal struct{}
 
 func (onMetal) String() string        { return "metal" }
 func (onMetal) RequiresInstall() bool { return true }
 func (onMetal) InContainer() bool     { return false }
 
-// sampleValue is a value for every reference of an example.
+// sampleValue returns a value for every reference of an example.
 func sampleValue(source machineconfigv1alpha1.Source) (string, bool) {
 	switch {
 	case source.Key == "private":
@@ -43,7 +43,7 @@ func sampleValue(source machineconfigv1alpha1.Source) (string, bool) {
 
 const image = "the image, which follows from the Machine's version and is set when the config is rendered"
 
-// incomplete are the examples that are only a part of what Talos wants, with why.
+// incomplete lists the examples that are only part of a valid Talos document, with the reason.
 var incomplete = map[string]string{
 	"KubeAPIServerConfig":         image,
 	"KubeControllerManagerConfig": image,
@@ -55,8 +55,8 @@ var incomplete = map[string]string{
 	"TrustedRootsConfig": "its certificate is a sample that is no real one",
 }
 
-// TestExamples proves the example of each kind: the API server admits it, machinery reads it and finds nothing wrong with it.
-func TestExamples(t *testing.T) {
+// The API server admits each kind's example, and machinery loads and validates it.
+func TestReferenceExamplesAreValid(t *testing.T) {
 	server := newAPIServer(t)
 
 	examples, err := reference.Examples()
@@ -107,7 +107,7 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// referencePages renders the reference as the generator does.
+// referencePages renders the API reference pages as the generator does.
 func referencePages(t *testing.T, api *model.API) map[string][]byte {
 	t.Helper()
 
@@ -128,12 +128,12 @@ func referencePages(t *testing.T, api *model.API) map[string][]byte {
 	return pages
 }
 
-// tableRow is a line of a table of fields: path, form, first version, how it merges.
+// tableRow matches a row of the API reference's field tables: path, format, first Talos version and merge behavior.
 var tableRow = regexp.MustCompile("(?m)^\\| `([^`]+)`[^|]*\\| ((?:[^|\\\\]|\\\\.)*) \\| [0-9.]* \\| ([^|]*) \\|")
 
-// TestMergeIsAsTheReferenceSays merges a document with every field set with a patch of one field, for every field that the reference
-// has a word for. That word has to tell what came out.
-func TestMergeIsAsTheReferenceSays(t *testing.T) {
+// For every field whose merge behavior the reference documents, a fully set document is patched in that field, and the result must match
+// the description.
+func TestMergeBehavesAsTheReferenceDocuments(t *testing.T) {
 	api := buildModel(t)
 	pages := referencePages(t, api)
 	newFiller := fillers(api)
@@ -150,7 +150,7 @@ func TestMergeIsAsTheReferenceSays(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			// The second turn has other values.
+			// Advance the filler so that the patch gets different values.
 			f.turn++
 			f.fill(t, reflect.ValueOf(doc).Elem().FieldByName(kind))
 
@@ -183,8 +183,8 @@ func TestMergeIsAsTheReferenceSays(t *testing.T) {
 	}
 }
 
-// mergeOf merges a field of a document with a changed one and names what happened. Empty if the document does not have the field, or
-// if what it has cannot tell.
+// mergeOf merges a field with a changed copy and names the resulting behavior. It returns an empty string if the field is absent or its
+// value is inconclusive.
 func mergeOf(t *testing.T, full, other []byte, path []string) string {
 	t.Helper()
 
@@ -263,7 +263,7 @@ func mergeOfList(t *testing.T, full []byte, path []string, list []any) string {
 		return "replaces"
 	}
 
-	// With another key the item is added, unless the list is replaced.
+	// An item with a different key is appended, unless the list is replaced.
 	other, keyOnly := maps.Clone(item), map[string]any{}
 
 	for _, key := range []string{"interface", "name", "mountPath", "image"} {
@@ -277,7 +277,7 @@ func mergeOfList(t *testing.T, full []byte, path []string, list []any) string {
 		return "replaces"
 	}
 
-	// With the same key and nothing else it loses the rest, unless it merges.
+	// An item with only the same key drops the other fields, unless it is merged.
 	merged, _ = lookup(t, patched(t, full, path, []any{keyOnly}), path)
 	kept, _ := merged.([]any)[0].(map[string]any)
 	before, _ := lookup(t, toJSON(t, canonical(t, readOne(t, full))), path)
@@ -303,7 +303,7 @@ func mergeOfObject(t *testing.T, full []byte, path []string, object map[string]a
 		return ""
 	}
 
-	if len(keys) == 1 && keys[0] == "key" { // as the filler makes maps
+	if len(keys) == 1 && keys[0] == "key" { // the filler's map key
 		merged, _ := lookup(t, patched(t, full, path, map[string]any{"other": object["key"]}), path)
 		if both, _ := merged.(map[string]any); len(both) == 2 {
 			return "merges by key"

@@ -15,7 +15,7 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// sources are the values that documents refer to.
+// sources are the Secret and ConfigMap values that documents reference.
 type sources map[machineconfigv1alpha1.Source]string
 
 func (s sources) value(source machineconfigv1alpha1.Source) (string, bool) {
@@ -40,7 +40,7 @@ func (s sources) putPublic(value string) *machineconfigv1alpha1.ConfigMapKeyRefe
 	return ref
 }
 
-// byReference reads a document of Talos' as a user would write it: what can only come by reference does.
+// byReference converts a Talos document to what a user would write, with references wherever they are required.
 func byReference(t *testing.T, kind string, source []byte, values sources) *machineconfigv1alpha1.Document {
 	t.Helper()
 
@@ -70,7 +70,7 @@ func byReference(t *testing.T, kind string, source []byte, values sources) *mach
 	return doc
 }
 
-// refer moves what a document must not hold out of a tree.
+// refer replaces the values that a document must not hold inline with references.
 func refer(t *testing.T, typ reflect.Type, tree any, values sources) {
 	t.Helper()
 
@@ -149,7 +149,7 @@ func referField(t *testing.T, field reflect.StructField, target string, tree map
 	}
 }
 
-// text is a value as it stands in a Secret.
+// text returns a value as stored in a Secret.
 func text(t *testing.T, field reflect.StructField, value any) string {
 	t.Helper()
 
@@ -189,8 +189,7 @@ spec:
       resources: {limits: {cpu: 2, memory: 1Gi}}
 `
 
-// fillReference sets a field that says where the value of another one comes from. Where that one can be set as well, the turn
-// decides which of the two is.
+// fillReference sets a field that references the value of another. If that value can also be inline, the turn selects which is set.
 func (f *filler) fillReference(t *testing.T, owner reflect.Value, i int) {
 	t.Helper()
 
@@ -238,8 +237,7 @@ func jsonName(field reflect.StructField) string {
 	return name
 }
 
-// redactsReferencesOnly proves that the document has no place for what Talos itself holds to be a secret but those that come
-// from Secrets, and that every credential is such a place.
+// redactsReferencesOnly verifies that every field that Talos redacts comes from a Secret, and that Talos redacts every credential.
 func redactsReferencesOnly(t *testing.T, doc *machineconfigv1alpha1.Document, source []byte) {
 	t.Helper()
 
@@ -277,7 +275,7 @@ func redactsReferencesOnly(t *testing.T, doc *machineconfigv1alpha1.Document, so
 	}
 }
 
-// pathOf turns a JSON Pointer into the form that leaves uses, and reports whether it leads to something.
+// pathOf converts a JSON Pointer to a field path, and reports whether the document has that field.
 func pathOf(tree any, pointer string) (string, bool) {
 	path := ""
 
@@ -302,8 +300,8 @@ func pathOf(tree any, pointer string) (string, bool) {
 	return path, tree != nil
 }
 
-// TestSecretsInPlaceOfReferences: who writes a secret where a reference belongs is told so, without the secret.
-func TestSecretsInPlaceOfReferences(t *testing.T) {
+// The error for an inline secret does not quote its value.
+func TestInlineSecretInsteadOfAReferenceIsRejected(t *testing.T) {
 	server := newAPIServer(t)
 	fields := taggedFields("resolves")
 

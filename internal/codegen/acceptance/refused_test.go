@@ -15,7 +15,7 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// refusedField is a place in a document that is refused.
+// refusedField is a document field that the CRD schema forbids.
 type refusedField struct {
 	path    []string // JSON names; [] stands for a list's item, {} for a map's value
 	typ     reflect.Type
@@ -23,10 +23,10 @@ type refusedField struct {
 	message string
 }
 
-// refusedFields are those that the schema refuses.
+// refusedFields returns the fields that the schema rejects.
 func refusedFields() []refusedField { return taggedFields("refused") }
 
-// taggedFields walks the types, so that no field with a tag is left out of the tests.
+// taggedFields finds the forbidden fields by their struct tags, so that the tests miss none.
 func taggedFields(tag string) []refusedField {
 	var out []refusedField
 
@@ -62,7 +62,7 @@ func taggedFields(tag string) []refusedField {
 // secret is a value that no error may show.
 const secret = "c2VjcmV0LXZhbHVl"
 
-// values are what users might write in a refused place.
+// values returns the values that users might write in a forbidden field.
 func (f refusedField) values() map[string]any {
 	object := map[string]any{"crt": secret, "key": secret, "nested": map[string]any{"password": secret}}
 
@@ -80,7 +80,7 @@ func (f refusedField) values() map[string]any {
 	}
 }
 
-// document puts a value into the place, and whatever is required around it.
+// document sets the field to a value, along with any required fields around it.
 func (f refusedField) document(t *testing.T, value any) string {
 	t.Helper()
 
@@ -123,7 +123,7 @@ func (f refusedField) document(t *testing.T, value any) string {
 	return string(raw)
 }
 
-func TestRefusedFieldsAreRefused(t *testing.T) {
+func TestForbiddenFieldsAreRejected(t *testing.T) {
 	server := newAPIServer(t)
 	fields := refusedFields()
 
@@ -138,7 +138,7 @@ func TestRefusedFieldsAreRefused(t *testing.T) {
 			t.Run(strings.Join(f.path, ".")+"/"+name, func(t *testing.T) {
 				raw := f.document(t, value)
 
-				// The API server says the field itself.
+				// The API server adds the field name itself.
 				_, why, _ := strings.Cut(f.message, ": ")
 
 				errs := server.validate(t, raw)
@@ -156,8 +156,7 @@ func TestRefusedFieldsAreRefused(t *testing.T) {
 	}
 }
 
-// TestWrongTypesShowNoValue: who writes a secret in a form that it has not is told so, without the secret.
-func TestWrongTypesShowNoValue(t *testing.T) {
+func TestSecretOfTheWrongTypeIsRejectedWithoutItsValue(t *testing.T) {
 	server := newAPIServer(t)
 
 	for _, f := range refusedFields() {
@@ -178,8 +177,8 @@ func TestWrongTypesShowNoValue(t *testing.T) {
 	}
 }
 
-// TestURLsHaveNoUserInfo: a password in a URL is refused, and the error does not show it.
-func TestURLsHaveNoUserInfo(t *testing.T) {
+// The error for a URL with a password does not quote the password.
+func TestURLWithUserInfoIsRejected(t *testing.T) {
 	server := newAPIServer(t)
 
 	for name, document := range map[string]string{
@@ -208,7 +207,8 @@ func TestURLsHaveNoUserInfo(t *testing.T) {
 	}
 }
 
-// testClientRefuses proves that an object which was stored before a rule existed is refused as well, and keeps no value.
+// testClientRefuses verifies that the Go client also rejects a forbidden field, as in an object stored before the rule existed, and drops
+// its value.
 func testClientRefuses(t *testing.T, raw, message string) {
 	t.Helper()
 

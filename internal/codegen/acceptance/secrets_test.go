@@ -25,8 +25,8 @@ import (
 
 var update = flag.Bool("update", false, "write the golden file")
 
-// TestSecretReport pins the decision about every field that is a secret or is called like one.
-func TestSecretReport(t *testing.T) {
+// The golden file records how each field that is a secret, or is named like one, is handled.
+func TestGoldenListOfSecretFieldsIsCurrent(t *testing.T) {
 	report := emit.SecretReport(buildModel(t))
 	golden := filepath.Join("testdata", "secrets.golden")
 
@@ -46,9 +46,9 @@ func TestSecretReport(t *testing.T) {
 	}
 }
 
-// TestWhatTalosRedactsIsNoPlainField fills every field of every kind that machinery has and asks Talos what it holds to be
-// secret: each such field must be refused, come from a Secret, or be of a kind that is not offered.
-func TestWhatTalosRedactsIsNoPlainField(t *testing.T) {
+// Every field of every machinery kind is filled and then redacted by Talos. Each redacted field must be forbidden, come from a Secret, or
+// belong to a kind that is not offered.
+func TestFieldsThatTalosRedactsAreNeverInline(t *testing.T) {
 	decisions := map[string]model.Decision{}
 	for _, s := range buildModel(t).Secrets {
 		decisions[s.Kind+" "+s.Path] = s.Decision
@@ -85,7 +85,7 @@ func TestWhatTalosRedactsIsNoPlainField(t *testing.T) {
 	}
 }
 
-// decisionOn is the decision on a field or on what it stands in.
+// decisionOn returns how the generator handles a potentially secret field or its enclosing field.
 func decisionOn(decisions map[string]model.Decision, kind, path string) model.Decision {
 	for {
 		if decision, ok := decisions[kind+" "+path]; ok {
@@ -101,7 +101,7 @@ func decisionOn(decisions map[string]model.Decision, kind, path string) model.De
 	}
 }
 
-// filled is a document of a kind with every field set that can be secret.
+// filled returns a document of a kind with every potentially secret field set.
 func filled(t *testing.T, kind string) talos.Document {
 	t.Helper()
 
@@ -121,10 +121,10 @@ func filled(t *testing.T, kind string) talos.Document {
 	return doc
 }
 
-// mapKey is the key in every map.
+// mapKey is the key that the tests use in every generated map.
 const mapKey = "MAPKEY"
 
-// everything counts the texts that it makes up: Talos refuses a veth pair whose ends have one name.
+// everything fills documents with unique strings, because Talos rejects a veth pair whose ends have the same name.
 type everything struct{ texts int }
 
 func (e *everything) text() string {
@@ -133,13 +133,13 @@ func (e *everything) text() string {
 	return "text" + strconv.Itoa(e.texts)
 }
 
-// fill sets all texts, bytes and free-form content. Numbers are no secrets, and those of enums have few values.
+// fill sets all strings, bytes and free-form content. It skips numbers, which are not secrets and may be enums.
 func (e *everything) fill(v reflect.Value) {
 	if !v.CanSet() {
 		return
 	}
 
-	// URLs can carry secrets in their query; addresses and the like cannot.
+	// Fill URLs, which can carry secrets in their query, but not IP addresses and similar types, which cannot.
 	if text, ok := reflect.TypeAssert[encoding.TextUnmarshaler](v.Addr()); ok {
 		_ = text.UnmarshalText([]byte("https://a.example.org/?jointoken=text"))
 
@@ -152,7 +152,7 @@ func (e *everything) fill(v reflect.Value) {
 		e.fill(v.Elem())
 	case reflect.Struct:
 		for i := range v.NumField() {
-			// What a document is must stay as it is.
+			// The document's kind and version must not change.
 			if name := v.Type().Field(i).Name; name != "Meta" && name != "ConfigVersion" {
 				e.fill(v.Field(i))
 			}
@@ -180,7 +180,7 @@ func (e *everything) fill(v reflect.Value) {
 
 var index = regexp.MustCompile(`\[\d+\]`)
 
-// redactedPaths are the paths of the leaves that Talos replaces, as the secret report writes them.
+// redactedPaths returns the paths of the values that Talos redacts, in the format of the golden file.
 func redactedPaths(t *testing.T, doc talos.Document) []string {
 	t.Helper()
 

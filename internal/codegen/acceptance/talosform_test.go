@@ -14,8 +14,8 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// fromTalosJSON reads a document in the form in which Talos writes it. A field that is not known is an error, and one that no patch may
-// set is a *RefusedError: nothing is dropped. No program reads documents so; it is the way back in the round trips.
+// fromTalosJSON decodes a document in Talos' format without dropping anything: an unknown field is an error, and a forbidden one is a
+// *RefusedError. Only the round-trip tests need this direction.
 func fromTalosJSON(data []byte) (*machineconfigv1alpha1.Document, error) {
 	var object map[string]any
 
@@ -60,8 +60,8 @@ func fromTalosJSON(data []byte) (*machineconfigv1alpha1.Document, error) {
 	return doc, nil
 }
 
-// asTexts makes texts of numbers where the API has texts: machinery writes a size as a number where no unit fits, and an
-// argument may be one.
+// asTexts converts numbers to strings where the API has strings. Machinery writes a size as a number if no unit fits, and an argument may
+// be a number.
 func asTexts(typ reflect.Type, tree any) any {
 	for typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()

@@ -12,9 +12,9 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// TestUnfitValuesAreRefused: whatever field refers to a Secret's or ConfigMap's key, a value that is no text is refused, and so is a
-// credential that is too large. The error names field, object and key, and has nothing of the value.
-func TestUnfitValuesAreRefused(t *testing.T) {
+// For every field that references a Secret or ConfigMap key, binary values and oversized credentials are rejected. The error names the
+// field, object and key, but does not quote the value.
+func TestBinaryAndOversizedValuesAreRejected(t *testing.T) {
 	secretKey := map[string]any{"name": "object", "key": "entry"}
 
 	places := map[reflect.Type]map[string]any{

@@ -15,9 +15,8 @@ import (
 // maxDocuments is how many documents a patch may hold.
 const maxDocuments = 128
 
-// TestRulesAreCheap proves that the rules leave room: in what the API server estimates beforehand, for the definition, and in
-// what it counts at run time, for an object.
-func TestRulesAreCheap(t *testing.T) {
+// The test covers both the API server's cost estimate for the CRD and the runtime cost for an object.
+func TestCELRulesStayWithinTheCostBudget(t *testing.T) {
 	crd := patchCRD(t).DeepCopy()
 
 	props := crd.Spec.Validation
@@ -30,7 +29,7 @@ func TestRulesAreCheap(t *testing.T) {
 		t.Fatalf("got at most %v documents, want %d", documents.MaxItems, maxDocuments)
 	}
 
-	// The estimate grows with the number of documents. What holds for twice as many holds with room.
+	// The estimate grows with the number of documents, so passing with twice as many shows headroom.
 	*documents.MaxItems = 2 * maxDocuments
 
 	for _, err := range crdvalidation.ValidateCustomResourceDefinition(t.Context(), crd) {
@@ -56,7 +55,7 @@ func TestRulesAreCheap(t *testing.T) {
 	used := celconfig.RuntimeCELCostBudget - left
 	t.Logf("%d documents cost %d of %d units", maxDocuments, used, int64(celconfig.RuntimeCELCostBudget))
 
-	// Some 35 a document: a rule that looked at every member would take ten times as many, and seconds.
+	// The cost is about 35 per document. A rule that checked every union member would cost ten times as much and take seconds.
 	if used > 50*maxDocuments {
 		t.Errorf("%d documents cost %d units, want at most %d", maxDocuments, used, 50*maxDocuments)
 	}

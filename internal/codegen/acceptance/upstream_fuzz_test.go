@@ -73,8 +73,8 @@ func FuzzFlannelBackend(f *testing.F) {
 	fuzzUpstream[flannel.Backend](f, "KubeFlannelCNIConfig", "backendExtraConfig")
 }
 
-// fuzzUpstream takes random values of another project's type through the typed document and back. What may not stand in a
-// document is taken out by what its refusal names; all else comes back as it was.
+// fuzzUpstream round-trips random values of an upstream type through the typed document. Forbidden fields are removed by the paths in their
+// errors; everything else must be unchanged.
 func fuzzUpstream[T any](f *testing.F, kind, path string) {
 	f.Helper()
 
@@ -117,7 +117,7 @@ func fuzzUpstream[T any](f *testing.F, kind, path string) {
 	})
 }
 
-// present is a tree without nulls, which say nothing in JSON that is absent.
+// present returns a tree without nulls, which are equivalent to absent fields.
 func present(t *testing.T, source []byte) any {
 	t.Helper()
 
@@ -149,7 +149,7 @@ func present(t *testing.T, source []byte) any {
 	return walk(tree)
 }
 
-// upstreamFiller makes values that their own encoders can encode.
+// upstreamFiller generates values that their own encoders can encode.
 func upstreamFiller(data []byte) *randfill.Filler {
 	return randfill.NewFromGoFuzz(data).NilChance(.3).NumElements(0, 3).Funcs(
 		func(v *float32, c randfill.Continue) { *v = float32(c.Int31()) / 1000 },
@@ -192,7 +192,7 @@ func fillPlugin(v *schedulerv1.PluginConfig, c randfill.Continue) {
 
 	raw, err := json.Marshal(args[i])
 	if err != nil {
-		panic("arguments " + strconv.Itoa(i) + ": " + err.Error()) // the filler makes what can be encoded
+		panic("arguments " + strconv.Itoa(i) + ": " + err.Error()) // the filler generates only encodable values
 	}
 
 	v.Name, v.Args = names[i], runtime.RawExtension{Raw: raw}

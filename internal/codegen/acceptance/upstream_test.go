@@ -26,10 +26,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/flannel"
 )
 
-// upstreamRoot is a place in a Talos document whose content another project's type reads.
+// upstreamRoot is a field of a Talos document whose content is decoded into another project's type.
 type upstreamRoot struct {
 	kind string
-	path []string // names; a list's first item is taken as it comes
+	path []string // field names; a list stands for its first item
 	typ  reflect.Type
 }
 
@@ -58,7 +58,7 @@ var upstreamRoots = []upstreamRoot{
 	root[flannel.Backend]("KubeFlannelCNIConfig", "backendExtraConfig"),
 }
 
-// content is what stands at the root's place in a document.
+// content returns the value of this field in a document.
 func (r upstreamRoot) content(t *testing.T, document []byte) []byte {
 	t.Helper()
 
@@ -82,7 +82,7 @@ func (r upstreamRoot) content(t *testing.T, document []byte) []byte {
 	return encode(t, tree)
 }
 
-// document is a Talos document with the content in the root's place.
+// document returns a Talos document with this field set to the content.
 func (r upstreamRoot) document(t *testing.T, content []byte) []byte {
 	t.Helper()
 
@@ -137,7 +137,7 @@ func encode(t *testing.T, v any) []byte {
 	return out
 }
 
-// readStrictly is what the reader of the content makes of it. Every name and form must be the type's own.
+// readStrictly decodes the content into its upstream type, rejecting unknown fields and wrong types.
 func readStrictly(t *testing.T, content []byte, typ reflect.Type) []byte {
 	t.Helper()
 
@@ -159,7 +159,7 @@ func readStrictly(t *testing.T, content []byte, typ reflect.Type) []byte {
 	return encode(t, into)
 }
 
-// schedulerArgs are the types of the plugins' arguments.
+// schedulerArgs are the Go types of the kube-scheduler plugins' arguments.
 var schedulerArgs = map[string]reflect.Type{
 	"DefaultPreemption":               reflect.TypeFor[schedulerv1.DefaultPreemptionArgs](),
 	"DynamicResources":                reflect.TypeFor[schedulerv1.DynamicResourcesArgs](),
@@ -171,9 +171,8 @@ var schedulerArgs = map[string]reflect.Type{
 	"VolumeBinding":                   reflect.TypeFor[schedulerv1.VolumeBindingArgs](),
 }
 
-// TestUpstreamReadsMaximalDocuments gives what typed documents become to the types that read it in Kubernetes, containerd and
-// flannel: none may refuse it or pass over a field.
-func TestUpstreamReadsMaximalDocuments(t *testing.T) {
+// The Kubernetes, containerd and flannel types that consume the content must neither reject it nor ignore a field.
+func TestUpstreamTypesDecodeFullyPopulatedDocuments(t *testing.T) {
 	newFiller := fillers(buildModel(t))
 
 	for _, r := range upstreamRoots {
@@ -202,18 +201,18 @@ func TestUpstreamReadsMaximalDocuments(t *testing.T) {
 	}
 }
 
-// TestRoundTripOfNumbers: no digit of a number is lost between typed documents, machinery and back.
-func TestRoundTripOfNumbers(t *testing.T) {
+// Each document is converted from the API type to Talos' format and back.
+func TestNumbersKeepEveryDigitInARoundTrip(t *testing.T) {
 	for name, content := range map[string]string{
-		"a fraction":              `{"clientConnection":{"qps":0.1}}`,
-		"an exponent":             `{"clientConnection":{"qps":1e+30}}`,
-		"a negative fraction":     `{"clientConnection":{"qps":-0.5}}`,
-		"an integer for a float":  `{"clientConnection":{"qps":50}}`,
-		"a duration":              `{"logging":{"flushFrequency":"5s"}}`,
-		"nanoseconds":             `{"logging":{"flushFrequency":5000000000}}`,
-		"a quantity as a text":    `{"logging":{"options":{"json":{"infoBufferSize":"1Mi"}}}}`,
-		"a quantity as a number":  `{"logging":{"options":{"json":{"infoBufferSize":4096}}}}`,
-		"the smallest of integer": `{"iptables":{"masqueradeBit":-2147483648}}`,
+		"a fraction":             `{"clientConnection":{"qps":0.1}}`,
+		"an exponent":            `{"clientConnection":{"qps":1e+30}}`,
+		"a negative fraction":    `{"clientConnection":{"qps":-0.5}}`,
+		"an integer for a float": `{"clientConnection":{"qps":50}}`,
+		"a duration":             `{"logging":{"flushFrequency":"5s"}}`,
+		"nanoseconds":            `{"logging":{"flushFrequency":5000000000}}`,
+		"quantity as a string":   `{"logging":{"options":{"json":{"infoBufferSize":"1Mi"}}}}`,
+		"a quantity as a number": `{"logging":{"options":{"json":{"infoBufferSize":4096}}}}`,
+		"smallest integer":       `{"iptables":{"masqueradeBit":-2147483648}}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			roundTrip(t, root[proxyv1alpha1.KubeProxyConfiguration]("KubeProxyConfig", "config"), content)
@@ -242,7 +241,7 @@ func roundTrip(t *testing.T, r upstreamRoot, content string) {
 		t.Fatalf("typed: %v", err)
 	}
 
-	// Through the API server's form as well.
+	// Repeat the round trip through the JSON that the API server stores.
 	stored := &machineconfigv1alpha1.Document{}
 	if err := json.Unmarshal(encode(t, typed), stored); err != nil {
 		t.Fatalf("stored: %v", err)
@@ -262,8 +261,8 @@ func roundTrip(t *testing.T, r upstreamRoot, content string) {
 	}
 }
 
-// TestChoices: what a plugin's name decides is checked by the API server, and where none was asked.
-func TestChoices(t *testing.T) {
+// Both the API server and the Go client check a scheduler plugin's arguments against its name.
+func TestPluginArgumentsMustMatchThePluginName(t *testing.T) {
 	const (
 		scheduler = `{"kind":"KubeSchedulerConfig","kubeSchedulerConfig":{"config":{"profiles":[{"pluginConfig":[%s]}]}}}`
 		older     = `{"kind":"Config","config":{"cluster":{"apiServer":{"admissionControl":[%s]}}}}`
@@ -316,8 +315,7 @@ func expect(t *testing.T, who string, err error, want string) {
 	}
 }
 
-// TestUpstreamForms: forms that whoever reads the content would refuse do not reach it.
-func TestUpstreamForms(t *testing.T) {
+func TestFormsThatUpstreamWouldRejectAreRejected(t *testing.T) {
 	const (
 		kubelet = `{"kind":"KubeletConfig","kubeletConfig":{"config":%s}}`
 		proxy   = `{"kind":"KubeProxyConfig","kubeProxyConfig":{"config":%s}}`
@@ -333,14 +331,14 @@ func TestUpstreamForms(t *testing.T) {
 	}{
 		"what most users set":         {kubelet, `{"maxPods":250,"evictionHard":{"memory.available":"5%"},"shutdownGracePeriod":"0s"}`, ""},
 		"a fraction, quoted":          {kubelet, `{"memoryThrottlingFactor":"0.8"}`, ""},
-		"a text for a number":         {kubelet, `{"maxPods":"250"}`, "config.maxPods"},
+		"string for a number":         {kubelet, `{"maxPods":"250"}`, "config.maxPods"},
 		"a number for a duration":     {kubelet, `{"syncFrequency":60}`, "config.syncFrequency"},
 		"a duration without a unit":   {kubelet, `{"syncFrequency":"60"}`, "config.syncFrequency"},
-		"no number":                   {kubelet, `{"memoryThrottlingFactor":"half"}`, "memoryThrottlingFactor"},
+		"not a number":                {kubelet, `{"memoryThrottlingFactor":"half"}`, "memoryThrottlingFactor"},
 		"a field that Talos sets":     {kubelet, `{"rotateCertificates":false}`, "rotateCertificates: Forbidden: Talos sets it"},
 		"nanoseconds":                 {proxy, `{"logging":{"flushFrequency":5000000000}}`, ""},
 		"another version":             {proxy, `{"apiVersion":"kubeproxy.config.k8s.io/v1"}`, "Unsupported value"},
-		"a limit without end":         {runtime, `{"process":{"rlimits":[{"type":"RLIMIT_CORE","hard":"18446744073709551615","soft":0}]}}`, ""},
+		"unlimited rlimit":            {runtime, `{"process":{"rlimits":[{"type":"RLIMIT_CORE","hard":"18446744073709551615","soft":0}]}}`, ""},
 		"a negative limit":            {runtime, `{"process":{"rlimits":[{"type":"RLIMIT_CORE","hard":"-1"}]}}`, "hard"},
 		"a system call's action":      {runtime, `{"linux":{"seccomp":{"defaultAction":"SCMP_ACT_NOTHING"}}}`, "Unsupported value"},
 		"another system":              {runtime, `{"windows":{"layerFolders":[]}}`, "Talos runs Linux containers"},

@@ -25,7 +25,7 @@ import (
 var _ netip.Addr
 `
 
-// registered is a package that registers the kind A as a struct with the given fields, and what else is declared.
+// registered returns a package that registers kind A as a struct with the given fields, plus other declarations.
 func registered(fields, rest string) map[string]string {
 	return map[string]string{
 		"config/types/p/p.go": prologue + `
@@ -71,7 +71,7 @@ func readTree(t *testing.T, files map[string]string) (map[string]Document, error
 	return r.Documents, r.read(dir)
 }
 
-func TestDocuments(t *testing.T) {
+func TestDocumentFieldsAreReadFromSource(t *testing.T) {
 	t.Parallel()
 
 	files := registered(
@@ -112,7 +112,7 @@ func TestDocuments(t *testing.T) {
 	}
 }
 
-func TestDocumentsThatAreNotUnderstood(t *testing.T) {
+func TestUnparsableDocumentPackagesAreErrors(t *testing.T) {
 	t.Parallel()
 
 	register := func(call string) map[string]string {
@@ -149,7 +149,7 @@ func TestDocumentsThatAreNotUnderstood(t *testing.T) {
 	}
 }
 
-// release has kind A with fields of the given forms, unless the minor has none.
+// release returns a fake machinery release in which kind A has fields of the given forms, or is absent if there are none.
 func release(minor int, fields Document) *Release {
 	r := &Release{Module: "example.com/m", Version: fmt.Sprintf("v1.%d.0", minor), Minor: minor, Documents: map[string]Document{"Other": {}}}
 	if fields != nil {
@@ -168,7 +168,7 @@ func forms(pairs ...string) Document {
 	return d
 }
 
-func TestCompare(t *testing.T) {
+func TestFirstTalosReleaseOfEachFieldIsFound(t *testing.T) {
 	t.Parallel()
 
 	table, err := Compare([]*Release{
@@ -199,7 +199,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-func TestCompareValuesAndKinds(t *testing.T) {
+func TestEnumValuesAndKindsAreTrackedAcrossTalosReleases(t *testing.T) {
 	t.Parallel()
 
 	mode := func(values ...string) Document { return Document{"/mode": {Form: "Mode", Values: values}} }
@@ -223,7 +223,7 @@ func TestCompareValuesAndKinds(t *testing.T) {
 	}
 }
 
-func TestCompareThatNeedsADecision(t *testing.T) {
+func TestIncompatibleChangesBetweenTalosReleasesAreReported(t *testing.T) {
 	t.Parallel()
 
 	values := func(pointer string, values ...string) Document {
@@ -254,7 +254,7 @@ func TestCompareThatNeedsADecision(t *testing.T) {
 	}
 }
 
-func TestReadNamesTheModuleThatCannotBeHad(t *testing.T) {
+func TestUnavailableMachineryModuleIsNamedInTheError(t *testing.T) {
 	t.Setenv("GOPROXY", "off")
 
 	dir := t.TempDir()

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// input has two kinds: one of volumes with a field of each sort, and one that waits.
+// input returns a generator model with two kinds: a volume kind with a field of each type, and one that is not supported yet.
 func input() Input {
 	text := model.Type{Shape: model.Text}
 	size := &model.Scalar{Name: "BlockSize", ScalarRow: model.ScalarRow{Doc: "A size such as 5GiB. Or less.", Pattern: "^a|b$", MaxLength: 9, Examples: []string{"5GiB"}}}
@@ -63,7 +63,7 @@ func input() Input {
 	}
 }
 
-func TestPageOfAKind(t *testing.T) {
+func TestReferencePagesDescribeEachKind(t *testing.T) {
 	t.Parallel()
 
 	pages, err := Pages(input())
@@ -115,17 +115,17 @@ func TestPageOfAKind(t *testing.T) {
 	}
 }
 
-func TestRowsThatLeadNowhere(t *testing.T) {
+func TestGeneratorTableRowsThatMatchNothingAreErrors(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct {
 		change func(*Input)
 		want   string
 	}{
-		"want of no kind":     {func(in *Input) { in.Wants[0].Use = []string{"VolumConfig"} }, `want "use a disk": no kind VolumConfig is offered`},
-		"want of no field":    {func(in *Input) { in.Wants[0].Legacy = []string{"/machine/disk"} }, `want "use a disk": the legacy document has no field /machine/disk`},
-		"example of no kind":  {func(in *Input) { in.Examples["DiskConfig"] = "" }, "example of DiskConfig: no such kind is offered"},
-		"example of a denied": {func(in *Input) { in.Examples["CAConfig"] = "" }, "example of CAConfig: no such kind is offered"},
+		"task with an unknown kind":  {func(in *Input) { in.Wants[0].Use = []string{"VolumConfig"} }, `want "use a disk": no kind VolumConfig is offered`},
+		"task with an unknown field": {func(in *Input) { in.Wants[0].Legacy = []string{"/machine/disk"} }, `want "use a disk": the legacy document has no field /machine/disk`},
+		"example of an unknown kind": {func(in *Input) { in.Examples["DiskConfig"] = "" }, "example of DiskConfig: no such kind is offered"},
+		"example of a denied kind":   {func(in *Input) { in.Examples["CAConfig"] = "" }, "example of CAConfig: no such kind is offered"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -10,7 +10,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
-// doc writes a modern document.
+// doc returns the YAML of a Talos document other than the legacy v1alpha1 config.
 func doc(kind, name, body string) string {
 	head := "apiVersion: v1alpha1\nkind: " + kind + "\n"
 	if name != "" {
@@ -22,7 +22,7 @@ func doc(kind, name, body string) string {
 
 func docs(documents ...string) string { return strings.Join(documents, "\n---\n") }
 
-// configFrom starts from documents as text.
+// configFrom builds a config from YAML documents.
 func configFrom(t testing.TB, text string) *Config {
 	t.Helper()
 
@@ -47,7 +47,7 @@ provisioning:
   grow: true
 `
 
-func TestApply(t *testing.T) {
+func TestPatchesAreMergedIntoTheBaseConfig(t *testing.T) {
 	tests := map[string]struct{ base, patch, want string }{
 		"a sparse patch keeps the disk selector and sizes": {
 			base:  doc("UserVolumeConfig", "longhorn", longhorn),
@@ -109,7 +109,7 @@ func TestApply(t *testing.T) {
 			patch: doc("KubeletConfig", "", `image: ""`),
 			want:  doc("KubeletConfig", "", `image: ""`),
 		},
-		"a null says nothing": {
+		"a null is ignored": {
 			base:  doc("KubeletConfig", "", "image: example.com/kubelet:v1"),
 			patch: doc("KubeletConfig", "", "image: null\nextraArgs:\nconfig: ~"),
 			want:  doc("KubeletConfig", "", "image: example.com/kubelet:v1"),
@@ -129,7 +129,7 @@ func TestApply(t *testing.T) {
 			patch: docs(doc("UserVolumeConfig", "longhorn", longhorn), doc("UserVolumeConfig", "longhorn", "provisioning: {grow: false}")),
 			want:  doc("UserVolumeConfig", "longhorn", strings.Replace(longhorn, "true", "false", 1)),
 		},
-		"a document that is not there is appended, the legacy one put first": {
+		"a missing document is appended, the legacy one put first": {
 			base:  doc("KubePrismConfig", "", "port: 1"),
 			patch: docs(doc("KubeNodeConfig", "", "labels: {a: b}"), "machine: {type: worker}"),
 			want:  docs("machine: {type: worker}", doc("KubePrismConfig", "", "port: 1"), doc("KubeNodeConfig", "", "labels: {a: b}")),
@@ -164,7 +164,7 @@ func TestApply(t *testing.T) {
 			patch: doc("KubeletConfig", "", `config: {maxPods: "200"}`),
 			want:  doc("KubeletConfig", "", `config: {maxPods: "200"}`),
 		},
-		"a date in free-form values stays text": {
+		"a date in free-form values stays a string": {
 			base:  doc("KubeletConfig", "", "config: {a: 1}"),
 			patch: doc("KubeletConfig", "", "config: {date: 2026-01-02}"),
 			want:  doc("KubeletConfig", "", "config: {a: 1, date: '2026-01-02'}"),
@@ -221,7 +221,7 @@ func TestApply(t *testing.T) {
 			patch: doc("HostnameConfig", "", "auto: stable"),
 			want:  doc("HostnameConfig", "", "auto: stable"),
 		},
-		"auto off with a hostname is kept as it is said": {
+		"auto off with a hostname is kept as written": {
 			base:  doc("HostnameConfig", "", "auto: stable"),
 			patch: doc("HostnameConfig", "", "auto: \"off\"\nhostname: w1"),
 			want:  doc("HostnameConfig", "", "auto: \"off\"\nhostname: w1"),
@@ -287,7 +287,7 @@ func encodeAll(t testing.TB, c *Config) string {
 	return string(b)
 }
 
-func TestApplyRefusesAnotherShape(t *testing.T) {
+func TestMergingValuesOfDifferentTypesIsRejected(t *testing.T) {
 	tests := map[string]struct{ base, patch, want string }{
 		"map and scalar": {
 			base:  "config: {evictionHard: {memory.available: 1Gi}}",
@@ -317,8 +317,7 @@ func TestApplyRefusesAnotherShape(t *testing.T) {
 	}
 }
 
-// TestApplyTwice: the only patches that change something when applied again are those that append to lists.
-func TestApplyTwice(t *testing.T) {
+func TestPatchingIsIdempotentExceptForAppendedLists(t *testing.T) {
 	tests := map[string]struct {
 		patch string
 		same  bool
@@ -343,8 +342,8 @@ func TestApplyTwice(t *testing.T) {
 	}
 }
 
-// TestReached: a document that is set to what it was is reached, one that no patch names is not.
-func TestReached(t *testing.T) {
+// A document is listed even if the patch does not change its values.
+func TestDocumentsNamedByPatchesAreListed(t *testing.T) {
 	c := configFrom(t, docs("machine: {type: worker}", doc("KubePrismConfig", "", "port: 1"), doc("LinkConfig", "eth0", "mtu: 1")))
 	mustApply(t, c, mustLoad(t, docs(doc("KubePrismConfig", "", "port: 1"), doc("LinkConfig", "eth0", "mtu: 2"), doc("LinkConfig", "eth1", ""))), nil)
 
@@ -354,8 +353,7 @@ func TestReached(t *testing.T) {
 	}
 }
 
-// TestPointersOfArguments: an argument is listed by its items where it is written as a list.
-func TestPointersOfArguments(t *testing.T) {
+func TestListValuedArgumentsHaveAJSONPointerPerItem(t *testing.T) {
 	c := configFrom(t, doc("KubeletConfig", "", "extraArgs: {a: x, b: [y], c: [y, z], d: [], e: ''}"))
 
 	want := []string{
@@ -379,7 +377,7 @@ func TestPointersOfArguments(t *testing.T) {
 	}
 }
 
-func TestValue(t *testing.T) {
+func TestConfigLookupReturnsOnlyFieldsThatAreSet(t *testing.T) {
 	c := configFrom(t, doc("LinkConfig", "eth0", "mtu: 9000"))
 	id := ID{Kind: "LinkConfig", Name: "eth0"}
 

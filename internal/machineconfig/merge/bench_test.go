@@ -13,7 +13,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 )
 
-// benchPatches are what a worker has in practice: a mirror with a login, a volume, sysctls, node labels, kubelet config.
+// benchPatches are typical for a worker: a mirror with credentials, a volume, sysctls, node labels and kubelet config.
 var benchPatches = []string{`apiVersion: v1alpha1
 kind: RegistryMirrorConfig
 name: docker.io
@@ -174,5 +174,5 @@ func benchmarkApply(b *testing.B, observe Observer) {
 
 func BenchmarkApply(b *testing.B) { benchmarkApply(b, nil) }
 
-// BenchmarkApplyObserved also lists the leaves of the result, as provenance does.
+// BenchmarkApplyObserved merges patches and also lists the resulting values, as recording their sources does.
 func BenchmarkApplyObserved(b *testing.B) { benchmarkApply(b, func(Change) {}) }

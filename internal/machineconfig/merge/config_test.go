@@ -18,8 +18,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
 )
 
-// TestEncodeAsTalosDoes: the same bytes as machinery's container, for a generated config with and without patches.
-func TestEncodeAsTalosDoes(t *testing.T) {
+// The encoded bytes equal those from Talos machinery, for a generated config with and without patches.
+func TestEncodedConfigEqualsTalosEncoding(t *testing.T) {
 	for name, machineType := range map[string]machine.Type{"worker": machine.TypeWorker, "control plane": machine.TypeControlPlane} {
 		t.Run(name, func(t *testing.T) {
 			base := generated(t, machineType)
@@ -52,8 +52,7 @@ func TestEncodeAsTalosDoes(t *testing.T) {
 	}
 }
 
-// TestCachedBase: many renders from one base and the same patches, at once, leave both as they were.
-func TestCachedBase(t *testing.T) {
+func TestConcurrentRendersDoNotModifyBaseOrPatches(t *testing.T) {
 	base := generated(t, machine.TypeControlPlane)
 	before := encodeAll(t, New(base))
 
@@ -98,8 +97,8 @@ func TestCachedBase(t *testing.T) {
 	}
 }
 
-// TestProviderRefusesConflicts: machinery's checks across documents hold.
-func TestProviderRefusesConflicts(t *testing.T) {
+// Machinery's cross-document checks still apply.
+func TestMergedConfigWithConflictingDocumentsIsRejected(t *testing.T) {
 	c := configFrom(t, doc("LinkConfig", "eth0", "mtu: 1"))
 	mustApply(t, c, mustLoad(t, doc("DummyLinkConfig", "eth0", "mtu: 1")), nil)
 
@@ -108,8 +107,8 @@ func TestProviderRefusesConflicts(t *testing.T) {
 	}
 }
 
-// TestBaseThatCannotBeCopied: machinery panics on it.
-func TestBaseThatCannotBeCopied(t *testing.T) {
+// Talos machinery panics when it copies the base config of this test.
+func TestBaseConfigThatCannotBeCopiedIsAnError(t *testing.T) {
 	base, err := configloader.NewFromBytes([]byte(doc("KubeletConfig", "", "config: {date: 2026-01-02}")))
 	if err != nil {
 		t.Fatal(err)
@@ -127,7 +126,7 @@ func TestBaseThatCannotBeCopied(t *testing.T) {
 	}
 }
 
-func TestBuild(t *testing.T) {
+func TestPatchCanBeBuiltFromGoDocuments(t *testing.T) {
 	kubelet := k8s.NewKubeletConfigV1Alpha1()
 	kubelet.KubeletImage = "example.com/kubelet:v2"
 	kubelet.KubeletConfig = meta.Unstructured{Object: map[string]any{"maxPods": 200}}
@@ -140,7 +139,7 @@ func TestBuild(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// The patch has its own copy.
+	// Modifying the source document must not affect the built patch.
 	kubelet.KubeletConfig.Object["maxPods"] = 1
 
 	c := configFrom(t, docs(doc("KubeletConfig", "", "image: old\nextraArgs: {a: b}\nconfig: {x: y}"), doc("TCPProbeConfig", "up", "timeout: 3s\nendpoint: a:1")))
@@ -157,7 +156,7 @@ func TestBuild(t *testing.T) {
 	}
 }
 
-func TestIDs(t *testing.T) {
+func TestConfigDocumentsAreListedByKindAndName(t *testing.T) {
 	documents := map[string]string{
 		"Config":          "machine: {}",
 		"KubePrismConfig": doc("KubePrismConfig", "", ""),

@@ -19,8 +19,8 @@ const legacyNetwork = `machine:
       - {interface: eth2}
 `
 
-// TestPatchDelete: all forms that Talos has, and targets that are not there.
-func TestPatchDelete(t *testing.T) {
+// The cases include $patch: delete for targets that do not exist.
+func TestPatchDeleteSupportsEveryTalosForm(t *testing.T) {
 	tests := map[string]struct{ base, patch, want string }{
 		"a document": {
 			base:  docs(doc("LinkConfig", "eth0", "mtu: 1"), doc("LinkConfig", "eth1", "mtu: 2")),
@@ -32,12 +32,12 @@ func TestPatchDelete(t *testing.T) {
 			patch: doc("KubePrismConfig", "", "$patch: delete"),
 			want:  doc("LinkConfig", "eth1", "mtu: 2"),
 		},
-		"a document that is not there": {
+		"a missing document": {
 			base:  doc("LinkConfig", "eth1", "mtu: 2"),
 			patch: doc("LinkConfig", "eth0", "$patch: delete"),
 			want:  doc("LinkConfig", "eth1", "mtu: 2"),
 		},
-		"a document, which then comes anew": {
+		"a document that is then added again": {
 			base:  doc("LinkConfig", "eth0", "mtu: 1\nup: true"),
 			patch: docs(doc("LinkConfig", "eth0", "$patch: delete"), doc("LinkConfig", "eth0", "up: false")),
 			want:  doc("LinkConfig", "eth0", "up: false"),
@@ -52,7 +52,7 @@ func TestPatchDelete(t *testing.T) {
 			patch: "machine: {sysctls: {a/b: {$patch: delete}}, network: {$patch: delete}, certSANs: {$patch: delete}}",
 			want:  "machine: {sysctls: {c: y}, ca: {crt: Zmlyc3Q=, key: a2V5}}",
 		},
-		"paths that are not there": {
+		"missing paths": {
 			base:  doc("KubeNodeConfig", "", "labels: {a: b}"),
 			patch: docs(doc("KubeNodeConfig", "", "labels: {nope: {$patch: delete}}\ntaints: {x: {$patch: delete}}"), "machine: {kubelet: {image: {$patch: delete}}}"),
 			want:  doc("KubeNodeConfig", "", "labels: {a: b}"),
@@ -62,12 +62,12 @@ func TestPatchDelete(t *testing.T) {
 			patch: "machine: {network: {interfaces: [{interface: eth0, $patch: delete}, {interface: eth2}]}}",
 			want:  "machine: {network: {interfaces: [{interface: eth1}, {interface: eth2}]}}",
 		},
-		"a list element by a field that is no text": {
+		"a list element by a non-string field": {
 			base:  "machine: {network: {interfaces: [{interface: eth0, mtu: 1}, {interface: eth1, mtu: 2}]}}",
 			patch: "machine: {network: {interfaces: [{$patch: delete, mtu: 2}]}}",
 			want:  "machine: {network: {interfaces: [{interface: eth0, mtu: 1}]}}",
 		},
-		"a list element that is not there": {
+		"a missing list element": {
 			base:  "machine: {network: {interfaces: [{interface: eth0}]}}",
 			patch: "machine: {network: {interfaces: [{interface: eth9, $patch: delete}]}}",
 			want:  "machine: {network: {interfaces: [{interface: eth0}]}}",
@@ -105,7 +105,7 @@ func TestPatchDelete(t *testing.T) {
 	}
 }
 
-func TestDelete(t *testing.T) {
+func TestDeleteRemovesDocumentsFieldsAndElements(t *testing.T) {
 	legacy := ID{Kind: LegacyKind}
 	eth0 := ID{Kind: "LinkConfig", Name: "eth0"}
 
@@ -116,20 +116,20 @@ func TestDelete(t *testing.T) {
 		want    string // "" for the base unchanged
 		err     string
 	}{
-		"a document":                   {base: docs("machine: {type: worker}", doc("LinkConfig", "eth0", "mtu: 1")), id: eth0, want: "machine: {type: worker}"},
-		"a document that is not there": {base: "machine: {type: worker}", id: eth0},
-		"a field":                      {base: doc("LinkConfig", "eth0", "mtu: 1\nup: true"), id: eth0, pointer: "/mtu", want: doc("LinkConfig", "eth0", "up: true")},
-		"a field that is not set":      {base: doc("LinkConfig", "eth0", "up: true"), id: eth0, pointer: "/mtu"},
-		"below what is not set":        {base: "machine: {type: worker}", id: legacy, pointer: "/machine/network/interfaces/0/vip/ip"},
-		"an escaped key":               {base: "machine: {sysctls: {a/b: x, c: y}}", id: legacy, pointer: "/machine/sysctls/a~1b", want: "machine: {sysctls: {c: y}}"},
-		"half a certificate":           {base: "machine: {ca: {crt: Zmlyc3Q=, key: a2V5}}", id: legacy, pointer: "/machine/ca/key", want: "machine: {ca: {crt: Zmlyc3Q=, key: ''}}"},
-		"an element by index":          {base: "machine: {certSANs: [one, two, three]}", id: legacy, pointer: "/machine/certSANs/1", want: "machine: {certSANs: [one, three]}"},
-		"an element by its text":       {base: "machine: {certSANs: [one, two, three]}", id: legacy, pointer: "/machine/certSANs/three", want: "machine: {certSANs: [one, two]}"},
-		"an index beyond the end":      {base: "machine: {certSANs: [one]}", id: legacy, pointer: "/machine/certSANs/1"},
-		"an element by Talos' key":     {base: "machine: {network: {interfaces: [{interface: eth0}, {interface: eth1}]}}", id: legacy, pointer: "/machine/network/interfaces/eth0", want: "machine: {network: {interfaces: [{interface: eth1}]}}"},
-		"a field of a keyed element":   {base: "machine: {network: {interfaces: [{interface: eth0}, {interface: eth1, mtu: 1}]}}", id: legacy, pointer: "/machine/network/interfaces/eth1/mtu", want: "machine: {network: {interfaces: [{interface: eth0}, {interface: eth1}]}}"},
-		"Talos' key before the index":  {base: "machine: {network: {interfaces: [{interface: e, vlans: [{vlanId: 1}, {vlanId: 0}]}]}}", id: legacy, pointer: "/machine/network/interfaces/e/vlans/0", want: "machine: {network: {interfaces: [{interface: e, vlans: [{vlanId: 1}]}]}}"},
-		"an element by its URL":        {base: doc("RegistryMirrorConfig", "x", "endpoints: [{url: 'https://a/v2'}, {url: 'https://b'}]"), id: ID{Kind: "RegistryMirrorConfig", Name: "x"}, pointer: "/endpoints/https:~1~1a~1v2", want: doc("RegistryMirrorConfig", "x", "endpoints: [{url: 'https://b'}]")},
+		"a document":                  {base: docs("machine: {type: worker}", doc("LinkConfig", "eth0", "mtu: 1")), id: eth0, want: "machine: {type: worker}"},
+		"a missing document":          {base: "machine: {type: worker}", id: eth0},
+		"a field":                     {base: doc("LinkConfig", "eth0", "mtu: 1\nup: true"), id: eth0, pointer: "/mtu", want: doc("LinkConfig", "eth0", "up: true")},
+		"a field that is not set":     {base: doc("LinkConfig", "eth0", "up: true"), id: eth0, pointer: "/mtu"},
+		"below an unset field":        {base: "machine: {type: worker}", id: legacy, pointer: "/machine/network/interfaces/0/vip/ip"},
+		"an escaped key":              {base: "machine: {sysctls: {a/b: x, c: y}}", id: legacy, pointer: "/machine/sysctls/a~1b", want: "machine: {sysctls: {c: y}}"},
+		"half a certificate":          {base: "machine: {ca: {crt: Zmlyc3Q=, key: a2V5}}", id: legacy, pointer: "/machine/ca/key", want: "machine: {ca: {crt: Zmlyc3Q=, key: ''}}"},
+		"an element by index":         {base: "machine: {certSANs: [one, two, three]}", id: legacy, pointer: "/machine/certSANs/1", want: "machine: {certSANs: [one, three]}"},
+		"an element by its text":      {base: "machine: {certSANs: [one, two, three]}", id: legacy, pointer: "/machine/certSANs/three", want: "machine: {certSANs: [one, two]}"},
+		"an index beyond the end":     {base: "machine: {certSANs: [one]}", id: legacy, pointer: "/machine/certSANs/1"},
+		"an element by Talos' key":    {base: "machine: {network: {interfaces: [{interface: eth0}, {interface: eth1}]}}", id: legacy, pointer: "/machine/network/interfaces/eth0", want: "machine: {network: {interfaces: [{interface: eth1}]}}"},
+		"a field of a keyed element":  {base: "machine: {network: {interfaces: [{interface: eth0}, {interface: eth1, mtu: 1}]}}", id: legacy, pointer: "/machine/network/interfaces/eth1/mtu", want: "machine: {network: {interfaces: [{interface: eth0}, {interface: eth1}]}}"},
+		"Talos' key before the index": {base: "machine: {network: {interfaces: [{interface: e, vlans: [{vlanId: 1}, {vlanId: 0}]}]}}", id: legacy, pointer: "/machine/network/interfaces/e/vlans/0", want: "machine: {network: {interfaces: [{interface: e, vlans: [{vlanId: 1}]}]}}"},
+		"an element by its URL":       {base: doc("RegistryMirrorConfig", "x", "endpoints: [{url: 'https://a/v2'}, {url: 'https://b'}]"), id: ID{Kind: "RegistryMirrorConfig", Name: "x"}, pointer: "/endpoints/https:~1~1a~1v2", want: doc("RegistryMirrorConfig", "x", "endpoints: [{url: 'https://b'}]")},
 		"an element of a free-form list": {
 			base: doc("KubeletConfig", "", "config: {a: [x, {b: 1, c: 2}]}"), id: ID{Kind: "KubeletConfig"}, pointer: "/config/a/1/b",
 			want: doc("KubeletConfig", "", "config: {a: [x, {c: 2}]}"),
@@ -140,7 +140,7 @@ func TestDelete(t *testing.T) {
 		"the name":            {base: doc("LinkConfig", "eth0", ""), id: eth0, pointer: "/name", err: "(LinkConfig/eth0): /name: a field that identifies the document cannot be deleted; delete the document"},
 		"an unknown field":    {base: doc("LinkConfig", "eth0", ""), id: eth0, pointer: "/mtuu", err: `(LinkConfig/eth0): /mtuu: unknown field; did you mean "mtu"?`},
 		"into a scalar":       {base: doc("LinkConfig", "eth0", "mtu: 1"), id: eth0, pointer: "/mtu/x", err: "(LinkConfig/eth0): /mtu/x: the path continues below a scalar"},
-		"no pointer":          {base: doc("LinkConfig", "eth0", ""), id: eth0, pointer: "mtu", err: "(LinkConfig/eth0): a path begins with /, such as /provisioning/minSize (JSON pointer)"},
+		"invalid pointer":     {base: doc("LinkConfig", "eth0", ""), id: eth0, pointer: "mtu", err: "(LinkConfig/eth0): a path begins with /, such as /provisioning/minSize (JSON pointer)"},
 	}
 
 	for name, test := range tests {
@@ -175,8 +175,7 @@ func TestDelete(t *testing.T) {
 	}
 }
 
-// TestDeleteMoves: what is behind a removed element keeps its history.
-func TestDeleteMoves(t *testing.T) {
+func TestElementsAfterADeletedOneKeepTheirProvenance(t *testing.T) {
 	c := configFrom(t, "machine: {network: {interfaces: [{interface: eth0}, {interface: eth1, mtu: 1}]}}")
 
 	var got []string
@@ -197,7 +196,7 @@ func TestDeleteMoves(t *testing.T) {
 	}
 }
 
-func TestCheckDeletion(t *testing.T) {
+func TestDeletingAnUnknownKindOrFieldIsRejected(t *testing.T) {
 	tests := map[string]struct {
 		id      ID
 		pointer string
@@ -221,7 +220,7 @@ func TestCheckDeletion(t *testing.T) {
 			id: ID{Kind: "v1alpha1"}, want: "(v1alpha1): unknown kind: this version of Ichor does not support this Talos document",
 		},
 		"no kind": {want: "kind is missing; set apiVersion and kind, or machine/cluster for the legacy document"},
-		"name of a kind without": {
+		"name on a kind without names": {
 			id:   ID{Kind: "HostnameConfig", Name: "foo"},
 			want: "(HostnameConfig/foo): documents of this kind have no name, and a config has at most one: remove name",
 		},
@@ -243,7 +242,7 @@ func TestCheckDeletion(t *testing.T) {
 			id:   ID{Kind: LegacyKind},
 			want: "(Config): the legacy document cannot be deleted as a whole; delete fields of it",
 		},
-		"no pointer": {
+		"invalid pointer": {
 			id: ID{Kind: "KubePrismConfig"}, pointer: "port",
 			want: "(KubePrismConfig): a path begins with /, such as /provisioning/minSize (JSON pointer)",
 		},
@@ -263,8 +262,7 @@ func TestCheckDeletion(t *testing.T) {
 	}
 }
 
-// TestElementPointer: the pointer deletes what `$patch: delete` would.
-func TestElementPointer(t *testing.T) {
+func TestDeletingAListElementByPointerMatchesPatchDelete(t *testing.T) {
 	legacy := ID{Kind: LegacyKind}
 
 	tests := map[string]struct {
@@ -295,13 +293,13 @@ func TestElementPointer(t *testing.T) {
 			base: doc("KubeletConfig", "", "config: {list: [x, {name: x, v: 1}, {name: y}]}"), id: ID{Kind: "KubeletConfig"}, list: "/config/list", key: "name", value: "y",
 			want: "/config/list/name=y", rest: doc("KubeletConfig", "", "config: {list: [x, {name: x, v: 1}]}"),
 		},
-		"that is not there": {
+		"missing element": {
 			base: "machine: {files: [{path: /var/a, op: create}]}", id: legacy, list: "/machine/files", key: "path", value: "/var/c",
 			want: "/machine/files/path=~1var~1c", rest: "machine: {files: [{path: /var/a, op: create}]}",
 		},
-		"by a field that there is not": {base: "machine: {}", id: legacy, list: "/machine/files", key: "pth", err: `elements of this list have no field "pth" to select one by`},
-		"of what is no list":           {base: "machine: {}", id: legacy, list: "/machine/sysctls", key: "a", err: "there is no list"},
-		"of what is not there":         {base: "machine: {}", id: legacy, list: "/machine/nope", key: "a", err: "there is no such list"},
+		"by an unknown field": {base: "machine: {}", id: legacy, list: "/machine/files", key: "pth", err: `elements of this list have no field "pth" to select one by`},
+		"not a list":          {base: "machine: {}", id: legacy, list: "/machine/sysctls", key: "a", err: "there is no list"},
+		"missing list":        {base: "machine: {}", id: legacy, list: "/machine/nope", key: "a", err: "there is no such list"},
 	}
 
 	for name, test := range tests {
@@ -333,8 +331,7 @@ func TestElementPointer(t *testing.T) {
 	}
 }
 
-// TestDeleteByNumberedKey: a number that is the key of a list's elements is no index.
-func TestDeleteByNumberedKey(t *testing.T) {
+func TestNumericListKeyIsNotAnIndex(t *testing.T) {
 	const base = "machine: {network: {interfaces: [{interface: e, vlans: [{vlanId: 5}, {vlanId: 6}]}]}}"
 
 	c := configFrom(t, base)

@@ -12,9 +12,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// TestEveryField takes every field of every kind that machinery has. A patch that says only this field must set it as a
-// whole and keep all others, and applied again must change nothing.
-func TestEveryField(t *testing.T) {
+// For every field of every machinery kind, a patch with only that field sets it completely, keeps all others, and is idempotent.
+func TestEveryFieldCanBePatchedAlone(t *testing.T) {
 	count, types := 0, map[string]bool{}
 
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
@@ -49,7 +48,7 @@ func TestEveryField(t *testing.T) {
 			types[p.typ.String()] = true
 		}
 
-		// Machinery's own copy shares some pointers, so this compares bytes.
+		// Compare the encoded bytes, because machinery's own deep copy shares some pointers.
 		if diff := cmp.Diff(before, encode(t, base)); diff != "" {
 			t.Errorf("the base was changed: (-before +after)\n%s", diff)
 		}
@@ -104,7 +103,7 @@ func same(t *testing.T, what string, want, got config.Document) {
 	}
 }
 
-// settleHostname does by hand what the rule for HostnameConfig does.
+// settleHostname applies the merge rule for HostnameConfig by hand.
 func settleHostname(p place, doc config.Document) {
 	if doc.Kind() != "HostnameConfig" {
 		return
@@ -125,7 +124,7 @@ var noZero = map[string]string{
 	"nethelpers.VLANProtocol":         "its zero is no protocol and has no name",
 }
 
-// zeroText is the zero value as a user writes it.
+// zeroText returns the zero value as a user writes it.
 func zeroText(t reflect.Type) *yaml.Node {
 	str := func(s string) *yaml.Node {
 		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s, Style: yaml.DoubleQuotedStyle}
@@ -159,8 +158,7 @@ func zeroText(t reflect.Type) *yaml.Node {
 	}
 }
 
-// TestEveryZero takes every field again, with a patch that says its zero value.
-func TestEveryZero(t *testing.T) {
+func TestEveryFieldCanBeSetToZero(t *testing.T) {
 	count, without := 0, map[string]bool{}
 
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {

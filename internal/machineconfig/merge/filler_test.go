@@ -15,12 +15,12 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 )
 
-// filler fills a document at random. Without lossy it leaves out the types that machinery merges lossily.
+// filler fills a Talos document with random values. Unless lossy is set, it skips the types that machinery's merge loses.
 type filler struct {
 	t     testing.TB
 	rand  *rand.Rand
 	lossy bool
-	// names makes the keys of list elements unique, so that no two elements of one list have the same.
+	// names makes the keys of list elements unique within a list.
 	names int
 }
 
@@ -68,7 +68,8 @@ func (f *filler) fill(v reflect.Value) {
 		fillVariant(f.t, v, f.rand.IntN(2))
 	case t.Kind() == reflect.Struct:
 		for i := range v.NumField() {
-			// machinery compares selectors of legacy interfaces by pointer, and sets each bool that is not a pointer
+			// Skip the fields that machinery merges incorrectly: it compares legacy interface selectors by pointer, and overwrites every
+			// plain bool.
 			if t.Field(i).IsExported() && t.Field(i).Name != "DeviceSelector" && (v.Field(i).Kind() == reflect.Struct || noZero[v.Field(i).Type().String()] != "" || !f.skip()) {
 				f.fill(v.Field(i))
 			}
@@ -109,7 +110,7 @@ func (f *filler) fillMap(v reflect.Value) {
 	}
 }
 
-// identify sets the key of an element of a keyed list.
+// identify sets the merge key of a list element.
 func (f *filler) identify(v reflect.Value) {
 	f.names++
 
@@ -139,7 +140,7 @@ func keyedElement(t reflect.Type) bool {
 	return false
 }
 
-// object makes free-form values whose types depend on the key alone, since machinery refuses others.
+// object generates free-form values whose types depend only on the key, because machinery rejects type changes.
 func (f *filler) object(depth int) map[string]any {
 	object := map[string]any{}
 

@@ -14,11 +14,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// TestFormsAreInWords: whatever reads its own text has words for what it takes, in every kind of document.
-func TestFormsAreInWords(t *testing.T) {
+// In every document kind, each type with a custom text format has a description of that format for error messages.
+func TestEveryCustomTextFormatHasADescription(t *testing.T) {
 	t.Parallel()
 
-	// These are told of by other means.
+	// These types have a dedicated error message instead.
 	spoken := map[reflect.Type]bool{
 		urlType: true, endpointType: true, reflect.TypeFor[cel.Expression](): true,
 		reflect.TypeFor[[]byte](): true, reflect.TypeFor[v1alpha1.Base64Bytes](): true,
@@ -66,8 +66,7 @@ func TestFormsAreInWords(t *testing.T) {
 	}
 }
 
-// TestWordsOf: the words are those of machinery's own lists.
-func TestWordsOf(t *testing.T) {
+func TestEnumDescriptionsMatchMachinery(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {
@@ -77,7 +76,7 @@ func TestWordsOf(t *testing.T) {
 		"from zero":           {reflect.TypeFor[nethelpers.BondMode](), nethelpers.BondModeStrings()},
 		"large numbers":       {reflect.TypeFor[nethelpers.VLANProtocol](), nethelpers.VLANProtocolStrings()},
 		"a number with names": {reflect.TypeFor[nethelpers.RoutingTable](), nil},
-		"no enumeration":      {reflect.TypeFor[v1alpha1.DiskSize](), nil},
+		"not an enum":         {reflect.TypeFor[v1alpha1.DiskSize](), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -23,8 +23,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// talosRegistry is machinery's registry of document kinds, which is internal. Tests read it so that a kind that a newer
-// machinery brings is tested without anybody naming it.
+// talosRegistry is machinery's internal registry of document kinds. Tests read it so that new kinds are covered automatically.
 //
 //go:linkname talosRegistry github.com/siderolabs/talos/pkg/machinery/config/internal/registry.registry
 var talosRegistry *struct {
@@ -32,10 +31,10 @@ var talosRegistry *struct {
 	registered map[string]func(version string) config.Document
 }
 
-// minKinds is what machinery 1.14 has, so that a registry that cannot be read is noticed.
+// minKinds is the number of kinds in machinery 1.14. It detects a failure to read the registry.
 const minKinds = 90
 
-// allKinds gives an empty document of each kind that machinery knows.
+// allKinds returns an empty document of every kind that Talos machinery registers.
 func allKinds(t testing.TB) map[string]config.Document {
 	t.Helper()
 
@@ -80,8 +79,7 @@ func eachKind(t *testing.T, test func(t *testing.T, kind string, empty config.Do
 	}
 }
 
-// texts are two values in text form for the types that read text of a certain form. Both are valid, and no part of the
-// first is in the second.
+// texts holds two valid values for each type that parses text. No part of the first occurs in the second.
 var texts = map[string][2]string{
 	"cel.Expression":                  {`disk.size > 10u * GiB`, `disk.transport == "nvme"`},
 	"block.ByteSize":                  {"10GiB", "20GiB"},
@@ -99,7 +97,7 @@ var texts = map[string][2]string{
 	"v1alpha1.DiskSize":               {"10GB", "20GB"},
 }
 
-// fillVariant puts a value of the first (0) or second (1) variant into every field below v.
+// fillVariant sets every field below v to the first (0) or second (1) of two sample values.
 func fillVariant(t testing.TB, v reflect.Value, variant int) {
 	t.Helper()
 
@@ -172,7 +170,7 @@ func fillSpecial(t testing.TB, v reflect.Value, variant int) bool {
 	return true
 }
 
-// fillText fills types that read text: those of texts, and the enums, whose values are found by trying.
+// fillText fills types that parse text: those in texts, and enums, whose values are found by trial.
 func fillText(t testing.TB, v reflect.Value, variant int) bool {
 	t.Helper()
 
@@ -203,7 +201,7 @@ func fillText(t testing.TB, v reflect.Value, variant int) bool {
 
 func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// enumNames lists the texts of an integer type that has some, the zero value's first if it has one.
+// enumNames lists the names of an integer enum, starting with that of the zero value if it has one.
 func enumNames(t reflect.Type) []string {
 	if !t.ConvertibleTo(reflect.TypeFor[int64]()) {
 		return nil
@@ -245,7 +243,7 @@ func countTo(n int) func(func(int) bool) {
 	}
 }
 
-// full gives a document with every field filled.
+// full returns a Talos document with every field set.
 func full(t testing.TB, empty config.Document, variant int) config.Document {
 	t.Helper()
 
@@ -256,7 +254,7 @@ func full(t testing.TB, empty config.Document, variant int) config.Document {
 	return doc
 }
 
-// rename gives a document the name "same", so that two variants have one identity.
+// rename sets a document's name to "same", so that two variants of it merge.
 func rename(doc config.Document) {
 	if _, named := doc.(config.NamedDocument); !named {
 		return
@@ -283,7 +281,7 @@ func encode(t testing.TB, doc config.Document) string {
 	return string(b)
 }
 
-// provider is a config of one document, without machinery's checks across documents.
+// configOf returns a config of the documents, without machinery's cross-document checks.
 func configOf(t testing.TB, docs ...config.Document) *Config {
 	t.Helper()
 
@@ -332,7 +330,7 @@ func decode(t testing.TB, text string) any {
 	return value
 }
 
-// decodedLeaves lists the pointers of the scalars and of what is empty.
+// decodedLeaves lists the pointers of all scalars and empty values.
 func decodedLeaves(value any, pointer string, out map[string]bool) {
 	switch value := value.(type) {
 	case map[string]any:

@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestLoadErrors: what people get wrong, and what they are told. No error shows a secret.
-func TestLoadErrors(t *testing.T) {
+// No error for a mistake in a patch reveals a secret.
+func TestCommonMistakesInPatchesAreExplained(t *testing.T) {
 	const notAScalar = "machine: {token: [" + secretText + "]}"
 
 	deep := strings.Repeat("[", 200) + strings.Repeat("]", 200)
@@ -41,47 +41,47 @@ func TestLoadErrors(t *testing.T) {
 			patch: "machine: {network: {interfaces: [{interface: eth0}, {mtuu: 1}]}}",
 			want:  `document 0 (Config): /machine/network/interfaces/1/mtuu: unknown field; did you mean "mtu"? (line 1)`,
 		},
-		"unknown field with a secret":    {patch: doc("RegistryAuthConfig", "x", "passwrd: "+secretText), want: `document 0 (RegistryAuthConfig/x): /passwrd: unknown field; did you mean "password"? (line 4)`},
-		"doubled field":                  {patch: doc("KubePrismConfig", "", "port: 1\nport: 2"), want: `document 0 (KubePrismConfig): /port: the key "port" appears twice; remove one (line 4)`},
-		"doubled key of a map":           {patch: doc("KubeNodeConfig", "", "labels: {a: x, a: y}"), want: `document 0 (KubeNodeConfig): /labels/a: the key "a" appears twice; remove one (line 3)`},
-		"doubled key in free-form value": {patch: doc("KubeletConfig", "", "config: {a: {b: 1, b: 2}}"), want: `document 0 (KubeletConfig): /config/a/b: the key "b" appears twice; remove one (line 3)`},
-		"map for a list":                 {patch: doc("RegistryMirrorConfig", "x", "endpoints: {url: y}"), want: "document 0 (RegistryMirrorConfig/x): /endpoints: want a list, found a map (line 4)"},
-		"text for a list":                {patch: "machine: {certSANs: a}", want: "document 0 (Config): /machine/certSANs: want a list, found a string (line 1)"},
-		"list for a map":                 {patch: doc("KubeNodeConfig", "", "labels: [a]"), want: "document 0 (KubeNodeConfig): /labels: want a map, found a list (line 3)"},
-		"text for a struct":              {patch: "machine: worker", want: "document 0 (Config): /machine: want a map of fields, found a string (line 1)"},
-		"list for a scalar":              {patch: notAScalar, want: "document 0 (Config): /machine/token: want a string, found a list (line 1)"},
-		"map for a free-form list":       {patch: doc("KubeletConfig", "", "config: [a]"), want: "document 0 (KubeletConfig): /config: want a map, found a list (line 3)"},
-		"text for a number":              {patch: doc("KubePrismConfig", "", "port: http"), want: "document 0 (KubePrismConfig): /port: want a whole number, found a string that is invalid here (line 3)"},
-		"too large a number":             {patch: "machine: {network: {interfaces: [{vlans: [{vlanId: 70000}]}]}}", want: "document 0 (Config): /machine/network/interfaces/0/vlans/0/vlanId: want a whole number from 0 to 65535, found a whole number that is invalid here (line 1)"},
-		"text for a boolean":             {patch: doc("LinkConfig", "eth0", "up: maybe"), want: "document 0 (LinkConfig/eth0): /up: want true or false, found a string that is invalid here (line 4)"},
-		"number for a duration":          {patch: doc("TimeSyncConfig", "", "bootTimeout: 30"), want: `document 0 (TimeSyncConfig): /bootTimeout: want a duration such as "1m30s", found a whole number that is invalid here (line 3)`},
-		"bad size":                       {patch: doc("UserVolumeConfig", "x", "provisioning: {minSize: big}"), want: `document 0 (UserVolumeConfig/x): /provisioning/minSize: invalid value "big": want a size such as 10GiB or 500MB (line 4)`},
-		"bad percentage":                 {patch: doc("UserVolumeConfig", "x", "provisioning: {maxSize: 200%}"), want: `document 0 (UserVolumeConfig/x): /provisioning/maxSize: invalid value "200%": want a size such as 10GiB or 500MB, or a share of the disk between 0 and 100 percent such as 50% (line 4)`},
-		"unknown enum value":             {patch: doc("NetworkDefaultActionConfig", "", "ingress: drop"), want: `document 0 (NetworkDefaultActionConfig): /ingress: invalid value "drop": want one of accept, block (line 3)`},
-		"boolean for an enum":            {patch: doc("HostnameConfig", "", "auto: false"), want: `document 0 (HostnameConfig): /auto: invalid value "false": want one of "off", talos-addr, stable (quoted, so that YAML does not read it as a boolean) (line 3)`},
-		"bad address":                    {patch: doc("KubeNetworkConfig", "", "podSubnets: [10.0.0.0]"), want: `document 0 (KubeNetworkConfig): /podSubnets/0: invalid value "10.0.0.0": the prefix length is missing: want an address with a prefix length, such as 10.0.0.0/24 or 2001:db8::/64 (line 3)`},
-		"port range as text":             {patch: doc("NetworkRuleConfig", "x", `portSelector: {ports: ["http"]}`), want: `document 0 (NetworkRuleConfig/x): /portSelector/ports/0: invalid value "http": want a port such as 443, without quotes, or a range such as 8000-8100 (line 4)`},
-		"port in quotes":                 {patch: doc("NetworkRuleConfig", "x", `portSelector: {ports: ["443"]}`), want: `document 0 (NetworkRuleConfig/x): /portSelector/ports/0: invalid value "443": a single port is a number: write 443 without quotes (line 4)`},
-		"number in quotes":               {patch: doc("KubePrismConfig", "", `port: "7445"`), want: "document 0 (KubePrismConfig): /port: want a whole number, found a string: write it without quotes (line 3)"},
-		"word near another":              {patch: doc("BondConfig", "bond0", "bondMode: activebackup"), want: `document 0 (BondConfig/bond0): /bondMode: invalid value "activebackup": want one of balance-rr, active-backup, balance-xor, broadcast, 802.3ad, balance-tlb, balance-alb; did you mean active-backup? (line 4)`},
-		"legacy name of a field":         {patch: doc("BondConfig", "bond0", "mode: 802.3ad"), want: `document 0 (BondConfig/bond0): /mode: unknown field; did you mean "bondMode"? (line 4)`},
-		"list in an argument":            {patch: doc("KubeletConfig", "", "extraArgs: {v: {a: b}}"), want: "document 0 (KubeletConfig): /extraArgs/v: want a string or a list of strings, found a map (line 3)"},
-		"bad URL with a password":        {patch: doc("KmsgLogConfig", "x", "url: 'tcp://user:"+secretText+"@ho st:%zz'"), want: "document 0 (KmsgLogConfig/x): /url: want a URL such as https://host:port/path (line 4)"},
-		"certificate that is not base64": {patch: "machine: {ca: {crt: '-----BEGIN', key: " + secretText + "}}", want: "document 0 (Config): /machine/ca: want base64 of PEM text (line 1)"},
-		"bad secret":                     {patch: doc("RegistryAuthConfig", "x", "password: {a: "+secretText+"}"), want: "document 0 (RegistryAuthConfig/x): /password: want a string, found a map (line 4)"},
-		"null in a list of objects":      {patch: "machine: {network: {interfaces: [null]}}", want: "document 0 (Config): /machine/network/interfaces/0: null is not allowed in this list; remove it (line 1)"},
-		"null in a map of objects":       {patch: "machine: {registries: {mirrors: {docker.io: null}}}", want: "document 0 (Config): /machine/registries/mirrors/docker.io: null is not allowed here; to remove the entry use $patch: delete (line 1)"},
-		"a number as a key":              {patch: doc("KubeletConfig", "", "config: {1: x}"), want: "document 0 (KubeletConfig): /config/1: a key must be a string; quote it (line 3)"},
-		"a list as a key":                {patch: doc("KubeletConfig", "", "config: {[a]: x}"), want: "document 0 (KubeletConfig): /config: a key must be a string (line 3)"},
-		"binary":                         {patch: doc("KubeletConfig", "", "config: {a: !!binary aGk=}"), want: "document 0 (KubeletConfig): /config/a: binary values are not supported here; write a string (line 3)"},
-		"nested too deeply":              {patch: doc("KubeletConfig", "", "config: {a: "+deep+"}"), want: "document 0 (KubeletConfig): /config/a" + strings.Repeat("/0", 127) + ": the document is nested too deeply (line 3)"},
-		"unknown $patch":                 {patch: doc("KubeNodeConfig", "", "labels: {$patch: replace}"), want: `document 0 (KubeNodeConfig): /labels/$patch: the only $patch is "delete" (line 3)`},
-		"delete below a list":            {patch: "machine: {network: {interfaces: [{interface: eth0, vip: {$patch: delete}}]}}", want: "document 0 (Config): /machine/network/interfaces/0/vip: a field inside a list element cannot be deleted; delete the element, or use a deletion with a path (line 1)"},
-		"delete of some element":         {patch: "machine: {network: {interfaces: [{$patch: delete}]}}", want: "document 0 (Config): /machine/network/interfaces/0: specify the element to delete: add a field that identifies it, such as its name (line 1)"},
-		"delete of an unknown field":     {patch: doc("KubeNodeConfig", "", "lables: {$patch: delete}"), want: `document 0 (KubeNodeConfig): /lables: unknown field; did you mean "labels"?`},
-		"delete of the legacy document":  {patch: "version: v1alpha1\n$patch: delete", want: "document 0 (Config): the legacy document cannot be deleted as a whole; delete fields of it"},
-		"delete without a name":          {patch: doc("LinkConfig", "", "$patch: delete"), want: "document 0 (LinkConfig): name is missing: specify which LinkConfig to delete"},
-		"delete of the name":             {patch: doc("LinkConfig", "", "name: {$patch: delete}"), want: "document 0 (LinkConfig): /name: a field that identifies the document cannot be deleted; delete the document"},
+		"unknown field with a secret":      {patch: doc("RegistryAuthConfig", "x", "passwrd: "+secretText), want: `document 0 (RegistryAuthConfig/x): /passwrd: unknown field; did you mean "password"? (line 4)`},
+		"duplicate field":                  {patch: doc("KubePrismConfig", "", "port: 1\nport: 2"), want: `document 0 (KubePrismConfig): /port: the key "port" appears twice; remove one (line 4)`},
+		"duplicate key of a map":           {patch: doc("KubeNodeConfig", "", "labels: {a: x, a: y}"), want: `document 0 (KubeNodeConfig): /labels/a: the key "a" appears twice; remove one (line 3)`},
+		"duplicate key in free-form value": {patch: doc("KubeletConfig", "", "config: {a: {b: 1, b: 2}}"), want: `document 0 (KubeletConfig): /config/a/b: the key "b" appears twice; remove one (line 3)`},
+		"map for a list":                   {patch: doc("RegistryMirrorConfig", "x", "endpoints: {url: y}"), want: "document 0 (RegistryMirrorConfig/x): /endpoints: want a list, found a map (line 4)"},
+		"text for a list":                  {patch: "machine: {certSANs: a}", want: "document 0 (Config): /machine/certSANs: want a list, found a string (line 1)"},
+		"list for a map":                   {patch: doc("KubeNodeConfig", "", "labels: [a]"), want: "document 0 (KubeNodeConfig): /labels: want a map, found a list (line 3)"},
+		"text for a struct":                {patch: "machine: worker", want: "document 0 (Config): /machine: want a map of fields, found a string (line 1)"},
+		"list for a scalar":                {patch: notAScalar, want: "document 0 (Config): /machine/token: want a string, found a list (line 1)"},
+		"map for a free-form list":         {patch: doc("KubeletConfig", "", "config: [a]"), want: "document 0 (KubeletConfig): /config: want a map, found a list (line 3)"},
+		"text for a number":                {patch: doc("KubePrismConfig", "", "port: http"), want: "document 0 (KubePrismConfig): /port: want a whole number, found a string that is invalid here (line 3)"},
+		"too large a number":               {patch: "machine: {network: {interfaces: [{vlans: [{vlanId: 70000}]}]}}", want: "document 0 (Config): /machine/network/interfaces/0/vlans/0/vlanId: want a whole number from 0 to 65535, found a whole number that is invalid here (line 1)"},
+		"text for a boolean":               {patch: doc("LinkConfig", "eth0", "up: maybe"), want: "document 0 (LinkConfig/eth0): /up: want true or false, found a string that is invalid here (line 4)"},
+		"number for a duration":            {patch: doc("TimeSyncConfig", "", "bootTimeout: 30"), want: `document 0 (TimeSyncConfig): /bootTimeout: want a duration such as "1m30s", found a whole number that is invalid here (line 3)`},
+		"bad size":                         {patch: doc("UserVolumeConfig", "x", "provisioning: {minSize: big}"), want: `document 0 (UserVolumeConfig/x): /provisioning/minSize: invalid value "big": want a size such as 10GiB or 500MB (line 4)`},
+		"bad percentage":                   {patch: doc("UserVolumeConfig", "x", "provisioning: {maxSize: 200%}"), want: `document 0 (UserVolumeConfig/x): /provisioning/maxSize: invalid value "200%": want a size such as 10GiB or 500MB, or a share of the disk between 0 and 100 percent such as 50% (line 4)`},
+		"unknown enum value":               {patch: doc("NetworkDefaultActionConfig", "", "ingress: drop"), want: `document 0 (NetworkDefaultActionConfig): /ingress: invalid value "drop": want one of accept, block (line 3)`},
+		"boolean for an enum":              {patch: doc("HostnameConfig", "", "auto: false"), want: `document 0 (HostnameConfig): /auto: invalid value "false": want one of "off", talos-addr, stable (quoted, so that YAML does not read it as a boolean) (line 3)`},
+		"bad address":                      {patch: doc("KubeNetworkConfig", "", "podSubnets: [10.0.0.0]"), want: `document 0 (KubeNetworkConfig): /podSubnets/0: invalid value "10.0.0.0": the prefix length is missing: want an address with a prefix length, such as 10.0.0.0/24 or 2001:db8::/64 (line 3)`},
+		"port range as text":               {patch: doc("NetworkRuleConfig", "x", `portSelector: {ports: ["http"]}`), want: `document 0 (NetworkRuleConfig/x): /portSelector/ports/0: invalid value "http": want a port such as 443, without quotes, or a range such as 8000-8100 (line 4)`},
+		"port in quotes":                   {patch: doc("NetworkRuleConfig", "x", `portSelector: {ports: ["443"]}`), want: `document 0 (NetworkRuleConfig/x): /portSelector/ports/0: invalid value "443": a single port is a number: write 443 without quotes (line 4)`},
+		"number in quotes":                 {patch: doc("KubePrismConfig", "", `port: "7445"`), want: "document 0 (KubePrismConfig): /port: want a whole number, found a string: write it without quotes (line 3)"},
+		"misspelled enum value":            {patch: doc("BondConfig", "bond0", "bondMode: activebackup"), want: `document 0 (BondConfig/bond0): /bondMode: invalid value "activebackup": want one of balance-rr, active-backup, balance-xor, broadcast, 802.3ad, balance-tlb, balance-alb; did you mean active-backup? (line 4)`},
+		"legacy name of a field":           {patch: doc("BondConfig", "bond0", "mode: 802.3ad"), want: `document 0 (BondConfig/bond0): /mode: unknown field; did you mean "bondMode"? (line 4)`},
+		"list in an argument":              {patch: doc("KubeletConfig", "", "extraArgs: {v: {a: b}}"), want: "document 0 (KubeletConfig): /extraArgs/v: want a string or a list of strings, found a map (line 3)"},
+		"bad URL with a password":          {patch: doc("KmsgLogConfig", "x", "url: 'tcp://user:"+secretText+"@ho st:%zz'"), want: "document 0 (KmsgLogConfig/x): /url: want a URL such as https://host:port/path (line 4)"},
+		"certificate that is not base64":   {patch: "machine: {ca: {crt: '-----BEGIN', key: " + secretText + "}}", want: "document 0 (Config): /machine/ca: want base64 of PEM text (line 1)"},
+		"bad secret":                       {patch: doc("RegistryAuthConfig", "x", "password: {a: "+secretText+"}"), want: "document 0 (RegistryAuthConfig/x): /password: want a string, found a map (line 4)"},
+		"null in a list of objects":        {patch: "machine: {network: {interfaces: [null]}}", want: "document 0 (Config): /machine/network/interfaces/0: null is not allowed in this list; remove it (line 1)"},
+		"null in a map of objects":         {patch: "machine: {registries: {mirrors: {docker.io: null}}}", want: "document 0 (Config): /machine/registries/mirrors/docker.io: null is not allowed here; to remove the entry use $patch: delete (line 1)"},
+		"a number as a key":                {patch: doc("KubeletConfig", "", "config: {1: x}"), want: "document 0 (KubeletConfig): /config/1: a key must be a string; quote it (line 3)"},
+		"a list as a key":                  {patch: doc("KubeletConfig", "", "config: {[a]: x}"), want: "document 0 (KubeletConfig): /config: a key must be a string (line 3)"},
+		"binary":                           {patch: doc("KubeletConfig", "", "config: {a: !!binary aGk=}"), want: "document 0 (KubeletConfig): /config/a: binary values are not supported here; write a string (line 3)"},
+		"nested too deeply":                {patch: doc("KubeletConfig", "", "config: {a: "+deep+"}"), want: "document 0 (KubeletConfig): /config/a" + strings.Repeat("/0", 127) + ": the document is nested too deeply (line 3)"},
+		"unknown $patch":                   {patch: doc("KubeNodeConfig", "", "labels: {$patch: replace}"), want: `document 0 (KubeNodeConfig): /labels/$patch: the only $patch is "delete" (line 3)`},
+		"delete below a list":              {patch: "machine: {network: {interfaces: [{interface: eth0, vip: {$patch: delete}}]}}", want: "document 0 (Config): /machine/network/interfaces/0/vip: a field inside a list element cannot be deleted; delete the element, or use a deletion with a path (line 1)"},
+		"delete of some element":           {patch: "machine: {network: {interfaces: [{$patch: delete}]}}", want: "document 0 (Config): /machine/network/interfaces/0: specify the element to delete: add a field that identifies it, such as its name (line 1)"},
+		"delete of an unknown field":       {patch: doc("KubeNodeConfig", "", "lables: {$patch: delete}"), want: `document 0 (KubeNodeConfig): /lables: unknown field; did you mean "labels"?`},
+		"delete of the legacy document":    {patch: "version: v1alpha1\n$patch: delete", want: "document 0 (Config): the legacy document cannot be deleted as a whole; delete fields of it"},
+		"delete without a name":            {patch: doc("LinkConfig", "", "$patch: delete"), want: "document 0 (LinkConfig): name is missing: specify which LinkConfig to delete"},
+		"delete of the name":               {patch: doc("LinkConfig", "", "name: {$patch: delete}"), want: "document 0 (LinkConfig): /name: a field that identifies the document cannot be deleted; delete the document"},
 	}
 
 	for name, test := range tests {
@@ -102,8 +102,8 @@ func TestLoadErrors(t *testing.T) {
 	}
 }
 
-// TestLoadBrokenYAML: the parser's own words may change, what is around them may not.
-func TestLoadBrokenYAML(t *testing.T) {
+// The YAML parser's own message may change, but Ichor's text around it must not.
+func TestBrokenYAMLInAPatchIsReported(t *testing.T) {
 	for name, patch := range map[string]string{
 		"unclosed":       "machine: [",
 		"tabs":           "machine:\n\ttype: worker",
@@ -122,7 +122,7 @@ func TestLoadBrokenYAML(t *testing.T) {
 	}
 }
 
-func TestErrorCanBeTakenApart(t *testing.T) {
+func TestLoadErrorExposesItsLocationAndMessage(t *testing.T) {
 	_, err := Load([]byte(docs("machine: {type: worker}", doc("LinkConfig", "eth0", "mtuu: 1"))))
 
 	var got *Error
@@ -138,7 +138,7 @@ func TestErrorCanBeTakenApart(t *testing.T) {
 	}
 }
 
-func TestAliasesThatExplode(t *testing.T) {
+func TestAliasExplosionIsRejected(t *testing.T) {
 	var b strings.Builder
 
 	b.WriteString("a0: &a0 {x: y}\n")
@@ -156,7 +156,7 @@ func TestAliasesThatExplode(t *testing.T) {
 	}
 }
 
-func TestDocuments(t *testing.T) {
+func TestLoadedPatchListsItsDocuments(t *testing.T) {
 	p := mustLoad(t, docs("null", doc("LinkConfig", "eth0", "mtu: 1"), doc("LinkConfig", "eth1", "$patch: delete"),
 		"machine: {sysctls: {a/b: {$patch: delete}}, network: {interfaces: [{interface: eth0, $patch: delete}]}}"))
 
@@ -182,16 +182,16 @@ func TestDocuments(t *testing.T) {
 	}
 }
 
-func TestUnknownMergeRuleIsRefused(t *testing.T) {
+func TestUnknownMergeRuleIsRejected(t *testing.T) {
 	for name, test := range map[string]struct {
 		value any
 		want  string
 	}{
-		"a merger":             {value: struct{ List ownMerge }{}, want: "list: type merge.ownMerge has a merge rule of its own that is not known here"},
-		"a list that reads":    {value: struct{ List ownRead }{}, want: "list: type merge.ownRead reads YAML by its own rule, so that how to merge it is not known here"},
-		"an interface":         {value: struct{ Any any }{}, want: "any: merging does not support the type interface {}"},
-		"keys not of strings":  {value: struct{ M map[int]string }{}, want: "m: type map[int]string has keys that are not strings, which merging does not support"},
-		"a type within itself": {value: recursive{}, want: "next: type merge.recursive contains itself, which merging does not support"},
+		"custom merger":                  {value: struct{ List ownMerge }{}, want: "list: type merge.ownMerge has a merge rule of its own that is not known here"},
+		"list with a custom unmarshaler": {value: struct{ List ownRead }{}, want: "list: type merge.ownRead reads YAML by its own rule, so that how to merge it is not known here"},
+		"an interface":                   {value: struct{ Any any }{}, want: "any: merging does not support the type interface {}"},
+		"keys not of strings":            {value: struct{ M map[int]string }{}, want: "m: type map[int]string has keys that are not strings, which merging does not support"},
+		"recursive type":                 {value: recursive{}, want: "next: type merge.recursive contains itself, which merging does not support"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := planFor(typeOf(test.value))
@@ -212,8 +212,7 @@ func (*ownRead) UnmarshalYAML(func(any) error) error { return nil }
 
 type recursive struct{ Next *recursive }
 
-// FuzzMerge looks for input that makes loading, merging or listing fail in another way than with an error, and for changes
-// that do not tell the difference.
+// FuzzMerge checks that loading, merging and listing fail only with errors, and that the reported changes match the actual difference.
 func FuzzMerge(f *testing.F) {
 	for _, text := range benchPatches {
 		f.Add([]byte(text), []byte(text))

@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestMarked masks what came out of a Secret, in fields that are no secrets by themselves, wherever a merge has moved it to.
-func TestMarked(t *testing.T) {
+// A value from a Secret stays masked in fields that are not secret themselves, wherever a merge moves it.
+func TestValuesFromSecretsStayMasked(t *testing.T) {
 	t.Parallel()
 
 	pod := func(name, image string) string {

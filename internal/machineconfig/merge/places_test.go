@@ -15,21 +15,21 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// place is one scalar of a document, reached without going through a list that appends. It is found by walking Go types
-// here, apart from the plans that the package works with.
+// place is one scalar of a document that is not inside an appending list. Places are found by walking the Go types, independently of the
+// package's merge plans.
 type place struct {
 	tokens []string
 	typ    reflect.Type // without pointers
-	// set changes the place in a document: to the value, or to its zero.
+	// set sets this scalar field in a document to the value or to zero.
 	set func(doc reflect.Value, value reflect.Value)
 	get func(doc reflect.Value) reflect.Value
-	// keys are fields of list elements that a patch must repeat for the element to be found: path to value.
+	// keys maps the paths of list key fields to the values that a patch must repeat to match the element.
 	keys map[string]string
 }
 
 func (p place) pointer() string { return "/" + strings.Join(p.tokens, "/") }
 
-// placesOf walks a filled document.
+// placesOf lists the scalar fields of a fully populated document.
 func placesOf(doc config.Document) []place {
 	var out []place
 
@@ -85,7 +85,7 @@ func setPlace(at, value reflect.Value) {
 	at.Set(value)
 }
 
-// isWhole tells the types that hold a scalar, whatever their Go kind.
+// isWhole reports whether a type holds a scalar, whatever its Go kind.
 func isWhole(t reflect.Type) bool {
 	if _, text := texts[t.String()]; text {
 		return true
@@ -132,7 +132,7 @@ func walkFields(t reflect.Type, p place, out *[]place) {
 			sub.tokens = p.tokens
 			walkPlaces(sf.Type, sub, false, out)
 		case strings.Contains(sf.Tag.Get("merge"), "replace"):
-			// Replaced as a whole: see TestReplacedLists.
+			// Lists that are replaced as a whole are covered by TestPatchesAreMergedIntoTheBaseConfig.
 		case sf.IsExported() && name != "-":
 			walkPlaces(sf.Type, p.step(name, get), false, out)
 		}
@@ -151,7 +151,7 @@ func walkMapPlace(t reflect.Type, p place, out *[]place) {
 	walkPlaces(t.Elem(), sub, true, out)
 }
 
-// walkListPlace goes into the lists of which Talos finds elements by key.
+// walkListPlace descends into lists whose elements Talos matches by key.
 func walkListPlace(t reflect.Type, p place, out *[]place) {
 	key := map[string]string{
 		"v1alpha1.NetworkDeviceList":         "interface",
@@ -178,7 +178,7 @@ func walkListPlace(t reflect.Type, p place, out *[]place) {
 	walkPlaces(t.Elem(), sub, false, out)
 }
 
-// patchText writes a patch that says the places, and what identifies document and list elements.
+// patchText returns a patch that sets the given scalar fields, plus the fields that identify the document and list elements.
 func patchText(t testing.TB, doc config.Document, values map[string]*yaml.Node, tokens map[string][]string) string {
 	t.Helper()
 
@@ -209,7 +209,7 @@ func scalarNode(value string) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Value: value}
 }
 
-// put sets a value in a tree of nodes; the token "0" makes a list.
+// put sets a value in a YAML node tree. The path token "0" creates a list.
 func put(node *yaml.Node, tokens []string, value *yaml.Node) {
 	for i, token := range tokens {
 		var next *yaml.Node
@@ -242,7 +242,7 @@ func put(node *yaml.Node, tokens []string, value *yaml.Node) {
 	}
 }
 
-// saying gives the patch that says one place.
+// saying returns a patch that sets one scalar field.
 func (p place) saying(t testing.TB, doc config.Document, value *yaml.Node) string {
 	t.Helper()
 
@@ -256,7 +256,7 @@ func (p place) saying(t testing.TB, doc config.Document, value *yaml.Node) strin
 	return patchText(t, doc, values, tokens)
 }
 
-// isIdentityPlace tells the places that a patch must repeat, and so cannot change.
+// isIdentityPlace reports whether a field identifies its document or list element, so that a patch cannot change it.
 func (p place) isIdentityPlace(doc config.Document) bool {
 	_, named := doc.(config.NamedDocument)
 	_, isKey := p.keys[p.pointer()]
@@ -264,7 +264,7 @@ func (p place) isIdentityPlace(doc config.Document) bool {
 	return isKey || (len(p.tokens) == 1 && IDOf(doc).Kind != LegacyKind && isIdentity(IDOf(doc), named)(p.tokens[0]))
 }
 
-// wireOf gives a value as the encoded config writes it.
+// wireOf returns a value as it appears in the encoded config.
 func wireOf(t testing.TB, value reflect.Value) *yaml.Node {
 	t.Helper()
 

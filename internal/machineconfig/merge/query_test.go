@@ -4,7 +4,7 @@ package merge
 
 import "testing"
 
-func TestHasCredentialQuery(t *testing.T) {
+func TestCredentialsInAURLQueryAreDetected(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]bool{

@@ -16,9 +16,8 @@ import (
 
 const rounds = 12
 
-// TestSameAsTalos: where machinery's merge loses nothing, ours gives the same bytes, whether the patch comes from text or
-// from Go.
-func TestSameAsTalos(t *testing.T) {
+// For values that Talos' own merge does not lose, Ichor's merge yields the same bytes, for patches from YAML and from Go.
+func TestRandomMergesEqualTalosStrategicMerge(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {
 			f := seeded(t, seed, false)
@@ -57,15 +56,14 @@ func providerOf(t testing.TB, doc config.Document) *container.Container {
 	return p
 }
 
-// TestTextSameAsGo: a document said in YAML and one built in Go merge in the same way, if the text leaves out what is
-// empty.
-func TestTextSameAsGo(t *testing.T) {
+// A patch merges the same from YAML and from Go types, provided that the YAML omits empty values.
+func TestYAMLAndGoPatchesMergeIdentically(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {
 			f := seeded(t, seed, true)
 			base, patch := f.document(empty), f.document(empty)
 
-			// What is loaded once is what text can say.
+			// Load the patch once, to reduce it to what YAML can express.
 			text := encode(t, patch)
 
 			loaded, err := Load([]byte(text))
@@ -91,7 +89,7 @@ func TestTextSameAsGo(t *testing.T) {
 	})
 }
 
-// dropZeros takes the zeros that Talos' encoder writes for fields without omitempty out of what the text says.
+// dropZeros removes the zero values that Talos' encoder writes for fields without omitempty.
 func dropZeros(s *said, p *plan, v reflect.Value) {
 	for p.shape == shapePointer {
 		if v.IsNil() {
@@ -120,8 +118,8 @@ func dropZeros(s *said, p *plan, v reflect.Value) {
 	s.fields = kept
 }
 
-// TestLeavesAreTheEncodedConfig compares the leaves with what a YAML decoder finds in the encoded document.
-func TestLeavesAreTheEncodedConfig(t *testing.T) {
+// The listed values are compared with those that a YAML decoder finds in the encoded document.
+func TestListedValuesMatchTheEncodedConfig(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {
 			doc := seeded(t, seed, true).document(empty)
@@ -145,9 +143,9 @@ func TestLeavesAreTheEncodedConfig(t *testing.T) {
 	})
 }
 
-// TestChangesTellTheDifference carries the reported changes out on the leaves from before: the result must be the leaves
-// from after, for merges and for deletions of every leaf's place, list elements included.
-func TestChangesTellTheDifference(t *testing.T) {
+// Applying the reported changes to the old values must yield the new ones, for merges and for the deletion of every value, including list
+// elements.
+func TestReportedChangesMatchTheActualDifference(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {
 			f := seeded(t, seed, true)
@@ -238,8 +236,8 @@ func replay(t *testing.T, leaves map[string]string, change Change) {
 	}
 }
 
-// TestNothingIsShared changes the result of a merge everywhere, and looks whether the base or the patch has changed.
-func TestNothingIsShared(t *testing.T) {
+// Overwriting the whole result must change neither the base nor the patch.
+func TestMergedConfigSharesNoMemoryWithItsInputs(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {
 			f := seeded(t, seed, true)
@@ -256,7 +254,7 @@ func TestNothingIsShared(t *testing.T) {
 			for _, c := range []*Config{configOf(t, base), configOf(t)} {
 				mustApply(t, c, built, nil)
 
-				// Another patch on top, and one on top of nothing but the first patch.
+				// Apply another patch on top of the result, and on top of the first patch alone.
 				again, err := Build(f.document(empty))
 				if err != nil {
 					t.Fatal(err)
@@ -279,7 +277,7 @@ func TestNothingIsShared(t *testing.T) {
 	})
 }
 
-// scribble writes over everything that can be reached.
+// scribble overwrites every reachable value.
 func scribble(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:

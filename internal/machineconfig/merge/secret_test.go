@@ -17,8 +17,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// redacted are the places that Talos redacts. The test finds them by running Redact; the list is here to be read, and to
-// notice what a newer machinery adds.
+// redacted lists the fields that Talos redacts. The test finds them by running Redact; the list documents them and detects additions in a
+// newer machinery.
 var redacted = map[string][]string{
 	LegacyKind: {
 		"cluster/aescbcEncryptionSecret",
@@ -74,7 +74,7 @@ func (n *secretNode) list(path string, out *[]string) {
 	n.any.list(path+"/*", out)
 }
 
-func TestSecretsAreThoseOfTalos(t *testing.T) {
+func TestSecretFieldsMatchTalosRedaction(t *testing.T) {
 	got := map[string][]string{}
 
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
@@ -97,8 +97,8 @@ func TestSecretsAreThoseOfTalos(t *testing.T) {
 	}
 }
 
-// TestContentSecretsExist: each further place is a field, and is treated as secret.
-func TestContentSecretsExist(t *testing.T) {
+// Each field that Ichor masks in addition to those that Talos redacts must exist and be treated as secret.
+func TestAdditionalSecretFieldsExist(t *testing.T) {
 	kinds := allKinds(t)
 
 	for kind, patterns := range contentSecrets {
@@ -129,8 +129,8 @@ func TestContentSecretsExist(t *testing.T) {
 
 const secretText = "hunter2-do-not-show"
 
-// TestNoFormShowsASecret fills every secret place of every kind, and looks for the value in all that can be printed.
-func TestNoFormShowsASecret(t *testing.T) {
+// Every secret field of every kind is filled, and every printable output is searched for the value.
+func TestNoOutputFormShowsASecret(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		doc := full(t, empty, 0)
 
@@ -192,7 +192,7 @@ func TestNoFormShowsASecret(t *testing.T) {
 			}
 		}
 
-		// The test would prove nothing if the value were not there. Some kinds keep it as base64.
+		// Verify that the secret was present before masking. Some kinds store it as base64.
 		if !strings.Contains(string(masked), Mask) {
 			t.Errorf("nothing is masked in\n%s", encoded)
 		}
@@ -217,8 +217,7 @@ resources:
 	return object
 }
 
-// TestMaskedKeepsTheRest: masking changes secret values alone.
-func TestMaskedKeepsTheRest(t *testing.T) {
+func TestMaskingChangesOnlySecretValues(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		c := configOf(t, seeded(t, 3, true).document(empty))
 
@@ -266,7 +265,7 @@ func plainLeaves(value any, pointer string, secrets map[string]bool, out map[str
 	}
 }
 
-func TestUserInfoIsSecret(t *testing.T) {
+func TestUserInfoInAURLIsSecret(t *testing.T) {
 	tests := map[string]bool{
 		"https://user:pass@host/x":                  true,
 		"https://user@host":                         true,
@@ -302,7 +301,7 @@ func TestUserInfoIsSecret(t *testing.T) {
 	}
 }
 
-// TestUserInfoOfAnEndpointIsMasked: fields that are no URLs for Talos take user info too.
+// Fields that Talos does not parse as URLs can hold user info too.
 func TestUserInfoOfAnEndpointIsMasked(t *testing.T) {
 	c := configFrom(t, doc("EventSinkConfig", "", "endpoint: 'u:"+secretText+"@m.example:9000'"))
 
@@ -316,8 +315,8 @@ func TestUserInfoOfAnEndpointIsMasked(t *testing.T) {
 	}
 }
 
-// TestNamesThatOnlySoundSecret: a switch, and what sort of object stands below such a name, are shown.
-func TestNamesThatOnlySoundSecret(t *testing.T) {
+// Booleans and objects are shown even if their field name suggests a secret.
+func TestFieldsThatOnlySoundSecretAreNotMasked(t *testing.T) {
 	t.Parallel()
 
 	patch, err := Load([]byte("{apiVersion: v1alpha1, kind: KubeletConfig, config: {featureGates: {TokenRequestAudience: true}, " +

@@ -19,14 +19,18 @@ const (
 	ClearedValue      ID = "cleared-value"
 	ClusterNetwork    ID = "cluster-network"
 	ClusterSecret     ID = "cluster-secret"
+	ClusterSubnets    ID = "cluster-subnets"
 	ComponentConfig   ID = "component-config"
 	ComponentFlag     ID = "component-flag"
 	ConflictingForms  ID = "conflicting-forms"
 	ControlPlaneOnly  ID = "control-plane-only"
 	DataLoss          ID = "data-loss"
 	DiskEncryption    ID = "disk-encryption"
+	DuplicateHostname ID = "duplicate-hostname"
 	DuplicateName     ID = "duplicate-name"
 	EmptySelector     ID = "empty-selector"
+	EndpointPort      ID = "endpoint-port"
+	EndpointVIP       ID = "endpoint-vip"
 	EtcdConfig        ID = "etcd-config"
 	EtcdUpgrade       ID = "etcd-upgrade"
 	Firewall          ID = "firewall"
@@ -38,10 +42,14 @@ const (
 	InstallDisk       ID = "install-disk"
 	InvalidValue      ID = "invalid-value"
 	KubeletMount      ID = "kubelet-mount"
+	KubeletSysctl     ID = "kubelet-sysctl"
+	KubePrism         ID = "kubeprism"
 	KubernetesVersion ID = "kubernetes-version"
 	LonghornSetting   ID = "longhorn-setting"
 	MachineFile       ID = "machine-file"
 	NetworkLink       ID = "network-link"
+	NoAddress         ID = "no-address"
+	NoRoom            ID = "no-room"
 	PlaintextSecret   ID = "plaintext-secret"
 	PortConflict      ID = "port-conflict"
 	PossibleSecret    ID = "possible-secret"
@@ -51,6 +59,7 @@ const (
 	StaticPod         ID = "static-pod"
 	TalosVersion      ID = "talos-version"
 	TemplateSyntax    ID = "template-syntax"
+	TokenIssuer       ID = "token-issuer"
 	UnfilledVariable  ID = "unfilled-variable"
 	UnpinnedProxy     ID = "unpinned-proxy"
 	UnusableVolume    ID = "unusable-volume"
@@ -70,6 +79,10 @@ const (
 	SeverityNewError
 	// SeverityWarning never blocks a config.
 	SeverityWarning
+	// SeverityOutage is an error for a config that is certain to cause an outage, and a warning if nodes already run the setting.
+	SeverityOutage
+	// SeverityInstall is an error for the first config of a machine, and a warning elsewhere.
+	SeverityInstall
 )
 
 var severities = map[ID]Severity{
@@ -101,12 +114,23 @@ var severities = map[ID]Severity{
 
 	WorkerTaint: SeverityNewError,
 
+	DuplicateHostname: SeverityInstall,
+	NoAddress:         SeverityInstall,
+	NoRoom:            SeverityInstall,
+
+	ClusterSubnets: SeverityOutage,
+	EndpointPort:   SeverityOutage,
+	EndpointVIP:    SeverityOutage,
+	Firewall:       SeverityOutage,
+	KubeletSysctl:  SeverityOutage,
+	KubePrism:      SeverityOutage,
+	TokenIssuer:    SeverityOutage,
+
 	AnonymousAuth:    SeverityWarning,
 	ClearedValue:     SeverityWarning,
 	ConflictingForms: SeverityWarning,
 	ControlPlaneOnly: SeverityWarning,
 	EtcdUpgrade:      SeverityWarning,
-	Firewall:         SeverityWarning,
 	FirstBootTaint:   SeverityWarning,
 	FlagTypo:         SeverityWarning,
 	IneffectiveValue: SeverityWarning,
@@ -136,7 +160,7 @@ type Policy struct {
 // Blocks reports whether the finding is an error rather than a warning.
 func (p Policy) Blocks(found Finding) bool {
 	severity := found.Rule.Severity()
-	if severity == SeverityError || severity == SeverityNewError && p.Strict {
+	if severity == SeverityError || severity == SeverityNewError && p.Strict || found.Enforced {
 		return !slices.Contains(p.Allowed, found.Rule)
 	}
 

@@ -17,7 +17,10 @@ func TestEveryRuleIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	names := map[Severity]string{SeverityProtected: "protected", SeverityError: "error", SeverityNewError: "new error", SeverityWarning: "warning"}
+	names := map[Severity]string{
+		SeverityProtected: "protected", SeverityError: "error", SeverityNewError: "new error", SeverityWarning: "warning",
+		SeverityOutage: "outage", SeverityInstall: "install",
+	}
 
 	for _, id := range All() {
 		if row := fmt.Sprintf("| `%s` | %s |", id, names[id.Severity()]); !bytes.Contains(page, []byte(row)) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
@@ -23,6 +24,30 @@ type Machine struct {
 	Base []config.Document
 	// Policy must include every override that could apply to the machine.
 	Policy Policy
+
+	// Endpoint is the Cluster's control-plane endpoint.
+	Endpoint clusterv1.APIEndpoint
+	// Running is the config that the node runs, or nil.
+	Running []config.Document
+	// Proposed is set for manifests under review.
+	Proposed bool
+	// FirstInstall is set for the config that a new machine boots from.
+	FirstInstall bool
+	// HadVIP is set if the endpoint was a virtual IP of the config after any layer.
+	HadVIP bool
+	// KubePrismPort is spec.network.kubePrismPort of the TalosClusterConfig.
+	KubePrismPort *int32
+	// ControlPlanes returns the desired configs of the cluster's control-plane machines, other than this one.
+	ControlPlanes func() [][]config.Document
+	// SoleControlPlane is set if the cluster is to have one control-plane machine, and SoleMachine if it is to have no worker either.
+	SoleControlPlane, SoleMachine bool
+	// Namesake returns another machine of the cluster whose Node has the name, or "".
+	Namesake func(nodeName string) string
+	// Addressing specifies what besides the config can give the machine an address.
+	Addressing Addressing
+
+	// Exhaustive runs Talos' validation even if the config is already rejected, as a partly merged one may be.
+	Exhaustive bool
 }
 
 // Check returns all findings for a merged config, whatever their severity, and the warnings of Talos' own validation.
@@ -47,13 +72,14 @@ func (m *Machine) Check(merged *merge.Config) (findings []Finding, talosWarnings
 	}
 
 	// Talos would repeat the errors so far with less detail. Its validation is skipped only if the config is certain to be rejected.
-	if !slices.ContainsFunc(findings, m.Policy.Blocks) {
+	if m.Exhaustive || !slices.ContainsFunc(findings, m.Policy.Blocks) {
 		rejected := misplaced(m.Contract, provider.Documents())
-		if len(rejected) == 0 {
-			rejected, talosWarnings = rejectedByTalos(provider, mode(m.Platform))
-		}
-
 		findings = append(findings, rejected...)
+
+		if m.Exhaustive || len(rejected) == 0 {
+			rejected, talosWarnings = rejectedByTalos(provider, mode(m.Platform))
+			findings = append(findings, rejected...)
+		}
 	}
 
 	inContainer := mode(m.Platform).InContainer()
@@ -87,6 +113,7 @@ func valueRules(merged *merge.Config, inContainer, onTalos bool) []Finding {
 		tag(RestrictedLabel, labelFlags(documents)),
 		tag(ClusterSecret, ownMounts(documents)),
 		tag(InvalidValue, illFormed(documents, onTalos)),
+		tag(IneffectiveValue, installExtensions(documents)),
 	)
 }
 
@@ -107,7 +134,8 @@ func (m *Machine) configRules(documents []config.Document) []Finding {
 		tag(RequiredDocument, m.missingDocuments(documents)),
 		tag(KubeletMount, harmfulMounts(documents)),
 		tag(UnpinnedProxy, m.unpinnedProxy(documents)),
-		tag(Firewall, m.closedPorts(documents)),
+		m.outages(documents),
+		m.InstallFindings(documents),
 		tag(FlagTypo, flagTypos(documents)),
 		tag(EtcdUpgrade, m.etcdNotices(documents)),
 	)

@@ -71,67 +71,71 @@ var etcdProgram = component{
 // reservedEtcdFlags are checked by ownArgs.
 var reservedEtcdFlags = slices.Concat(etcdProgram.denied, etcdProgram.flags)
 
+var apiServerProgram = component{
+	denied: []string{
+		"client-ca-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "etcd-servers",
+		"kubelet-client-certificate", "kubelet-client-key", "proxy-client-cert-file", "proxy-client-key-file",
+		"requestheader-client-ca-file", "service-account-key-file", "service-account-signing-key-file", "tls-cert-file", "tls-private-key-file",
+	},
+	legacyDenied:  []string{"authorization-config"}, // machinery rejects it in the modern document
+	flags:         []string{"etcd-prefix", "secure-port"},
+	cluster:       map[string]string{"service-cluster-ip-range": serviceNetworks},
+	open:          openServer,
+	legacyPointer: "/cluster/apiServer/extraArgs/",
+	known:         apiServerKnown,
+	legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
+		if cluster.APIServerConfig == nil {
+			return nil
+		}
+
+		return cluster.APIServerConfig.ExtraArgsConfig
+	},
+	modern: func(document config.Document) (meta.Args, bool) {
+		server, ok := document.(*k8s.KubeAPIServerConfigV1Alpha1)
+		if !ok {
+			return nil, false
+		}
+
+		return server.PodArgs, true
+	},
+}
+
+var controllerManagerProgram = component{
+	denied: []string{
+		"authentication-kubeconfig", "authorization-kubeconfig", "cluster-signing-cert-file", "cluster-signing-key-file",
+		"root-ca-file", "service-account-private-key-file",
+	},
+	flags: []string{
+		"cluster-signing-kube-apiserver-client-cert-file", "cluster-signing-kube-apiserver-client-key-file",
+		"cluster-signing-kubelet-client-cert-file", "cluster-signing-kubelet-client-key-file",
+		"cluster-signing-kubelet-serving-cert-file", "cluster-signing-kubelet-serving-key-file",
+		"cluster-signing-legacy-unknown-cert-file", "cluster-signing-legacy-unknown-key-file",
+		"kubeconfig", "master",
+	},
+	cluster:       map[string]string{"cluster-cidr": podNetworks, "service-cluster-ip-range": serviceNetworks},
+	legacyPointer: "/cluster/controllerManager/extraArgs/",
+	known:         controllerManagerKnown,
+	legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
+		if cluster.ControllerManagerConfig == nil {
+			return nil
+		}
+
+		return cluster.ControllerManagerConfig.ExtraArgsConfig
+	},
+	modern: func(document config.Document) (meta.Args, bool) {
+		manager, ok := document.(*k8s.KubeControllerManagerConfigV1Alpha1)
+		if !ok {
+			return nil, false
+		}
+
+		return manager.PodArgs, true
+	},
+}
+
 var components = []component{
 	kubeletProgram,
-	{
-		denied: []string{
-			"client-ca-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "etcd-servers",
-			"kubelet-client-certificate", "kubelet-client-key", "proxy-client-cert-file", "proxy-client-key-file",
-			"requestheader-client-ca-file", "service-account-key-file", "service-account-signing-key-file", "tls-cert-file", "tls-private-key-file",
-		},
-		legacyDenied:  []string{"authorization-config"}, // machinery rejects it in the modern document
-		flags:         []string{"etcd-prefix", "secure-port"},
-		cluster:       map[string]string{"service-cluster-ip-range": serviceNetworks},
-		open:          openServer,
-		legacyPointer: "/cluster/apiServer/extraArgs/",
-		known:         apiServerKnown,
-		legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
-			if cluster.APIServerConfig == nil {
-				return nil
-			}
-
-			return cluster.APIServerConfig.ExtraArgsConfig
-		},
-		modern: func(document config.Document) (meta.Args, bool) {
-			server, ok := document.(*k8s.KubeAPIServerConfigV1Alpha1)
-			if !ok {
-				return nil, false
-			}
-
-			return server.PodArgs, true
-		},
-	},
-	{
-		denied: []string{
-			"authentication-kubeconfig", "authorization-kubeconfig", "cluster-signing-cert-file", "cluster-signing-key-file",
-			"root-ca-file", "service-account-private-key-file",
-		},
-		flags: []string{
-			"cluster-signing-kube-apiserver-client-cert-file", "cluster-signing-kube-apiserver-client-key-file",
-			"cluster-signing-kubelet-client-cert-file", "cluster-signing-kubelet-client-key-file",
-			"cluster-signing-kubelet-serving-cert-file", "cluster-signing-kubelet-serving-key-file",
-			"cluster-signing-legacy-unknown-cert-file", "cluster-signing-legacy-unknown-key-file",
-			"kubeconfig", "master",
-		},
-		cluster:       map[string]string{"cluster-cidr": podNetworks, "service-cluster-ip-range": serviceNetworks},
-		legacyPointer: "/cluster/controllerManager/extraArgs/",
-		known:         controllerManagerKnown,
-		legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
-			if cluster.ControllerManagerConfig == nil {
-				return nil
-			}
-
-			return cluster.ControllerManagerConfig.ExtraArgsConfig
-		},
-		modern: func(document config.Document) (meta.Args, bool) {
-			manager, ok := document.(*k8s.KubeControllerManagerConfigV1Alpha1)
-			if !ok {
-				return nil, false
-			}
-
-			return manager.PodArgs, true
-		},
-	},
+	apiServerProgram,
+	controllerManagerProgram,
 	{
 		denied:        []string{"authentication-kubeconfig", "authorization-kubeconfig", "config", "kubeconfig"},
 		flags:         []string{"master"},

@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Each field of machinery that holds an expression is in the table, and no other.
-func TestEveryExpressionIsKnown(t *testing.T) {
+// The validator's table lists exactly the Talos config fields that hold a CEL expression.
+func TestEveryCELExpressionFieldIsListed(t *testing.T) {
 	t.Parallel()
 
 	var want, got []string
@@ -82,8 +82,7 @@ func expressionsIn(of reflect.Type, above []reflect.Type) []string {
 	return pointers
 }
 
-// Many expressions are not read without end.
-func TestExpressionsOfAPatchAreBounded(t *testing.T) {
+func TestExpressionParsingPerPatchIsBounded(t *testing.T) {
 	t.Parallel()
 
 	patch, err := merge.Load([]byte("apiVersion: v1alpha1\nkind: OOMConfig\ntriggerExpression: 'true'\ncgroupRankingExpression: '1.0'\n"))

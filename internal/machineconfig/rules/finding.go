@@ -23,6 +23,8 @@ type Finding struct {
 	Err error
 	// Advice follows Err in the message. It may depend on other fields, so Same ignores it.
 	Advice string
+	// Enforced makes the finding an error although its rule's severity depends on what nodes already run.
+	Enforced bool
 
 	twin address
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-func TestMisplaced(t *testing.T) {
+func TestMisplacedLegacySettingsGetAHint(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -35,7 +35,7 @@ func TestMisplaced(t *testing.T) {
 	cases := map[string]struct {
 		contract string
 		config   string
-		want     map[string]string // what is said, by document and field
+		want     map[string]string // messages by document and field
 	}{
 		"each in its place, contract 1.14": {contract: "v1.14", config: "machine: {type: worker, sysctls: {a: b}}\n" + modernKubelet + modernNode},
 		"each in its place, contract 1.13": {contract: "v1.13", config: "machine: {kubelet: {image: k}, nodeLabels: {a: b}}\n" + hostname},
@@ -74,7 +74,7 @@ func TestMisplaced(t *testing.T) {
 				"Config /cluster/proxy/disabled": "config contract v1.14 has a dedicated document for this: write it as spec.network.kubeProxy of the TalosClusterConfig, or KubeProxyConfig (enabled)",
 			},
 		},
-		"CNI, which two documents refuse": {
+		"CNI, which two documents reject": {
 			contract: "v1.14", config: "cluster: {network: {cni: {name: none}}}\n" + kubeNetwork + flannel,
 			want: map[string]string{
 				"Config /cluster/network/cni": "config contract v1.14 has a dedicated document for this: write it as spec.network.cni of the TalosClusterConfig, or KubeFlannelCNIConfig",
@@ -140,9 +140,9 @@ func TestMisplaced(t *testing.T) {
 	}
 }
 
-// TestMovedSettings wants every row to be right: its pointer exists in the legacy document, and Talos rejects it beside the kind. And it
-// wants a row for every kind that rejects anything beside it, so that a newer machinery cannot bring one unnoticed.
-func TestMovedSettings(t *testing.T) {
+// Each setting in the table exists in the legacy document, and Talos rejects it together with the kind that replaces it. Every such kind
+// needs a row, so that a newer machinery cannot add one unnoticed.
+func TestMovedSettingsTableMatchesMachinery(t *testing.T) {
 	t.Parallel()
 
 	samples := map[string]string{
@@ -176,7 +176,7 @@ func TestMovedSettings(t *testing.T) {
 
 		sample, ok := samples[row.pointer]
 		if !ok {
-			sample = "x" // the image of a component, and what else is text
+			sample = "x" // a component's image, or any other string
 
 			if slices.ContainsFunc(movedSettings, func(other moved) bool { return strings.HasPrefix(other.pointer, row.pointer+"/") }) {
 				sample = "{}"
@@ -217,7 +217,7 @@ func TestMovedSettings(t *testing.T) {
 	}
 }
 
-// emptyDocument is one with the settings that its conflicts depend on.
+// emptyDocument returns a document with only the settings that its conflicts depend on.
 func emptyDocument(t *testing.T, kind string) config.Document {
 	t.Helper()
 

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// TestNamedSecrets finds variables in every form that Talos has for them, also in kinds that no patch can bring yet.
-func TestNamedSecrets(t *testing.T) {
+// The search also covers document kinds that patches cannot hold yet.
+func TestSecretVariablesAreFoundInEveryForm(t *testing.T) {
 	t.Parallel()
 
 	patch, err := merge.Load([]byte(`
@@ -69,8 +69,8 @@ pod: {spec: {containers: [{name: main-key, env: [{name: DB_PASSWORD, value: s3cr
 	}
 }
 
-// TestSaysSecret is the one test of names, of warnings and of what convert moves.
-func TestSaysSecret(t *testing.T) {
+// Admission warnings and the convert command share the check for names that suggest a secret.
+func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 	t.Parallel()
 
 	for name, want := range map[string]bool{
@@ -85,8 +85,8 @@ func TestSaysSecret(t *testing.T) {
 	}
 }
 
-// TestPlainSecretsOfModernKinds: kinds that no patch can bring yet are looked into as well.
-func TestPlainSecretsOfModernKinds(t *testing.T) {
+// The search also covers document kinds that patches cannot hold yet.
+func TestPlainSecretsAreFoundInModernKinds(t *testing.T) {
 	t.Parallel()
 
 	const head = "apiVersion: v1alpha1\nkind: "

@@ -44,12 +44,30 @@ func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
 	return findings
 }
 
+// SecretPairs returns the JSON Pointers of the values that namedPairs reports.
+func SecretPairs(leaves []merge.Leaf) []string {
+	var pointers []string
+
+	for _, finding := range namedPairs(merge.ID{}, leaves, nil) {
+		pointers = append(pointers, finding.Field)
+	}
+
+	return pointers
+}
+
 // assignmentLine matches "NAME=value" and "name: value" for names that may denote a secret, unless the value is empty, a path or a variable.
 var assignmentLine = regexp.MustCompile(`(?m)^[ \t]*(?:export +)?"?([\w.-]*(?i:key|token|secret|pass|credential)[\w.-]*)"?[ \t]*[=:][ \t]*["']?[^\s"'$/{\[]`)
 
+// IsFileContent reports whether a leaf is the content of a file.
+func IsFileContent(leaf merge.Leaf) bool {
+	_, field := lastTokens(leaf.Pointer)
+
+	return field == "content" || leaf.Pointer == "/contents"
+}
+
 // HasCredentialLine reports whether a leaf is the content of a file that assigns a value to a name that suggests a secret.
 func HasCredentialLine(leaf merge.Leaf) bool {
-	if _, field := lastTokens(leaf.Pointer); field != "content" && leaf.Pointer != "/contents" {
+	if !IsFileContent(leaf) {
 		return false
 	}
 

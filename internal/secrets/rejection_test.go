@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// What an answer says may be from the Secret, in any form; what it means is kept.
-func TestWithoutWords(t *testing.T) {
+// An API error can quote the Secret in any form, so its text is dropped and only its type is kept.
+func TestAPIErrorsAreStrippedOfTheirText(t *testing.T) {
 	const value = "hunter2-hunter2"
 
 	resource := schema.GroupResource{Resource: "secrets"}
@@ -34,25 +34,25 @@ func TestWithoutWords(t *testing.T) {
 	}{
 		"a policy": {detailed, "Forbidden by a quota, an admission policy or missing RBAC permissions; the response text is omitted because it may quote the Secret", apierrors.IsForbidden},
 		"wrapped":  {fmt.Errorf("%s: %w", value, detailed), "Forbidden by a quota, an admission policy or missing RBAC permissions; the response text is omitted because it may quote the Secret", apierrors.IsForbidden},
-		"a webhook that makes up a reason": {
+		"webhook with a custom reason": {
 			of(metav1.Status{Status: metav1.StatusFailure, Code: 418, Reason: value, Message: value}),
 			"code 418; the response text is omitted because it may quote the Secret", func(error) bool { return true },
 		},
 		"a conflict": {apierrors.NewConflict(resource, value, errors.New(value)), "Conflict: it was modified concurrently", apierrors.IsConflict},
 		"gone":       {apierrors.NewNotFound(resource, value), "NotFound: it does not exist", apierrors.IsNotFound},
-		"when to come again": {
+		"retry-after": {
 			apierrors.NewServerTimeout(resource, value, 7), "ServerTimeout; the response text is omitted because it may quote the Secret",
 			func(err error) bool { seconds, ok := apierrors.SuggestsClientDelay(err); return ok && seconds == 7 },
 		},
-		"the connection": {
+		"connection error": {
 			&url.Error{Op: "Post", URL: "https://127.0.0.1", Err: errors.New("connection refused")}, `Post "https://127.0.0.1": connection refused`,
 			func(error) bool { return true },
 		},
-		"too late": {
+		"timeout": {
 			fmt.Errorf("wait: %w", context.DeadlineExceeded), "wait: context deadline exceeded",
 			func(err error) bool { return errors.Is(err, context.DeadlineExceeded) },
 		},
-		"no answer of an API server": {
+		"not an API error": {
 			errors.New("invalid character in " + value), "unexpected response; the response text is omitted because it may quote the Secret",
 			func(error) bool { return true },
 		},
@@ -80,8 +80,8 @@ func TestWithoutWords(t *testing.T) {
 	}
 }
 
-// A denial is one whatever a webhook calls it; what ends by itself, or with another version, is none.
-func TestIsRefusal(t *testing.T) {
+// A webhook's denial counts as a rejection whatever its code. Transient errors and conflicts do not.
+func TestRejectionsAreDistinguishedFromTransientErrors(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 	of := func(code int32, reason metav1.StatusReason) error {
 		return fmt.Errorf("create: %w", &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: code, Reason: reason, Message: "hunter2"}})
@@ -96,26 +96,26 @@ func TestIsRefusal(t *testing.T) {
 		"invalid":                                  {of(422, metav1.StatusReasonInvalid), true, "Invalid"},
 		"too large":                                {of(413, metav1.StatusReasonRequestEntityTooLarge), true, "RequestEntityTooLarge"},
 		"a reason alone":                           {of(0, metav1.StatusReasonForbidden), true, "Forbidden"},
-		"a webhook that says no":                   {of(400, ""), true, "code 400"},
-		"a webhook that says no, and why":          {of(400, metav1.StatusReasonBadRequest), true, "BadRequest"},
-		"a webhook that makes up a reason":         {of(400, "hunter2"), true, "code 400"},
+		"webhook denial":                           {of(400, ""), true, "code 400"},
+		"webhook denial with a reason":             {of(400, metav1.StatusReasonBadRequest), true, "BadRequest"},
+		"webhook with a custom reason":             {of(400, "hunter2"), true, "code 400"},
 		"a webhook with a code of its own":         {of(418, ""), true, "code 418"},
 		"a webhook that is asked for another form": {of(406, metav1.StatusReasonNotAcceptable), true, "NotAcceptable"},
-		"a token that has run out":                 {of(401, metav1.StatusReasonUnauthorized), false, "Unauthorized"},
+		"expired token":                            {of(401, metav1.StatusReasonUnauthorized), false, "Unauthorized"},
 		"gone":                                     {of(404, metav1.StatusReasonNotFound), false, "NotFound"},
-		"in the way":                               {of(409, metav1.StatusReasonAlreadyExists), false, "AlreadyExists"},
+		"already exists":                           {of(409, metav1.StatusReasonAlreadyExists), false, "AlreadyExists"},
 		"changed":                                  {of(409, metav1.StatusReasonConflict), false, "Conflict"},
-		"too late":                                 {of(408, metav1.StatusReasonTimeout), false, "Timeout"},
-		"too many":                                 {of(429, metav1.StatusReasonTooManyRequests), false, "TooManyRequests"},
+		"timeout":                                  {of(408, metav1.StatusReasonTimeout), false, "Timeout"},
+		"too many requests":                        {of(429, metav1.StatusReasonTooManyRequests), false, "TooManyRequests"},
 		"a webhook that is down":                   {of(500, metav1.StatusReasonInternalError), false, "InternalError"},
 		"an API server that is down":               {of(503, metav1.StatusReasonServiceUnavailable), false, "ServiceUnavailable"},
-		"no answer":                                {errors.New("dial: hunter2"), false, "no usable response"},
-		"none of an API server's, with a status in it": {fmt.Errorf("hunter2: %w", of(400, "")), true, "code 400"},
+		"no response":                              {errors.New("dial: hunter2"), false, "no usable response"},
+		"non-API error that wraps a status":        {fmt.Errorf("hunter2: %w", of(400, "")), true, "code 400"},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			for what, err := range map[string]error{"whole": test.err, "without words": secrets.WithoutWords(test.err)} {
+			for what, err := range map[string]error{"whole": test.err, "text removed": secrets.WithoutWords(test.err)} {
 				if got := secrets.IsRefusal(err); got != test.want {
 					t.Errorf("%s: a refusal: got %t, want %t", what, got, test.want)
 				}
