@@ -112,6 +112,15 @@ func (c Changes) Effective() Changes {
 	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return change.Effect == None })
 }
 
+// Touch reports whether a change that alters a value is at or below one of the locations, or adds or removes the document of one.
+func (c Changes) Touch(locations ...string) bool {
+	return slices.ContainsFunc(c.Effective(), func(change Change) bool {
+		inDocument := func(location string) bool { return strings.HasPrefix(location, change.Kind+"/") }
+
+		return change.under(locations...) || len(change.Path) == 0 && slices.ContainsFunc(locations, inDocument)
+	})
+}
+
 // Paths returns the locations of the changes.
 func (c Changes) Paths() []string {
 	paths := make([]string, len(c))

@@ -22,7 +22,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// parse completes a short config, in which "---{kind: " starts a document.
+// parse expands and parses an abbreviated machine config, in which "---{kind: " starts a document.
 func parse(text string) configchange.Config {
 	if !strings.Contains(text, "machine:") {
 		text = "machine: {}\n" + text
@@ -33,7 +33,7 @@ func parse(text string) configchange.Config {
 
 var talos113, talos114 = must(version.ParseTalos("v1.13.9")), must(version.ParseTalos("v1.14.1"))
 
-// edit is a config change. The default node runs Talos 1.14.
+// edit is a change to a machine config. The default node runs Talos 1.14.
 type edit struct {
 	from, to string
 	talos    version.Talos
@@ -66,7 +66,7 @@ func vary(format, from, to string) edit {
 	return edit{from: fmt.Sprintf(format, from), to: fmt.Sprintf(format, to)}
 }
 
-func TestChanges(t *testing.T) {
+func TestDiffListsChangedPaths(t *testing.T) {
 	tests := map[string]struct {
 		edit
 		want string
@@ -97,7 +97,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-func TestEffects(t *testing.T) {
+func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 	const (
 		auth      = "---{kind: RegistryAuthConfig, name: r, password: %s}"
 		volume    = "---{kind: UserVolumeConfig, name: v, provisioning: {%s}}"
@@ -206,7 +206,7 @@ func TestEffects(t *testing.T) {
 	}
 }
 
-func TestKeyChanges(t *testing.T) {
+func TestEncryptionKeyChangesAreClassified(t *testing.T) {
 	const (
 		first, second, rotated = "{slot: 0, static: {passphrase: hunter1}}", "{slot: 1, tpm: {}}", "{slot: 0, static: {passphrase: hunter2}}"
 		both, lockedOut        = first + "," + second, "add the new key in another slot"
@@ -273,8 +273,8 @@ func TestKeyChanges(t *testing.T) {
 	}
 }
 
-// Without machinery's view of a config, no change counts as a spelling and no key as surviving.
-func TestConfigWithUnknownField(t *testing.T) {
+// If Talos machinery cannot load a config, every change counts as significant and no disk encryption key counts as kept.
+func TestConfigWithUnknownFieldIsComparedConservatively(t *testing.T) {
 	const format = "---{kind: UserVolumeConfig, name: v, future: true, encryption: {provider: luks2, keys: [{slot: 0, nodeID: {}}%s]}}---{kind: FutureConfig, a: %d}"
 
 	changes := configchange.Diff(parse(fmt.Sprintf(format, "", 1)), parse(fmt.Sprintf(format, ", {slot: 1, tpm: {}}", 2)), talos114, configchange.Node{})
@@ -283,7 +283,7 @@ func TestConfigWithUnknownField(t *testing.T) {
 	}
 }
 
-func TestNotes(t *testing.T) {
+func TestChangesWithSideEffectsGetANote(t *testing.T) {
 	const manifest = "---{kind: KubeInlineManifestConfig, name: m, manifest: %s}"
 
 	tests := map[string]struct {
@@ -312,7 +312,7 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-func TestParseQuotesNothing(t *testing.T) {
+func TestParseErrorsDoNotQuoteTheConfig(t *testing.T) {
 	if _, err := configchange.Parse([]byte("hunter2")); err == nil || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("got %v", err)
 	}

@@ -4,7 +4,7 @@ package configchange
 
 import "slices"
 
-// HasRule reports whether a rule without a condition covers a kind or one of its fields.
+// HasRule reports whether an unconditional classification rule covers a kind or one of its fields.
 func HasRule(kind string, path ...string) bool {
 	return slices.ContainsFunc(rules, func(r rule) bool { return r.when == nil && Change{Kind: kind, Path: path}.under(r.at...) })
 }

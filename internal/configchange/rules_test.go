@@ -69,7 +69,7 @@ func leaves(of reflect.Type, path []string, visit func([]string, reflect.Type)) 
 	}
 }
 
-func TestEveryKindAndFieldHasARule(t *testing.T) {
+func TestEveryKindAndFieldHasAChangeClassification(t *testing.T) {
 	all, known := kinds(), map[string]bool{}
 	if len(all) < 90 {
 		t.Fatalf("found only %d kinds", len(all))
@@ -91,7 +91,7 @@ func TestEveryKindAndFieldHasARule(t *testing.T) {
 		})
 	}
 
-	// These locations have a wildcard or point into a map.
+	// Skip locations that have a wildcard or point into a map.
 	unchecked := []string{"*", "/extraArgs/", "/registerWithTaints"}
 
 	for _, location := range configchange.RuleLocations() {
@@ -102,15 +102,15 @@ func TestEveryKindAndFieldHasARule(t *testing.T) {
 	}
 }
 
-// A field that the value comparison cannot see would never reach a node.
-func TestNoFieldIsOverlooked(t *testing.T) {
+// A change to a field that the diff cannot see would never reach a node.
+func TestChangeToAnyFieldIsDetected(t *testing.T) {
 	samples := map[reflect.Kind][2]string{
 		reflect.Bool: {"true", "false"}, reflect.String: {"a", "b"}, reflect.Slice: {"[a]", "[b]"}, reflect.Map: {"{a: a}", "{a: b}"},
 		reflect.Int: {"1", "2"}, reflect.Uint: {"1", "2"}, reflect.Uint8: {"1", "2"}, reflect.Uint16: {"1", "2"}, reflect.Uint32: {"1", "2"},
 		reflect.Uint64: {"1", "2"}, reflect.Int64: {"1s", "2s"},
 	}
 
-	// These fields need particular values.
+	// These fields accept only values of a particular format.
 	prefixes := [2]string{"[10.0.0.0/16]", "[10.1.0.0/16]"}
 	valid := map[string][2]string{
 		"cpu": {"100m", "200m"}, "memory": {"1GiB", "2GiB"}, "nameservers": {"[192.0.2.1]", "[192.0.2.2]"}, "token": {"a.a", "b.b"},
@@ -118,7 +118,7 @@ func TestNoFieldIsOverlooked(t *testing.T) {
 		"machine/type": {"worker", "controlplane"}, "cni/name": {"flannel", "none"}, "diskSelector/type": {"ssd", "hdd"},
 	}
 
-	// The fields of these sections count only beside another field.
+	// Talos reads the fields of these sections only if another field enables them.
 	enablers := map[string]string{
 		"encryption": "provider: luks2", "kubernetesTalosAPIAccess": "enabled: true", "kubePrism": "enabled: true", "hostDNS": "enabled: true",
 		"discovery": "enabled: true", "cni": "name: flannel", "cluster": "controlPlane: {endpoint: 'https://a'}", "machine": "type: controlplane",
@@ -174,7 +174,7 @@ func TestNoFieldIsOverlooked(t *testing.T) {
 	}
 }
 
-func TestSecretsAreIdentity(t *testing.T) {
+func TestSecretsAreClassifiedAsIdentityChanges(t *testing.T) {
 	for _, contract := range []*config.VersionContract{config.TalosVersion1_13, config.TalosVersion1_14} {
 		var inputs [2]*generate.Input
 

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 )
 
-func TestStages(t *testing.T) {
+func TestChangesAreSplitIntoOrderedStages(t *testing.T) {
 	const (
 		encryption = "{provider: luks2, keys: [{slot: 0, nodeID: {}}]}"
 		legacy     = "systemDiskEncryption: {state: " + encryption + "}"
@@ -35,7 +35,7 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 			"kubelet Config:/machine/kubelet/extraArgs/a Config:/machine/kubelet/image",
 			"Config:/machine/install/extraKernelArgs",
 		}},
-		// The correction must not wait for the other nodes' API servers, which wait for this node to become healthy.
+		// A fix must not wait for the other nodes' API servers, because their upgrade waits for this node to become healthy.
 		"repair of an upgraded component": {
 			edit{from: "cluster: {apiServer: {image: new, extraArgs: {removed: x}}, scheduler: {image: old}}", to: "cluster: {apiServer: {image: new}, scheduler: {image: new}}"},
 			[]string{"Config:/cluster/apiServer/extraArgs/removed", "kube-scheduler Config:/cluster/scheduler/image"},

@@ -11,7 +11,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-func TestGranted(t *testing.T) {
+func TestNewlyGrantedLeaseEntriesAreListed(t *testing.T) {
 	version := func(name string, data map[string]string) *corev1.ConfigMap {
 		object := NewConfigMap(&clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "c"}}, name)
 		object.Data = data

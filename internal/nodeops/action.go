@@ -20,14 +20,18 @@ type (
 	// Drain cordons the Node and evicts the pods that are due.
 	Drain struct{}
 
-	// MoveVIP makes the node hand its virtual IPs to another one.
-	MoveVIP struct{}
+	// MoveVIP makes the node hand its virtual IPs to another one. WithLeadership first moves etcd leadership, because the election
+	// runs in etcd and favors a leader that its peers cannot reach.
+	MoveVIP struct{ WithLeadership bool }
 
 	// Confirm persists the config that the node is trying.
 	Confirm struct{}
 
 	// Undo ends try mode by applying the node's persistent config.
 	Undo struct{}
+
+	// Revert applies and persists the config of the work, without try mode.
+	Revert struct{}
 
 	// SyncManifests applies the Talos manifests of the work.
 	SyncManifests struct{}
@@ -58,6 +62,7 @@ func (Drain) isAction()         {}
 func (MoveVIP) isAction()       {}
 func (Confirm) isAction()       {}
 func (Undo) isAction()          {}
+func (Revert) isAction()        {}
 func (SyncManifests) isAction() {}
 func (Restore) isAction()       {}
 func (Install) isAction()       {}

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 )
 
-// Cluster is everything that Admit decides from.
+// Cluster is everything that Watch and Admit decide from.
 type Cluster struct {
 	Now      time.Time
 	Spec     controlplanev1.NodeOperationsSpec
@@ -25,6 +25,15 @@ type Cluster struct {
 
 	// ControlPlaneChanging is true while control-plane Machines are being added, removed or replaced.
 	ControlPlaneChanging bool
+
+	Timing Timing
+	Vitals Vitals
+
+	// Revision identifies the inputs of the whole cluster. Insist is the revision that the user insists on, or empty.
+	Revision, Insist string
+
+	// Verdict is the result of Watch.
+	Verdict Verdict
 
 	// Checks are the results of reading other systems. The zero value blocks nothing, which shows whether they are worth reading.
 	Checks Checks
@@ -53,6 +62,12 @@ type Machine struct {
 
 	// Unjoined is true if the Machine has no Node, and its node is not ready. It serves nothing that an operation could interrupt.
 	Unjoined bool
+
+	// Unhealthy is why the node is unreachable, not ready or under pressure, or empty.
+	Unhealthy string
+
+	// IsEndpoint is true if the control-plane endpoint is the node's own address. HoldsVIP is true if its work would move a virtual IP.
+	IsEndpoint, HoldsVIP bool
 
 	// RunsManager is true if the manager's own Pod runs on the node.
 	RunsManager bool
@@ -100,11 +115,7 @@ func Admit(cluster Cluster) []Admission {
 			continue
 		}
 
-		for _, g := range gates {
-			if admissions[i].Blocker = g.check(s, m); admissions[i].Blocker.Blocks() {
-				break
-			}
-		}
+		admissions[i].Blocker = s.firstBlocker(m)
 
 		if !admissions[i].Blocker.Blocks() {
 			admissions[i].Granted = true
@@ -114,6 +125,22 @@ func Admit(cluster Cluster) []Admission {
 	}
 
 	return admissions
+}
+
+// firstBlocker returns the result of the first gate that blocks the Machine's work, or the zero value.
+func (s *scheduler) firstBlocker(m queued) Blocker {
+	applicable := gates
+	if m.Work().Urgent {
+		applicable = urgentGates
+	}
+
+	for _, g := range applicable {
+		if blocker := g.check(s, m); blocker.Blocks() {
+			return blocker
+		}
+	}
+
+	return Blocker{}
 }
 
 // Tiers order the Machines. Each pool of order.pools has its own tier from tierPools on.
@@ -140,7 +167,8 @@ type proof struct{ pool, signature string }
 
 // usage counts the workers of the cluster or of a pool.
 type usage struct {
-	workers, holders int
+	// stuck counts the holders whose operation is stuck.
+	workers, holders, stuck int
 
 	// unavailable are the unavailable workers without a lease entry.
 	unavailable []string
@@ -155,8 +183,12 @@ type scheduler struct {
 	// first is the Machine of the lowest tier with unfinished work, for each class.
 	first map[class]queued
 
-	// stopped is a Machine with a failed or stuck operation, for each kind.
-	stopped map[Kind]*Machine
+	// stopped is a Machine with a failed or stuck operation, for each kind. returnsStopped is one that also stops work that returns.
+	stopped        map[Kind]*Machine
+	returnsStopped *Machine
+
+	// retryAt is when the last postponement of a reboot ends.
+	retryAt time.Time
 
 	// verified holds the signatures that any node is healthy with.
 	verified map[string]bool
@@ -167,6 +199,9 @@ type scheduler struct {
 
 	// Names of Machines that block others.
 	controlPlaneHolder, controlPlaneDown, configHolder string
+
+	// Names of Machines that block urgent work: a control-plane node that may be restarting, and one that has to go back.
+	controlPlaneRestarting, controlPlaneReverting string
 
 	all       usage
 	pools     map[string]*usage
@@ -183,6 +218,7 @@ func newScheduler(cluster *Cluster) *scheduler {
 
 	for i := range s.Machines {
 		m := &s.Machines[i]
+		m.Assessment.Work.Urgent = s.Verdict.Orders[m.Name].Urgent
 
 		for _, signature := range m.State.History.Verified {
 			s.verified[signature] = true
@@ -222,15 +258,26 @@ func (s *scheduler) tierOf(m *Machine) int {
 	}
 }
 
-// inOrder puts repairs first and the manager's own node last in its group. The newest Machine goes first, so that one that booted an
-// older image is upgraded before it fills with workloads.
+// inOrder puts repairs first. Last in a group go postponed work, so that it starves no other, the holder of the virtual IP, so that the
+// address moves only once, and the manager's own node. The newest Machine goes first, so that one that booted an older image is upgraded
+// before it fills with workloads.
 func inOrder(a, b queued) int {
 	return cmp.Or(
 		trueFirst(a.Leased, b.Leased), trueFirst(a.Work().Pending(), b.Work().Pending()), trueFirst(a.Unavailable, b.Unavailable),
 		cmp.Compare(a.tier, b.tier), cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
 		cmp.Compare(a.Assessment.Component, b.Assessment.Component),
+		a.postponedUntil().Compare(b.postponedUntil()), trueFirst(b.HoldsVIP, a.HoldsVIP),
 		trueFirst(b.RunsManager, a.RunsManager), b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name),
 	)
+}
+
+// postponedUntil returns the end of the last postponement of the Machine's work, or the zero time.
+func (m *Machine) postponedUntil() time.Time {
+	if p := m.State.History.Postponed; p != nil && p.Key == m.Work().Key {
+		return p.Until
+	}
+
+	return time.Time{}
 }
 
 func trueFirst(a, b bool) int {
@@ -278,19 +325,41 @@ func (s *scheduler) hold(m queued) {
 		s.disrupted = append(s.disrupted, m.NodeName)
 	}
 
-	if work.Kind == KindConfig && !m.Deleting {
+	if work.Kind == KindConfig && !m.Deleting && !m.State.Record.Stuck {
 		s.configHolder = m.Name
 	}
 
+	lightAfterCanary := work.Light && m.tier != tierCanary
+	light := lightAfterCanary || m.urgentWithoutReboot()
+
 	switch {
 	case m.ControlPlane:
-		s.controlPlaneHolder = m.Name
-	case work.Light && !m.Deleting && m.tier != tierCanary:
+		s.holdControlPlane(m)
+	case light && !m.Deleting:
 		s.light++
 	default:
 		for _, u := range s.usages(m) {
 			u.holders++
+
+			if m.State.Record.Stuck {
+				u.stuck++
+			}
 		}
+	}
+}
+
+// holdControlPlane lets urgent work pass a holder that waits for the cluster, which that work may have to repair.
+func (s *scheduler) holdControlPlane(m queued) {
+	s.controlPlaneHolder = m.Name
+
+	record := &m.State.Record
+	recovered := record.Step == StepRecover && s.Now.Sub(record.Since) > s.Timing.recoveryTime(record.Work)
+	pastOwnChecks := m.State.Running() && !m.busy()
+	deletionNeedsEndpoint := m.Deleting && s.Verdict.EndpointDown != ""
+	waitsForCluster := pastOwnChecks || recovered || deletionNeedsEndpoint
+
+	if !waitsForCluster && (m.Deleting || !m.Work().Light) {
+		s.controlPlaneRestarting = m.Name
 	}
 }
 
@@ -301,7 +370,9 @@ func (s *scheduler) indexOrder(m queued) {
 		}
 	}
 
-	work, active := m.Work(), m.Work().Pending() && !m.Settings.Hold.Blocks()
+	work := m.Work()
+
+	active := work.Pending() && !m.Settings.Hold.Blocks()
 	if active {
 		enter(class{work.Kind, work.Reboot})
 	}
@@ -314,15 +385,23 @@ func (s *scheduler) indexOrder(m queued) {
 
 func (s *scheduler) indexBlockers(m queued) {
 	if m.State.Record.Stuck {
-		s.stopped[m.State.Record.Work.Kind] = m.Machine
+		s.stop(m, m.State.Record.Work.Kind)
 	}
 
 	if m.State.Failed() {
-		s.stopped[m.State.Failure.Kind] = m.Machine
+		s.stop(m, m.State.Failure.Kind)
+	}
+
+	if until := m.postponedUntil(); m.Work().Reboot && until.After(s.retryAt) {
+		s.retryAt = until
 	}
 
 	if !m.ControlPlane {
 		return
+	}
+
+	if m.Work().Urgent && !m.Settings.Hold.Blocks() {
+		s.controlPlaneReverting = m.Name
 	}
 
 	if m.Unavailable || m.Assessment.Current.Version == "" {
@@ -331,5 +410,16 @@ func (s *scheduler) indexBlockers(m queued) {
 
 	if needs := m.Assessment.Component; needs != configchange.NoComponent && (s.slowest == nil || needs < s.slowest.Assessment.Component) {
 		s.slowest = m.Machine
+	}
+}
+
+// stop records that a Machine stops a rollout. A node that a change has cut off cannot learn that the change was withdrawn, so it does
+// not keep the others from returning.
+func (s *scheduler) stop(m queued, kind Kind) {
+	s.stopped[kind] = m.Machine
+
+	cutOff := m.Assessment.Current.Version == "" && !m.State.History.Trial.Returns
+	if kind == KindConfig && !cutOff {
+		s.returnsStopped = m.Machine
 	}
 }

@@ -26,7 +26,7 @@ var (
 	apiServerUpgrade = nodeops.Work{Kind: nodeops.KindConfig, Signature: "kubernetes", Component: "kube-apiserver"}
 )
 
-// fleet has the Machines cp1, cp2, a1, a2, b1 and b2. The workers are in the pools a and b, and need an upgrade.
+// fleet returns the Machines cp1, cp2, a1, a2, b1 and b2. The workers are in the pools a and b, and need an upgrade.
 type fleet struct{ nodeops.Cluster }
 
 func newFleet() *fleet {
@@ -64,7 +64,7 @@ func (f *fleet) needs(prefix string, work nodeops.Work) {
 	})
 }
 
-// only gives work to some Machines, and none to the others.
+// only gives a pending operation to the named Machines, and none to the others.
 func (f *fleet) only(prefix string, work nodeops.Work) {
 	f.needs("", nodeops.Work{})
 	f.needs(prefix, work)
@@ -84,7 +84,7 @@ func (f *fleet) allow(workers string) { f.Spec.MaxUnavailableWorkers = new(intst
 
 func (f *fleet) canaries() { f.allow("100%"); f.Spec.Order.Canary = controlplanev1.CanaryPerPool }
 
-func TestAdmit(t *testing.T) {
+func TestSchedulerStartsOnlyOperationsThatAreSafe(t *testing.T) {
 	blocked := nodeops.Blocked("Reason", "the blocker")
 
 	tests := map[string]struct {
@@ -188,7 +188,7 @@ func TestAdmit(t *testing.T) {
 	}
 }
 
-func TestWindows(t *testing.T) {
+func TestMaintenanceWindowsFollowDaylightSavingTime(t *testing.T) {
 	// Berlin skips 02:00 to 03:00 on 29 March 2026, and repeats it on 25 October.
 	for _, test := range []struct{ cron, now, want string }{
 		{"0 4 * * *", "2026-03-28T03:00:00Z", ""},
@@ -217,7 +217,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func TestNextDeletion(t *testing.T) {
+func TestHeldMachineDeletionsProceedOneAtATime(t *testing.T) {
 	for name, test := range map[string]struct {
 		a, b            nodeops.Deletion
 		rebooting, want string

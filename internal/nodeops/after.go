@@ -17,16 +17,29 @@ type Result struct {
 // After returns the state that follows a decision's action. The Operation has the current time and the stored state, which is the
 // decision's if the action was recorded.
 func After(o Operation, d Decision, result Result) State {
+	previous := o.State.Record
+
 	if result.Error == "" {
-		return o.succeeded(d)
+		return o.ended(&previous, o.succeeded(d))
+	}
+
+	return o.ended(&previous, o.failed(d, result))
+}
+
+func (o *Operation) failed(d Decision, result Result) State {
+	// An attempt that timed out has restarted the kubelet all the same.
+	if _, moving := d.Action.(MoveVIP); moving {
+		o.State.Record.Handovers = d.State.Record.Handovers
 	}
 
 	if _, pulling := d.Action.(Pull); pulling {
 		return o.postpone("%s", result.Error)
 	}
 
-	// The confirmation needs a new connection, which a firewall may block although probes still pass.
-	if _, confirming := d.Action.(Confirm); confirming && o.State.Record.Harm == (Harm{}) {
+	// The confirmation needs a new connection, which a firewall may block although probes still pass. A kept config has accepted one
+	// before, and gets another attempt.
+	_, confirming := d.Action.(Confirm)
+	if confirming && o.State.Record.Harm == (Harm{}) && !o.State.Record.Work.Returns {
 		o.State.Record.Harm.Problem = "the node did not accept the confirmation: " + result.Error
 	}
 
@@ -60,7 +73,7 @@ func (o *Operation) succeeded(d Decision) State {
 		return o.restored()
 	case Reboot, Try, Rollback:
 		return o.State
-	case EvictReplicas, Drain, MoveVIP, Confirm, Undo:
+	case EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert:
 	}
 
 	return d.State
@@ -81,7 +94,7 @@ func (o *Operation) rejected(d Decision, result Result) (state State, final bool
 	}
 
 	switch d.Action.(type) {
-	case Reboot, Try:
+	case Reboot, Try, Revert:
 		// Talos' legacy Upgrade call also rejects a request if etcd or the registry has a passing problem.
 		if work.Legacy && !result.Permanent {
 			return o.postpone("Talos rejected the request: %s", result.Error), true

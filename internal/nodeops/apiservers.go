@@ -40,6 +40,26 @@ func (a APIServers) serves(server APIServer) bool {
 	return server.PodReady
 }
 
+// given returns the servers in the light of the endpoint. While that fails too, a ready pod is no sign that its server serves.
+func (a APIServers) given(endpointFails bool) APIServers {
+	if !endpointFails {
+		return a
+	}
+
+	a = slices.Clone(a)
+	for i := range a {
+		a[i].Responded = true
+	}
+
+	return a
+}
+
+func (a APIServers) servedBy(machine string) bool {
+	own, _ := a.split(machine)
+
+	return a.serves(own)
+}
+
 func (a APIServers) split(machine string) (own APIServer, others APIServers) {
 	own.NotReady = "it has not joined"
 
@@ -84,6 +104,17 @@ func (a APIServers) mayRestart(machine string) Blocker {
 		if problem != "" {
 			return Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is unavailable (%s); repair or delete it", other.Machine, problem)
 		}
+	}
+
+	return Blocker{}
+}
+
+// mayRevert decides whether a Machine's API server can be spared for urgent work. Only the last of several cannot.
+func (a APIServers) mayRevert(machine string) Blocker {
+	own, others := a.split(machine)
+
+	if a.serves(own) && len(others) > 0 && !slices.ContainsFunc(others, a.serves) {
+		return Blocked(controlplanev1.NodesUnavailableReason, "it runs the last API server that serves; repair another control-plane Machine first")
 	}
 
 	return Blocker{}

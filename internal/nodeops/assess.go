@@ -3,6 +3,7 @@
 package nodeops
 
 import (
+	"bytes"
 	"cmp"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -44,6 +45,11 @@ type Node struct {
 	Active, Persistent []byte
 }
 
+// hasStagedConfig reports whether the next boot reads another config than the running one.
+func (n Node) hasStagedConfig() bool {
+	return n.Persistent != nil && !bytes.Equal(n.Active, n.Persistent)
+}
+
 // Facts returns what the effect of a config change on the node depends on.
 func (n Node) Facts() configchange.Node {
 	return configchange.Node{UKI: n.UKI, FailedKeySyncs: n.FailedKeySyncs}
@@ -69,6 +75,12 @@ type Subject struct {
 
 	// ReportConfig is true under configChanges: Report.
 	ReportConfig bool
+
+	// Kept are the configs that the node ran before its last changes. They hold secrets.
+	Kept [][]byte
+
+	// TakeBack is true if the node must return to its last good config.
+	TakeBack bool
 }
 
 // assessor is a Subject with its parsed state.
@@ -86,9 +98,16 @@ func newAssessor(subject Subject) *assessor {
 	a := &assessor{Subject: subject, Assessment: Assessment{Current: subject.Node.System, Target: subject.Node.System, Goals: map[Kind]string{}}}
 
 	var err error
-	if a.running, err = version.ParseTalos(a.Node.Version); err != nil {
+
+	a.running, err = version.ParseTalos(a.Node.Version)
+	if err != nil {
 		a.Problem = Blocked(controlplanev1.UpgradeUnsupportedReason, "the node runs an unsupported release; replace the Machine: %v", err)
-	} else if a.active, err = configchange.Parse(a.Node.Active); err != nil {
+
+		return a
+	}
+
+	a.active, err = configchange.Parse(a.Node.Active)
+	if err != nil {
 		a.Problem = Blocked(controlplanev1.ConfigInvalidReason, "failed to read the node's config: %v", err)
 	}
 
@@ -108,8 +127,12 @@ func Assess(subject Subject) Assessment {
 	reboot := a.reboot()
 	a.Problem = cmp.Or(upgradeProblem, configProblem)
 
-	switch armed := a.History.Armed; {
-	case armed != nil && armed.BootID == a.Node.BootID && (!config.Pending() || config.Reboot || a.changes.OnlyInstallerImage()):
+	armed := a.History.Armed
+	nextBootArmed := armed != nil && armed.BootID == a.Node.BootID
+	liveConfigPending := config.Pending() && !config.Reboot
+
+	switch {
+	case nextBootArmed && (!liveConfigPending || a.changes.OnlyInstallerImage()):
 		a.Work = armed.Work
 	case config.Pending() && (!a.Outdated() || !a.changes.OnlyInstallerImage()):
 		a.Work = config
@@ -117,6 +140,10 @@ func Assess(subject Subject) Assessment {
 		a.Work = upgrade
 	default:
 		a.Work = reboot
+	}
+
+	if a.TakeBack && !a.ReportConfig && !a.Supersedes(KindConfig, a.History.Trial.Goal) {
+		a.takeBack()
 	}
 
 	if a.Work.Kind != KindConfig {
@@ -152,6 +179,7 @@ func (a *assessor) render(talos version.Talos) (machineconfig.Config, error) {
 
 	input := a.Input
 	input.Talos = talos
+	input.Running = a.Node.Active
 
 	return machineconfig.Render(input)
 }

@@ -22,14 +22,18 @@ func (a *assessor) config() (Work, Blocker) {
 		return Work{}, Blocked(controlplanev1.ConfigInvalidReason, "failed to render the config for Talos %s: %v", a.running, err)
 	}
 
-	a.Goals[KindConfig], a.Inputs = Digest(rendered.Hash), rendered.Inputs
+	a.Goals[KindConfig] = Digest(rendered.Hash)
+	a.Inputs = rendered.Inputs
 
 	sameInputs := a.Annotations[bootstrapv1.RunningFingerprintAnnotation] == a.Fingerprint
 	asApplied := a.Annotations[bootstrapv1.RunningHashAnnotation] == Hash(a.Node.Active)
-	nothingStaged := a.Node.Persistent == nil || bytes.Equal(a.Node.Active, a.Node.Persistent)
 
 	// A new Ichor release may render the same inputs differently. That alone applies nothing.
-	if a.InSync = nothingStaged && (sameInputs && asApplied || bytes.Equal(a.Node.Active, rendered.Bytes)); a.InSync {
+	unchanged := sameInputs && asApplied
+	runsDesired := unchanged || bytes.Equal(a.Node.Active, rendered.Bytes)
+
+	a.InSync = runsDesired && !a.Node.hasStagedConfig()
+	if a.InSync {
 		return Work{}, Blocker{}
 	}
 
@@ -38,7 +42,8 @@ func (a *assessor) config() (Work, Blocker) {
 		return Work{}, Blocked(controlplanev1.ConfigInvalidReason, "failed to compare the configs: %v", err)
 	}
 
-	a.InSync, a.Component = a.changes.Effect() == configchange.None, a.changes.NextComponent()
+	a.InSync = a.changes.Effect() == configchange.None || a.keepsAdoptedConfig()
+	a.Component = a.changes.NextComponent()
 
 	// After a revert, the inputs are the recorded ones again while the node still runs what Ichor sent to it.
 	ownConfig := a.History.Applied == Hash(a.Node.Active) && !asApplied
@@ -61,6 +66,15 @@ func (a *assessor) config() (Work, Blocker) {
 	return work, Blocker{}
 }
 
+// keepsAdoptedConfig reports whether a config that Ichor has never written differs only in its installer image. That is usually outdated,
+// because talosctl upgrade does not change it, and no running node reads it.
+func (a *assessor) keepsAdoptedConfig() bool {
+	status := &a.Input.TalosConfig.Status
+	foreignBootstrapData := status.DataSecretName != "" && status.RenderedHash == ""
+
+	return foreignBootstrapData && a.History.Applied == "" && a.changes.OnlyInstallerImage()
+}
+
 // compare sets the changes. If only the persistent config differs, for example after a staged change was withdrawn, overwriting it
 // interrupts nothing.
 func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
@@ -70,7 +84,7 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	}
 
 	a.changes = configchange.Diff(a.active, desired, a.running, a.Node.Facts())
-	if a.changes.Effect() != configchange.None || a.Node.Persistent == nil || bytes.Equal(a.Node.Active, a.Node.Persistent) {
+	if a.changes.Effect() != configchange.None || !a.Node.hasStagedConfig() {
 		return desired, nil
 	}
 
@@ -99,19 +113,18 @@ func (a *assessor) stage(desired configchange.Config) (Work, error) {
 	}
 
 	a.Config = config
-	effect, hash := now.Effect(), Hash(config)
-	work := Work{
-		Kind: KindConfig, Goal: a.Goals[KindConfig], Key: Digest(hash, effect.String()), ConfigHash: hash,
-		Signature: Digest(append(now.Paths(), a.Revision)...), Summary: a.summary(now),
-		Reboot: effect >= configchange.Reboot, Try: effect == configchange.Try, Light: effect == configchange.Immediate,
-	}
+	effect := now.Effect()
 
-	if a.Input.Machine.ControlPlane {
-		work.Manifests = now.Manifests()
-	}
+	work := a.configWork(now, config)
+	work.Probes = ProbesFor(now, a.Input.Machine.ControlPlane)
+	work.Change = Change{Revision: a.Revision, Paths: Digest(a.changes.Effective().Paths()...)}
+
+	// An upgrade of Kubernetes has its own order, and the installer has no urgent form.
+	work.Returns = effect < configchange.Reinstall && now.NextComponent() == configchange.NoComponent && a.returns(now, desired)
 
 	if component := now.NextComponent(); component != configchange.NoComponent {
-		work.Component, work.Images = component.String(), map[string]string{}
+		work.Component = component.String()
+		work.Images = map[string]string{}
 		work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", component, a.Input.Machine.KubernetesVersion) + notes(now)
 
 		for each, image := range a.changes.Images(desired) {
@@ -120,11 +133,29 @@ func (a *assessor) stage(desired configchange.Config) (Work, error) {
 	}
 
 	if effect == configchange.Reinstall {
-		work.Legacy, work.Target = true, a.Current
+		work.Legacy = true
+		work.Target = a.Current
 		work.Installer, err = a.installer(config, &work.Target)
 	}
 
 	return work, err
+}
+
+// configWork returns the work that applies one stage.
+func (a *assessor) configWork(stage configchange.Changes, config []byte) Work {
+	effect := stage.Effect()
+	hash := Hash(config)
+	work := Work{
+		Kind: KindConfig, Goal: a.Goals[KindConfig], Key: Digest(hash, effect.String()), ConfigHash: hash,
+		Signature: Digest(append(stage.Paths(), a.Revision)...), Summary: a.summary(stage),
+		Reboot: effect >= configchange.Reboot, Try: effect == configchange.Try, Light: effect == configchange.Immediate,
+	}
+
+	if a.Input.Machine.ControlPlane {
+		work.Manifests = stage.Manifests()
+	}
+
+	return work
 }
 
 func (a *assessor) summary(changes configchange.Changes) string {

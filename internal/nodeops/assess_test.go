@@ -43,7 +43,7 @@ func upToDate(bundle *secrets.Bundle) *nodeops.Subject {
 	return s
 }
 
-func TestAssess(t *testing.T) {
+func TestRequiredOperationIsDeterminedForEachNode(t *testing.T) {
 	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
 	own := strings.Repeat("a", 64)
 
@@ -118,7 +118,7 @@ func TestAssess(t *testing.T) {
 	}
 }
 
-func TestAssessChoosesTheProcedure(t *testing.T) {
+func TestProcedureIsChosenForEachKindOfChange(t *testing.T) {
 	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
 
 	patch := func(document string) func(*nodeops.Subject) {
@@ -175,7 +175,7 @@ func TestAssessChoosesTheProcedure(t *testing.T) {
 	}
 }
 
-func TestKeyIsRemovedOnlyAfterEnrollment(t *testing.T) {
+func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
 
 	for _, test := range []struct {
@@ -215,8 +215,8 @@ func TestKeyIsRemovedOnlyAfterEnrollment(t *testing.T) {
 	}
 }
 
-// TestGateRecipes evaluates the gates of the manual.
-func TestGateRecipes(t *testing.T) {
+// The gates are read from the examples in docs/how-to/upgrade-controls.md.
+func TestDocumentedGateExamplesOpenAndCloseAsDescribed(t *testing.T) {
 	_, recipes, _ := strings.Cut(string(must(os.ReadFile("../../docs/how-to/upgrade-controls.md"))), "```yaml\ngates:")
 	recipes, _, _ = strings.Cut(recipes, "```")
 

@@ -51,10 +51,13 @@ func (a *assessor) upgrade() (Work, Blocker) {
 		return Work{}, Blocker{} // the Machine's own installer image overrides the schematic
 	}
 
+	needsKernelArgs := a.active.HasKernelArgs() && !a.Node.UKI
+	legacy := !a.running.Contract().AtLeast(13) || needsKernelArgs
+
 	return Work{
 		Kind: KindUpgrade, Goal: goal, Key: Digest(installer), Signature: goal, Reboot: true,
 		Summary:   describeUpgrade(a.Current, a.Target),
-		Installer: installer, Target: a.Target, Legacy: !a.running.Contract().AtLeast(13) || a.active.HasKernelArgs() && !a.Node.UKI,
+		Installer: installer, Target: a.Target, Legacy: legacy,
 	}, Blocker{}
 }
 
@@ -115,7 +118,9 @@ func (a *assessor) installer(config []byte, target *System) (string, error) {
 		return "", errors.New("the node has system extensions but no schematic, and would lose them; set spec.talos.schematic or schematicID in the TalosClusterConfig")
 	}
 
-	settings.Version, settings.SchematicID, settings.Installer.Platform = target.Version, target.Schematic, a.Node.Platform
+	settings.Version = target.Version
+	settings.SchematicID = target.Schematic
+	settings.Installer.Platform = a.Node.Platform
 	if a.Node.SecureBoot {
 		settings.Installer.SecureBoot = bootstrapv1.Enabled
 	}

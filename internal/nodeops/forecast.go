@@ -50,7 +50,8 @@ func ForecastOf(subject Subject) Forecast {
 	f.Problems = slices.DeleteFunc([]Blocker{upgradeProblem, configProblem}, func(b Blocker) bool { return !b.Blocks() })
 
 	if a.Outdated() {
-		f.Target, f.Effect = a.Target, configchange.Reinstall
+		f.Target = a.Target
+		f.Effect = configchange.Reinstall
 	}
 
 	if len(f.Problems) > 0 {

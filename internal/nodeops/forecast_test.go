@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestForecast(t *testing.T) {
+func TestForecastPredictsTheOperationsOfANode(t *testing.T) {
 	bundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey()))
 
 	type change = func(*nodeops.Subject)

@@ -3,6 +3,7 @@
 package nodeops
 
 import (
+	"cmp"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -18,14 +19,17 @@ import (
 // MaxLightOperations is how many workers apply a change at once that interrupts nothing.
 const MaxLightOperations = 16
 
-// gates must all pass before an operation starts. The first that blocks is reported. An unavailable node skips those that its own
-// repair would otherwise wait for.
-var gates = []struct {
+type gate struct {
 	why   string
 	check func(*scheduler, queued) Blocker
-}{
-	{"Activation, mode, strategy and the lock label can limit Ichor to reporting.", func(_ *scheduler, m queued) Blocker { return m.Settings.Hold }},
+}
+
+// gates must all pass before an operation starts. The first that blocks is reported. An unavailable node skips those that its own
+// repair would otherwise wait for.
+var gates = []gate{
+	{"Activation, mode, strategy and the lock label can limit Ichor to reporting.", (*scheduler).notHeld},
 	{"A change that failed on one node reaches no other.", (*scheduler).notStopped},
+	{"A config change waits while it may have caused a failure.", (*scheduler).notSuspected},
 	{"Without the Kubernetes API, only a config change that may repair the control plane starts.", (*scheduler).connected},
 	{"An operation that was undone is not retried at once.", (*scheduler).notPostponed},
 	{"Operations on a node that has joined start only in a maintenance window.", (*scheduler).inWindow},
@@ -40,13 +44,57 @@ var gates = []struct {
 	{"A requested etcd snapshot precedes an upgrade of the control plane.", (*scheduler).snapshotTaken},
 }
 
+// urgentGates replace gates for urgent work. None of them depends on anything that a harmful config can break for good.
+var urgentGates = []gate{
+	{"The user can limit Ichor to reporting.", (*scheduler).notHeld},
+	{"Urgent work that had no effect is not retried at once.", (*scheduler).notPostponed},
+	{"Control-plane nodes that still serve go one at a time, and before any worker reboots.", (*scheduler).urgentInTurn},
+	{"The cluster does not depend on the node's API server, etcd member or replicas.", (*scheduler).safe},
+}
+
+func (*scheduler) notHeld(m queued) Blocker { return m.Settings.Hold }
+
+func (s *scheduler) urgentInTurn(m queued) Blocker {
+	work := m.Work()
+	interrupts := work.Reboot || !work.Light && s.Vitals.APIServers.given(s.Verdict.EndpointDown != "").servedBy(m.Name)
+
+	switch {
+	case m.ControlPlane && interrupts && s.controlPlaneRestarting != "":
+		return queuedBehind("control-plane Machine %s holds the disruption lease", s.controlPlaneRestarting)
+	case work.Reboot && !m.ControlPlane && s.controlPlaneReverting != "":
+		return queuedBehind("Machine %s goes first", s.controlPlaneReverting)
+	case work.Reboot && !m.ControlPlane && s.Disconnected:
+		return Blocked(controlplanev1.NodesUnavailableReason, "the workload cluster's API server is unreachable")
+	default:
+		return s.withinBudget(m)
+	}
+}
+
 func queuedBehind(format string, args ...any) Blocker {
 	return Blocked(controlplanev1.OperationQueuedReason, format, args...)
 }
 
 func (s *scheduler) notStopped(m queued) Blocker {
-	if stopped := s.stopped[m.Work().Kind]; stopped != nil {
+	stopped := s.stopped[m.Work().Kind]
+	if m.Work().Returns {
+		stopped = s.returnsStopped
+	}
+
+	followsRepair := m.Work().Returns && s.Verdict.Repairing
+	final := m.Work().TakesBack || followsRepair
+
+	if stopped != nil && !final {
 		return queuedBehind("the rollout is stopped at Machine %s", stopped.Name)
+	}
+
+	return Blocker{}
+}
+
+func (s *scheduler) notSuspected(m queued) Blocker {
+	suspect := cmp.Or(s.Verdict.Failure.Message, s.Verdict.Suspect)
+
+	if suspect != "" && m.Work().Kind == KindConfig && !m.Work().TakesBack {
+		return queuedBehind("checking whether the change has done harm: %s", suspect)
 	}
 
 	return Blocker{}
@@ -63,9 +111,20 @@ func (s *scheduler) connected(m queued) Blocker {
 	return Blocker{}
 }
 
+// notPostponed makes postponed reboots wait for each other, so that blocked drains do not evict pods in turns without a pause.
 func (s *scheduler) notPostponed(m queued) Blocker {
-	if p := m.State.History.Postponed; p != nil && p.Key == m.Work().Key && s.Now.Before(p.Until) {
-		return Blocked(controlplanev1.OperationPostponedReason, "%s; retrying at %s", p.Message, p.Until.UTC().Format(time.RFC3339))
+	postponed := m.State.History.Postponed
+	until := m.postponedUntil()
+
+	switch work := m.Work(); {
+	case until.IsZero(), work.Urgent && !postponed.Urgent:
+		return Blocker{}
+	case work.Reboot && !work.Urgent:
+		until = s.retryAt
+	}
+
+	if s.Now.Before(until) {
+		return Blocked(controlplanev1.OperationPostponedReason, "%s; retrying at %s", postponed.Message, until.UTC().Format(time.RFC3339))
 	}
 
 	return Blocker{}
@@ -124,7 +183,7 @@ func (s *scheduler) componentInOrder(m queued) Blocker {
 
 func (s *scheduler) inTurn(m queued) Blocker {
 	switch first := s.first[class{m.Work().Kind, m.Work().Reboot}]; {
-	case m.Unavailable:
+	case m.Unavailable, m.Work().TakesBack:
 		return Blocker{}
 	case first.tier < m.tier:
 		return queuedBehind("Machine %s goes first", first.Name)
@@ -144,6 +203,8 @@ func (s *scheduler) provenOrAlone(m queued) Blocker {
 }
 
 func (s *scheduler) controlPlaneStable(m queued) Blocker {
+	rebootsOrUpgrades := m.Work().Reboot || m.Work().Component != ""
+
 	switch {
 	case m.ControlPlane && s.controlPlaneHolder != "":
 		return queuedBehind("control-plane Machine %s holds the disruption lease", s.controlPlaneHolder)
@@ -151,7 +212,7 @@ func (s *scheduler) controlPlaneStable(m queued) Blocker {
 		return Blocker{}
 	case s.controlPlaneDown != "":
 		return Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is unavailable; repair or delete it", s.controlPlaneDown)
-	case m.ControlPlane && s.ControlPlaneChanging && (m.Work().Reboot || m.Work().Component != ""):
+	case m.ControlPlane && s.ControlPlaneChanging && rebootsOrUpgrades:
 		return queuedBehind("control-plane Machines are being added, removed or replaced")
 	default:
 		return Blocker{}
@@ -163,7 +224,7 @@ func (s *scheduler) withinBudget(m queued) Blocker {
 		return Blocker{}
 	}
 
-	if m.Work().Light {
+	if m.Work().Light || m.urgentWithoutReboot() {
 		if s.light >= MaxLightOperations {
 			return queuedBehind("other workers go first")
 		}
@@ -184,7 +245,12 @@ func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) Blocker {
 	limit, _ := intstr.GetScaledValueFromIntOrPercent(maxUnavailable, u.workers, false) // unset gives 0
 	limit = max(limit, 1)
 
+	// The config that the work leaves may be why other workers are unavailable.
+	repairs := m.Work().TakesBack || m.Work().Urgent || m.returnsLive()
+
 	switch {
+	case repairs && u.holders-u.stuck < limit:
+		return Blocker{}
 	case u.holders >= limit:
 		return queuedBehind("other workers go first (maxUnavailableWorkers is %d)", limit)
 	case !m.Unavailable && u.holders+len(u.unavailable) >= limit:
@@ -197,7 +263,10 @@ func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) Blocker {
 }
 
 func (s *scheduler) gatesOpen(m queued) Blocker {
-	if m.NodeDown || m.Unjoined || m.Unavailable && !m.Work().Reboot {
+	servesNothing := m.NodeDown || m.Unjoined
+	mayRepairLive := m.Unavailable && !m.Work().Reboot
+
+	if servesNothing || mayRepairLive || m.returnsLive() {
 		return Blocker{}
 	}
 
@@ -219,6 +288,10 @@ func (s *scheduler) snapshotTaken(m queued) Blocker {
 
 	return Blocker{}
 }
+
+func (m *Machine) returnsLive() bool { return m.Work().Returns && !m.Work().Reboot }
+
+func (m *Machine) urgentWithoutReboot() bool { return m.Work().Urgent && !m.Work().Reboot }
 
 // NeedsSnapshot reports whether the Machine's work upgrades Talos or Kubernetes on the control plane.
 func (m *Machine) NeedsSnapshot() bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestCheckSchematics(t *testing.T) {
+func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 	const waiting = "the schematics of TalosClusterConfig c are being registered"
 
 	config := func(status metav1.ConditionStatus, generation int64) *bootstrapv1.TalosClusterConfig {

@@ -13,14 +13,37 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// recovers lets an operation come to rest, and then converge after the remedy.
+// recovers runs the model until the operation stops, applies the remedy, and requires that all nodes converge.
 func (c *cluster) recovers(remedy func()) {
 	c.settle()
+	remedy()
+	c.converge()
+}
+
+// takesBack requires that a rollout stops with all nodes healthy on their original config, and stays so until the remedy is applied.
+func (c *cluster) takesBack(remedy func()) {
+	restored := func(n *node) bool {
+		return n.healthy() && !n.leased() && n.active == machineConfig{} && n.persistent == n.active
+	}
+	takenBack := func() bool {
+		return c.plan.Reason == controlplanev1.OperationFailedReason && count(c.nodes, restored) == len(c.nodes)
+	}
+
+	c.runUntil("taken the change back", takenBack)
+
+	for range time.Hour / tick {
+		if len(c.violations) == 0 {
+			c.step()
+			c.never(!takenBack(), "the rollout has started again")
+		}
+	}
+
 	remedy()
 	c.converge()
 }
@@ -30,7 +53,7 @@ func (c *cluster) repairAndRetry() {
 	c.retry("")
 }
 
-// stories are the sequences whose transcripts are in testdata. Each ends with all nodes up to date and in service.
+// stories are the event sequences whose transcripts are in testdata. Each ends with all nodes up to date and in service.
 var stories = map[string]func(*cluster){
 	"upgrade": func(c *cluster) {
 		c.setImage("", goodImage)
@@ -193,7 +216,7 @@ var stories = map[string]func(*cluster){
 	},
 	"api-server-crashes-without-a-manager": func(c *cluster) {
 		c.setAPIServer(harmful)
-		c.runTo("cp1", nodeops.StepTry)
+		c.runTo("cp2", nodeops.StepTry)
 		c.breakCluster(managerDown, 10*time.Minute)
 		c.recovers(func() { c.setAPIServer("") })
 	},
@@ -207,6 +230,64 @@ var stories = map[string]func(*cluster){
 	"virtual-ip-does-not-move": func(c *cluster) {
 		c.breakNode("cp1", keepsVIP, forever)
 		c.setAPIServer("a")
+		c.recovers(c.repairAndRetry)
+	},
+	"last-node-drops-the-virtual-ip": func(c *cluster) {
+		c.setFirewall("cp", dropsVIP)
+		c.takesBack(func() { c.setFirewall("cp", "") })
+	},
+	"probe-finds-blocked-pod-traffic": func(c *cluster) {
+		c.setFirewall("w", blocksPods)
+		c.takesBack(func() { c.setFirewall("w", "") })
+	},
+	"workers-evict-pods-after-the-rollout": func(c *cluster) {
+		c.setSysctl("w", evictsPods)
+		c.takesBack(func() { c.setSysctl("w", "") })
+	},
+	"file-stops-the-only-etcd-member": func(c *cluster) {
+		c.keepOneControlPlane()
+		c.setFiles("cp", stopsEtcd)
+		c.takesBack(func() { c.setFiles("cp", "") })
+	},
+	"unrelated-failure-stops-the-rollout-once": func(c *cluster) {
+		c.setSysctl("w", "a")
+		c.converge()
+		c.breakNode("w2", kubeletDown, 2*time.Minute)
+		c.takesBack(c.insistOnChange)
+	},
+	"failure-after-the-watch-period-changes-nothing": func(c *cluster) {
+		c.setSysctl("w", "a")
+		c.converge()
+		c.runFor(nodeops.DefaultTiming().Watch)
+		c.breakNode("w2", kubeletDown, 2*time.Minute)
+		c.converge()
+	},
+	"lost-quorum-returns-when-the-patch-is-deleted": func(c *cluster) {
+		c.setFirewall("cp", blocksEtcd)
+		c.insistOnChange()
+		c.converge()
+		c.restart("cp1")
+		c.restart("cp2")
+		c.runFor(10 * time.Minute)
+		c.setFirewall("cp", "")
+		c.converge()
+	},
+	"change-keeps-stopping-the-manager": func(c *cluster) {
+		c.setFirewall("w1", "a")
+
+		for range 3 {
+			c.runTo("w1", nodeops.StepTry)
+			c.breakCluster(managerDown, 2*time.Minute)
+			c.runTo("w1", nodeops.StepRecover)
+		}
+
+		c.recovers(c.repairAndRetry)
+	},
+	"two-blocked-drains-let-the-third-node-go": func(c *cluster) {
+		c.breakNode("w1", budgetBlocks, forever)
+		c.breakNode("w2", budgetBlocks, forever)
+		c.requestReboot("w")
+		c.runFor(time.Hour)
 		c.recovers(c.repairFaults)
 	},
 	"manifests-are-rejected": func(c *cluster) {

@@ -5,6 +5,7 @@ package nodeops
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Names of the checks that decisions refer to. Check names are stored in annotations: never rename one.
@@ -43,6 +44,12 @@ type Check struct {
 	Problem  string
 	Severity Severity
 
+	// Skipped is why a check that applies could not run. Such a check has no Problem.
+	Skipped string
+
+	// Probe is true for the checks of Work.Probes.
+	Probe bool
+
 	// Run identifies the process that was checked, if there is one. It changes with every restart.
 	Run string
 
@@ -64,6 +71,19 @@ func (h Health) failing() []string {
 	}
 
 	return names
+}
+
+// Skipped lists the checks that could not run, each with the reason.
+func (h Health) Skipped() string {
+	var skipped []string
+
+	for _, check := range h {
+		if check.Skipped != "" {
+			skipped = append(skipped, check.Name+": "+check.Skipped)
+		}
+	}
+
+	return strings.Join(skipped, "; ")
 }
 
 func (h Health) passes(name string) bool {

@@ -79,7 +79,8 @@ func ChecksWithoutPods(components []string) Health {
 func mirrorCheckName(component string) string { return component + " pod" }
 
 func (k Kubernetes) mirrorCheck(name string, wanted StaticPod) Check {
-	check, pod := Check{Name: mirrorCheckName(name)}, k.MirrorPods[name]
+	check := Check{Name: mirrorCheckName(name)}
+	pod := k.MirrorPods[name]
 
 	switch {
 	case pod == nil:

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestMirrorPodMustCarryEveryVersion(t *testing.T) {
+func TestMirrorPodMustHaveTheCurrentConfigVersions(t *testing.T) {
 	wanted := nodeops.StaticPod{
 		Image:    "kube-apiserver:v1.35.4",
 		Versions: map[string]string{"talos.dev/config-version": "2", "talos.dev/config-file-version": "1121", "talos.dev/secrets-version": "3"},
@@ -40,7 +40,7 @@ func TestMirrorPodMustCarryEveryVersion(t *testing.T) {
 	}
 }
 
-func TestKubernetesChecks(t *testing.T) {
+func TestUnreadyOrOutdatedKubernetesComponentsFailTheHealthCheck(t *testing.T) {
 	const apiServer = "kube-apiserver"
 
 	upgradeOf := func(component, image string) nodeops.Work {

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestPinnedInstaller(t *testing.T) {
+func TestPinnedInstallerImageDeterminesWhatAnUpgradeInstalls(t *testing.T) {
 	schematic := strings.Repeat("a", 64)
 	settings := machineconfig.Talos{Version: "v1.13.9", Installer: bootstrapv1.InstallerSpec{Platform: "metal"}}
 

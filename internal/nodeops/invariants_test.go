@@ -5,6 +5,7 @@ package nodeops_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -13,28 +14,31 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-// The invariants are checked against the model's own state, never against a verdict of the planner.
+// The invariants are checked against the model's true state, never against what the planner concludes.
 
-// longestStep is the longest deadline of the table, which is that of an undo, plus the period in which a node can still finish.
+// longestStep is the longest step deadline, which is that of an undo, plus the period in which a node can still finish.
 const longestStep = readyTimeout + 6*time.Minute
 
-// audit is what the invariants remember about a node.
+// audit holds the history of a node that the invariant checks need.
 type audit struct {
 	lastAction string
 
-	// rollbacks counts the calls in the current operation.
+	// rollbacks counts the Rollback calls in the current operation.
 	rollbacks int
 
 	// cordonAbandoned is true if the user aborted step Restore, and no operation has completed that step since.
 	cordonAbandoned bool
 
-	// postponements counts the consecutive operations that ended as postponed.
-	postponements int
+	// handovers counts the requests to move the virtual IP in the current operation.
+	handovers int
 
 	// healthyBeforeTry is true if nothing was wrong with the node when it last got a config in try mode.
 	healthyBeforeTry bool
 
-	// waited is how long a running manager has seen the current step without progress.
+	// returned is true once the node is idle and no longer runs the harmful config.
+	returned bool
+
+	// waited is how long a running manager has seen the current step make no progress.
 	waited time.Duration
 }
 
@@ -62,7 +66,15 @@ func (n *node) checkCall(action nodeops.Action) {
 	c.never(c.lease[n.name] != n.state.Record.ID, "%s on %s without the lease", name, n.name)
 	c.never(!remediationSuspended, "%s on %s while it can be remediated", name, n.name)
 
+	if work.Urgent {
+		n.checkUrgentCall(name)
+
+		return
+	}
+
 	switch name {
+	case "MoveVIP":
+		n.audit.handovers++
 	case "Install":
 		c.never(n.nextImage != "", "a second install on %s deletes its rollback image", n.name)
 		n.checkReboot(name)
@@ -77,11 +89,38 @@ func (n *node) checkCall(action nodeops.Action) {
 
 		if !work.Light {
 			n.checkAPISurvives(name)
-			c.never(c.vip == n && n.healthy(), "%s on %s while it holds the virtual IP", name, n.name)
+			mayRepair := n.audit.handovers > 0 && (work.Returns || c.verdict.Insisted)
+			c.never(c.vip == n && n.healthy() && c.hasSecondVIPCandidate() && !mayRepair, "%s on %s while it holds the virtual IP", name, n.name)
 		}
 	case "Confirm":
 		harmsAPIServer := n.active.apiServer == harmful || n.active.apiServer == unstable
-		c.never(harmsAPIServer && n.audit.healthyBeforeTry, "a harmful config is confirmed on %s", n.name)
+		c.never(harmsAPIServer && n.audit.healthyBeforeTry && c.insist == "", "a harmful config is confirmed on %s", n.name)
+	}
+}
+
+// checkUrgentCall verifies that an urgent revert takes down nothing that the cluster still depends on.
+func (n *node) checkUrgentCall(call string) {
+	c, work := n.cluster, &n.state.Record.Work
+	c.never(slices.Contains([]string{"MoveVIP", "Drain", "Pull", "EvictReplicas"}, call), "urgent work on %s calls %s", n.name, call)
+
+	if work.Light || !slices.Contains([]string{"Revert", "Try", "Reboot"}, call) {
+		return
+	}
+
+	c.never(n.locked, "%s on %s while it is locked", call, n.name)
+	c.never(n.servesAPI() && !c.single() && count(c.nodes, (*node).servesAPI) == 1, "%s on %s, which has the last API server", call, n.name)
+
+	if call != "Reboot" {
+		return
+	}
+
+	if n.etcdRuns() && c.hasQuorum() {
+		n.checkQuorumSurvives(call)
+	}
+
+	for _, v := range c.volumes {
+		serves := slices.ContainsFunc(v.replicas, func(r *replica) bool { return r.node == n && r.serves() })
+		c.never(serves && v.copiesBeside(n) == 0, "%s on %s, which serves the last replica of volume %s", call, n.name, v.name)
 	}
 }
 
@@ -96,10 +135,10 @@ func (n *node) checkReboot(call string) {
 func (n *node) checkQuorumSurvives(call string) {
 	others := count(n.cluster.nodes, func(other *node) bool { return other != n && other.etcdRuns() })
 
-	n.cluster.never(n.controlPlane && others < 2, "%s on %s although quorum would not survive", call, n.name)
+	n.cluster.never(n.controlPlane && !n.cluster.single() && others < 2, "%s on %s although quorum would not survive", call, n.name)
 }
 
-// checkAPISurvives allows the repair of a node while one other API server serves.
+// checkAPISurvives verifies that a node is repaired only while at least one other API server is serving.
 func (n *node) checkAPISurvives(call string) {
 	required := 1
 	if n.healthy() {
@@ -108,7 +147,7 @@ func (n *node) checkAPISurvives(call string) {
 
 	others := count(n.cluster.nodes, func(other *node) bool { return other != n && other.servesAPI() })
 
-	n.cluster.never(n.servesAPI() && others < required, "%s on %s while only %d other API servers serve", call, n.name, others)
+	n.cluster.never(n.servesAPI() && !n.cluster.single() && others < required, "%s on %s while only %d other API servers serve", call, n.name, others)
 }
 
 func (n *node) checkStorageSurvives(call string) {
@@ -134,24 +173,18 @@ func (n *node) checkTransition(previous nodeops.State) {
 	n.audit.lastAction = ""
 
 	if !previous.Running() {
-		n.audit.rollbacks = 0
+		n.audit.rollbacks, n.audit.handovers = 0, 0
 		c.never(!slices.Contains(nodeops.FirstSteps, to), "an operation on %s starts at %s", n.name, to)
-		c.never(previous.Failure.Kind == n.state.Record.Work.Kind && previous.Failure.Goal == n.state.Record.Work.Goal,
-			"%s retries work that has failed", n.name)
+
+		work := &n.state.Record.Work
+		mayRetry := work.TakesBack || work.Urgent || c.verdict.Insisted || work.Returns && c.verdict.Repairing
+		c.never(previous.Failure.Kind == work.Kind && previous.Failure.Goal == work.Goal && !mayRetry, "%s retries work that has failed", n.name)
 
 		return
 	}
 
 	endedByUser := (previous.Abort || n.deleting) && (to == nodeops.StepRestore || to == nodeops.StepEnd)
 	c.never(!endedByUser && !slices.Contains(nodeops.RulesOf(from).Next, to), "the table of steps has no transition from %s to %q", from, to)
-
-	switch {
-	case n.state.Running():
-	case n.state.History.Postponed != nil:
-		n.audit.postponements++
-	default:
-		n.audit.postponements = 0
-	}
 
 	if from == nodeops.StepRestore {
 		n.audit.cordonAbandoned = previous.Abort
@@ -162,12 +195,20 @@ func (n *node) checkTransition(previous nodeops.State) {
 	}
 }
 
-// checkCluster runs after each pass of the scheduler.
+// checkCluster verifies the cluster-wide invariants after each pass of the scheduler.
 func (c *cluster) checkCluster() {
-	disruptedWorkers := count(c.workers(), func(n *node) bool { return n.state.Running() && !n.state.Record.Work.Light })
+	forward := func(n *node) bool {
+		return n.state.Running() && !n.state.Record.Work.GoesBack() && !n.state.Record.Work.Light
+	}
+	rebooting := func(n *node) bool {
+		return n.state.Running() && n.state.Record.Work.Reboot && n.goingDown() && !n.state.Record.Stuck
+	}
+	ordinary := func(n *node) bool { return n.leased() && !strings.HasPrefix(c.lease[n.name], "revert-") }
 
-	c.never(count(c.controlPlanes(), (*node).leased) > 1, "two control-plane Machines hold the lease")
-	c.never(disruptedWorkers > c.maxUnavailable, "%d workers are disrupted at once", disruptedWorkers)
+	c.never(count(c.controlPlanes(), ordinary) > 1, "two control-plane Machines hold the lease")
+	c.never(count(c.controlPlanes(), rebooting) > 1, "two control-plane nodes reboot at once")
+	c.never(count(c.workers(), forward) > c.maxUnavailable, "too many workers are disrupted at once")
+	c.never(count(c.workers(), rebooting) > c.maxUnavailable, "too many workers reboot at once")
 
 	for _, n := range c.nodes {
 		if record := &n.state.Record; n.state.Running() && !record.Stuck {
@@ -177,6 +218,7 @@ func (c *cluster) checkCluster() {
 
 		reportedUpToDate := c.plan.Reason == controlplanev1.PlanUpToDateReason && !n.deleting
 		c.never(reportedUpToDate && !n.upToDate(), "the plan reports that all nodes are up to date, but %s is not", n.name)
+		c.never(c.plan.Message == "All nodes are up to date" && !n.deleting && !n.nodeReady(), "the plan hides that %s is not ready", n.name)
 	}
 }
 
@@ -189,10 +231,7 @@ func (c *cluster) atRest() bool {
 	busy := slices.ContainsFunc(c.nodes, func(n *node) bool { return n.leased() && !n.state.Record.Stuck })
 	waitsForIchor := c.plan.Reason == controlplanev1.PlanOperationRunningReason || c.plan.Reason == controlplanev1.OperationQueuedReason
 
-	// Two blocked nodes can take turns without a pause. Each reports that its work was postponed.
-	takeTurns := count(c.nodes, func(n *node) bool { return n.audit.postponements >= 3 }) > 1
-
-	return (!busy && !waitsForIchor || takeTurns) && !c.has(managerDown)
+	return !busy && !waitsForIchor && !c.has(managerDown)
 }
 
 // converged reports whether all nodes are up to date and in service.
@@ -202,7 +241,7 @@ func (c *cluster) converged() bool {
 	return c.plan.Reason == controlplanev1.PlanUpToDateReason && count(c.nodes, inService) == len(c.nodes)
 }
 
-// runUntil steps until a condition holds, and counts it as a violation if that takes too long.
+// runUntil advances the model until a condition holds, and records a violation if that takes too long.
 func (c *cluster) runUntil(what string, done func() bool) {
 	const horizon = 3 * time.Hour
 

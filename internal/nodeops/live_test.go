@@ -49,7 +49,8 @@ func (l *liveChange) fails(name, problem string, severity nodeops.Severity) {
 	l.Health = append(l.Health, nodeops.Check{Name: name, Problem: problem, Severity: severity})
 }
 
-// run decides once a second until the operation ends. The world sets each second's readings, and returns false while no manager runs.
+// run calls the state machine once a second until the operation ends. world sets each second's readings, and returns false while no manager
+// runs.
 func (l *liveChange) run(t *testing.T, world func(*liveChange) bool) string {
 	t.Helper()
 
@@ -99,7 +100,7 @@ func (l *liveChange) decide(t *testing.T) {
 		l.Node.Active, l.undoAt = l.Node.Persistent, time.Time{}
 	case nodeops.MoveVIP:
 		l.HoldsVIP = false
-	case nodeops.Pull, nodeops.EvictReplicas, nodeops.Drain, nodeops.Install, nodeops.Reboot, nodeops.Rollback, nodeops.SyncManifests, nodeops.Restore:
+	case nodeops.Pull, nodeops.EvictReplicas, nodeops.Drain, nodeops.Install, nodeops.Reboot, nodeops.Rollback, nodeops.Revert, nodeops.SyncManifests, nodeops.Restore:
 		t.Errorf("a live change leads to %T", action)
 	}
 
@@ -115,7 +116,7 @@ func (l *liveChange) decide(t *testing.T) {
 	}
 }
 
-// restartsThen models the kubelet's fetch, a restart of the API server, and then whatever the new config does to it.
+// restartsThen simulates the kubelet fetching the new static pod and restarting the API server, followed by the new config's effect on it.
 func restartsThen(effect func(*liveChange)) func(*liveChange) bool {
 	return func(l *liveChange) bool {
 		switch age := l.trying(); {
@@ -260,7 +261,7 @@ var liveChanges = map[string]struct {
 	},
 }
 
-func TestLiveChangeSequences(t *testing.T) {
+func TestChangeWithoutRebootIsConfirmedOrUndone(t *testing.T) {
 	for name, test := range liveChanges {
 		l := newLiveChange()
 		l.HoldsVIP = test.holdsVIP
@@ -275,7 +276,7 @@ func TestLiveChangeSequences(t *testing.T) {
 	}
 }
 
-func TestFailedActions(t *testing.T) {
+func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 	legacy := func(o *nodeops.Operation) { o.State.Record.Work.Legacy = true }
 	timedOut, rejected := nodeops.Result{Error: "timed out"}, nodeops.Result{Error: "no", Rejected: true}
 
@@ -313,7 +314,7 @@ func TestFailedActions(t *testing.T) {
 }
 
 // A firewall can block new connections while the probes still pass.
-func TestFailedConfirmationIsRecordedAsHarm(t *testing.T) {
+func TestFailedConfirmationMarksTheChangeAsHarmful(t *testing.T) {
 	o := upgradeAt(nodeops.StepTry)
 	confirm := nodeops.Decision{State: o.State, Action: nodeops.Confirm{}}
 

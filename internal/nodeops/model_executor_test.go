@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-// mishap is a failure of one call.
+// mishap is an injected failure of one call.
 type mishap string
 
 const (
@@ -29,7 +29,7 @@ const restartTime = 30 * time.Second
 
 func nameOf(action nodeops.Action) string { return reflect.TypeOf(action).Name() }
 
-// operate follows one reconcile of the executor.
+// operate simulates one reconcile of the controller that executes node operations.
 func (n *node) operate() {
 	o := n.observe()
 	decision := nodeops.Next(o)
@@ -38,6 +38,10 @@ func (n *node) operate() {
 		n.save(decision.State)
 
 		return
+	}
+
+	if o.Keeps(decision) {
+		n.kept = slices.Insert(n.kept[:min(len(n.kept), 3)], 0, n.active)
 	}
 
 	if recordedFirst(decision.Action) {
@@ -66,6 +70,7 @@ func (n *node) observe() nodeops.Operation {
 	c, record := n.cluster, &n.state.Record
 	o := nodeops.Operation{
 		Now: c.now, Timing: nodeops.DefaultTiming(), Settings: n.settings(), State: n.state, Granted: c.lease[n.name], Deleting: n.deleting,
+		Verdict: c.verdict, Orders: c.verdict.Orders[n.name],
 	}
 	o.Disruption.ControlPlane = n.controlPlane
 
@@ -91,9 +96,13 @@ func (n *node) observe() nodeops.Operation {
 		}
 	}
 
-	reads := nodeops.RulesOf(record.Step).Reads
-	o.Disruption = n.disruption(&record.Work, reads, disrupted)
-	o.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
+	reads := o.Reads()
+	if o.NeedsOnlyProbe(record.Work) {
+		reads &= nodeops.ReadsHealth
+	} else {
+		o.Disruption = n.disruption(&record.Work, reads, disrupted)
+		o.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
+	}
 
 	if reads.Has(nodeops.ReadsDrain) {
 		o.Uncordoned, o.Undrained = c.connected() && !n.cordoned, n.undrained()
@@ -101,12 +110,20 @@ func (n *node) observe() nodeops.Operation {
 
 	if reads.Has(nodeops.ReadsHealth) && n.reachable() && !o.NeedsOnlyProbe(record.Work) {
 		o.Health = n.checks()
+
+		if len(record.Work.Probes) > 0 {
+			o.Health = append(o.Health, n.trafficCheck())
+		}
 	}
 
 	o.Installing = reads.Has(nodeops.ReadsInstaller) && (!n.reachable() || c.now.Before(n.installerEndsAt))
-	o.HoldsVIP = reads.Has(nodeops.ReadsVIP) && c.vip == n && n.reachable()
+	o.HoldsVIP = reads.Has(nodeops.ReadsVIP) && c.vip == n && n.reachable() && c.hasSecondVIPCandidate()
 
 	return o
+}
+
+func (c *cluster) hasSecondVIPCandidate() bool {
+	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n != c.vip && n.canHoldVIP() })
 }
 
 func (n *node) undrained() string {
@@ -122,7 +139,7 @@ func (n *node) undrained() string {
 	}
 }
 
-// save stores a state through its annotations.
+// save stores a node's operation state by encoding it in the Machine's annotations.
 func (n *node) save(next nodeops.State) {
 	if reflect.DeepEqual(n.state, next) {
 		return
@@ -170,7 +187,7 @@ func (n *node) call(action nodeops.Action, o *nodeops.Operation) (result nodeops
 		result = n.perform(action, o)
 	}
 
-	// The installer outlives a lost stream.
+	// The Talos installer keeps running after the caller loses its stream.
 	if _, installs := action.(nodeops.Install); installs && (mishap == responseLost || mishap == killedAfterCall) {
 		n.installerEndsAt = n.cluster.now.Add(installTime)
 	}
@@ -217,6 +234,8 @@ func (n *node) perform(action nodeops.Action, o *nodeops.Operation) nodeops.Resu
 		n.apply(n.active)
 	case nodeops.Undo:
 		n.apply(parseConfig(o.Node.Persistent))
+	case nodeops.Revert:
+		n.apply(parseConfig(o.Assessment.Config))
 	case nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore:
 	}
 
@@ -253,7 +272,7 @@ func (n *node) reboot(work *nodeops.Work, staged []byte) nodeops.Result {
 	return nodeops.Result{}
 }
 
-// performInKubernetes returns the error of the request.
+// performInKubernetes simulates an action on the workload cluster's API, and returns its error.
 func (n *node) performInKubernetes(action nodeops.Action) string {
 	if !n.cluster.connected() {
 		return "the endpoint does not respond"

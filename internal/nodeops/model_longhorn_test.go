@@ -29,7 +29,7 @@ type volume struct {
 type replica struct {
 	node *node
 
-	// copied is a percentage.
+	// copied is the rebuild's progress in percent.
 	copied   int
 	failedAt time.Time
 }
@@ -42,7 +42,7 @@ func (v *volume) storedOn(n *node) bool {
 	return slices.ContainsFunc(v.replicas, func(r *replica) bool { return r.node == n })
 }
 
-// copiesBeside counts the serving replicas on other nodes.
+// copiesBeside counts the volume's serving replicas on nodes other than the given one.
 func (v *volume) copiesBeside(n *node) int {
 	return count(v.replicas, func(r *replica) bool { return r.node != n && r.serves() })
 }
@@ -65,7 +65,7 @@ func (c *cluster) advanceLonghorn() {
 	}
 }
 
-// rebuild never fails the last complete replica, which Longhorn would salvage.
+// rebuild advances the volume's replicas. It never fails the last complete replica, which Longhorn would salvage.
 func (c *cluster) rebuild(v *volume) {
 	for _, r := range v.replicas {
 		isLast := r.complete() && count(v.replicas, (*replica).complete) == 1

@@ -4,6 +4,7 @@ package nodeops_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,11 +34,31 @@ const (
 	unstableAfter = 20 * time.Second
 )
 
-// Two config values do harm. All others are valid.
+// These config values break a node. All other values are harmless.
 const (
 	harmful  = "harmful"
 	unstable = "unstable" // only for the API server, which then exits unstableAfter each start
+
+	// Harmful values of the firewall setting.
+	dropsVIP   = "drops-vip"   // the endpoint is down once no node is left to hold it
+	blocksEtcd = "blocks-etcd" // established connections survive, but a member that restarts cannot rejoin
+	blocksPods = "blocks-pods" // only a probe shows it
+
+	// Harmful values of the sysctl setting.
+	evictsPods   = "evicts-pods"
+	stopsKubelet = "stops-kubelet" // only after a reboot
+
+	// A harmful value of the files setting.
+	stopsEtcd = "stops-etcd"
 )
+
+func (c machineConfig) doesHarm() bool {
+	isHarmful := func(value string) bool { return slices.Contains(harmfulValues, value) }
+
+	return slices.ContainsFunc([]string{c.apiServer, c.firewall, c.files}, isHarmful) || c.sysctl != harmful && isHarmful(c.sysctl)
+}
+
+var harmfulValues = []string{harmful, unstable, dropsVIP, blocksEtcd, blocksPods, evictsPods, stopsKubelet, stopsEtcd}
 
 // machineConfig has one setting for each effect that a change can have.
 type machineConfig struct {
@@ -88,7 +109,7 @@ type node struct {
 	controlPlane bool
 	faults       faults
 
-	// What the user wants.
+	// The desired state of the node.
 	wantImage        string
 	wantConfig       machineConfig
 	wantReboot       string
@@ -107,12 +128,18 @@ type node struct {
 	stopsAt, bootsAt, bootedAt time.Time
 	installerEndsAt            time.Time
 
-	// persisted is false after a boot, until a config is written. undoAt is set in try mode.
+	// persisted is false after a boot, until a config is written. undoAt is when Talos undoes a config applied in try mode.
 	active, persistent   machineConfig
 	persisted            bool
 	configuredAt, undoAt time.Time
 
-	// pod is the API server setting that the kubelet runs.
+	// kept are the previous configs saved in the Machine's Secret, newest first.
+	kept []machineConfig
+
+	// kubeletRefuses and etcdCutOff are failures that a harmful config has caused since the last boot.
+	kubeletRefuses, etcdCutOff bool
+
+	// pod is the API server setting of the static pod that the kubelet is running.
 	pod          string
 	podStartedAt time.Time
 
@@ -142,7 +169,7 @@ func (n *node) reachable() bool { return n.up() && n.active.firewall != harmful 
 
 // started reports whether the kubelet has started the pods since the boot.
 func (n *node) started() bool {
-	broken := n.image == neverReady || n.active.files == harmful
+	broken := n.image == neverReady || n.active.files == harmful || n.kubeletRefuses
 
 	return n.up() && !n.goingDown() && !broken && n.since(n.bootedAt) >= kubeletTime
 }
@@ -152,8 +179,19 @@ func (n *node) kubeletRuns() bool { return n.started() && !n.has(kubeletDown) }
 func (n *node) nodeReady() bool { return n.kubeletRuns() && n.reachable() }
 
 func (n *node) etcdRuns() bool {
-	return n.controlPlane && n.reachable() && !n.goingDown() && !n.has(etcdDown)
+	broken := n.has(etcdDown) || n.etcdCutOff || n.active.files == stopsEtcd
+
+	return n.controlPlane && n.reachable() && !n.goingDown() && !broken
 }
+
+// peersBlocked reports whether a firewall blocks new connections between this etcd member and all others.
+func (n *node) peersBlocked() bool {
+	open := count(n.cluster.controlPlanes(), func(other *node) bool { return other != n && other.active.firewall != blocksEtcd })
+
+	return !n.cluster.single() && (n.active.firewall == blocksEtcd || open == 0)
+}
+
+func (n *node) canHoldVIP() bool { return n.servesAPI() && n.active.firewall != dropsVIP }
 
 // podRun returns how often the API server has exited, and whether it is running.
 func (n *node) podRun() (exits int, running bool) {
@@ -184,7 +222,7 @@ func (n *node) healthy() bool {
 	return n.nodeReady() && (!n.controlPlane || n.servesAPI() && n.pod != unstable && n.pod == n.active.apiServer)
 }
 
-// advance lets the node act by itself.
+// advance runs the node's own timed events, such as finishing a reboot.
 func (n *node) advance() {
 	now := n.cluster.now
 
@@ -206,6 +244,9 @@ func (n *node) advance() {
 		n.pod, n.podStartedAt = n.active.apiServer, now.Add(podStartTime)
 	}
 
+	n.kubeletRefuses = n.kubeletRefuses && n.active.sysctl == stopsKubelet
+	n.etcdCutOff = n.etcdCutOff && n.peersBlocked()
+
 	if !n.cordoned {
 		n.workloads = 2
 	}
@@ -220,6 +261,7 @@ func (n *node) bootUp() {
 	n.nextImage = ""
 	n.bootsAt, n.bootedAt = time.Time{}, n.cluster.now
 	n.active, n.persisted = n.persistent, false
+	n.kubeletRefuses, n.etcdCutOff = n.active.sysctl == stopsKubelet, n.peersBlocked()
 	n.pod, n.podStartedAt = n.active.apiServer, n.cluster.now.Add(kubeletTime+podStartTime)
 }
 
@@ -262,73 +304,7 @@ func (n *node) probe() nodeops.Node {
 	return probed
 }
 
-// assess stands in for nodeops.Assess, which needs real configs. It orders the kinds of work in the same way.
-func (n *node) assess() nodeops.Assessment {
-	if !n.reachable() {
-		return nodeops.Assessment{Problem: nodeops.Blocked("NodesUnknown", "the node is unreachable")}
-	}
-
-	desired := n.wantConfig.bytes()
-	a := nodeops.Assessment{
-		Current: nodeops.System{Version: n.image}, Target: nodeops.System{Version: n.wantImage},
-		Goals:  map[nodeops.Kind]string{nodeops.KindUpgrade: n.wantImage, nodeops.KindConfig: string(desired), nodeops.KindReboot: n.wantReboot},
-		InSync: n.active == n.wantConfig && n.persistent == n.wantConfig,
-	}
-
-	armed := n.state.History.Armed
-	configNeedsReboot := n.active.files != n.nextStage().files
-
-	switch {
-	case armed != nil && armed.BootID == n.bootID() && (a.InSync || configNeedsReboot):
-		a.Work = armed.Work
-	case !a.InSync:
-		a.Work, a.Config = n.configWork(), n.nextStage().bytes()
-	case a.Outdated():
-		a.Work = nodeops.Work{
-			Kind: nodeops.KindUpgrade, Goal: n.wantImage, Key: n.wantImage, Signature: n.wantImage, Summary: "upgrade Talos to " + n.wantImage,
-			Reboot: true, Installer: installerTag + n.wantImage, Target: a.Target, Legacy: n.cluster.legacyUpgrades,
-		}
-	case n.wantReboot != "" && n.wantReboot != n.state.History.Rebooted:
-		a.Work = nodeops.Work{Kind: nodeops.KindReboot, Goal: n.wantReboot, Key: n.wantReboot, Signature: n.wantReboot, Summary: "reboot on request", Reboot: true}
-	}
-
-	return a
-}
-
-// nextStage tries a firewall change alone, before anything restarts.
-func (n *node) nextStage() machineConfig {
-	if n.active.firewall == n.wantConfig.firewall {
-		return n.wantConfig
-	}
-
-	stage := n.active
-	stage.firewall = n.wantConfig.firewall
-
-	return stage
-}
-
-func (n *node) configWork() nodeops.Work {
-	stage := n.nextStage()
-	work := nodeops.Work{Kind: nodeops.KindConfig, Goal: string(n.wantConfig.bytes()), ConfigHash: nodeops.Hash(stage.bytes())}
-
-	switch {
-	case n.active.firewall != stage.firewall:
-		work.Summary, work.Try = "change the firewall", true
-	case n.active.files != stage.files:
-		work.Summary, work.Reboot = "change files with a reboot", true
-	case n.active.apiServer != stage.apiServer:
-		work.Summary, work.Manifests = "change the API server", []string{"kube-proxy"}
-	default:
-		work.Summary, work.Light = "change a sysctl", true
-	}
-
-	work.Key = work.ConfigHash + work.Summary
-	work.Signature = work.Goal + work.Summary
-
-	return work
-}
-
-// checks returns what the adapters read from Talos and from the workload cluster.
+// checks returns the health check results that the manager would read from Talos and from the workload cluster.
 func (n *node) checks() nodeops.Health {
 	kubelet := nodeops.Check{Name: nodeops.CheckKubelet}
 	if !n.kubeletRuns() {
@@ -389,7 +365,7 @@ func (n *node) kubernetes() nodeops.Kubernetes {
 		return found
 	}
 
-	// Without probes, the pod is ready as long as its Node is.
+	// Without readiness probes, a static pod is ready as long as its Node is.
 	pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{}}}}
 	pod.Annotations = map[string]string{"version": n.pod}
 	found.MirrorPods = map[string]*corev1.Pod{nodeops.CheckAPIServer: pod}

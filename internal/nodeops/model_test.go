@@ -44,11 +44,20 @@ type cluster struct {
 	rebootStrategy bootstrapv1.StorageStrategy
 	legacyUpgrades bool
 
+	// probesSkipped is true if no active probe can run, so that only the cluster's health reveals a harmful change.
+	probesSkipped bool
+
+	// insist is the value of the annotation with which a user forces a change that was reverted.
+	insist string
+
+	// verdict is the last probe result, which the manager keeps only in memory.
+	verdict nodeops.Verdict
+
 	// lease holds the operation ID of each Machine's entry.
 	lease map[string]string
 	plan  nodeops.Plan
 
-	// mishap decides what happens to a call, given the name of its action.
+	// mishap returns the failure to inject into a call, given the name of its action.
 	mishap func(action string) mishap
 
 	transcript []string
@@ -79,9 +88,24 @@ func newCluster() *cluster {
 	return c
 }
 
-func (c *cluster) controlPlanes() []*node { return c.nodes[:3] }
+// keepOneControlPlane turns a new cluster into one with a single control-plane node, and allowDowntime.
+func (c *cluster) keepOneControlPlane() { c.nodes = slices.Delete(c.nodes, 1, 3) }
 
-func (c *cluster) workers() []*node { return c.nodes[3:] }
+func (c *cluster) controlPlanes() []*node { return c.nodes[:len(c.nodes)-3] }
+
+func (c *cluster) workers() []*node { return c.nodes[len(c.nodes)-3:] }
+
+func (c *cluster) single() bool { return len(c.controlPlanes()) == 1 }
+
+// revision identifies the desired configs.
+func (c *cluster) revision() string {
+	var desired []string
+	for _, n := range c.nodes {
+		desired = append(desired, string(n.wantConfig.bytes()))
+	}
+
+	return nodeops.Digest(desired...)
+}
 
 // named returns the nodes whose names start with a prefix.
 func (c *cluster) named(prefix string) []*node {
@@ -92,9 +116,11 @@ func (c *cluster) node(name string) *node { return c.named(name)[0] }
 
 func (c *cluster) has(f fault) bool { return c.now.Before(c.faults[f]) }
 
-func (c *cluster) hasQuorum() bool { return count(c.nodes, (*node).etcdRuns) >= 2 }
+func (c *cluster) hasQuorum() bool {
+	return count(c.nodes, (*node).etcdRuns) > len(c.controlPlanes())/2
+}
 
-func (c *cluster) connected() bool { return c.vip.servesAPI() && !c.has(endpointDown) }
+func (c *cluster) connected() bool { return c.vip.canHoldVIP() && !c.has(endpointDown) }
 
 func (c *cluster) log(subject, format string, args ...any) {
 	c.transcript = append(c.transcript, fmt.Sprintf("%s  %-4s  %s", c.now.Format(time.TimeOnly), subject, fmt.Sprintf(format, args...)))
@@ -108,7 +134,7 @@ func (c *cluster) step() {
 		n.advance()
 	}
 
-	if !c.vip.servesAPI() {
+	if !c.vip.canHoldVIP() {
 		c.moveVIP()
 	}
 
@@ -120,20 +146,22 @@ func (c *cluster) step() {
 		}
 	}
 
-	if !c.has(managerDown) {
+	if c.has(managerDown) {
+		c.verdict = nodeops.Verdict{}
+	} else {
 		c.schedule()
 	}
 }
 
 func (c *cluster) moveVIP() {
-	if i := slices.IndexFunc(c.nodes, func(n *node) bool { return n != c.vip && n.servesAPI() }); i >= 0 {
+	if i := slices.IndexFunc(c.nodes, func(n *node) bool { return n != c.vip && n.canHoldVIP() }); i >= 0 {
 		c.vip = c.nodes[i]
 	}
 }
 
-// schedule follows the scheduler: it releases the entries of finished operations, and grants new ones.
+// schedule simulates the scheduler: it releases the lease entries of finished operations, and grants new ones.
 func (c *cluster) schedule() {
-	view := nodeops.Cluster{Now: c.now, Disconnected: !c.connected()}
+	view := nodeops.Cluster{Now: c.now, Timing: nodeops.DefaultTiming(), Disconnected: !c.connected(), Revision: c.revision(), Insist: c.insist}
 	view.Spec.MaxUnavailableWorkers = new(intstr.FromInt(c.maxUnavailable))
 	view.Checks.Safety = func(m *nodeops.Machine, disrupted []string) nodeops.Blocker {
 		return c.node(m.Name).disruption(m.Work(), nodeops.ReadsControlPlane|nodeops.ReadsStorage, disrupted).Check()
@@ -151,6 +179,8 @@ func (c *cluster) schedule() {
 		view.Machines = append(view.Machines, n.machine())
 	}
 
+	c.watch(&view)
+
 	admissions := nodeops.Admit(view)
 	for _, admission := range admissions {
 		if m := admission.Machine; admission.Granted {
@@ -158,8 +188,29 @@ func (c *cluster) schedule() {
 		}
 	}
 
-	c.publish(nodeops.NewPlan(admissions))
+	c.publish(nodeops.NewPlan(admissions).WithHealth(&view))
 	c.checkCluster()
+}
+
+func (c *cluster) watch(view *nodeops.Cluster) {
+	if !c.connected() {
+		view.Vitals.Endpoint = "no response"
+	}
+
+	if view.NeedsControlPlane() {
+		view.Vitals.Etcd, view.Vitals.APIServers = c.readEtcd(), c.readAPIServers()
+	}
+
+	c.verdict = nodeops.Watch(*view, c.verdict.Symptoms)
+	view.Verdict = c.verdict
+
+	if c.verdict.Culprit != "" {
+		culprit := c.node(c.verdict.Culprit)
+
+		state := culprit.state
+		state.Failure = c.verdict.Failure
+		culprit.save(state)
+	}
 }
 
 func (c *cluster) publish(plan nodeops.Plan) {
@@ -185,15 +236,29 @@ func (n *node) settings() nodeops.Settings {
 
 func (n *node) machine() nodeops.Machine {
 	nodeDown := n.cluster.connected() && !n.nodeReady()
+	assessment := n.assess()
+	live := !assessment.Work.Light && !assessment.Work.Reboot
 
 	return nodeops.Machine{
+		Unhealthy: n.unhealthy(), HoldsVIP: live && n.cluster.vip == n,
 		Name: n.name, NodeName: n.name, ControlPlane: n.controlPlane, Deleting: n.deleting, Leased: n.leased(),
 		Unavailable: nodeDown || !n.reachable() || n.probe().NotReady != "", NodeDown: nodeDown,
-		Settings: n.settings(), State: n.state, Assessment: n.assess(),
+		Settings: n.settings(), State: n.state, Assessment: assessment,
 	}
 }
 
-// replace stands in for Cluster API. The new Machine boots the desired image and config, and can be reached.
+func (n *node) unhealthy() string {
+	switch {
+	case !n.reachable():
+		return "the node is unreachable"
+	case n.active.sysctl == evictsPods:
+		return "its Node reports DiskPressure"
+	default:
+		return n.probe().NotReady
+	}
+}
+
+// replace simulates Cluster API replacing a Machine. The new one boots the desired image and config, and is reachable.
 func (n *node) replace() {
 	n.cluster.log(n.name, "the Machine is replaced")
 
@@ -205,12 +270,12 @@ func (n *node) replace() {
 	n.persistent.firewall = ""
 }
 
-// disruption reads only what it is asked to, so that a step that needs more than its Reads fails the tests.
+// disruption returns only the cluster state that a step declares in its Reads, so that an undeclared dependency fails the tests.
 func (n *node) disruption(work *nodeops.Work, reads nodeops.Reads, disrupted []string) nodeops.Disruption {
 	c := n.cluster
 	d := nodeops.Disruption{
-		Machine: n.name, ControlPlane: n.controlPlane, Work: work,
-		Request: storage.Request{Node: n.name, Disrupted: disrupted, Policy: storage.PolicyOf(nil)},
+		Machine: n.name, ControlPlane: n.controlPlane, Work: work, EndpointDown: c.verdict.EndpointDown != "",
+		Request: storage.Request{Node: n.name, Disrupted: disrupted, Policy: storage.PolicyOf(nil), AllowDowntime: c.single()},
 	}
 	d.Request.Policy.Reboot.Strategy = c.rebootStrategy
 	d.Request.Policy.MaxConcurrentDisruptions = c.maxStorageDisruptions

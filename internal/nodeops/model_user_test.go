@@ -10,7 +10,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// These methods are what a user can do to the model, and what can befall it. A prefix selects nodes by name.
+// The methods in this file simulate user actions and failures. A prefix selects nodes by name.
 
 func (c *cluster) edit(prefix, what string, change func(*node)) {
 	c.log("##", "the user %s on %s", what, cmp.Or(map[string]string{"": "all nodes", "cp": "the control plane", "w": "the workers"}[prefix], prefix))
@@ -73,6 +73,14 @@ func (c *cluster) retry(prefix string) {
 		n.load()
 	})
 }
+
+func (c *cluster) insistOnChange() {
+	c.log("##", "the user insists on the change")
+	c.insist = c.revision()
+}
+
+// restart cuts the power of a node for a moment.
+func (c *cluster) restart(name string) { c.breakNode(name, poweredOff, 2*tick) }
 
 func lasting(duration time.Duration) string {
 	if duration == forever {

@@ -13,7 +13,10 @@ type Operation struct {
 	Now      time.Time
 	Timing   Timing
 	Settings Settings
-	State    State
+
+	// ExternalManager is true if the manager does not depend on the cluster, so that no change can have stopped it.
+	ExternalManager bool
+	State           State
 
 	// Granted is the operation ID of the Machine's lease entry, or empty.
 	Granted string
@@ -23,6 +26,13 @@ type Operation struct {
 
 	// Proven is true if another node is healthy with the same change.
 	Proven bool
+
+	// Verdict is the last result of Watch, and Orders its part for this Machine.
+	Verdict Verdict
+	Orders  Orders
+
+	// RunningInputs is the Machine's running-inputs annotation.
+	RunningInputs string
 
 	// Unreachable is why the node could not be probed. Node and Assessment are then empty.
 	Unreachable string
@@ -73,8 +83,60 @@ func RulesOf(step Step) Rules {
 	return Rules{}
 }
 
+// Reads returns what the running step has to read now. Undoing a change waits for no health check, which may be slow to fail.
+func (o *Operation) Reads() Reads {
+	record := &o.State.Record
+	reads := RulesOf(record.Step).Reads
+
+	switch {
+	case record.Step == StepTry && o.TakesBack():
+		return 0
+	case record.Step == StepRevert && !record.Work.Reboot:
+		return reads &^ ReadsStorage
+	default:
+		return reads
+	}
+}
+
+// Interrupts reports whether a call that still runs in the background must be canceled: the decision ends the operation, or the step
+// that made the call has passed its deadline.
+func (o *Operation) Interrupts(d Decision) bool {
+	step := o.State.Record.Step
+	overdue := (step == StepInstall || step == StepReboot) && o.elapsed() > RulesOf(step).Deadline.of(o)
+
+	return overdue || !d.State.Running() || d.State.Record.Step == StepRestore
+}
+
 // Next decides the next step for one Machine.
 func Next(o Operation) Decision {
+	previous := o.State.Record
+
+	d := o.next()
+	d.State = o.ended(&previous, d.State)
+
+	return d
+}
+
+// ended completes the state if it ends an operation. Work that must not be undone passes a stopped rollout, so only a growing delay
+// keeps it from looping if it has no effect.
+func (o *Operation) ended(previous *Record, s State) State {
+	if previous.ID == "" || s.Running() {
+		return s
+	}
+
+	work := previous.Work
+	s = s.watchedFrom(o.Now, work)
+
+	ineffective := Hash(o.Node.Active) != work.ConfigHash && s.History.Postponed == nil
+	if previous.final() && ineffective {
+		s = s.retried(work)
+		s.History.Postponed = postponement(work, o.Now.Add(s.History.Retries.delay(o.Timing.Grace)), "the node does not run the previous config")
+	}
+
+	return s
+}
+
+func (o *Operation) next() Decision {
 	rules := RulesOf(o.State.Record.Step)
 
 	switch {
@@ -88,8 +150,10 @@ func Next(o Operation) Decision {
 		return store(o.State.stuck("this release of Ichor does not know the step; restore the release that started the operation"))
 	case rules.Cancelable && o.canceled():
 		return store(o.State.abandon(o.Now))
+	case o.mustGoBack():
+		return store(o.goBack(o.State))
 	default:
-		return o.enforceDeadline(rules.run(&o))
+		return o.enforceDeadline(rules.run(o))
 	}
 }
 
@@ -133,26 +197,51 @@ func (o *Operation) finishing(d Decision) bool {
 	return record.Healthy.Since.Sub(record.Since) <= RulesOf(record.Step).Deadline.of(o)
 }
 
-// idle keeps the failure current, and starts or declines a granted operation.
-func (o *Operation) idle() Decision {
-	s, work := o.State, o.Assessment.Work
+// current returns the state of an idle Machine, with its failure and its trial brought up to date.
+func (o *Operation) current() State {
+	s := o.State
 	s.Abort = false
 
-	if o.Assessment.Supersedes(s.Failure.Kind, s.Failure.Goal) {
+	overruled := s.Failure.Rollout != "" && o.Verdict.Insisted
+	if overruled || o.Assessment.Supersedes(s.Failure.Kind, s.Failure.Goal) {
 		s.Failure = Failure{}
 	}
 
 	if o.rolledBackLater() {
-		s.Failure = Failure{KindUpgrade, s.History.Upgraded, "the node was upgraded to " + o.Assessment.Target.String() + " but now runs " + o.Node.String()}
+		message := "the node was upgraded to " + o.Assessment.Target.String() + " but now runs " + o.Node.String()
+		s.Failure = Failure{Kind: KindUpgrade, Goal: s.History.Upgraded, Message: message}
 		s.History.Upgraded = ""
 	}
+
+	if o.Assessment.TakenBack {
+		s = s.takenBack(o.Assessment.Irreversible)
+	}
+
+	return s
+}
+
+// idle starts or declines a granted operation.
+func (o *Operation) idle() Decision {
+	s := o.current()
+	work := o.Assessment.Work
 
 	if o.Granted == "" || o.Granted == s.History.Last {
 		return store(s)
 	}
 
+	// The scheduler decides whether work is urgent, and the ID of its grant tells.
+	work.Urgent = work.GoesBack() && o.Granted != OperationID(work, s.History)
+
+	finalReturn := work.Returns && (work.Urgent || o.Verdict.Repairing)
+	if finalReturn && s.Failure.Kind == KindConfig {
+		s.Failure = Failure{}
+	}
+
 	grantedForOtherWork := o.Granted != OperationID(work, s.History)
-	if o.Deleting || grantedForOtherWork || s.Failure.Kind == work.Kind {
+	stopped := s.Failure.Kind == work.Kind && !work.TakesBack
+
+	if o.Deleting || grantedForOtherWork || stopped {
+		s = o.current()
 		s.History.Last = o.Granted
 
 		return store(s)
@@ -161,7 +250,9 @@ func (o *Operation) idle() Decision {
 	o.State = o.start(s, work)
 
 	// StepApply would read nothing for such a change, and skipping it saves a write on every node of a large fleet.
-	if o.State.Record.Step == StepApply && o.NeedsOnlyProbe(work) {
+	if o.State.Record.Step == StepApply && o.NeedsOnlyProbe(o.State.Record.Work) {
+		o.Disruption.Work = &o.State.Record.Work
+
 		return o.enforceDeadline(o.apply())
 	}
 
@@ -169,7 +260,9 @@ func (o *Operation) idle() Decision {
 }
 
 // NeedsOnlyProbe reports whether Talos' own readiness is all that the health check of some work needs.
-func (o *Operation) NeedsOnlyProbe(work Work) bool { return work.Light && !o.Disruption.ControlPlane }
+func (o *Operation) NeedsOnlyProbe(work Work) bool {
+	return work.Light && !o.Disruption.ControlPlane && len(work.Probes) == 0
+}
 
 func (o *Operation) rolledBackLater() bool {
 	goal := o.State.History.Upgraded
@@ -178,7 +271,20 @@ func (o *Operation) rolledBackLater() bool {
 }
 
 func (o *Operation) start(s State, work Work) State {
-	s.Record = Record{ID: o.Granted, Work: work, Before: Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""}}
+	provenHarmless := work.Light && o.Proven
+	if work.Urgent || provenHarmless || o.Verdict.Insisted {
+		work.Probes = nil
+	}
+
+	// A pull from every node could exhaust a registry's rate limit.
+	if o.Proven {
+		work.Probes = slices.DeleteFunc(slices.Clone(work.Probes), func(name string) bool { return name == ProbeImagePull })
+	}
+
+	s.Record = Record{
+		ID: o.Granted, Work: work, Trial: o.trialOf(work),
+		Before: Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""},
+	}
 	s.History.Postponed = nil
 
 	if !o.armed() {
@@ -187,6 +293,10 @@ func (o *Operation) start(s State, work Work) State {
 
 	if work.Kind == KindUpgrade {
 		s.History.Upgraded = ""
+	}
+
+	if work.Urgent {
+		return s.At(StepRevert, o.Now)
 	}
 
 	needsInstaller := work.Installer != "" && !o.armed()
@@ -216,9 +326,12 @@ func (o *Operation) canceled() bool {
 		return false
 	case o.Granted != record.ID, o.Settings.Hold.Blocks():
 		return true
-	default:
-		return o.unknown() == "" && o.Assessment.Work.Key != record.Work.Key
+	case record.Work.Urgent:
+	case o.Orders.Urgent, record.Trial != nil && o.Verdict.failed[record.Trial.Rollout]:
+		return true
 	}
+
+	return o.unknown() == "" && o.Assessment.Work.Key != record.Work.Key
 }
 
 // restoreGrace is how long step Restore runs before an abort skips it.
@@ -228,7 +341,8 @@ const restoreGrace = 30 * time.Second
 // tried config and the cordon, unless that is the step that hangs.
 func (o *Operation) abort() State {
 	s := o.State.failed("the operation was aborted at step %s", o.State.Record.Step)
-	s.Abort, s.Record.Verified = false, false
+	s.Abort = false
+	s.Record.Verified = false
 
 	switch s.Record.Step {
 	case StepTry:
@@ -259,6 +373,11 @@ func (o *Operation) unsafe() string {
 		return "the node is installing, rebooting or shutting down"
 	}
 
+	// No Disruption is read for a light change on a worker, which endangers nothing.
+	if o.Disruption.Work == nil {
+		return o.unknown()
+	}
+
 	return cmp.Or(o.unknown(), o.Disruption.Check().Message)
 }
 
@@ -274,4 +393,11 @@ func (o *Operation) wait(format string, args ...any) Decision {
 
 func (o *Operation) postpone(format string, args ...any) State {
 	return o.State.postpone(o.Now, o.Timing.Backoff, format, args...)
+}
+
+// backOff postpones work for twice as long as the last time.
+func (o *Operation) backOff(format string, args ...any) State {
+	s := o.State.retried(o.State.Record.Work)
+
+	return s.postpone(o.Now, s.History.Retries.delay(o.Timing.Backoff), format, args...)
 }

@@ -48,7 +48,7 @@ func unreachable(o *nodeops.Operation) {
 	o.Unreachable, o.Node, o.Assessment = "unreachable", nodeops.Node{}, nodeops.Assessment{}
 }
 
-// members makes the node the first of some etcd members, of which those marked with "-" are down.
+// members makes the node the first of the listed etcd members. Those marked with "-" are down.
 func members(states string) event {
 	return func(o *nodeops.Operation) {
 		list, hosts := make([]etcd.Member, len(states)), make([]etcd.Host, len(states))
@@ -66,7 +66,7 @@ func members(states string) event {
 	}
 }
 
-// healthyAfter starts the period for which the node must stay healthy, and lets ten seconds of it pass.
+// healthyAfter starts the period for which the node must stay healthy, and advances the clock by ten seconds.
 func healthyAfter(delay time.Duration) event {
 	return func(o *nodeops.Operation) {
 		o.Disruption.APIServers = nodeops.APIServers{{Machine: "cp0", Responded: true}}
@@ -114,7 +114,7 @@ func describe(d nodeops.Decision) (outcome, messages string) {
 	return strings.TrimSpace(outcome), messages
 }
 
-func TestNext(t *testing.T) {
+func TestOperationAdvancesToItsNextStep(t *testing.T) {
 	tests := map[string]struct {
 		step          nodeops.Step
 		events        []event
@@ -195,7 +195,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-func TestPrepareRecordsNoBaselineWithoutLonghorn(t *testing.T) {
+func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
 	o := upgradeAt(nodeops.StepPrepare)
 	o.Disruption.Storage = storage.NotInstalled()
 
@@ -204,7 +204,7 @@ func TestPrepareRecordsNoBaselineWithoutLonghorn(t *testing.T) {
 	}
 }
 
-func TestTheFirstFailureOfAGoalStays(t *testing.T) {
+func TestFirstFailureIsKeptUntilTheTargetChanges(t *testing.T) {
 	for _, earlier := range []nodeops.Failure{
 		{Kind: nodeops.KindUpgrade, Goal: upgrade.Goal, Message: "earlier"},
 		{Kind: nodeops.KindUpgrade, Goal: "other", Message: "earlier"},
@@ -220,7 +220,7 @@ func TestTheFirstFailureOfAGoalStays(t *testing.T) {
 	}
 }
 
-// A node that runs a config from Ichor has not drifted, even if the change is then reverted.
+// A node that runs a config applied by Ichor has not drifted, even if that change is then reverted.
 func TestHistoryRecordsAConfigOnceItMayBeActive(t *testing.T) {
 	for step, want := range map[nodeops.Step]string{nodeops.StepApply: "", nodeops.StepDrain: "", nodeops.StepTry: "hash", nodeops.StepReboot: "hash"} {
 		state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}
@@ -231,7 +231,7 @@ func TestHistoryRecordsAConfigOnceItMayBeActive(t *testing.T) {
 	}
 }
 
-func TestStateSuspendsRemediation(t *testing.T) {
+func TestRunningOperationSuspendsRemediation(t *testing.T) {
 	state := upgradeAt(nodeops.StepDrain).State
 
 	for _, own := range []map[string]string{{}, {clusterv1.MachineSkipRemediationAnnotation: ""}} {

@@ -33,6 +33,12 @@ type Summary struct {
 
 	// Unapplied names the control-plane Machines with a config change that is impossible in place.
 	Unapplied []string `json:"unapplied,omitempty"`
+
+	// TakingBack is true while a failed change is still to be taken back on a node.
+	TakingBack bool `json:"takingBack,omitempty"`
+
+	// EndpointDown is why the control-plane endpoint does not serve.
+	EndpointDown string `json:"endpointDown,omitempty"`
 }
 
 // Row reports one node.
@@ -75,12 +81,18 @@ func NewPlan(admissions []Admission) Plan {
 			plan.Unapplied = append(plan.Unapplied, row.Machine)
 		}
 
-		if talos, err := version.ParseTalos(row.Current.Version); err == nil && (oldest.IsZero() || talos.Compare(oldest) < 0) {
+		talos, err := version.ParseTalos(row.Current.Version)
+		if err != nil {
+			continue
+		}
+
+		if oldest.IsZero() || talos.Compare(oldest) < 0 {
 			oldest = talos
 		}
 	}
 
-	plan.Total, plan.TalosVersion = len(plan.Nodes), oldest.String()
+	plan.Total = len(plan.Nodes)
+	plan.TalosVersion = oldest.String()
 	plan.Reason, plan.Message = controlplanev1.PlanUpToDateReason, "All nodes are up to date"
 
 	if plan.Total == 0 {
@@ -117,19 +129,23 @@ func rowOf(admission Admission) Row {
 		row.Current, row.Target = record.Before.System, cmp.Or(record.Work.Target, record.Before.System)
 	}
 
+	recovering := record.Step == StepUndo || record.Step == StepRecover || m.Work().TakesBack
+
 	switch {
 	case record.Stuck:
 		row.Blocker = Blocker{controlplanev1.OperationStuckReason, record.Message}
-	case m.Leased && m.State.Failed() && (record.Step == StepUndo || record.Step == StepRecover):
+	case m.Leased && m.State.Failed() && recovering:
 		row.Blocker = Blocked(controlplanev1.OperationFailedReason, "%s. Waiting for the node to recover", m.State.Failure.Message)
 	case m.Leased || admission.Granted:
 		row.Blocker = Blocker{controlplanev1.PlanOperationRunningReason, record.Message}
+	case m.State.Failed() && m.Work().TakesBack:
+		row.Blocker = Blocked(controlplanev1.OperationFailedReason, "%s. Waiting to take it back: %s", m.State.Failure.Message, admission.Blocker.Message)
 	case m.State.Failed():
 		row.Blocker = Blocked(controlplanev1.OperationFailedReason,
 			"%s. The rollout is stopped: change the target, or remove annotation %s from the Machine to retry",
 			m.State.Failure.Message, controlplanev1.OperationFailedAnnotation)
 	default:
-		row.Blocker = cmp.Or(admission.Blocker, m.Assessment.Problem, Blocker{Reason: controlplanev1.PlanUpToDateReason})
+		row.Blocker = cmp.Or(admission.Blocker, m.Assessment.Problem, Blocker{controlplanev1.PlanUpToDateReason, m.Unhealthy})
 	}
 
 	return row

@@ -37,6 +37,18 @@ type Record struct {
 	// LostCalls counts the requests to reboot that had no effect.
 	LostCalls int `json:"lostCalls,omitempty"`
 
+	// Handovers counts the attempts to move a virtual IP.
+	Handovers int `json:"handovers,omitempty"`
+
+	// Cordoned is true if urgent work has replaced work that had cordoned the Node.
+	Cordoned bool `json:"cordoned,omitempty"`
+
+	// Trial is to become the node's once it may run the work's config.
+	Trial *Trial `json:"trial,omitempty"`
+
+	// ProbeFailed is when a probe began to be the only problem in this step.
+	ProbeFailed time.Time `json:"probeFailed,omitzero"`
+
 	// Harm is the worst new problem that the node had while it tried a config.
 	Harm Harm `json:"harm,omitzero"`
 
@@ -84,6 +96,9 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 
 	return nil
 }
+
+// cordons reports whether the operation cordons the Node, or has taken a cordon over.
+func (r *Record) cordons() bool { return r.Cordoned || r.Work.Reboot && !r.Work.Urgent }
 
 // Harm is a problem that a config change has caused.
 type Harm struct {
@@ -153,6 +168,18 @@ type History struct {
 
 	// Postponed is work that was undone before the reboot.
 	Postponed *Postponed `json:"postponed,omitempty"`
+
+	// Retries counts the attempts at one piece of work that ran into a timeout.
+	Retries Retries `json:"retries,omitzero"`
+
+	// Trial is the last config change that the node got.
+	Trial Trial `json:"trial,omitzero"`
+}
+
+// Retries is the number of consecutive attempts at the work with a key.
+type Retries struct {
+	Key   string `json:"key"`
+	Count int    `json:"count"`
 }
 
 // Armed is an upgrade that was installed during one boot.
@@ -169,6 +196,9 @@ type Postponed struct {
 	Key     string    `json:"key"`
 	Until   time.Time `json:"until"`
 	Message string    `json:"message"`
+
+	// Urgent is true if the work was urgent. Other postponements do not delay urgent work.
+	Urgent bool `json:"urgent,omitempty"`
 }
 
 // Failure stops all work of its kind in the cluster for as long as its goal is desired.
@@ -176,6 +206,9 @@ type Failure struct {
 	Kind    Kind   `json:"kind"`
 	Goal    string `json:"goal"`
 	Message string `json:"message"`
+
+	// Rollout is set if a config change did harm. That rollout is taken back on all nodes.
+	Rollout string `json:"rollout,omitempty"`
 }
 
 // State is everything that node operations store on a Machine. It is kept in annotations, because clusterctl move drops status.
@@ -258,5 +291,9 @@ func (s State) Store(annotations map[string]string) error {
 // OperationID returns the ID of the lease entry for a Machine's next operation. It binds the entry to the work that passed the
 // gates, and differs from the IDs of all earlier operations.
 func OperationID(work Work, history History) string {
+	if work.Urgent {
+		return "revert-" + Digest(work.Key, history.Last)
+	}
+
 	return strings.ToLower(string(work.Kind)) + "-" + Digest(work.Key, history.Last)
 }

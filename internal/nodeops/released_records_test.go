@@ -14,14 +14,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-// The keys that commit be2f60d stores.
+// The keys of the operation record in the release built from commit be2f60d.
 const (
 	releasedRecordKeys  = "id work step since message stuck before unconfirmed harmed verified storage storageNamespace evicting reverted"
 	releasedBeforeKeys  = "system bootID ready etcdStorage"
 	releasedHistoryKeys = "last verified upgraded rebooted armed postponed"
 )
 
-// storeAsReleased rewrites the Machine's annotations as that release would have stored them, with the given keys set in the record.
+// storeAsReleased rewrites the Machine's annotations in the earlier release's format, with the given keys set in the record.
 func (n *node) storeAsReleased(set map[string]any) {
 	keep := func(object map[string]any, keys string) {
 		maps.DeleteFunc(object, func(key string, _ any) bool { return !slices.Contains(strings.Fields(keys), key) })
@@ -48,7 +48,7 @@ func (n *node) storeAsReleased(set map[string]any) {
 }
 
 // An upgrade of Ichor in the middle of an operation neither repeats a reboot nor loses the outcome.
-func TestReleasedRecordsResume(t *testing.T) {
+func TestOperationsRecordedByAnEarlierReleaseResume(t *testing.T) {
 	type resumption struct {
 		change func(*cluster, string)
 		step   nodeops.Step
@@ -95,7 +95,7 @@ func TestReleasedRecordsResume(t *testing.T) {
 			test.change(c, machine)
 			c.runTo(machine, test.step)
 
-			// That release applied a config outside of step Try without try mode.
+			// The earlier release used Talos' try mode only in step Try.
 			if test.step == nodeops.StepTry && test.set["step"] != nil {
 				n.apply(n.active)
 			}

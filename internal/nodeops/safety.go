@@ -4,6 +4,7 @@ package nodeops
 
 import (
 	"cmp"
+	"slices"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -27,6 +28,9 @@ type Disruption struct {
 	Etcd       etcd.Cluster
 	APIServers APIServers
 
+	// EndpointDown is true if the last Verdict says so. A single failed request may only have reached an API server that is restarting.
+	EndpointDown bool
+
 	// Storage is nil under storageSafety: Off.
 	Storage *storage.State
 	Request storage.Request
@@ -38,7 +42,60 @@ func (d Disruption) Check() Blocker {
 		return Blocker{}
 	}
 
+	if d.Work.Urgent {
+		return d.checkUrgent()
+	}
+
 	return cmp.Or(d.CheckEtcd(), d.checkAPIServers(), d.checkManager(), d.checkStorage())
+}
+
+// checkUrgent ignores what is already broken, and protects only what the cluster still depends on.
+func (d Disruption) checkUrgent() Blocker {
+	d.APIServers = d.APIServers.given(d.EndpointDown)
+
+	var api Blocker
+	if d.ControlPlane && !d.Work.Light {
+		api = d.APIServers.mayRevert(d.Machine)
+	}
+
+	if api.Blocks() || !d.Work.Reboot {
+		return api
+	}
+
+	if d.ControlPlane && !d.spareMember() {
+		api = d.CheckEtcd()
+	}
+
+	return cmp.Or(api, d.checkManager(), d.checkLastReplicas())
+}
+
+// spareMember reports whether etcd gains nothing from the node: its member is unhealthy, or it is the only one and serves no API.
+func (d Disruption) spareMember() bool {
+	healthy := slices.ContainsFunc(d.Etcd.MembersOf(d.Machine), etcd.MemberState.Healthy)
+
+	if !slices.ContainsFunc(d.APIServers, d.APIServers.serves) {
+		return !healthy || d.Etcd.Voters() == 1
+	}
+
+	return !healthy && d.Etcd.HasQuorum().OK
+}
+
+// checkLastReplicas cannot wait for Longhorn on a control-plane node that has to bring the Kubernetes API back.
+func (d Disruption) checkLastReplicas() Blocker {
+	if d.Storage == nil {
+		return Blocker{}
+	}
+
+	restoresAPI := d.ControlPlane && !d.APIServers.servedBy(d.Machine)
+	if restoresAPI && !d.Storage.Installed() {
+		return Blocker{}
+	}
+
+	if verdict := d.Storage.Repair(d.Request); !verdict.OK() {
+		return Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
+	}
+
+	return Blocker{}
 }
 
 func (d Disruption) checkAPIServers() Blocker {
@@ -56,7 +113,7 @@ func (d Disruption) CheckEtcd() Blocker {
 	}
 
 	switch verdict := d.Etcd.MayReboot(d.Machine); {
-	case verdict.OK:
+	case verdict.OK, !d.Work.Reboot && d.spareMember():
 		return Blocker{}
 	case verdict.Reason != etcd.LastMember:
 		return Blocked(controlplanev1.EtcdUnsafeReason, "%s", verdict.Message)
@@ -86,7 +143,10 @@ func (d Disruption) checkStorage() Blocker {
 		return Blocker{}
 	}
 
-	if limit := d.Request.Policy.MaxConcurrentDisruptions; !d.Request.Drained && d.Storage.HoldsData(d.Request.Node) && d.otherStorageNodes() >= limit {
+	limit := d.Request.Policy.MaxConcurrentDisruptions
+
+	countsAgainstLimit := !d.Request.Drained && d.Storage.HoldsData(d.Request.Node)
+	if countsAgainstLimit && d.otherStorageNodes() >= limit {
 		return queuedBehind("other storage nodes go first (maxConcurrentDisruptions is %d)", limit)
 	}
 

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-func TestNeedsFreshStorage(t *testing.T) {
+func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
 	cached, fresh := storage.NewState(&storage.Objects{Cached: true}), storage.NewState(&storage.Objects{})
 
 	for name, test := range map[string]struct {

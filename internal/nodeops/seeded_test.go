@@ -23,9 +23,13 @@ var (
 
 // TestRandomSequences mixes edits, faults, failed calls and manager restarts. Every run must keep the invariants and come to rest. It
 // must then converge once the user has done what the messages advise.
-func TestRandomSequences(t *testing.T) {
+func TestRandomSequences(t *testing.T) { runSeeds(t, runSequence) }
+
+func runSeeds(t *testing.T, run func(seed uint64) *cluster) {
+	t.Helper()
+
 	if *oneSeed != 0 {
-		t.Log("\n" + strings.Join(runSequence(*oneSeed).transcript, "\n"))
+		t.Log("\n" + strings.Join(run(*oneSeed).transcript, "\n"))
 
 		return
 	}
@@ -37,7 +41,7 @@ func TestRandomSequences(t *testing.T) {
 			t.Parallel()
 
 			for seed := shard + 1; seed <= *seeds; seed += shards {
-				if c := runSequence(seed); len(c.violations) > 0 {
+				if c := run(seed); len(c.violations) > 0 {
 					t.Errorf("%s; rerun with -v -seed %d", c.violations[0], seed)
 				}
 			}
@@ -45,7 +49,7 @@ func TestRandomSequences(t *testing.T) {
 	}
 }
 
-// sequence draws the events of one run.
+// sequence generates the random events of one run.
 type sequence struct {
 	*cluster
 	*rand.Rand
@@ -53,12 +57,13 @@ type sequence struct {
 
 func pick[T any](s sequence, choices ...T) T { return choices[s.IntN(len(choices))] }
 
-func runSequence(seed uint64) *cluster {
+func newSequence(seed uint64) sequence {
 	s := sequence{newCluster(), rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // The runs must be reproducible.
 	s.maxUnavailable = pick(s, 1, 1, 2)
 	s.maxStorageDisruptions = pick(s, 1, 2)
 	s.rebootStrategy = pick(s, bootstrapv1.StorageStrategyWaitHealthy, bootstrapv1.StorageStrategyEvict)
 	s.legacyUpgrades = s.IntN(4) == 0
+	s.probesSkipped = s.IntN(2) == 0
 	s.mishap = func(string) mishap {
 		if s.IntN(12) > 0 {
 			return noMishap
@@ -66,6 +71,12 @@ func runSequence(seed uint64) *cluster {
 
 		return pick(s, requestLost, responseLost, killedBeforeCall, killedAfterCall)
 	}
+
+	return s
+}
+
+func runSequence(seed uint64) *cluster {
+	s := newSequence(seed)
 
 	for count(s.nodes, (*node).hasWork) == 0 {
 		s.changeTarget()
@@ -95,10 +106,11 @@ func (s sequence) changeTarget() {
 		func() { s.setFirewall(nodes, value) },
 		func() { s.setFiles(nodes, value) },
 		func() { s.requestReboot(nodes) },
+		s.applyHarmfulPatch,
 	)()
 }
 
-// victim prefers a node with an operation.
+// victim picks a node for a fault, preferring one with a running operation.
 func (s sequence) victim() string {
 	if i := slices.IndexFunc(s.nodes, (*node).leased); i >= 0 && s.IntN(2) == 0 {
 		return s.nodes[i].name
@@ -134,8 +146,8 @@ func (s sequence) followAdvice() {
 			n.wantImage = goodImage
 		}
 
-		for _, value := range []*string{&n.wantConfig.apiServer, &n.wantConfig.firewall, &n.wantConfig.files} {
-			if *value == harmful || *value == unstable {
+		for _, value := range []*string{&n.wantConfig.apiServer, &n.wantConfig.firewall, &n.wantConfig.files, &n.wantConfig.sysctl} {
+			if slices.Contains(harmfulValues, *value) {
 				*value = ""
 			}
 		}
@@ -151,6 +163,12 @@ func (s sequence) followAdvice() {
 		}
 
 		s.retry("")
+
+		// A firewall that blocks new etcd members makes every replacement fail. Deleting that patch is then the only change that can
+		// proceed.
+		if round == 3 && slices.ContainsFunc(s.controlPlanes(), (*node).peersBlocked) {
+			s.edit("", "deletes the firewall patch", func(n *node) { n.wantConfig.firewall = "" })
+		}
 
 		for _, n := range s.nodes {
 			if n.audit.cordonAbandoned {

@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestPoolInheritsDrainFields(t *testing.T) {
+func TestPoolInheritsTheClustersDrainSettings(t *testing.T) {
 	ofCluster := []metav1.LabelSelector{{MatchLabels: map[string]string{"app": "cluster"}}}
 	ofPool := []metav1.LabelSelector{{MatchLabels: map[string]string{"app": "pool"}}}
 
@@ -39,7 +39,7 @@ func TestPoolInheritsDrainFields(t *testing.T) {
 	}
 }
 
-func TestSettingsThatOnlyReport(t *testing.T) {
+func TestModesStrategiesAndLocksMakeOperationsReportOnly(t *testing.T) {
 	type objects struct {
 		spec    *controlplanev1.TalosControlPlaneSpec
 		pool    *controlplanev1.NodeOperationsPool

@@ -36,7 +36,8 @@ func (r SnapshotRecord) With(name string, taken time.Time, upgrade string) Snaps
 	case upgrade == r.Upgrade && len(r.Pinned) > 0:
 		r.Pinned = []string{r.Pinned[0], name}
 	default:
-		r.Upgrade, r.Pinned = upgrade, []string{name}
+		r.Upgrade = upgrade
+		r.Pinned = []string{name}
 	}
 
 	return r

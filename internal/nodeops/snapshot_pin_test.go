@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestPreUpgradeSnapshotsArePinned(t *testing.T) {
+func TestEtcdSnapshotsBeforeAnUpgradeAreRetained(t *testing.T) {
 	var record nodeops.SnapshotRecord
 
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestSnapshotCoversOneUpgradeForAnHour(t *testing.T) {
+func TestEtcdSnapshotIsValidForOneUpgradeForAnHour(t *testing.T) {
 	record := nodeops.SnapshotRecord{Upgrade: "first"}
 	record.LastSuccessTime.Time = now
 
@@ -24,7 +24,7 @@ func TestSnapshotCoversOneUpgradeForAnHour(t *testing.T) {
 	}
 }
 
-func TestScheduledSnapshotIsDue(t *testing.T) {
+func TestEtcdSnapshotIsDueAccordingToItsSchedule(t *testing.T) {
 	var record nodeops.SnapshotRecord
 
 	record.LastSuccessTime.Time = now

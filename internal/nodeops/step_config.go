@@ -5,6 +5,7 @@ package nodeops
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -56,17 +57,27 @@ func (o *Operation) apply() Decision {
 	return o.startTry(s)
 }
 
-// moveVIP waits for the node after each attempt, because moving the address restarts the kubelet.
+// maxHandovers is how often one operation tries to move a virtual IP.
+const maxHandovers = 2
+
+// moveVIP waits for the node after each attempt, because moving the address restarts the kubelet. If the address keeps returning, only a
+// change that may repair that goes on.
 func (o *Operation) moveVIP() Decision {
+	s := o.State
+
 	switch problem := cmp.Or(o.unsafe(), o.problem().Problem); {
 	case o.applied():
-		return store(o.State.At(StepVerify, o.Now))
+		return store(s.At(StepVerify, o.Now))
 	case problem != "":
 		return o.wait("waiting for the node: %s", problem)
-	case o.HoldsVIP:
-		return Decision{o.State.waiting("the node still holds the virtual IP"), MoveVIP{}}
+	case o.HoldsVIP && s.Record.Handovers < maxHandovers:
+		s.Record.Handovers++
+
+		return Decision{s.waiting("the node still holds the virtual IP"), MoveVIP{WithLeadership: s.Record.Handovers > 1}}
+	case o.HoldsVIP && !s.Record.Work.Returns && !o.Verdict.Insisted:
+		return store(o.harmed(s, "no other node takes the virtual IP").abandon(o.Now))
 	default:
-		return o.startTry(o.State)
+		return o.startTry(s)
 	}
 }
 
@@ -77,16 +88,27 @@ func (o *Operation) startTry(s State) Decision {
 func (o *Operation) try() Decision {
 	problem := o.problem()
 
+	// The node still gets the time to restart its components, so that the next one does not restart at once.
+	insisted := o.Verdict.Insisted && o.runsWork() && o.elapsed() > o.tryTimeout()/2
+
 	switch {
-	case o.applied() && problem.Problem != "":
+	case o.TakesBack():
+		return store(o.State.At(StepUndo, o.Now))
+	case o.applied() && o.State.Record.Work.Urgent:
+		return store(o.State.At(StepRecover, o.Now))
+	case o.applied() && problem.Problem != "" && !insisted:
 		return store(o.State.At(StepVerify, o.Now))
 	case o.applied():
 		return store(o.passed(o.State))
 	case o.Unreachable == "" && !o.runsWork():
 		return o.notTrying()
+	case insisted:
+		return Decision{o.State, Confirm{}}
 	case problem.Problem != "":
 		return o.tryingWith(problem)
 	}
+
+	o.State.Record.ProbeFailed = time.Time{}
 
 	s, longEnough := o.stayedHealthy()
 	if longEnough {
@@ -98,7 +120,7 @@ func (o *Operation) try() Decision {
 
 // tryingWith handles a problem that the node did not have before the change. Most pass once the components have restarted.
 func (o *Operation) tryingWith(problem Check) Decision {
-	s := o.State.unhealthy("%s", problem.Problem)
+	s, probeFails := o.trackProbes(o.State.unhealthy("%s", problem.Problem))
 
 	// A component that the change has yet to reach fails because of its previous config, which the change may repair.
 	causedByChange := problem.Severity != Outdated && !o.Health.outdated(problem.Name)
@@ -108,14 +130,36 @@ func (o *Operation) tryingWith(problem Check) Decision {
 		s.Record.Harm = Harm{Problem: s.Record.Message, Severity: problem.Severity}
 	}
 
+	// A return may be leaving a config that crashes now and then, and Talos reports such a crash for a while.
+	mayBeOldCrash := s.Record.Work.Returns && problem.Severity == Crashing && o.elapsed() < o.Timing.TryTimeout
+
 	switch {
 	case o.superseded():
 		return store(s.At(StepUndo, o.Now))
-	case causedByChange && problem.Severity == Crashing:
-		return store(o.harmful(s, problem.Problem))
+	case o.Verdict.Insisted, mayBeOldCrash && !problem.Probe:
+		return store(s)
+	case causedByChange && problem.Severity == Crashing, probeFails:
+		return store(o.harmed(s, problem.Problem).At(StepUndo, o.Now))
 	default:
 		return store(s)
 	}
+}
+
+// trackProbes reports whether probes have been the node's only problem for longer than the tolerance. Until the other checks pass, a
+// restart may explain them.
+func (o *Operation) trackProbes(s State) (State, bool) {
+	otherProblem := slices.ContainsFunc(o.required(), func(check Check) bool { return check.Problem != "" && !check.Probe })
+
+	switch {
+	case otherProblem || o.Unreachable != "":
+		s.Record.ProbeFailed = time.Time{}
+
+		return s, false
+	case s.Record.ProbeFailed.IsZero():
+		s.Record.ProbeFailed = stamp(o.Now)
+	}
+
+	return s, o.Now.Sub(s.Record.ProbeFailed) >= o.Timing.Tolerance
 }
 
 // notTrying handles a node that runs another config: the call has not arrived, or Talos has undone the change.
@@ -130,23 +174,51 @@ func (o *Operation) notTrying() Decision {
 	}
 }
 
-// unconfirmed undoes a change that did not pass in time. Only a worker that showed no problem gets it again: a control-plane node may
-// have taken a self-hosted manager down with it.
+// maxUnconfirmed is how often a node gets a change that the manager then fails to confirm.
+const maxUnconfirmed = 3
+
+// unconfirmed undoes a change that did not pass in time. A worker that showed no problem gets it again, a few times. A control-plane node
+// gets only a kept config again, because a new one may have taken a self-hosted manager down with it.
 func (o *Operation) unconfirmed(string) State {
-	cause := o.State.Record.Harm.Problem
-	if o.runsWork() {
-		cause = cmp.Or(cause, o.problem().Problem)
+	if cause := o.harm(); cause != "" {
+		return o.harmed(o.State, cause).At(StepUndo, o.Now)
 	}
 
-	if cause == "" && !o.Disruption.ControlPlane {
+	// Work that is never undone has its own delay between attempts, and no limit.
+	if o.State.Record.final() {
 		return o.State.At(StepUndo, o.Now)
 	}
 
-	return o.harmful(o.State, cmp.Or(cause, "the manager did not confirm it in time"))
+	s := o.State.retried(o.State.Record.Work)
+
+	mayHaveStoppedManager := o.Disruption.ControlPlane && !s.Record.Work.Returns && !o.ExternalManager
+
+	if mayHaveStoppedManager || s.History.Retries.Count >= maxUnconfirmed {
+		s.History.Retries = Retries{}
+		s = s.failed(harmFormat, s.Record.Work.Summary, "the manager did not confirm it in time; check whether the change stops the manager")
+	}
+
+	return s.At(StepUndo, o.Now)
 }
 
-func (o *Operation) harmful(s State, cause string) State {
-	return s.failed("failed to %s, and undid the change: %s", s.Record.Work.Summary, cause).At(StepUndo, o.Now)
+// harm returns the best explanation of why a tried config did not pass, or "". A problem that may pass by itself explains nothing once a
+// later one is known, or if no manager was there to see it pass.
+func (o *Operation) harm() string {
+	recorded := o.State.Record.Harm
+	managerWasAway := o.elapsed() >= o.tryTimeout() && o.Unreachable == "" && !o.runsWork()
+
+	switch {
+	case recorded.Severity >= Restarting:
+		return recorded.Problem
+	case managerWasAway:
+		return ""
+	case o.runsWork() && o.problem().Severity != Outdated:
+		return cmp.Or(o.problem().Problem, recorded.Problem)
+	case o.runsWork():
+		return cmp.Or(recorded.Problem, o.problem().Problem)
+	default:
+		return recorded.Problem
+	}
 }
 
 // undo applies the persistent config only if that is what the node ran before.

@@ -17,7 +17,8 @@ func (o *Operation) prepare() Decision {
 		return o.wait("%s", unsafe)
 	}
 
-	s, d := o.withBaseline(), o.Disruption
+	s := o.withBaseline()
+	d := o.Disruption
 
 	checksStorage := d.Storage != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
 	if checksStorage && d.Storage.Installed() {

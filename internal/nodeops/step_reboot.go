@@ -56,11 +56,15 @@ func (o *Operation) reboot() Decision {
 		return store(s)
 	case s.Record.LostCalls == maxLostCalls:
 		return store(s.fail(o.Now, "%s", joined("the node does not act on requests to reboot", ": ", s.Record.Message)))
-	default:
-		s.Record.LostCalls++
-
-		return store(s.At(StepRecheck, o.Now))
 	}
+
+	s.Record.LostCalls++
+
+	if s.Record.Work.Urgent {
+		return store(s.At(StepRevert, o.Now))
+	}
+
+	return store(s.At(StepRecheck, o.Now))
 }
 
 func (o *Operation) booted(s State) State {
@@ -75,6 +79,10 @@ func (o *Operation) booted(s State) State {
 	case KindConfig:
 		s.History.Booted = work.Key
 	case KindUpgrade:
+	}
+
+	if s.Record.Work.Urgent {
+		return s.At(StepRecover, o.Now)
 	}
 
 	return s.At(StepVerify, o.Now)

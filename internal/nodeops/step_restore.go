@@ -4,7 +4,13 @@ package nodeops
 
 import "github.com/maesh-dev/ichor/internal/storage"
 
-func (o *Operation) syncManifests() Decision { return Decision{o.State, SyncManifests{}} }
+func (o *Operation) syncManifests() Decision {
+	if o.awaitedElsewhere() {
+		return store(o.State.abandon(o.Now))
+	}
+
+	return Decision{o.State, SyncManifests{}}
+}
 
 func (o *Operation) restore() Decision { return Decision{o.State, Restore{}} }
 
@@ -29,7 +35,7 @@ func (o *Operation) heal() Decision {
 	deletionMayHelp := o.DeletionWaits && o.elapsed() > o.Settings.ReadyTimeout
 
 	switch {
-	case verdict.OK():
+	case verdict.OK(), o.awaitedElsewhere():
 		return store(s.end())
 	case verdict.Has(storage.ReasonDiskChanged):
 		return store(s.failed("%s", verdict.Message()).end())

@@ -32,11 +32,16 @@ func (o *Operation) withBaseline() State {
 
 // required returns the checks that the node must pass. A config change does not have to repair what was already failing.
 func (o *Operation) required() Health {
-	if record := &o.State.Record; record.Work.Kind == KindConfig {
+	switch record := &o.State.Record; {
+	case record.Work.Urgent && record.Step == StepTry:
+		return nil // only the loss of the Talos API undoes it
+	case record.Work.Urgent:
+		return o.health()
+	case record.Work.Kind == KindConfig:
 		return o.health().except(record.Before.Failing)
+	default:
+		return o.health()
 	}
-
-	return o.health()
 }
 
 // problem returns the worst of the required checks.
@@ -53,6 +58,8 @@ func (o *Operation) healthyPeriod() time.Duration {
 	switch work := &o.State.Record.Work; {
 	case work.Light && o.Proven:
 		return 0
+	case work.Urgent && o.State.Record.Step == StepTry:
+		return o.Timing.Settle
 	case o.Disruption.ControlPlane && !work.Light:
 		return o.Timing.Stability
 	case work.Reboot:
@@ -64,7 +71,9 @@ func (o *Operation) healthyPeriod() time.Duration {
 
 // stayedHealthy records that the node passes its checks, and reports whether it has for long enough.
 func (o *Operation) stayedHealthy() (State, bool) {
-	s, period := o.State, o.healthyPeriod()
+	s := o.State
+
+	period := o.healthyPeriod()
 	if period == 0 {
 		return s, true
 	}
@@ -100,7 +109,8 @@ func (o *Operation) passed(s State) State {
 }
 
 func (o *Operation) verify() Decision {
-	record, problem := &o.State.Record, o.problem().Problem
+	record := &o.State.Record
+	problem := o.problem().Problem
 
 	// A wrong version is conclusive before the node is ready. A wrong schematic is not, because extensions load later.
 	upgrade := record.Work.Kind == KindUpgrade && o.Unreachable == ""
@@ -138,12 +148,14 @@ func (o *Operation) recover() Decision {
 		return store(o.State.unhealthy("waiting for the node to recover: %s", problem))
 	}
 
-	s, longEnough := o.stayedHealthy()
-	if longEnough {
+	switch s, longEnough := o.stayedHealthy(); {
+	case !longEnough:
+		return store(s)
+	case s.Record.Work.Urgent && o.applied():
+		return store(o.passed(o.repaired(s)))
+	default:
 		return store(s.restore(o.Now))
 	}
-
-	return store(s)
 }
 
 // notReady handles a node that did not pass StepVerify in time.
@@ -159,6 +171,10 @@ func (o *Operation) notReady(cause string) State {
 		s.Record.Before.BootID = o.Node.BootID
 
 		return s.At(StepRollback, o.Now)
+	case o.Assessment.Work.GoesBack() && o.mayBeRepaired():
+		return o.goBack(o.State)
+	case o.undoable() && !o.superseded():
+		return o.harmed(o.State, problem).stuck("the node is not ready: %s. %s", problem, obstacle)
 	case o.mayBeRepaired():
 		return o.State.fail(o.Now, "the node did not become ready: %s", problem)
 	default:

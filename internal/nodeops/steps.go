@@ -22,6 +22,7 @@ const (
 	StepMoveVIP     Step = "MoveVIP"
 	StepTry         Step = "Try"
 	StepUndo        Step = "Undo"
+	StepRevert      Step = "Revert"
 	StepVerify      Step = "Verify"
 	StepRollback    Step = "Rollback"
 	StepRecover     Step = "Recover"
@@ -93,12 +94,12 @@ type Consequence struct {
 }
 
 // FirstSteps are the steps with which an operation can start.
-var FirstSteps = []Step{StepPull, StepPrepare, StepApply, StepTry}
+var FirstSteps = []Step{StepPull, StepPrepare, StepApply, StepTry, StepRevert}
 
 // Steps is the state machine of an operation. docs/node-operations.md is generated from it.
 var Steps = []Rules{{
 	Step: StepPull, run: (*Operation).pull,
-	Purpose:    "Pull the installer or the new Kubernetes images.",
+	Purpose:    "Pull the installer or the new Kubernetes images. If a pull fails or takes more than 25 minutes, the work is postponed.",
 	Cancelable: true,
 	Deadline:   pullTimeout, Overdue: postponed("the pull did not finish; check the node's access to the registry"),
 	Next: []Step{StepPrepare, StepApply, StepEnd},
@@ -132,7 +133,7 @@ var Steps = []Rules{{
 	Next: []Step{StepInstall, StepReboot, StepDrain, StepRestore},
 }, {
 	Step: StepInstall, run: (*Operation).install,
-	Purpose:  "Install the image for the next boot.",
+	Purpose:  "Install the image for the next boot. If the installer fails, the rollout stops.",
 	Reads:    ReadsInstaller,
 	Deadline: readyTimeout, Overdue: stuck("Check the node's console, or delete the Machine"),
 	Next: []Step{StepRecheck, StepVerify, StepRestore},
@@ -147,7 +148,7 @@ var Steps = []Rules{{
 	Step: StepReboot, run: (*Operation).reboot,
 	Purpose:  "Move etcd leadership, reboot, and wait for a new boot ID.",
 	Deadline: readyTimeout, Overdue: notBooted,
-	Next: []Step{StepVerify, StepRecheck, StepRestore},
+	Next: []Step{StepVerify, StepRecheck, StepRevert, StepRecover, StepRestore, StepEnd},
 }, {
 	Step: StepApply, run: (*Operation).apply,
 	Purpose:    "Before a live change, check the other control-plane nodes and record the node's health.",
@@ -157,7 +158,7 @@ var Steps = []Rules{{
 	Next: []Step{StepMoveVIP, StepTry, StepVerify, StepEnd},
 }, {
 	Step: StepMoveVIP, run: (*Operation).moveVIP,
-	Purpose:    "Hand the virtual IP to another control-plane node.",
+	Purpose:    "Hand the virtual IP to another control-plane node. If it returns twice, the change is taken back.",
 	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP,
 	Cancelable: true,
 	Deadline:   restartTimeout, Overdue: postponed("the virtual IP could not be moved off the node"),
@@ -167,18 +168,25 @@ var Steps = []Rules{{
 	Purpose:  "Apply the config in Talos' try mode, and confirm it once the node has stayed healthy.",
 	Reads:    ReadsControlPlane | ReadsHealth,
 	Deadline: confirmation, Overdue: undone,
-	Next: []Step{StepUndo, StepVerify, StepSync, StepEnd},
+	Next: []Step{StepUndo, StepVerify, StepRecover, StepSync, StepRestore, StepEnd},
 }, {
 	Step: StepUndo, run: (*Operation).undo,
 	Purpose:  "Put the previous config back, or wait until Talos has.",
 	Deadline: undoTimeout, Overdue: stuck("Power-cycle the node to boot its previous config"),
 	Next: []Step{StepRecover},
 }, {
+	Step: StepRevert, run: (*Operation).revert,
+	Purpose:    "Return to an earlier config through the Talos API alone, unless the cluster depends on the node.",
+	Reads:      ReadsControlPlane | ReadsStorage,
+	Cancelable: true,
+	Deadline:   tryTimeout, Overdue: postponedBriefly,
+	Next: []Step{StepTry, StepReboot, StepRecover, StepRestore, StepEnd},
+}, {
 	Step: StepVerify, run: (*Operation).verify,
 	Purpose:  "Wait until the node runs the target and has stayed healthy.",
 	Reads:    ReadsControlPlane | ReadsHealth,
-	Deadline: readyUnlessWithdrawn, Overdue: rolledBackOrStuck,
-	Next: []Step{StepSync, StepRestore, StepRollback, StepRecover, StepEnd},
+	Deadline: verification, Overdue: rolledBackOrStuck,
+	Next: []Step{StepSync, StepRestore, StepRollback, StepRevert, StepRecover, StepEnd},
 }, {
 	Step: StepRollback, run: (*Operation).rollback,
 	Purpose:  "Boot the previous image.",
@@ -188,8 +196,8 @@ var Steps = []Rules{{
 	Step: StepRecover, run: (*Operation).recover,
 	Purpose:  "Wait until the node has stayed healthy with its previous config or image.",
 	Reads:    ReadsControlPlane | ReadsHealth,
-	Deadline: recovery, Overdue: stuckUnlessCorrected("Repair the node, or delete the Machine"),
-	Next: []Step{StepRestore, StepEnd},
+	Deadline: recovery, Overdue: notRecovered,
+	Next: []Step{StepRevert, StepSync, StepRestore, StepEnd},
 }, {
 	Step: StepSync, run: (*Operation).syncManifests,
 	Purpose:  "Update the objects of Talos' own manifests.",
@@ -199,10 +207,11 @@ var Steps = []Rules{{
 	Step: StepRestore, run: (*Operation).restore,
 	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas.",
 	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
-	Next: []Step{StepHeal, StepEnd},
+	Next: []Step{StepHeal, StepRevert, StepEnd},
 }, {
 	Step: StepHeal, run: (*Operation).heal,
-	Purpose:  "Wait until Longhorn has recovered. The Machine can be remediated again.",
+	Purpose: "Wait until Longhorn has recovered. The Machine can be remediated again. The rollout stops if a disk has changed, " +
+		"or if the node's next change (after the retry delay) or a deletion (after `readyTimeoutSeconds`) may be what Longhorn needs.",
 	Reads:    ReadsStorage,
 	Deadline: noProgress, Overdue: stuck("Longhorn makes no progress; repair it, or abort the operation"),
 	Next: []Step{StepEnd},
@@ -221,6 +230,8 @@ var (
 	noProgress = Deadline{"`readyTimeoutSeconds` without progress", readyTimeout.of}
 
 	restartTimeout = Deadline{"The restart timeout", func(o *Operation) time.Duration { return o.Timing.RestartTimeout }}
+
+	tryTimeout = Deadline{"The try timeout", func(o *Operation) time.Duration { return o.Timing.TryTimeout }}
 
 	// A confirmation that arrived after Talos' own timer would apply the config again, without a check.
 	confirmation = Deadline{"The try or restart timeout, less the call grace period", func(o *Operation) time.Duration {
@@ -254,14 +265,33 @@ var (
 		return o.Settings.ReadyTimeout
 	}}
 
-	// The next change must not start while the components still restart, or its checks would excuse them.
-	recovery = Deadline{"`readyTimeoutSeconds`, or the restart timeout once you have changed the target", func(o *Operation) time.Duration {
-		if o.superseded() {
-			return min(o.Settings.ReadyTimeout, o.Timing.RestartTimeout)
-		}
+	verification = Deadline{
+		readyUnlessWithdrawn.Text + ". The restart timeout if a config change crashes a component or takes the endpoint down",
+		func(o *Operation) time.Duration {
+			noAPI := o.Disruption.ControlPlane && o.Verdict.EndpointFails
 
-		return o.Settings.ReadyTimeout
-	}}
+			if o.undoable() && (noAPI || o.problem().Severity == Crashing) {
+				return min(readyUnlessWithdrawn.of(o), o.Timing.RestartTimeout)
+			}
+
+			return readyUnlessWithdrawn.of(o)
+		},
+	}
+
+	// The next change must not start while the components still restart, or its checks would excuse them.
+	recovery = Deadline{
+		"`readyTimeoutSeconds`, or the restart timeout once you have changed the target. After `Revert`, the try or restart timeout",
+		func(o *Operation) time.Duration {
+			switch work := o.State.Record.Work; {
+			case work.Urgent:
+				return o.Timing.recoveryTime(work)
+			case o.superseded():
+				return min(o.Settings.ReadyTimeout, o.Timing.RestartTimeout)
+			default:
+				return o.Settings.ReadyTimeout
+			}
+		},
+	}
 
 	rollbackTimeout = Deadline{"`readyTimeoutSeconds`, or the call grace period if the node does not go down", func(o *Operation) time.Duration {
 		if o.stillUp() {
@@ -278,12 +308,12 @@ var (
 		return o.State.postpone(o.Now, o.Timing.Grace, "%s", cause)
 	}}
 
-	drainUndone = Consequence{"The drain is undone, and the work postponed", func(o *Operation, cause string) State {
+	drainUndone = Consequence{"The drain is undone, and the work postponed. A blocked drain waits twice as long each time", func(o *Operation, cause string) State {
 		if o.unsafe() != "" {
 			return o.postpone("the drain was undone: %s", cause)
 		}
 
-		return o.postpone("the drain timed out after %s and was undone: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
+		return o.backOff("the drain timed out after %s and was undone: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
 			o.Settings.DrainTimeout, cause)
 	}}
 
@@ -306,8 +336,18 @@ var (
 	undone = Consequence{"The change is undone, and the rollout stops", (*Operation).unconfirmed}
 
 	rolledBackOrStuck = Consequence{
-		"An upgrade is rolled back if that is safe, and the rollout stops. Otherwise stuck until you correct the change", (*Operation).notReady,
+		"A config change is taken back, an upgrade is rolled back if that is safe, and the rollout stops. Otherwise stuck until you correct the change",
+		(*Operation).notReady,
 	}
+
+	// A node may need the other nodes to go back too.
+	notRecovered = Consequence{"Stuck until you correct the change. After `Revert`, the operation ends", func(o *Operation, cause string) State {
+		if o.State.Record.Work.Urgent {
+			return o.State.abandon(o.Now)
+		}
+
+		return stuckUnlessCorrected("Repair the node, or delete the Machine").apply(o, cause)
+	}}
 )
 
 func postponed(what string) Consequence {

@@ -20,6 +20,12 @@ type Timing struct {
 
 	// Backoff is the delay before postponed work is retried.
 	Backoff time.Duration
+
+	// Watch is how long a config rollout can be taken back after its last operation.
+	Watch time.Duration
+
+	// Tolerance is how long the endpoint or a probe must keep failing to count as failed. Nodes and etcd members get three times as long.
+	Tolerance time.Duration
 }
 
 // DefaultTiming returns the delays for real machines. The kubelet fetches static pods every 20 seconds, and an API server can take a
@@ -32,5 +38,7 @@ func DefaultTiming() Timing {
 		TryTimeout:     time.Minute,
 		RestartTimeout: 5 * time.Minute,
 		Backoff:        5 * time.Minute,
+		Watch:          5 * time.Minute,
+		Tolerance:      10 * time.Second,
 	}
 }

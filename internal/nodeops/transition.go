@@ -22,10 +22,26 @@ func (s State) At(step Step, now time.Time) State {
 	s.Record.Stuck = false
 	s.Record.Healthy = Healthy{}
 	s.Record.Progress = Progress{}
+	s.Record.ProbeFailed = time.Time{}
 
 	// From these steps on, the node may run the work's config.
-	if hash := s.Record.Work.ConfigHash; hash != "" && (step == StepTry || step == StepReboot) {
+	mayRun := step == StepTry || step == StepReboot || step == StepRevert
+
+	if hash := s.Record.Work.ConfigHash; hash != "" && mayRun {
 		s.History.Applied = hash
+	}
+
+	if trial := s.Record.Trial; trial != nil && mayRun {
+		s.History.Trial = *trial
+	}
+
+	return s.watchedFrom(now, s.Record.Work)
+}
+
+// watchedFrom restarts the watch period if the work belongs to the node's trial.
+func (s State) watchedFrom(now time.Time, work Work) State {
+	if work.Kind == KindConfig && work.Goal == s.History.Trial.Goal {
+		s.History.Trial.Time = stamp(now)
 	}
 
 	return s
@@ -54,10 +70,14 @@ func (s State) stuck(format string, args ...any) State {
 // tracking restarts the step's deadline if Longhorn has less left to do than ever before, or has found more volumes to work on. A
 // rebuild that starts over is no progress.
 func (s State) tracking(verdict storage.Verdict, now time.Time) State {
-	best, volumes := s.Record.Progress, len(verdict.Blocking())
+	best := s.Record.Progress
+	volumes := len(verdict.Blocking())
 	remaining := 100*volumes - verdict.Progress
 
-	if volumes > best.Volumes || volumes > 0 && remaining < best.Remaining {
+	foundMore := volumes > best.Volumes
+	advanced := volumes > 0 && remaining < best.Remaining
+
+	if foundMore || advanced {
 		s.Record.Progress = Progress{Time: stamp(now), Volumes: max(volumes, best.Volumes), Remaining: remaining}
 	}
 
@@ -66,11 +86,32 @@ func (s State) tracking(verdict storage.Verdict, now time.Time) State {
 
 // postpone abandons an operation, which is retried after the delay.
 func (s State) postpone(now time.Time, delay time.Duration, format string, args ...any) State {
-	s.History.Postponed = &Postponed{
-		Key: s.Record.Work.Key, Until: now.Add(delay).UTC().Truncate(time.Second), Message: prose.Shorten(fmt.Sprintf(format, args...)),
-	}
+	s.History.Postponed = postponement(s.Record.Work, now.Add(delay), fmt.Sprintf(format, args...))
 
 	return s.abandon(now)
+}
+
+func postponement(work Work, until time.Time, message string) *Postponed {
+	return &Postponed{Key: work.Key, Until: until.UTC().Truncate(time.Second), Message: prose.Shorten(message), Urgent: work.Urgent}
+}
+
+// retried counts another attempt at the work.
+func (s State) retried(work Work) State {
+	if s.History.Retries.Key != work.Key {
+		s.History.Retries = Retries{Key: work.Key}
+	}
+
+	s.History.Retries.Count++
+
+	return s
+}
+
+// maxDoublings limits the delay between attempts to 64 times the retry delay.
+const maxDoublings = 6
+
+// delay doubles with each attempt after the first.
+func (r Retries) delay(first time.Duration) time.Duration {
+	return first << min(r.Count-1, maxDoublings)
 }
 
 // fail abandons an operation and stops the rollout.
@@ -103,7 +144,7 @@ func (s State) abandon(now time.Time) State {
 
 func (s State) restore(now time.Time) State {
 	untouched := s.Record.Step == StepPull || s.Record.Step == StepPrepare
-	if untouched || !s.Record.Work.Reboot {
+	if untouched || !s.Record.cordons() {
 		return s.end()
 	}
 
@@ -117,13 +158,15 @@ func (s State) end() State {
 		maps.Copy(verified, s.History.Verified)
 		verified[work.Kind] = work.Signature
 		s.History.Verified = verified
+		s.History.Retries = Retries{}
 
 		if work.Kind == KindUpgrade {
 			s.History.Upgraded = work.Goal
 		}
 	}
 
-	s.History.Last, s.Record = s.Record.ID, Record{}
+	s.History.Last = s.Record.ID
+	s.Record = Record{}
 
 	return s
 }
@@ -131,6 +174,8 @@ func (s State) end() State {
 // Outcome names the result of the work that has just ended.
 func (s State) Outcome(work Work) string {
 	switch {
+	case (work.TakesBack || work.Urgent) && s.History.Postponed == nil:
+		return "Reverted"
 	case s.Failure.Goal == work.Goal:
 		return "Failed"
 	case s.History.Postponed != nil:

@@ -76,12 +76,29 @@ type Work struct {
 	Component string            `json:"component,omitempty"`
 	Images    map[string]string `json:"images,omitempty"`
 
+	// Change identifies the inputs and the paths of a config change.
+	Change Change `json:"change,omitzero"`
+
+	// Returns is true if the desired config only puts back values of a kept one, as it does after a patch is deleted. TakesBack is true
+	// if the work leaves the desired config for the last good one, because its rollout has failed.
+	Returns   bool `json:"returns,omitempty"`
+	TakesBack bool `json:"takesBack,omitempty"`
+
+	// Urgent is true if work that goes back needs only the node's Talos API: it skips the ordinary gates, the drain and the handover.
+	Urgent bool `json:"urgent,omitempty"`
+
+	// Probes name the checks that test what the change may break while every process stays healthy.
+	Probes []string `json:"probes,omitempty"`
+
 	// Manifests are the IDs of the Talos manifests to apply afterwards.
 	Manifests []string `json:"manifests,omitempty"`
 }
 
 // Pending reports whether there is any work.
 func (w Work) Pending() bool { return w.Kind != "" }
+
+// GoesBack reports whether the work leads to a config that the node has run before.
+func (w Work) GoesBack() bool { return w.Returns || w.TakesBack }
 
 // Blocker is a reason why something waits. The zero value means that nothing does.
 type Blocker struct {
@@ -117,6 +134,10 @@ type Assessment struct {
 
 	// InSync is true if the node runs the desired config. Drifted is true if it runs neither that nor the last applied one.
 	InSync, Drifted bool
+
+	// TakenBack is true if the node was to be taken back, and has gone back as far as it can. Irreversible names what stays.
+	TakenBack    bool
+	Irreversible string
 
 	// Inputs are the objects that the desired config is rendered from.
 	Inputs []machineconfig.Source

@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/snapshot"
 )
 
-func TestHasCA(t *testing.T) {
+func TestSnapshotIsCheckedForTheClusterCA(t *testing.T) {
 	g := NewWithT(t)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("this cluster")})
 	other := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("another cluster")})

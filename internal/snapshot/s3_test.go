@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/snapshot"
 )
 
-func TestRegion(t *testing.T) {
+func TestS3RegionIsDetectedOrConfigured(t *testing.T) {
 	for name, test := range map[string]struct {
 		// configured is the region in the spec, and actual the only one that the server accepts.
 		configured, actual    string

@@ -50,7 +50,7 @@ func testStore(t *testing.T, store snapshot.Store, files string) {
 	g.Expect(store.List(t.Context())).To(ConsistOf("a-manual-backup", day(2), day(5)), "retention keeps a pinned snapshot")
 }
 
-func TestDirectory(t *testing.T) {
+func TestSnapshotsAreSavedToADirectory(t *testing.T) {
 	g, root, outside := NewWithT(t), t.TempDir(), t.TempDir()
 
 	store, err := snapshot.NewDirectory(root, root+"/etcd", cluster)
@@ -67,7 +67,7 @@ func TestDirectory(t *testing.T) {
 	g.Expect(os.ReadDir(outside)).To(BeEmpty())
 }
 
-func TestS3(t *testing.T) {
+func TestSnapshotsAreSavedToS3(t *testing.T) {
 	tier.OnlyLong(t)
 
 	g, files := NewWithT(t), t.TempDir()

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-func TestCheckDisksConfig(t *testing.T) {
+func TestDisksAnnotationIsValidated(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -53,7 +53,7 @@ func TestCheckDisksConfig(t *testing.T) {
 	}
 }
 
-func TestCheckNodeTags(t *testing.T) {
+func TestNodeTagsAnnotationIsValidated(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -81,7 +81,7 @@ func TestCheckNodeTags(t *testing.T) {
 	}
 }
 
-func TestUnknownDiskFields(t *testing.T) {
+func TestUnknownDiskFieldsAreListed(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {

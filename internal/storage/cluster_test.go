@@ -30,10 +30,10 @@ type cluster struct {
 	request storage.Request
 }
 
-// change is one fact of a test case. Those that concern a volume apply to the one that was added last.
+// change is one modification of a test cluster. Those that concern a volume apply to the one that was added last.
 type change func(*cluster)
 
-// given are the facts of a test case, in order. They start from the healthy nodes a, b and c, each with an empty disk of 100 GiB.
+// given lists the modifications of a test case, in order. They start from the healthy nodes a, b and c, each with an empty disk of 100 GiB.
 type given []change
 
 func (g given) build() *cluster {
@@ -56,7 +56,8 @@ func all(changes ...change) change {
 	}
 }
 
-// verdictCase expects the result, the reasons and the eviction unless it is NotNeeded. text is part of the message or of a warning.
+// verdictCase is a storage check with its expected result, reasons and eviction (unless NotNeeded). text is part of the message or of a
+// warning.
 type verdictCase struct {
 	given      given
 	want, text string
@@ -96,7 +97,7 @@ func (test verdictCase) check(t *testing.T, verdict storage.Verdict) {
 	}
 }
 
-// merge sets the fields whose types have no name.
+// merge sets struct fields whose types are anonymous.
 func merge(into any, format string, arguments ...any) {
 	if err := json.Unmarshal(fmt.Appendf(nil, format, arguments...), into); err != nil {
 		panic(err)
@@ -105,7 +106,7 @@ func merge(into any, format string, arguments ...any) {
 
 func find[T any](list []T, match func(T) bool) *T { return &list[slices.IndexFunc(list, match)] }
 
-// Nodes.
+// The following helpers modify nodes.
 
 func ready() storage.Conditions {
 	return storage.Conditions{{Type: "Ready", Status: "True"}, {Type: "Schedulable", Status: "True"}}
@@ -221,7 +222,7 @@ func noInstanceManager(name string) change {
 	return manager(name, func(m *storage.InstanceManager) { m.Status.CurrentState = "error" })
 }
 
-// Disks. A disk's UUID is NODE/NAME.
+// The following helpers modify disks. A disk's UUID is NODE/NAME.
 
 func addDisk(on, name string) change {
 	return node(on, func(n *storage.Node) {
@@ -254,9 +255,9 @@ func diskDisabled(on string) change {
 	return diskSpec(on, func(d *storage.DiskSpec) { d.AllowScheduling = false })
 }
 
-// Volumes.
+// The following helpers modify volumes.
 
-// data adds the volume "data", detached, with a healthy replica on each node.
+// data adds a detached volume named "data", with a healthy replica on each of the given nodes.
 func data(on string) change { return volume("data", on) }
 
 // volume adds a detached volume of 10 GiB, of which 1 GiB is used.
@@ -297,7 +298,7 @@ func replica(on string, edit func(*storage.Replica)) change {
 	return func(c *cluster) { edit(c.replica(on)) }
 }
 
-// attached starts an engine that reads from all replicas.
+// attached attaches the volume, with an engine that reads from all replicas.
 func attached(to string) change {
 	return func(c *cluster) {
 		v, e := c.volume(), storage.Engine{}
@@ -394,7 +395,7 @@ func setting(name, value string) change {
 
 var rebuildsDisabled = setting("concurrent-replica-rebuild-per-node-limit", "0")
 
-// The request.
+// The following helpers modify the request for the storage check.
 
 func drained(c *cluster)       { c.request.Drained = true }
 func allowDowntime(c *cluster) { c.request.AllowDowntime = true }

@@ -26,29 +26,6 @@ func (s *State) Evacuation(request Request) Verdict {
 	return s.removal(&request, true, "reboot")
 }
 
-// LostWith names the volumes that would not survive the loss of several nodes at once.
-func (s *State) LostWith(nodes []string) []string {
-	var lost []string
-
-	for i := range s.volumes {
-		if v := &s.volumes[i]; v.used() && !v.deleting() && slices.ContainsFunc(nodes, v.storedOn) && !v.survivesWithout(nodes) {
-			lost = append(lost, v.Name)
-		}
-	}
-
-	return lost
-}
-
-func (v *volumeState) survivesWithout(nodes []string) bool {
-	if v.sharded() && v.group != nil {
-		remaining := slices.DeleteFunc(slices.Clone(v.shards), func(shard *Shard) bool { return slices.Contains(nodes, shard.Spec.NodeID) })
-
-		return len(remaining) >= v.group.Spec.DataChunks
-	}
-
-	return slices.ContainsFunc(v.replicas, func(r *Replica) bool { return v.healthy(r) && !slices.Contains(nodes, r.Spec.NodeID) })
-}
-
 // removal evaluates the loss of one node's disks.
 type removal struct {
 	state   *State
@@ -120,15 +97,32 @@ func (r *removal) volume(v *volumeState) VolumeVerdict {
 // evictsEmpty reports whether all replicas are empty and can start, so that Longhorn can attach the volume to evict it. It stays true
 // during that attachment, until the replicas are marked healthy.
 func (r *removal) evictsEmpty(v *volumeState) bool {
-	return r.scheduler != nil && !v.strictLocal() && !v.faulted() && !slices.ContainsFunc(v.replicas, func(replica *Replica) bool {
-		d := r.state.diskByID[replica.Spec.DiskID]
+	if r.scheduler == nil || v.strictLocal() || v.faulted() {
+		return false
+	}
 
-		return !replica.empty() || replica.Spec.NodeID == "" || d == nil || !d.Conditions.ready() || !d.host.ready() || !d.host.runs(v.Spec.DataEngine)
-	}) && v.activity().Result == ResultOK
+	for _, replica := range v.replicas {
+		if !replica.empty() || !r.state.canStart(v, replica) {
+			return false
+		}
+	}
+
+	return v.activity().Result == ResultOK
+}
+
+// canStart reports whether the replica is scheduled to a ready disk, on a ready node that runs the volume's data engine.
+func (s *State) canStart(v *volumeState, replica *Replica) bool {
+	d := s.diskByID[replica.Spec.DiskID]
+	if replica.Spec.NodeID == "" || d == nil {
+		return false
+	}
+
+	return d.Conditions.ready() && d.host.ready() && d.host.runs(v.Spec.DataEngine)
 }
 
 func (r *removal) usedVolume(v *volumeState) VolumeVerdict {
-	stored, activity := v.storedOn(r.host.name), v.activity()
+	stored := v.storedOn(r.host.name)
+	activity := v.activity()
 
 	switch {
 	case !stored && (v.faulted() || !r.host.reachable()):
@@ -272,7 +266,12 @@ func (r *removal) hasOtherCopy(image *BackingImage) bool {
 
 	for uuid, file := range image.Status.Files {
 		d := r.state.diskByID[uuid]
-		if file.State == "ready" && d != nil && d.host != r.host && d.host.ready() && !slices.Contains(r.request.Disrupted, d.host.name) {
+		if file.State != "ready" || d == nil {
+			continue
+		}
+
+		hostStays := d.host != r.host && d.host.ready() && !slices.Contains(r.request.Disrupted, d.host.name)
+		if hostStays {
 			return true
 		}
 	}

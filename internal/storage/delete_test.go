@@ -14,7 +14,7 @@ const (
 	noCopy = "blocked NoHealthyReplicaElsewhere Infeasible"
 )
 
-func TestDeleteWithEviction(t *testing.T) {
+func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	const stranded, rebuilds = "blocked ReplicaStranded Infeasible", "blocked WaitingForRebuild Feasible"
 
 	ownedBy := func(name string) change { return edit(func(v *storage.Volume) { v.Status.OwnerID = name }) }
@@ -69,7 +69,7 @@ func TestDeleteWithEviction(t *testing.T) {
 	})
 }
 
-func TestDeleteWithUnusedVolume(t *testing.T) {
+func TestDeletionHandlesVolumesThatWereNeverAttached(t *testing.T) {
 	const warning = "was never attached and loses an empty replica"
 
 	unused := all(data("a b"), empty("a"), empty("b"))
@@ -89,7 +89,7 @@ func TestDeleteWithUnusedVolume(t *testing.T) {
 	})
 }
 
-func TestDeleteWithoutEviction(t *testing.T) {
+func TestDeleteWithoutEvictionNeedsEnoughReplicas(t *testing.T) {
 	const degraded = "blocked VolumeDegraded Infeasible"
 
 	checkVerdicts(t, (*storage.State).Delete, map[string]verdictCase{
@@ -113,7 +113,7 @@ func TestDeleteWithoutEviction(t *testing.T) {
 	})
 }
 
-func TestDeleteWithBackingImage(t *testing.T) {
+func TestDeletionProtectsTheLastCopyOfABackingImage(t *testing.T) {
 	const copied, stuck = "blocked BackingImageOnNode Feasible", "blocked BackingImageOnNode Infeasible"
 
 	here := image("a", "ready")
@@ -134,23 +134,4 @@ func TestDeleteWithBackingImage(t *testing.T) {
 		"WaitHealthy":           {given{here, waitHealthy}, stuck, ""},
 		"loss accepted":         {given{here, down("a"), acceptLoss("base")}, "ok", "was accepted"},
 	})
-}
-
-func TestLostWithSeveralNodes(t *testing.T) {
-	for name, test := range map[string]struct {
-		given given
-		lost  bool
-	}{
-		"all replicas":            {given{data("a b")}, true},
-		"one replica remains":     {given{data("a b c")}, false},
-		"only a failed one":       {given{data("a b c"), failed("c")}, true},
-		"already lost elsewhere":  {given{data("c"), failed("c")}, false},
-		"never written":           {given{data("a"), empty("a")}, false},
-		"more shards than parity": {given{sharded("a b c", 1)}, true},
-		"as many as parity":       {given{sharded("a b c", 2)}, false},
-	} {
-		if got := test.given.build().state().LostWith([]string{"a", "b"}); (len(got) > 0) != test.lost {
-			t.Errorf("%s: got %v", name, got)
-		}
-	}
 }

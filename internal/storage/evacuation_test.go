@@ -28,7 +28,7 @@ func describeStep(step storage.Step) string {
 	return text
 }
 
-func TestPlanDeletions(t *testing.T) {
+func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 	const (
 		evict, drain, terminate = "Evict Evacuating +lease", "AllowDrain Evacuated", "AllowTermination Evacuated"
 		queued, blocked         = "Wait WaitingForDisruptionLease", "Wait EvacuationBlocked"
@@ -106,7 +106,7 @@ func TestPlanDeletions(t *testing.T) {
 	}
 }
 
-func TestCachedStateOnlyWaits(t *testing.T) {
+func TestCachedStorageStateNeverAdvancesADeletion(t *testing.T) {
 	cached := func(c *cluster) { c.Cached = true }
 	own := holders{"a": {Node: "a", Evacuating: true}}
 
@@ -134,7 +134,7 @@ func TestCachedStateOnlyWaits(t *testing.T) {
 	}
 }
 
-func TestQueuePosition(t *testing.T) {
+func TestWaitingDeletionReportsItsQueuePosition(t *testing.T) {
 	c := given{data("a b")}.build()
 	deletions := []storage.Deletion{{Machine: "first", Request: c.request}, {Machine: "second", Request: c.request}}
 	steps := c.state().PlanDeletions(deletions, holders{"other": {Evacuating: true}})
@@ -144,7 +144,7 @@ func TestQueuePosition(t *testing.T) {
 	}
 }
 
-func TestDeletionWithoutNodeRef(t *testing.T) {
+func TestStorageIsCheckedWhenDeletingAMachineWithoutANodeRef(t *testing.T) {
 	unreadable := storage.Unreadable(errors.New("timeout"))
 
 	for name, test := range map[string]struct {

@@ -92,8 +92,16 @@ func (s *State) Healed(node string, before Baseline) Verdict {
 
 func (h *host) changedDisk(before Baseline) *disk {
 	for _, d := range h.disks {
+		uuid, known := before.Disks[d.name]
+		if !known {
+			continue
+		}
+
 		// Longhorn keeps the old UUID in status and reports the mismatch as a condition.
-		if uuid, known := before.Disks[d.name]; known && ((d.UUID != "" && d.UUID != uuid) || d.Conditions.get("Ready").Reason == "DiskFilesystemChanged") {
+		reportsMismatch := d.Conditions.get("Ready").Reason == "DiskFilesystemChanged"
+		hasNewUUID := d.UUID != "" && d.UUID != uuid
+
+		if reportsMismatch || hasNewUUID {
 			return d
 		}
 	}
@@ -141,7 +149,8 @@ func (s *State) healedVolume(v *volumeState, h *host, before Baseline) VolumeVer
 		return rebuilding
 	}
 
-	result, c := pass(), s.copies(v, &Request{Node: h.name})
+	result := pass()
+	c := s.copies(v, &Request{Node: h.name})
 
 	for _, r := range v.replicas {
 		switch {
@@ -166,8 +175,19 @@ func (s *State) willRebuild(v *volumeState, r *Replica, before Baseline) bool {
 		return false
 	}
 
+	if r.Spec.FailedAt == "" {
+		return true
+	}
+
+	failedInReboot := r.Spec.FailedAt > before.LastFailure
+	hasRetriesLeft := r.Spec.RebuildRetryCount < maxRebuildRetries
+	needed := v.Status.Robustness != "healthy"
+
+	if !failedInReboot || !hasRetriesLeft || !needed {
+		return false
+	}
+
 	d := s.diskByID[r.Spec.DiskID]
 
-	return r.Spec.FailedAt == "" || (r.Spec.FailedAt > before.LastFailure && r.Spec.RebuildRetryCount < maxRebuildRetries &&
-		v.Status.Robustness != "healthy" && d != nil && d.enabled() && d.Conditions.schedulable())
+	return d != nil && d.enabled() && d.Conditions.schedulable()
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-func TestBaseline(t *testing.T) {
+func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 	state := given{
 		addDisk("a", "second"), diskConditions("a", notReady("")), cordoned("a"), unregistered("d", ""),
 		data("a b"), failed("b"), replica("a", func(r *storage.Replica) { r.Spec.FailedAt = earlier }),
@@ -27,7 +27,7 @@ func TestBaseline(t *testing.T) {
 	}
 }
 
-func TestHealed(t *testing.T) {
+func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
 	const (
 		starting   = "blocked StorageNotReady"
 		rebuilds   = "blocked WaitingForRebuild"
@@ -46,7 +46,7 @@ func TestHealed(t *testing.T) {
 	uuid := func(value string) change { return diskStatus("a", func(d *storage.DiskStatus) { d.UUID = value }) }
 	inUse, lost := given{data("a b"), attached("b")}, all(restarted, failed("a"))
 
-	// after is applied on top of before.
+	// Each case's after changes are applied on top of its before changes.
 	for name, test := range map[string]struct {
 		before, after given
 		want, text    string
@@ -99,7 +99,7 @@ func TestHealed(t *testing.T) {
 	}
 }
 
-func TestHealedWhileUnreadable(t *testing.T) {
+func TestStorageRecoveryIsUnknownWhileLonghornIsUnreadable(t *testing.T) {
 	verdict := storage.Unreadable(errors.New("timeout")).Healed("a", storage.Baseline{Ready: true})
 	verdictCase{want: "unknown LonghornUnreadable", text: "timeout"}.check(t, verdict)
 }

@@ -72,7 +72,8 @@ type Request struct {
 // WithAnnotations returns the request with Acknowledged and AcceptedLosses taken from the annotations of a Machine.
 func (r Request) WithAnnotations(annotations map[string]string) Request {
 	names := func(key string) []string { return strings.Fields(strings.ReplaceAll(annotations[key], ",", " ")) }
-	r.Acknowledged, r.AcceptedLosses = names(bootstrapv1.AcknowledgeStrictLocalAnnotation), names(bootstrapv1.AcceptDataLossAnnotation)
+	r.Acknowledged = names(bootstrapv1.AcknowledgeStrictLocalAnnotation)
+	r.AcceptedLosses = names(bootstrapv1.AcceptDataLossAnnotation)
 
 	return r
 }

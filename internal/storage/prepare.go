@@ -44,6 +44,10 @@ func Prepare(storage *bootstrapv1.TalosStorage, contract version.Contract) (Prep
 }
 
 func prepare(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Preparation, error) {
+	if spec.Volume.Type == bootstrapv1.StorageVolumeExisting {
+		return Preparation{}, checkUnprepared(spec)
+	}
+
 	switch spec.Preset {
 	case bootstrapv1.StoragePresetLonghornV1:
 		return longhornV1(spec)
@@ -53,4 +57,13 @@ func prepare(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pre
 		return Preparation{}, fault("spec.preset", "%q is not a valid preset: must be %s or %s",
 			spec.Preset, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StoragePresetLonghornV2)
 	}
+}
+
+// checkUnprepared rejects the settings that only a preparation could apply.
+func checkUnprepared(spec *bootstrapv1.TalosStorageSpec) error {
+	if len(spec.NodeTags)+len(spec.DiskTags) > 0 || spec.StorageReserved != nil {
+		return fault("spec.volume.type", "Existing prepares nothing: remove nodeTags, diskTags and storageReserved, and set them in Longhorn")
+	}
+
+	return nil
 }

@@ -42,7 +42,7 @@ func quantity(s string) *resource.Quantity {
 
 const nvme = `disk.transport == "nvme" && !system_disk`
 
-// prepared are specs that a user can mean, and whose preparation is a golden file.
+// prepared are valid TalosStorage specs whose generated Talos documents are compared with a golden file.
 var prepared = map[string]bootstrapv1.TalosStorageSpec{
 	"v1-default": {Preset: bootstrapv1.StoragePresetLonghornV1},
 	"v1-directory": {
@@ -74,7 +74,7 @@ var prepared = map[string]bootstrapv1.TalosStorageSpec{
 	},
 }
 
-func TestPrepareGolden(t *testing.T) {
+func TestGeneratedStorageConfigMatchesGoldenFiles(t *testing.T) {
 	t.Parallel()
 
 	for name, spec := range prepared {
@@ -139,8 +139,8 @@ func encode(t *testing.T, preparation storage.Preparation) []byte {
 	return data
 }
 
-// What is prepared must be a config that Talos takes: read strictly, merged into a whole config and validated, for either machine type.
-func TestTalosTakesThePreparation(t *testing.T) {
+// The documents generated from a TalosStorage are decoded strictly, merged into a full config and validated, for both machine types.
+func TestTalosAcceptsTheGeneratedStorageConfig(t *testing.T) {
 	t.Parallel()
 
 	for name, spec := range prepared {
@@ -218,8 +218,8 @@ func base(t *testing.T, contract version.Contract, machineType machine.Type) con
 	return provider
 }
 
-// What Ichor writes must pass the check that it holds users to.
-func TestLonghornTakesTheAnnotations(t *testing.T) {
+// The Longhorn annotations that Ichor generates must pass the check that it applies to those of users.
+func TestGeneratedLonghornAnnotationsAreValid(t *testing.T) {
 	t.Parallel()
 
 	for name, spec := range prepared {
@@ -241,7 +241,7 @@ func TestLonghornTakesTheAnnotations(t *testing.T) {
 }
 
 // Tags are a set: an API client may reorder them, and a reordering must not change a node's config.
-func TestPrepareDoesNotDependOnTheOrderOfTags(t *testing.T) {
+func TestStorageConfigDoesNotDependOnTheOrderOfTags(t *testing.T) {
 	t.Parallel()
 
 	spec := prepared["v1-directory"]
@@ -290,7 +290,7 @@ func TestZeroReservationRendersAsUnset(t *testing.T) {
 	}
 }
 
-func TestPrepareWarnsOfReservedSpace(t *testing.T) {
+func TestReservingMoreThanTheMinimumVolumeSizeWarns(t *testing.T) {
 	t.Parallel()
 
 	preparation, err := storage.Prepare(object(bootstrapv1.TalosStorageSpec{
@@ -308,7 +308,7 @@ func TestPrepareWarnsOfReservedSpace(t *testing.T) {
 	}
 }
 
-func TestPrepareRefuses(t *testing.T) {
+func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 	t.Parallel()
 
 	partition := func(change func(*bootstrapv1.StorageVolume)) bootstrapv1.TalosStorageSpec {
@@ -402,7 +402,7 @@ func TestPrepareRefuses(t *testing.T) {
 			s.StorageReserved = quantity("10Gi")
 			return s
 		}(), want: []string{"spec.storageReserved: 10Gi is not less than spec.volume.maxSize"}},
-		"faults are told together": {spec: func() bootstrapv1.TalosStorageSpec {
+		"errors are reported together": {spec: func() bootstrapv1.TalosStorageSpec {
 			s := partition(func(v *bootstrapv1.StorageVolume) { v.DiskSelector, v.MinSize = "", "x" })
 			s.DiskTags = []string{"a b"}
 			return s

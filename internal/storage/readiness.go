@@ -63,8 +63,9 @@ func (s *State) SettingsProblems(storage *bootstrapv1.TalosStorage) []string {
 	spec := &storage.Spec
 	defaultReservation := spec.StorageReserved == nil || spec.StorageReserved.IsZero()
 	defaultSuffices := path.Clean(s.settings.v1["default-data-path"]) == diskPath(spec) && len(spec.DiskTags) == 0 && defaultReservation
+	prepared := spec.Volume.Type != bootstrapv1.StorageVolumeExisting
 
-	if !s.settings.v1.enabled("create-default-disk-labeled-nodes", "") && !defaultSuffices {
+	if prepared && !s.settings.v1.enabled("create-default-disk-labeled-nodes", "") && !defaultSuffices {
 		problems = append(problems, "Longhorn creates disks at its default-data-path and ignores the prepared disk, so set create-default-disk-labeled-nodes to true")
 	}
 
@@ -77,11 +78,13 @@ func (s *State) SettingsProblems(storage *bootstrapv1.TalosStorage) []string {
 
 // DiskProblem explains why Longhorn does not use the volume that a TalosStorage prepared on a node, or returns "".
 func (s *State) DiskProblem(spec *bootstrapv1.TalosStorageSpec, node *corev1.Node) string {
-	h, want := s.host(node.Name), diskPath(spec)
+	h := s.host(node.Name)
+	want := diskPath(spec)
 	i := slices.IndexFunc(h.disks, func(d *disk) bool { return path.Clean(d.Path) == want })
 	dedicated := spec.Volume.Type == bootstrapv1.StorageVolumePartition || spec.Volume.Type == bootstrapv1.StorageVolumeDisk
 
 	switch {
+	case spec.Volume.Type == bootstrapv1.StorageVolumeExisting:
 	case h.longhorn == nil:
 		return "Longhorn has not registered the node, so check that longhorn-manager runs on it"
 	case i < 0:

@@ -23,7 +23,7 @@ func checkProblem(t *testing.T, name, got, want string) {
 	}
 }
 
-func TestExtensionsProblem(t *testing.T) {
+func TestMissingExtensionsAreReported(t *testing.T) {
 	for installed, want := range map[string]string{
 		"iscsi-tools util-linux-tools": "",
 		"util-linux-tools":             "add siderolabs/iscsi-tools to",
@@ -38,7 +38,7 @@ func TestExtensionsProblem(t *testing.T) {
 	}
 }
 
-func TestSettingsProblems(t *testing.T) {
+func TestConflictingLonghornSettingsAreReported(t *testing.T) {
 	type spec = bootstrapv1.TalosStorageSpec
 
 	const ignored = "ignores the prepared disk"
@@ -65,7 +65,7 @@ func TestSettingsProblems(t *testing.T) {
 	}
 }
 
-func TestDiskProblem(t *testing.T) {
+func TestUnusableDiskIsReported(t *testing.T) {
 	for name, test := range map[string]struct {
 		given     given
 		volume    bootstrapv1.StorageVolumeType

@@ -25,6 +25,38 @@ func (s *State) Reboot(request Request) Verdict {
 	return s.evaluate(request.Node, func(v *volumeState) VolumeVerdict { return s.rebootVolume(v, &request) })
 }
 
+// Repair checks that an unhealthy node may reboot to be repaired. Unlike Reboot it accepts degraded volumes, because the node may be why
+// they are degraded. It blocks only if an attached volume would lose the last replica that serves it.
+func (s *State) Repair(request Request) Verdict {
+	onlyNode := s.kubernetesNodes == 1 && request.AllowDowntime
+	if onlyNode || request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
+		return permit(request.Node)
+	}
+
+	return s.evaluate(request.Node, func(v *volumeState) VolumeVerdict {
+		switch {
+		case !v.attached() || !s.host(request.Node).runs(v.Spec.DataEngine):
+			return pass()
+		case v.sharded():
+			return s.tolerates(v, &request)
+		}
+
+		servesHere := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return v.healthy(r) && r.Spec.NodeID == request.Node })
+		servesElsewhere := slices.ContainsFunc(v.replicas, func(r *Replica) bool {
+			other := r.Spec.NodeID
+			staysUp := other != request.Node && !slices.Contains(request.Disrupted, other)
+
+			return v.healthy(r) && staysUp && s.host(other).runs(v.Spec.DataEngine)
+		})
+
+		if servesHere && !servesElsewhere {
+			return deny(ReasonNoHealthyReplicaElsewhere, "is attached and has its last healthy replica on this node, so stop the workload that uses it")
+		}
+
+		return pass()
+	})
+}
+
 // EvictsBeforeReboot reports whether replicas are moved off the node before it reboots. Longhorn cannot do that for an unready node.
 func (s *State) EvictsBeforeReboot(request Request) bool {
 	return request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyEvict && s.Reachable(request.Node)

@@ -21,7 +21,7 @@ func acknowledge(names string) change {
 	return annotated(bootstrapv1.AcknowledgeStrictLocalAnnotation, names)
 }
 
-func TestRebootRedundancy(t *testing.T) {
+func TestRebootNeedsHealthyReplicasElsewhere(t *testing.T) {
 	three, two := all(data("a b c"), attached("b")), all(data("a b"), attached("b"))
 
 	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
@@ -49,6 +49,22 @@ func TestRebootRedundancy(t *testing.T) {
 		"only the engine is here, degraded": {given{data("b c"), attached("a"), failed("b"), failed("c")}, "blocked NoHealthyReplicaElsewhere", ""},
 		"only the engine is here, faulted":  {given{data("b c"), attached("a"), faulted}, "ok", ""},
 		"only the engine is here, minimum":  {given{data("b"), attached("a"), minHealthy(2)}, "ok", ""},
+	})
+}
+
+func TestRepairKeepsTheLastReplicaOfAnAttachedVolume(t *testing.T) {
+	const last = "blocked NoHealthyReplicaElsewhere"
+
+	two := all(data("a b"), attached("c"))
+
+	checkVerdicts(t, (*storage.State).Repair, map[string]verdictCase{
+		"degraded volume":             {given{data("a b c"), attached("b"), failed("c")}, "ok", ""},
+		"last replica":                {given{two, failed("b")}, last, "stop the workload"},
+		"other node is disrupted":     {given{two, disrupted("b")}, last, ""},
+		"other node runs no replica":  {given{two, noInstanceManager("b")}, last, ""},
+		"own node runs no replica":    {given{two, failed("b"), noInstanceManager("a")}, "ok", ""},
+		"last replica, but detached":  {given{data("a b"), failed("b")}, "ok", ""},
+		"last replica, strategy None": {given{two, failed("b"), strategy("None")}, "ok", ""},
 	})
 }
 
@@ -90,10 +106,10 @@ func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 	})
 }
 
-func TestRequiredReplicas(t *testing.T) {
+func TestRequiredReplicasDependOnUsableNodes(t *testing.T) {
 	const oneOfTwo = "has 1 of 2 required healthy replicas on other nodes"
 
-	// Each case leaves one healthy replica on another node, so it passes only if Auto is 1.
+	// Each case leaves one healthy replica on another node, so it passes only if the automatic minimum is 1.
 	degraded := all(data("a b"), wants(3))
 	replaced := all(data("a b c"), deleted("c"))
 
@@ -189,7 +205,7 @@ func TestRebootWaitsForVolumeOperations(t *testing.T) {
 	})
 }
 
-func TestRebootWithShards(t *testing.T) {
+func TestRebootNeedsEnoughHealthyShards(t *testing.T) {
 	const intolerant = "blocked ShardGroupNotTolerant"
 
 	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
@@ -205,7 +221,7 @@ func TestRebootWithShards(t *testing.T) {
 	})
 }
 
-func TestRebootWithEviction(t *testing.T) {
+func TestRebootWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	evict := strategy(bootstrapv1.StorageStrategyEvict)
 
 	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
@@ -221,7 +237,7 @@ func TestRebootWithEviction(t *testing.T) {
 	})
 }
 
-func TestSkipsInstanceManagers(t *testing.T) {
+func TestDrainSkipsInstanceManagersOnlyWhenSafe(t *testing.T) {
 	skip := func(c *cluster) { c.request.Policy.Reboot.InstanceManagerPods = bootstrapv1.InstanceManagerPodsSkip }
 
 	for name, test := range map[string]struct {

@@ -36,7 +36,9 @@ func (v *volumeState) sharded() bool     { return v.Spec.DataLayout.Type == "sha
 func (v *volumeState) strictLocal() bool { return v.Spec.DataLocality == "strict-local" }
 
 func (v *volumeState) identify(result VolumeVerdict) VolumeVerdict {
-	result.Name, result.Namespace, result.PVC = v.Name, v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName
+	result.Name = v.Name
+	result.Namespace = v.Status.KubernetesStatus.Namespace
+	result.PVC = v.Status.KubernetesStatus.PVCName
 
 	return result
 }
@@ -157,7 +159,11 @@ func (s *State) copies(v *volumeState, request *Request) copies {
 		switch node := r.Spec.NodeID; {
 		case node == "":
 		case r.empty() && v.attached():
-			c.rebuildingHere, c.rebuildingElsewhere = c.rebuildingHere || node == request.Node, c.rebuildingElsewhere || node != request.Node
+			if node == request.Node {
+				c.rebuildingHere = true
+			} else {
+				c.rebuildingElsewhere = true
+			}
 		case !v.healthy(r):
 		case node == request.Node:
 			c.here++
@@ -174,14 +180,18 @@ func (s *State) copies(v *volumeState, request *Request) copies {
 		}
 	}
 
-	c.elsewhere, c.colocated = len(nodes), c.colocated || c.here > 1
+	c.elsewhere = len(nodes)
+	c.colocated = c.colocated || c.here > 1
 
 	return c
 }
 
 // usable checks that a healthy replica can be relied on for the duration of a disruption.
 func (s *State) usable(v *volumeState, r *Replica, request *Request) VolumeVerdict {
-	switch h, d := s.host(r.Spec.NodeID), s.diskByID[r.Spec.DiskID]; {
+	h := s.host(r.Spec.NodeID)
+	d := s.diskByID[r.Spec.DiskID]
+
+	switch {
 	case slices.Contains(request.Disrupted, h.name):
 		return deny(ReasonReplicaNodeDisrupted, "wait for the operation on node %s to finish", h.name)
 	case !h.ready():
@@ -263,13 +273,17 @@ func (c copies) count(required int) string {
 
 // tolerates checks that a sharded volume survives without the node. Unless the node is already lost, the group must also be healthy.
 func (s *State) tolerates(v *volumeState, request *Request) VolumeVerdict {
-	lost, failedHere := 0, false
+	lost := 0
+	failedHere := false
 
 	for _, shard := range v.shards {
-		h, failed := s.host(shard.Spec.NodeID), shard.Status.State != "normal"
+		h := s.host(shard.Spec.NodeID)
+		failed := shard.Status.State != "normal"
+
 		if h.name == request.Node {
-			lost, failedHere = lost+1, failedHere || failed
-		} else if failed || !h.ready() || h.cordoned() || slices.Contains(request.Disrupted, h.name) {
+			lost++
+			failedHere = failedHere || failed
+		} else if failed || !h.available(request) {
 			lost++
 		}
 	}

@@ -42,7 +42,10 @@ func newScheduler(s *State, request *Request) *scheduler {
 	result := &scheduler{state: s, request: request}
 
 	for _, d := range s.disks {
-		if h := d.host; result.stays(h) && !h.cordoned() && h.longhorn.Status.Conditions.schedulable() && d.enabled() && d.Conditions.ready() {
+		h := d.host
+
+		nodeAccepts := result.stays(h) && !h.cordoned() && h.longhorn.Status.Conditions.schedulable()
+		if nodeAccepts && d.enabled() && d.Conditions.ready() {
 			result.targets = append(result.targets, *d)
 		}
 	}
@@ -84,14 +87,23 @@ func (s *scheduler) placement(v *volumeState) placement {
 	}
 
 	for _, r := range v.replicas {
-		if d := s.state.diskByID[r.Spec.DiskID]; r.Spec.NodeID != "" && d != nil && s.stays(d.host) && !d.evicting() && r.Spec.FailedAt == "" && r.Spec.Active {
+		d := s.state.diskByID[r.Spec.DiskID]
+		if r.Spec.NodeID == "" || d == nil {
+			continue
+		}
+
+		intact := r.Spec.Active && r.Spec.FailedAt == ""
+		if intact && s.stays(d.host) && !d.evicting() {
 			p.used = append(p.used, d)
 		}
 	}
 
 	if v.sharded() {
 		chunks := int64(max(1, v.group.Spec.DataChunks))
-		p.wanted, p.size, p.actualSize, p.shareNode = len(v.shards), p.size/chunks, p.actualSize/chunks, false
+		p.wanted = len(v.shards)
+		p.size /= chunks
+		p.actualSize /= chunks
+		p.shareNode = false
 
 		for _, shard := range v.shards {
 			if h := s.state.host(shard.Spec.NodeID); s.stays(h) {
@@ -118,7 +130,9 @@ func (s *scheduler) place(v *volumeState) *obstacle {
 			}
 
 			rule := p.violatedRule(d)
-			if furthest = max(furthest, rule); rule == allRulesMet {
+			furthest = max(furthest, rule)
+
+			if rule == allRulesMet {
 				best = d
 			}
 		}
@@ -138,7 +152,8 @@ func (s *scheduler) place(v *volumeState) *obstacle {
 func (d *disk) unscheduled() int64 { return d.StorageMaximum - d.StorageReserved - d.StorageScheduled }
 
 func (p *placement) violatedRule(d *disk) int {
-	spec, node := &p.volume.Spec, d.host.longhorn
+	spec := &p.volume.Spec
+	node := d.host.longhorn
 
 	switch {
 	case !d.host.runs(spec.DataEngine), (d.Type == diskTypeBlock) != (spec.DataEngine == dataEngineV2), p.occupies(d):
@@ -160,12 +175,21 @@ func (p *placement) violatedRule(d *disk) int {
 // occupies reports whether node or disk anti-affinity excludes the disk.
 func (p *placement) occupies(d *disk) bool {
 	return slices.ContainsFunc(p.used, func(u *disk) bool {
-		return u.host == d.host && (!p.shareNode || (!p.shareDisk && u.name == d.name))
+		if u.host != d.host {
+			return false
+		}
+
+		diskExcluded := !p.shareDisk && u.name == d.name
+
+		return !p.shareNode || diskExcluded
 	})
 }
 
 func (n *Node) inTopology(term TopologyTerm) bool {
-	return (term.Zone == "" || term.Zone == n.Status.Zone) && (term.Region == "" || term.Region == n.Status.Region)
+	inZone := term.Zone == "" || term.Zone == n.Status.Zone
+	inRegion := term.Region == "" || term.Region == n.Status.Region
+
+	return inZone && inRegion
 }
 
 func matchesTags(selector, tags []string, allowEmpty bool) bool {

@@ -10,7 +10,7 @@ import (
 
 // In these tests, c is the only node that could receive the replica from a, unless a case adds another.
 
-func TestEvictionTargets(t *testing.T) {
+func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 	two := data("a b")
 	shareNodes, separateDisks := setting("replica-soft-anti-affinity", "true"), setting("replica-disk-soft-anti-affinity", "false")
 	nodeAffinity := func(value string) change {
@@ -53,7 +53,7 @@ func TestEvictionTargets(t *testing.T) {
 	})
 }
 
-func TestEvictionConstraints(t *testing.T) {
+func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 	const (
 		tags     = "blocked TagMismatch Infeasible"
 		topology = "blocked TopologyMismatch Infeasible"
@@ -89,8 +89,8 @@ func TestEvictionConstraints(t *testing.T) {
 	})
 }
 
-// A volume has 10 GiB, of which 1 GiB is used. By default, 25 GiB of a disk must stay free.
-func TestEvictionSpace(t *testing.T) {
+// In all cases a volume has 10 GiB, of which 1 GiB is used. By default, 25 GiB of a disk must stay free.
+func TestReplicaEvictionNeedsFreeSpaceOnAnotherNode(t *testing.T) {
 	const noSpace = "blocked NoSpace Infeasible"
 
 	two := data("a b")

@@ -29,7 +29,7 @@ func (x target) object() bootstrapv1.TalosStorage {
 	}
 }
 
-func TestSelect(t *testing.T) {
+func TestFirstMatchingTalosStorageIsSelected(t *testing.T) {
 	t.Parallel()
 
 	pool := func(name string) *metav1.LabelSelector {
@@ -66,7 +66,7 @@ func TestSelect(t *testing.T) {
 
 			cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "c", Labels: map[string]string{"env": "x"}}}
 
-			// The answer must not depend on the order in which a cache lists objects.
+			// The result must not depend on the order in which a cache lists objects.
 			for seed := range uint64(8) {
 				objects := []bootstrapv1.TalosStorage{}
 				for _, x := range tc.targets {

@@ -178,7 +178,9 @@ func (s *State) indexHosts(o *Objects) {
 
 		for _, name := range slices.Sorted(maps.Keys(node.Spec.Disks)) {
 			d := &disk{DiskSpec: node.Spec.Disks[name], DiskStatus: node.Status.DiskStatus[name], name: name, host: h}
-			h.disks, s.disks, s.diskByID[d.UUID] = append(h.disks, d), append(s.disks, d), d
+			h.disks = append(h.disks, d)
+			s.disks = append(s.disks, d)
+			s.diskByID[d.UUID] = d
 		}
 	}
 
@@ -338,7 +340,18 @@ func (s *State) evaluateAll(node string, check func(*volumeState) VolumeVerdict)
 func (h *host) reachable() bool { return h.kubernetes != nil && h.kubernetes.Status.Conditions.ready() }
 
 func (h *host) ready() bool {
-	return h.reachable() && h.longhorn != nil && h.longhorn.Status.Conditions.ready() && !h.kubernetes.deleting() && !h.longhorn.deleting()
+	if !h.reachable() || h.longhorn == nil {
+		return false
+	}
+
+	deleting := h.kubernetes.deleting() || h.longhorn.deleting()
+
+	return h.longhorn.Status.Conditions.ready() && !deleting
+}
+
+// available reports whether the node is ready, is not cordoned, and does not hold the disruption lease.
+func (h *host) available(request *Request) bool {
+	return h.ready() && !h.cordoned() && !slices.Contains(request.Disrupted, h.name)
 }
 
 func (h *host) cordoned() bool { return h.kubernetes != nil && h.kubernetes.Spec.Unschedulable }
@@ -356,8 +369,9 @@ func (h *host) isStorageNode() bool {
 		return true
 	}
 
-	return h.kubernetes != nil && h.longhorn != nil && h.longhorn.Spec.AllowScheduling &&
-		slices.ContainsFunc(h.disks, func(d *disk) bool { return d.AllowScheduling })
+	registered := h.kubernetes != nil && h.longhorn != nil
+
+	return registered && h.longhorn.Spec.AllowScheduling && slices.ContainsFunc(h.disks, func(d *disk) bool { return d.AllowScheduling })
 }
 
 // joining reports whether the Node is labeled for a disk that Longhorn has yet to add. Longhorn registers a node only after its manager

@@ -15,7 +15,7 @@ func noVolumes(c *cluster)  { c.Volumes = nil }
 func noReplicas(c *cluster) { c.Replicas = nil }
 func noEngines(c *cluster)  { c.Engines = nil }
 
-func TestStateWithoutObjects(t *testing.T) {
+func TestStorageChecksExplainAbsentOrUnreadableLonghorn(t *testing.T) {
 	for name, test := range map[string]struct {
 		state          *storage.State
 		reboot, delete string
@@ -39,7 +39,7 @@ func TestStateWithoutObjects(t *testing.T) {
 	}
 }
 
-func TestMissingObjects(t *testing.T) {
+func TestMissingLonghornObjectsMakeTheStorageCheckUnknown(t *testing.T) {
 	noShardGroups := func(c *cluster) { c.ShardGroups = nil }
 
 	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
@@ -58,14 +58,14 @@ func TestMissingObjects(t *testing.T) {
 	})
 }
 
-func TestIncompleteDumps(t *testing.T) {
+func TestIncompleteDumpsAreDetected(t *testing.T) {
 	dump := func(c *cluster) { c.Dump = true }
 	inState := func(state string) change { return edit(func(v *storage.Volume) { v.Status.State = state }) }
 	scheduled := func(name string) change {
 		return diskStatus("c", func(d *storage.DiskStatus) { d.ScheduledReplica = map[string]int64{name: gib} })
 	}
 
-	// Node a holds nothing, so only the dump as a whole can be at fault.
+	// Node a holds no replica, so only an incomplete dump can make the check fail.
 	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
 		"complete":               {given{dump, data("b c"), scheduled("replica-1")}, "ok", ""},
 		"complete with shards":   {given{dump, sharded("b c", 1), scheduled("shard-c")}, "ok", ""},
@@ -90,7 +90,7 @@ func TestIncompleteDumps(t *testing.T) {
 	})
 }
 
-func TestNodeLookups(t *testing.T) {
+func TestNodesAreFoundByProviderID(t *testing.T) {
 	state := given{
 		data("b"), attached("a"), volume("next", "c"), volume("last", "b"), attached("c"), deleted("b"),
 		kubeNode("c", func(n *storage.KubernetesNode) { n.Spec.ProviderID = "sim://c" }),
@@ -109,7 +109,7 @@ func TestNodeLookups(t *testing.T) {
 	}
 }
 
-func TestVerdictDetails(t *testing.T) {
+func TestStorageCheckNamesVolumesAndClaims(t *testing.T) {
 	claimed := edit(func(v *storage.Volume) {
 		v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName = "db", "pg"
 	})

@@ -40,7 +40,9 @@ func userVolume(name string, volume bootstrapv1.StorageVolume) (*block.UserVolum
 	switch volume.Type {
 	case "", bootstrapv1.StorageVolumeDirectory:
 		err := onlyDirectory(volume)
-		if err != nil && volume.Type == "" {
+
+		hasOtherFields := err != nil
+		if hasOtherFields && volume.Type == "" {
 			err = volumeFault("type", "must be set to Partition or Disk with any other field of the volume")
 		}
 
@@ -164,12 +166,14 @@ func encryption(from bootstrapv1.StorageEncryption) (block.EncryptionSpec, error
 		field := fmt.Sprintf("encryption.keys[%d].", i)
 
 		made, err := encryptionKey(field, key)
-		if err == nil && slots[*key.Slot] {
-			err = volumeFault(field+"slot", "%d is used twice", *key.Slot)
-		}
-
 		if err != nil {
 			errs = append(errs, err)
+
+			continue
+		}
+
+		if slots[*key.Slot] {
+			errs = append(errs, volumeFault(field+"slot", "%d is used twice", *key.Slot))
 
 			continue
 		}
@@ -194,9 +198,7 @@ func encryptionKey(field string, from bootstrapv1.StorageEncryptionKey) (block.E
 	case bootstrapv1.StorageEncryptionKeyTPM:
 		key.KeyTPM = &block.EncryptionKeyTPM{}
 	case bootstrapv1.StorageEncryptionKeyKMS:
-		endpoint, err := url.Parse(from.KMSEndpoint)
-		if err != nil || endpoint.Host == "" || endpoint.User != nil || endpoint.RawQuery != "" || endpoint.Fragment != "" ||
-			(endpoint.Scheme != "https" && endpoint.Scheme != "grpc") {
+		if !validKMSEndpoint(from.KMSEndpoint) {
 			// Omit the value, which may contain a credential.
 			return key, volumeFault(field+"kmsEndpoint", "must be the address of the service, https:// or grpc://, without credentials, ? and #")
 		}
@@ -211,6 +213,18 @@ func encryptionKey(field string, from bootstrapv1.StorageEncryptionKey) (block.E
 	}
 
 	return key, nil
+}
+
+func validKMSEndpoint(address string) bool {
+	endpoint, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+
+	knownScheme := endpoint.Scheme == "https" || endpoint.Scheme == "grpc"
+	mayHoldCredentials := endpoint.User != nil || endpoint.RawQuery != "" || endpoint.Fragment != ""
+
+	return knownScheme && endpoint.Host != "" && !mayHoldCredentials
 }
 
 // onlyDirectory rejects fields that do not apply to a directory. Talos also rejects them, but its error refers to a

@@ -34,7 +34,7 @@ type Reconciler struct {
 	Recorder     events.EventRecorder
 	Clock        clock.PassiveClock
 
-	// WatchFilter is the value of the watch-filter label on the Clusters to reconcile. Empty selects all.
+	// WatchFilter is the value of the watch-filter label of the Clusters to reconcile; see selects. Empty selects all.
 	WatchFilter string
 
 	// HealthInterval is how often a cluster without a TalosStorage is checked for Longhorn.
@@ -72,8 +72,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	if annotations.IsPaused(cluster, cluster) || (r.WatchFilter != "" && cluster.Labels[clusterv1.WatchLabel] != r.WatchFilter) {
+	if annotations.IsPaused(cluster, cluster) {
 		return ctrl.Result{}, nil
+	}
+
+	if selected, err := r.selects(ctx, cluster); !selected {
+		return ctrl.Result{}, err
 	}
 
 	seen, err := r.observe(ctx, cluster)

@@ -34,10 +34,16 @@ type pass struct {
 
 func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 	lease, err := r.readLease(ctx, seen)
-	if err != nil || len(seen.deleted) == 0 {
+	if err != nil {
 		r.evacuating.Delete(seen.key)
 
 		return err
+	}
+
+	if len(seen.deleted) == 0 {
+		r.evacuating.Delete(seen.key)
+
+		return nil
 	}
 
 	r.evacuating.Store(seen.key, true)
@@ -45,7 +51,8 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 	deletions := make([]storage.Deletion, len(seen.deleted))
 
 	for i, machine := range seen.deleted {
-		if deletions[i], err = seen.deletionOf(machine); err != nil {
+		deletions[i], err = seen.deletionOf(machine)
+		if err != nil {
 			return r.report(ctx, machine, storage.Step{Reason: controlplanev1.StorageUnknownReason, Message: err.Error()})
 		}
 	}
@@ -78,11 +85,14 @@ func (p *pass) plan(ctx context.Context, seen *observation, deletions []storage.
 	}
 
 	var err error
-	if p.remote, err = workload.Connect(ctx, p.Client, p.ClusterCache, seen.key); err != nil {
+
+	p.remote, err = workload.Connect(ctx, p.Client, p.ClusterCache, seen.key)
+	if err != nil {
 		return decide(storage.Unreadable(err))
 	}
 
-	reader, namespace := workload.Storage{Management: p.Client, Clients: p.ClusterCache, Cluster: seen.key}, deletions[0].Request.Policy.Namespace
+	reader := workload.Storage{Management: p.Client, Clients: p.ClusterCache, Cluster: seen.key}
+	namespace := deletions[0].Request.Policy.Namespace
 
 	steps := decide(reader.Cached(ctx, namespace))
 	if slices.ContainsFunc(steps, func(step storage.Step) bool { return step.NeedsFreshState }) {
@@ -183,13 +193,17 @@ func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, step
 	}
 
 	err := longhorn.DisableScheduling(ctx, p.remote, p.state.Namespace(), request.Node)
-
-	// Longhorn can reject every update of a node that is down (longhorn#13494). No replica is scheduled to such a node anyway.
-	if err != nil && (!p.state.Reachable(request.Node) || request.Policy.Delete.Strategy == bootstrapv1.StorageStrategyNone) {
-		ctrl.LoggerFrom(ctx).Error(err, "Failed to disable scheduling; remove the Longhorn node manually", "Node", request.Node)
-
+	if err == nil {
 		return nil
 	}
 
-	return err
+	// Longhorn can reject every update of a node that is down (longhorn#13494). No replica is scheduled to such a node anyway.
+	mustSucceed := p.state.Reachable(request.Node) && request.Policy.Delete.Strategy != bootstrapv1.StorageStrategyNone
+	if mustSucceed {
+		return err
+	}
+
+	ctrl.LoggerFrom(ctx).Error(err, "Failed to disable scheduling; remove the Longhorn node manually", "Node", request.Node)
+
+	return nil
 }

@@ -14,7 +14,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-func TestEvacuationsGauge(t *testing.T) {
+func TestGaugeCountsStorageEvacuationsByReason(t *testing.T) {
 	g := NewWithT(t)
 	cluster := client.ObjectKey{Namespace: "team", Name: "c"}
 	stalled := &clusterv1.Machine{Status: clusterv1.MachineStatus{Conditions: []metav1.Condition{

@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/storage"
+	"github.com/maesh-dev/ichor/internal/targeting"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -52,11 +53,9 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 		return nil, err
 	}
 
-	tcp := &controlplanev1.TalosControlPlane{}
-	if ref := cluster.Spec.ControlPlaneRef; ref.APIGroup == controlplanev1.GroupVersion.Group {
-		if err := r.Client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}, tcp); client.IgnoreNotFound(err) != nil {
-			return nil, fmt.Errorf("read TalosControlPlane %s: %w", ref.Name, err)
-		}
+	tcp, err := r.controlPlaneOf(ctx, cluster)
+	if err != nil {
+		return nil, err
 	}
 
 	seen := &observation{cluster: cluster, key: client.ObjectKeyFromObject(cluster), storages: storages, memo: r.memoOf(cluster)}
@@ -79,6 +78,54 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	return seen, nil
 }
 
+// controlPlaneOf returns an empty object if the Cluster has no TalosControlPlane.
+func (r *Reconciler) controlPlaneOf(ctx context.Context, cluster *clusterv1.Cluster) (*controlplanev1.TalosControlPlane, error) {
+	tcp := &controlplanev1.TalosControlPlane{}
+	if ref := cluster.Spec.ControlPlaneRef; ref.APIGroup == controlplanev1.GroupVersion.Group {
+		if err := r.Client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}, tcp); client.IgnoreNotFound(err) != nil {
+			return nil, fmt.Errorf("read TalosControlPlane %s: %w", ref.Name, err)
+		}
+	}
+
+	return tcp, nil
+}
+
+// selects applies the watch filter. A Cluster without the label takes that of its TalosControlPlane, or else that of its first labeled
+// TalosStorage. The manager that reports on those objects therefore also protects the Machines, and no other does.
+func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (bool, error) {
+	if r.WatchFilter == "" {
+		return true, nil
+	}
+
+	tcp, err := r.controlPlaneOf(ctx, cluster)
+	if err != nil {
+		return false, err
+	}
+
+	if value := cmp.Or(cluster.Labels[clusterv1.WatchLabel], tcp.Labels[clusterv1.WatchLabel]); value != "" {
+		return value == r.WatchFilter, nil
+	}
+
+	storages, err := listStorages(ctx, r.Client, cluster)
+	if err != nil {
+		return false, err
+	}
+
+	slices.SortFunc(storages, func(a, b bootstrapv1.TalosStorage) int { return cmp.Compare(a.Name, b.Name) })
+
+	for i := range storages {
+		targeted, err := targeting.Cluster(storages[i].Spec.ClusterTargeting, cluster.Namespace, cluster)
+		invalidTargeting := err != nil
+		mayTarget := targeted || invalidTargeting
+
+		if value := storages[i].Labels[clusterv1.WatchLabel]; value != "" && mayTarget {
+			return value == r.WatchFilter, nil
+		}
+	}
+
+	return false, nil
+}
+
 // everInitialized also reads the bootstrap record, which survives a move or restore. An invalid record counts as initialized.
 func everInitialized(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
 	value, set := tcp.Annotations[controlplanev1.BootstrapAnnotation]
@@ -90,11 +137,13 @@ func everInitialized(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosContro
 func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.TalosControlPlane, protectAll bool) {
 	// A TalosStorage with an invalid selector may be meant for this Machine, so an error counts as governed.
 	governing, err := storage.Select(o.cluster, o.storages, machine.Labels)
+	invalidSelector := err != nil
+	needsHooks := governing != nil || invalidSelector || protectAll
 	tearingDown := !o.cluster.DeletionTimestamp.IsZero() || (!tcp.DeletionTimestamp.IsZero() && util.IsControlPlaneMachine(machine))
 
 	switch {
 	case annotations.HasPaused(machine):
-	case tearingDown, governing == nil && err == nil && !protectAll:
+	case tearingDown, !needsHooks:
 		o.unprotected = append(o.unprotected, machine)
 	case machine.DeletionTimestamp.IsZero():
 		o.protected = append(o.protected, machine)
@@ -112,8 +161,18 @@ func (r *Reconciler) usesLonghorn(ctx context.Context, seen *observation, machin
 		}
 	}
 
+	if r.Clock.Now().Before(seen.memo.nextProbe) {
+		return false
+	}
+
 	c, err := r.ClusterCache.GetUncachedClient(ctx, seen.key)
-	if err != nil || r.Clock.Now().Before(seen.memo.nextProbe) {
+
+	// The ClusterCache applies the watch filter to the Cluster alone.
+	if uncached := r.WatchFilter != "" && seen.cluster.Labels[clusterv1.WatchLabel] == ""; uncached && seen.initialized {
+		c, err = workload.Connect(ctx, r.Client, r.ClusterCache, seen.key)
+	}
+
+	if err != nil {
 		return false
 	}
 

@@ -57,7 +57,8 @@ func (r *Reconciler) setHooks(ctx context.Context, machine *clusterv1.Machine, p
 	// A computed patch would remove the whole map with its last key, including annotations that the cache has not seen.
 	values := map[string]*string{}
 	for _, hook := range hooks {
-		if values[hook] = nil; present {
+		values[hook] = nil
+		if present {
 			values[hook] = new("")
 		}
 	}
@@ -130,7 +131,9 @@ func (r *Reconciler) restoreReplaced(ctx context.Context, seen *observation) err
 		}
 	}
 
-	if slices.Sort(joined); len(joined) == 0 || slices.Equal(joined, seen.memo.checked) {
+	slices.Sort(joined)
+
+	if len(joined) == 0 || slices.Equal(joined, seen.memo.checked) {
 		return nil
 	}
 

@@ -65,7 +65,8 @@ func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, ste
 
 	switch step.Reason {
 	case controlplanev1.StorageEvacuatedReason:
-		condition.Status, eventType = metav1.ConditionTrue, corev1.EventTypeNormal
+		condition.Status = metav1.ConditionTrue
+		eventType = corev1.EventTypeNormal
 	case controlplanev1.StorageEvacuatingReason, controlplanev1.StorageWaitingForLeaseReason:
 		eventType = corev1.EventTypeNormal
 	case controlplanev1.StorageUnknownReason:

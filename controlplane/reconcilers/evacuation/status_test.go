@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-func TestStallTimeout(t *testing.T) {
+func TestEvacuationIsReportedAsStalledAfterTheTimeout(t *testing.T) {
 	m, deletions := &memo{}, []storage.Deletion{{Machine: "w1"}}
 	deletions[0].Request.Policy.Delete.StallTimeoutSeconds = 60
 

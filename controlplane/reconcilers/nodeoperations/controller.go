@@ -80,6 +80,9 @@ type Reconciler struct {
 	// OperationTiming holds the delays that the safety of operations depends on.
 	OperationTiming nodeops.Timing
 
+	// RunsOutside is true if the manager runs in none of the clusters that it manages.
+	RunsOutside bool
+
 	inputs              *inputs.Reader
 	memory              *memory
 	tasks               *tasks
@@ -88,7 +91,9 @@ type Reconciler struct {
 
 // SetupWithManager adds the scheduler and the executor to the manager. Only the scheduler watches inputs that several Machines share.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
-	r.inputs, r.memory, r.tasks = inputs.NewReader(r.Client, r.APIReader, r.Metadata), newMemory(), newTasks()
+	r.inputs = inputs.NewReader(r.Client, r.APIReader, r.Metadata)
+	r.memory = newMemory()
+	r.tasks = newTasks()
 
 	options := func() controller.Options {
 		return controller.Options{
@@ -99,7 +104,8 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	machineChanged := builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})
 	specChanged := builder.WithPredicates(predicate.Or[client.Object](
 		predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
-	ownCluster, namespace := handler.EnqueueRequestsFromMapFunc(clusterOf), handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace)
+	ownCluster := handler.EnqueueRequestsFromMapFunc(clusterOf)
+	namespace := handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace)
 
 	schedulerErr := ctrl.NewControllerManagedBy(mgr).Named(schedulerName).WithOptions(options()).
 		For(&clusterv1.Cluster{}, specChanged).
@@ -146,11 +152,23 @@ func machineChanged(e event.UpdateEvent) bool {
 	before, beforeOK := e.ObjectOld.(*clusterv1.Machine)
 	after, afterOK := e.ObjectNew.(*clusterv1.Machine)
 
-	return !beforeOK || !afterOK || before.Generation != after.Generation ||
-		!maps.Equal(before.Labels, after.Labels) || !maps.Equal(before.Annotations, after.Annotations) ||
-		before.Status.NodeRef != after.Status.NodeRef || !slices.Equal(before.Status.Addresses, after.Status.Addresses) ||
-		nodeInfo(before).BootID != nodeInfo(after).BootID ||
-		conditions.IsTrue(before, clusterv1.MachineNodeReadyCondition) != conditions.IsTrue(after, clusterv1.MachineNodeReadyCondition)
+	if !beforeOK || !afterOK {
+		return true
+	}
+
+	return !sameSpecAndMetadata(before, after) || !sameNode(before, after)
+}
+
+func sameSpecAndMetadata(a, b *clusterv1.Machine) bool {
+	return a.Generation == b.Generation && maps.Equal(a.Labels, b.Labels) && maps.Equal(a.Annotations, b.Annotations)
+}
+
+func sameNode(a, b *clusterv1.Machine) bool {
+	sameIdentity := a.Status.NodeRef == b.Status.NodeRef && slices.Equal(a.Status.Addresses, b.Status.Addresses)
+	sameBoot := nodeInfo(a).BootID == nodeInfo(b).BootID
+	sameReadiness := conditions.IsTrue(a, clusterv1.MachineNodeReadyCondition) == conditions.IsTrue(b, clusterv1.MachineNodeReadyCondition)
+
+	return sameIdentity && sameBoot && sameReadiness
 }
 
 func nodeInfo(machine *clusterv1.Machine) corev1.NodeSystemInfo {

@@ -27,7 +27,8 @@ func (s *scope) holdDeletions(ctx context.Context, v *clusterView) error {
 
 	for i := range v.all {
 		m := &v.all[i]
-		deleted, provisioned := !m.DeletionTimestamp.IsZero(), m.Spec.ProviderID != ""
+		deleted := !m.DeletionTimestamp.IsZero()
+		provisioned := m.Spec.ProviderID != ""
 
 		if wanted && deleted && provisioned {
 			deletions = append(deletions, deletionOf(m, v.lease))

@@ -42,12 +42,24 @@ func (r *Reconciler) operate(ctx context.Context, req ctrl.Request) (ctrl.Result
 	cancelTask := r.tasks.running(req.NamespacedName)
 
 	o, err := r.operationOf(ctx, req.NamespacedName)
-	if err != nil || o == nil {
+	if err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+
+	if o == nil {
+		return ctrl.Result{}, nil
 	}
 
 	if o.connection == nil || o.paused() {
 		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
+	}
+
+	if o.hasLightWork() {
+		shared := *o.connection
+		nodes, stop := shared.nodes.Sharing()
+		shared.nodes, o.connection = nodes, &shared
+
+		defer stop()
 	}
 
 	if err := o.observe(ctx); err != nil {
@@ -66,46 +78,68 @@ func (r *Reconciler) operate(ctx context.Context, req ctrl.Request) (ctrl.Result
 		return result, nil
 	case cancelTask == nil:
 		return retry.OnConflict(result, client.IgnoreNotFound(o.execute(ctx, decision)))
-	case !decision.State.Running() || decision.State.Record.Step == nodeops.StepRestore:
+	case o.Interrupts(decision):
 		cancelTask()
 	}
 
 	return result, nil
 }
 
+// hasLightWork reports whether the operation that runs, or else the one that is granted, interrupts nothing on the node.
+func (o *operation) hasLightWork() bool {
+	if o.State.Running() {
+		return o.State.Record.Work.Light
+	}
+
+	return o.Granted != "" && o.shared.result(o.machine.Name).Work.Light
+}
+
 // operationOf returns nil if node operations do not apply to the Machine.
 func (r *Reconciler) operationOf(ctx context.Context, key client.ObjectKey) (_ *operation, err error) {
 	o := &operation{machine: &clusterv1.Machine{}}
-	if err = r.Client.Get(ctx, key, o.machine); err != nil || !covered(o.machine) {
+	if err := r.Client.Get(ctx, key, o.machine); err != nil {
 		return nil, err
+	}
+
+	if !covered(o.machine) {
+		return nil, nil
 	}
 
 	o.scope, err = r.scopeOf(ctx, r.Client, client.ObjectKey{Namespace: key.Namespace, Name: o.machine.Spec.ClusterName})
-	if err != nil || o.scope == nil || o.deleting() {
+	if err != nil {
 		return nil, err
 	}
 
-	if err = o.readState(ctx, r.Client); err != nil {
+	if o.scope == nil || o.deleting() {
+		return nil, nil
+	}
+
+	if err := o.readState(ctx, r.Client); err != nil {
 		return nil, err
 	}
 
 	// A stale cache must neither drain a node nor cancel an operation.
-	if record := o.State.Record; o.State.Running() && (!record.Work.Light || o.Granted != record.ID) {
-		o.machine = &clusterv1.Machine{}
-		if err = r.APIReader.Get(ctx, key, o.machine); err == nil {
-			err = o.readState(ctx, r.APIReader)
-		}
+	lightAndGranted := o.State.Record.Work.Light && o.Granted == o.State.Record.ID
+	if !o.State.Running() || lightAndGranted {
+		return o, nil
 	}
 
-	return o, err
+	o.machine = &clusterv1.Machine{}
+	if err := r.APIReader.Get(ctx, key, o.machine); err != nil {
+		return nil, err
+	}
+
+	return o, o.readState(ctx, r.APIReader)
 }
 
 func (o *operation) readState(ctx context.Context, reader client.Reader) (err error) {
-	if o.lease, err = disruption.Read(ctx, reader, o.cluster); err != nil {
+	o.lease, err = disruption.Read(ctx, reader, o.cluster)
+	if err != nil {
 		return err
 	}
 
-	if o.Granted = o.lease.Entries[o.machine.Name].Operation; o.Granted == disruption.Deletion {
+	o.Granted = o.lease.Entries[o.machine.Name].Operation
+	if o.Granted == disruption.Deletion {
 		o.Granted = ""
 	}
 
@@ -117,7 +151,8 @@ func (o *operation) readState(ctx context.Context, reader client.Reader) (err er
 
 // interval is when to probe again. A step is polled quickly at first, and less often the longer it takes.
 func (o *operation) interval() time.Duration {
-	record, longest := &o.State.Record, o.PollInterval
+	record := &o.State.Record
+	longest := o.PollInterval
 
 	// A node that is on trial is sampled several times in each period that it must stay healthy for.
 	if record.Step == nodeops.StepTry || !record.Healthy.Since.IsZero() {

@@ -3,6 +3,7 @@
 package nodeoperations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +40,8 @@ func (o *operation) probe(ctx context.Context) {
 
 	var err error
 
-	if o.Node, err = o.readNode(ctx); err != nil {
+	o.Node, err = o.readNode(ctx)
+	if err != nil {
 		o.Unreachable = "the node is unreachable: " + talos.Message(err)
 		o.result = unknownResult(o.Unreachable)
 	} else if err := o.assess(ctx); err != nil {
@@ -52,7 +54,8 @@ func (o *operation) probe(ctx context.Context) {
 	}
 
 	o.Assessment = o.result.Assessment
-	o.result.ready = o.Unreachable == "" && o.Node.NotReady == ""
+	o.result.problem = cmp.Or(o.Unreachable, o.Node.NotReady)
+	o.result.ready = o.result.problem == ""
 	o.result.finalProbe = nil
 	o.result.revision = o.revision
 	o.result.last = o.State.History.Last
@@ -96,35 +99,55 @@ func (o *operation) assess(ctx context.Context) error {
 	key := nodeops.Digest(o.revision, string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
-		o.State.History.Booted, o.Node.Facts()))
+		o.State.History.Booted, o.Node.Facts(), o.TakesBack()))
 
-	if o.result = o.shared.result(o.machine.Name); o.result.key == key {
+	o.result = o.shared.result(o.machine.Name)
+	if o.result.key == key {
 		return nil
 	}
 
 	o.result = result{key: key}
 	subject := nodeops.Subject{
 		Node: node, History: o.State.History, Revision: o.revision, Annotations: o.machine.Annotations,
-		KubeletVersion: nodeInfo(o.machine).KubeletVersion, ReportConfig: o.Settings.ReportConfig,
+		KubeletVersion: nodeInfo(o.machine).KubeletVersion, ReportConfig: o.Settings.ReportConfig, TakeBack: o.TakesBack(),
 	}
 
 	// After a move, the contract is unknown until the bootstrap provider has restored the status.
 	if o.config.Status.ConfigContract == "" {
-		return fmt.Errorf("TalosConfig %s is missing or has no status.configContract", o.machine.Spec.Bootstrap.ConfigRef.Name)
+		return fmt.Errorf("TalosConfig %s is missing or has no status.configContract; if Ichor did not render its bootstrap data, set its spec.configContract",
+			o.machine.Spec.Bootstrap.ConfigRef.Name)
 	}
 
 	if err := o.resolve(ctx, &subject); err != nil {
 		return err
 	}
 
-	o.result.Assessment, o.result.fingerprint = nodeops.Assess(subject), subject.Fingerprint
+	// Only a node that has had a change has kept configs. They matter only if it is to get another one. If a patch is deleted before
+	// its operation ends, the inputs are the recorded ones again, and the config is not.
+	sameInputs := o.machine.Annotations[bootstrapv1.RunningFingerprintAnnotation] == subject.Fingerprint
+	sameConfig := o.machine.Annotations[bootstrapv1.RunningHashAnnotation] == nodeops.Hash(node.Active)
+	hadChange := o.State.History.Trial.Rollout != ""
+	mayChange := subject.TakeBack || !sameInputs || !sameConfig
+
+	if hadChange && mayChange {
+		secret, err := o.readKept(ctx)
+		if err != nil {
+			return err
+		}
+
+		subject.Kept = configsIn(secret)
+	}
+
+	o.result.Assessment = nodeops.Assess(subject)
+	o.result.fingerprint = subject.Fingerprint
 
 	return nil
 }
 
 // assessedNode leaves out a light change until it is confirmed, so that the assessment from before the change stays valid in try mode.
 func (o *operation) assessedNode() nodeops.Node {
-	node, record := o.Node, &o.State.Record
+	node := o.Node
+	record := &o.State.Record
 
 	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light && nodeops.Hash(node.Active) == record.Work.ConfigHash
 	if tryingLightChange && nodeops.Hash(node.Persistent) == record.Before.ConfigHash {
@@ -141,11 +164,13 @@ func unknownResult(why string) result {
 
 // resolve reads the inputs of the desired config. It returns failed reads, and puts the user's errors into the subject.
 func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error {
-	config, machine := o.config, machineconfig.NewMachine(o.machine)
+	config := o.config
+	machine := machineconfig.NewMachine(o.machine)
 
 	if o.updatesInPlace() {
 		config = o.config.DeepCopy()
-		config.Spec, machine.KubernetesVersion = o.tcp.Spec.TalosConfigSpec, o.tcp.Spec.Version
+		config.Spec = o.tcp.Spec.TalosConfigSpec
+		machine.KubernetesVersion = o.tcp.Spec.Version
 	}
 
 	seen, err := o.inputs.Observe(ctx, inputs.Subject{TalosConfig: config, Cluster: o.cluster, Owner: o.machine, Machine: machine})
@@ -162,9 +187,11 @@ func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error
 
 	input.Bundle = o.bundle
 	input.Contract, err = machineconfig.SelectContract(config, seen.ClusterConfig, machineconfig.Pins{Machine: config.Status.ConfigContract})
-	subject.Input, o.result.generations = input, seen.Generations
+	subject.Input = input
+	o.result.generations = seen.Generations
 
-	if subject.InputErr = errors.Join(seen.Err(), resolveErr, err); subject.InputErr == nil {
+	subject.InputErr = errors.Join(seen.Err(), resolveErr, err)
+	if subject.InputErr == nil {
 		subject.Fingerprint, subject.InputErr = machineconfig.Fingerprint(input)
 	}
 

@@ -32,8 +32,12 @@ func (o *operation) execute(ctx context.Context, decision nodeops.Decision) erro
 	case nil:
 		wasRunning := o.State.Running()
 
-		if err := o.save(ctx, decision.State); err != nil || decision.State.Running() {
+		if err := o.save(ctx, decision.State); err != nil {
 			return err
+		}
+
+		if decision.State.Running() {
+			return nil
 		}
 
 		if wasRunning {
@@ -45,7 +49,7 @@ func (o *operation) execute(ctx context.Context, decision nodeops.Decision) erro
 		o.inBackground(ctx, decision)
 
 		return nil
-	case nodeops.Rollback, nodeops.MoveVIP, nodeops.Try, nodeops.Confirm, nodeops.Undo,
+	case nodeops.Rollback, nodeops.MoveVIP, nodeops.Try, nodeops.Confirm, nodeops.Undo, nodeops.Revert,
 		nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore:
 	}
 
@@ -96,7 +100,16 @@ func (o *operation) act(ctx context.Context, decision nodeops.Decision) error {
 }
 
 func (o *operation) perform(ctx context.Context, decision nodeops.Decision) error {
-	name, next := o.machine.Name, decision.State
+	name := o.machine.Name
+	next := decision.State
+
+	if o.Keeps(decision) {
+		if err := o.keep(ctx); err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to start a config change; retrying")
+
+			return err
+		}
+	}
 
 	switch action := decision.Action.(type) {
 	case nodeops.Pull:
@@ -108,13 +121,15 @@ func (o *operation) perform(ctx context.Context, decision nodeops.Decision) erro
 	case nodeops.Rollback:
 		return o.rollback(ctx, next)
 	case nodeops.MoveVIP:
-		return o.nodes.MoveVIP(ctx, name)
+		return o.moveVIP(ctx, action)
 	case nodeops.Try:
 		return o.try(ctx, next, action.Timeout)
 	case nodeops.Confirm:
 		return o.confirm(ctx)
 	case nodeops.Undo:
 		return o.nodes.Apply(ctx, name, o.Node.Persistent)
+	case nodeops.Revert:
+		return o.nodes.Apply(ctx, name, o.Assessment.Config)
 	case nodeops.EvictReplicas:
 		return o.inWorkload(ctx, o.evictReplicas)
 	case nodeops.Drain:
@@ -140,6 +155,14 @@ func (o *operation) inWorkload(ctx context.Context, change func(context.Context,
 	}
 
 	return change(ctx, live)
+}
+
+func (o *operation) moveVIP(ctx context.Context, action nodeops.MoveVIP) error {
+	if action.WithLeadership {
+		o.forwardLeadership(ctx)
+	}
+
+	return o.nodes.MoveVIP(ctx, o.machine.Name)
 }
 
 func (o *operation) try(ctx context.Context, next nodeops.State, timeout time.Duration) error {
@@ -241,8 +264,12 @@ func (o *operation) restore(ctx context.Context, live client.Client) error {
 		return nil
 	}
 
-	if err := workload.Uncordon(ctx, live, node); err != nil || o.Deleting || !o.State.Record.Evicting {
+	if err := workload.Uncordon(ctx, live, node); err != nil {
 		return err
+	}
+
+	if o.Deleting || !o.State.Record.Evicting {
+		return nil
 	}
 
 	return longhorn.Restore(ctx, live, o.State.Record.StorageNamespace, node)
@@ -255,16 +282,17 @@ func beforeDrain(machine *clusterv1.Machine) bool {
 
 // releaseNode uncordons a Node whose record was removed by hand, or that a second manager cordoned late.
 func (o *operation) releaseNode(ctx context.Context) error {
-	node := &corev1.Node{}
-
-	cached, err := o.ClusterCache.GetReader(ctx, o.key)
-	if err != nil || o.Deleting || cached.Get(ctx, client.ObjectKey{Name: o.nodeName(o.machine)}, node) != nil ||
-		node.Annotations[controlplanev1.NodeChangesAnnotation] == "" {
-		return nil //nolint:nilerr // The next probe checks again.
+	node := o.nodeName(o.machine)
+	if o.Deleting || !o.hasNodeChanges(ctx, node) {
+		return nil
 	}
 
-	if err := o.readState(ctx, o.APIReader); err != nil || o.Granted != "" {
+	if err := o.readState(ctx, o.APIReader); err != nil {
 		return err
+	}
+
+	if o.Granted != "" {
+		return nil
 	}
 
 	live, err := o.ClusterCache.GetUncachedClient(ctx, o.key)
@@ -272,5 +300,21 @@ func (o *operation) releaseNode(ctx context.Context) error {
 		return err
 	}
 
-	return workload.Uncordon(ctx, live, node.Name)
+	return workload.Uncordon(ctx, live, node)
+}
+
+// hasNodeChanges reports whether the cached Node has changes that an operation made. It is false if the read fails, because the next
+// probe checks again.
+func (o *operation) hasNodeChanges(ctx context.Context, name string) bool {
+	cached, err := o.ClusterCache.GetReader(ctx, o.key)
+	if err != nil {
+		return false
+	}
+
+	node := &corev1.Node{}
+	if err := cached.Get(ctx, client.ObjectKey{Name: name}, node); err != nil {
+		return false
+	}
+
+	return node.Annotations[controlplanev1.NodeChangesAnnotation] != ""
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/etcd"
@@ -22,8 +23,10 @@ const kubernetesTimeout = 5 * time.Second
 func (o *operation) observeHealth(ctx context.Context) {
 	record := &o.State.Record
 	probeSuffices := o.NeedsOnlyProbe(record.Work)
+	lostReadiness := record.Before.Ready && o.Node.NotReady != ""
+	needsDetails := !probeSuffices || lostReadiness
 
-	if o.Unreachable != "" || probeSuffices && (o.Node.NotReady == "" || !record.Before.Ready) {
+	if o.Unreachable != "" || !needsDetails {
 		return
 	}
 
@@ -48,7 +51,16 @@ func (o *operation) observeHealth(ctx context.Context) {
 		work = record.Work
 	}
 
-	o.Health = append(o.Health, o.readKubernetes(ctx, node).Checks(o.Node.BootID, node.WantedPods, work)...)
+	var (
+		probed  nodeops.Health
+		probing sync.WaitGroup
+	)
+
+	probing.Go(func() { probed = o.runProbes(ctx, node) })
+	kubernetes := o.readKubernetes(ctx, node)
+	probing.Wait()
+
+	o.Health = slices.Concat(o.Health, kubernetes.Checks(o.Node.BootID, node.WantedPods, work), probed)
 }
 
 func (o *operation) etcdCheck() nodeops.Check {
@@ -65,20 +77,23 @@ func (o *operation) readKubernetes(ctx context.Context, node talos.Node) nodeops
 	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
 	defer cancel()
 
-	var found nodeops.Kubernetes
+	const unreadable = "the control-plane endpoint does not respond, or rejects the request"
 
 	live, err := workload.Connect(ctx, o.Client, o.ClusterCache, o.key)
-	if err == nil {
-		found, err = workload.ReadNode(ctx, live, o.nodeName(o.machine), slices.Collect(maps.Keys(node.WantedPods)))
+	if err != nil {
+		return nodeops.Kubernetes{Unreadable: unreadable}
+	}
+
+	found, err := workload.ReadNode(ctx, live, o.nodeName(o.machine), slices.Collect(maps.Keys(node.WantedPods)))
+	if err != nil {
+		found.Unreadable = unreadable
+
+		return found
 	}
 
 	// A control-plane node is watched for longer, and its mirror pods show that its kubelet reaches the API.
-	if err == nil && !o.Disruption.ControlPlane {
+	if !o.Disruption.ControlPlane {
 		found.Heartbeat = workload.Heartbeat(ctx, live, o.nodeName(o.machine))
-	}
-
-	if err != nil {
-		found.Unreadable = "the control-plane endpoint does not respond, or rejects the request"
 	}
 
 	return found
@@ -91,8 +106,12 @@ func (o *operation) holdsVIP(ctx context.Context) bool {
 	}
 
 	own, err := o.nodes.VIPs(ctx, o.machine.Name)
-	if err != nil || len(own.Held) == 0 {
-		return err != nil
+	if err != nil {
+		return true
+	}
+
+	if len(own.Held) == 0 {
+		return false
 	}
 
 	for _, server := range o.Disruption.APIServers {
@@ -101,7 +120,12 @@ func (o *operation) holdsVIP(ctx context.Context) bool {
 		}
 
 		other, err := o.nodes.VIPs(ctx, server.Machine)
-		if err != nil || slices.ContainsFunc(own.Held, func(ip netip.Addr) bool { return slices.Contains(other.Configured, ip) }) {
+		if err != nil {
+			return true
+		}
+
+		canTakeOver := slices.ContainsFunc(own.Held, func(ip netip.Addr) bool { return slices.Contains(other.Configured, ip) })
+		if canTakeOver {
 			return true
 		}
 	}

@@ -8,11 +8,14 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -21,19 +24,24 @@ import (
 func (o *operation) observe(ctx context.Context) error {
 	o.Now = o.Clock.Now()
 	o.Timing = o.OperationTiming
+	o.ExternalManager = o.RunsOutside
 	o.Settings = nodeops.SettingsFor(o.tcp, o.machine)
 	o.Disruption.ControlPlane = util.IsControlPlaneMachine(o.machine)
-	o.Proven = o.verified[o.State.Record.Work.Signature]
+	o.Verdict = o.shared.verdict()
+	o.Orders = o.Verdict.Orders[o.machine.Name]
+	o.RunningInputs = o.machine.Annotations[bootstrapv1.RunningInputsAnnotation]
 
 	if !o.Deleting {
 		o.probe(ctx)
 	}
 
+	o.Proven = o.verified[cmp.Or(o.State.Record.Work.Signature, o.Assessment.Work.Signature)]
+
 	if !o.State.Running() {
 		return nil
 	}
 
-	reads := nodeops.RulesOf(o.State.Record.Step).Reads
+	reads := o.Reads()
 
 	if o.NeedsOnlyProbe(o.State.Record.Work) {
 		reads &= nodeops.ReadsHealth
@@ -51,7 +59,8 @@ func (o *operation) observe(ctx context.Context) error {
 func (o *operation) observeStep(ctx context.Context, reads nodeops.Reads) {
 	if reads.Has(nodeops.ReadsDrain) && !o.Disruption.Unused {
 		if err := o.observeDrain(ctx); err != nil {
-			o.drain, o.Undrained = nil, err.Error()
+			o.drain = nil
+			o.Undrained = err.Error()
 		}
 	}
 
@@ -72,9 +81,12 @@ func (o *operation) observeStep(ctx context.Context, reads nodeops.Reads) {
 func (o *operation) observeInstaller(ctx context.Context) {
 	o.Installing = true
 
-	if o.Now.Sub(o.State.Record.Since) > o.Timing.Grace {
-		installing, err := o.nodes.Installing(ctx, o.machine.Name)
-		o.Installing = installing || err != nil
+	if o.Now.Sub(o.State.Record.Since) <= o.Timing.Grace {
+		return
+	}
+
+	if installing, err := o.nodes.Installing(ctx, o.machine.Name); err == nil {
+		o.Installing = installing
 	}
 }
 
@@ -93,7 +105,9 @@ func (o *operation) observeDisruption(ctx context.Context, reads nodeops.Reads) 
 		entry, leased := o.lease.Entries[m.Name]
 		deleted := !m.DeletionTimestamp.IsZero()
 
-		o.DeletionWaits = o.DeletionWaits || !leased && (deleted || conditions.IsFalse(m, clusterv1.MachineOwnerRemediatedCondition))
+		if isLeaving(m) && !leased {
+			o.DeletionWaits = true
+		}
 
 		if leased && (deleted || !o.interruptsNothing(m, entry.Operation)) {
 			disrupted = append(disrupted, entry.Node)
@@ -120,22 +134,51 @@ func (o *operation) observeDisruption(ctx context.Context, reads nodeops.Reads) 
 	return nil
 }
 
-// relevantMachines lists the other Machines only if the step depends on them: on their leases and deletions for a storage verdict, on
-// their etcd members, or on their Nodes to know whether the cluster has served.
+// relevantMachines returns the Machines that the step depends on. A worker that has joined needs only the leases and deletions, for a
+// storage verdict. Any other Machine needs the etcd members, or all Nodes to know whether the cluster has served.
 func (o *operation) relevantMachines(ctx context.Context, reads nodeops.Reads) ([]clusterv1.Machine, error) {
 	joinedWorker := o.machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(o.machine)
-	if joinedWorker && !reads.Has(nodeops.ReadsStorage) {
-		return []clusterv1.Machine{*o.machine}, nil
+	if !joinedWorker {
+		return o.machines(ctx)
 	}
 
-	return o.machines(ctx)
+	machines := []clusterv1.Machine{*o.machine}
+	if !reads.Has(nodeops.ReadsStorage) {
+		return machines, nil
+	}
+
+	others := sets.KeySet(o.lease.Entries).Insert(o.leaving...).Delete(o.machine.Name)
+
+	for _, name := range sets.List(others) {
+		var other clusterv1.Machine
+
+		switch err := o.Client.Get(ctx, client.ObjectKey{Namespace: o.key.Namespace, Name: name}, &other, client.UnsafeDisableDeepCopy); {
+		case err == nil:
+			machines = append(machines, other)
+		case !apierrors.IsNotFound(err):
+			return nil, err
+		}
+	}
+
+	return machines, nil
+}
+
+// isLeaving reports whether a Machine is being deleted, or waits for its remediation.
+func isLeaving(m *clusterv1.Machine) bool {
+	return !m.DeletionTimestamp.IsZero() || conditions.IsFalse(m, clusterv1.MachineOwnerRemediatedCondition)
 }
 
 // interruptsNothing reports whether a lease holder's operation has ended or needs no reboot.
 func (o *operation) interruptsNothing(holder *clusterv1.Machine, id string) bool {
 	state, err := o.shared.stateOf(holder)
+	if err != nil {
+		return false
+	}
 
-	return err == nil && (state.History.Last == id || state.Record.ID == id && !state.Record.Work.Reboot)
+	ended := state.History.Last == id
+	runsWithoutReboot := state.Record.ID == id && !state.Record.Work.Reboot
+
+	return ended || runsWithoutReboot
 }
 
 func (o *operation) clientset(ctx context.Context) (kubernetes.Interface, error) {
@@ -173,12 +216,14 @@ func (o *operation) observeDrain(ctx context.Context) error {
 	}
 
 	if !workload.Cordoned(node) {
-		o.Uncordoned, o.Undrained = true, "cordoning the Node"
+		o.Uncordoned = true
+		o.Undrained = "cordoning the Node"
 
 		return nil
 	}
 
-	if o.drain.Rules, err = workload.ReadDrainRules(ctx, o.Client, o.cluster, o.machine); err != nil {
+	o.drain.Rules, err = workload.ReadDrainRules(ctx, o.Client, o.cluster, o.machine)
+	if err != nil {
 		return err
 	}
 

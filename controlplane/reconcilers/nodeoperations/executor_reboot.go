@@ -67,7 +67,7 @@ func (o *operation) forwardLeadership(ctx context.Context) {
 
 	if leader, ok := members.Member(members.Leader); ok && leader.Host == o.machine.Name && members.Voters() > 1 {
 		if _, err := o.nodes.ForwardLeadership(ctx, o.machine.Name, leader.ID); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Failed to move etcd leadership before the reboot")
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to move etcd leadership")
 		}
 	}
 }

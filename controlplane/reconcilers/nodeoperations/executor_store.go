@@ -3,6 +3,7 @@
 package nodeoperations
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -63,7 +64,12 @@ func (o *operation) refresh(ctx context.Context) bool {
 	before, _ := nodeops.StateOf(o.machine)
 
 	now, err := nodeops.StateOf(live)
-	if err != nil || !reflect.DeepEqual(before, now) || live.UID != o.machine.UID || live.Generation != o.machine.Generation {
+	if err != nil {
+		return false
+	}
+
+	sameSpec := live.UID == o.machine.UID && live.Generation == o.machine.Generation
+	if !sameSpec || !reflect.DeepEqual(before, now) {
 		return false
 	}
 
@@ -74,9 +80,12 @@ func (o *operation) refresh(ctx context.Context) bool {
 
 // describeConfig records which config the node runs, for drift detection and for the status of patches and TalosStorages.
 func (o *operation) describeConfig(annotations map[string]string, next nodeops.State) error {
-	switch {
+	switch trial := &next.History.Trial; {
 	case next.Running():
 		return nil
+	case trial.Undone && !o.State.History.Trial.Undone && !o.Assessment.InSync:
+		delete(annotations, bootstrapv1.RunningFingerprintAnnotation)
+		annotations[bootstrapv1.RunningInputsAnnotation] = cmp.Or(trial.Inputs, "[]")
 	case o.Assessment.Drifted && o.tcp.NodeOperationsEnabled():
 		annotations[bootstrapv1.RunningInputsAnnotation] = "[]"
 	case o.Assessment.InSync:
@@ -131,13 +140,21 @@ func (o *operation) announce(ctx context.Context, next nodeops.State) {
 		event(corev1.EventTypeWarning, controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)
 	}
 
+	judged := (before.Step == nodeops.StepTry || before.Step == nodeops.StepVerify) && next.Record.Step != before.Step
+	if skipped := o.Health.Skipped(); judged && skipped != "" {
+		event(corev1.EventTypeWarning, "ChecksSkipped", "Could not test all that the change may break: "+skipped)
+	}
+
+	// One event is enough for a change that passes at its first healthy probe.
+	endsAtOnce := next.Record.Work.Light && o.Proven
+
 	switch {
 	case next.Record.Step == before.Step:
 		return
-	case !o.State.Running():
-		event(corev1.EventTypeNormal, "OperationStarted", "Starting to "+next.Record.Work.Summary)
-	default:
+	case o.State.Running():
 		stepDuration.WithLabelValues(string(before.Step)).Observe(o.Clock.Since(before.Since).Seconds())
+	case !endsAtOnce:
+		event(corev1.EventTypeNormal, "OperationStarted", "Starting to "+next.Record.Work.Summary)
 	}
 
 	if next.Running() {

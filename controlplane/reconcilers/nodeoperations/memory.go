@@ -30,6 +30,9 @@ type clusterMemory struct {
 	// connection is nil until the scheduler has run.
 	connection atomic.Pointer[connection]
 
+	// lastVerdict is nil until the scheduler has judged the rollouts.
+	lastVerdict atomic.Pointer[nodeops.Verdict]
+
 	// snapshotEnded is when the last attempt at an etcd snapshot ended.
 	snapshotEnded atomic.Pointer[time.Time]
 
@@ -42,9 +45,21 @@ type clusterMemory struct {
 	// states holds the decoded annotations of the Machines.
 	states map[string]decodedState
 
+	// baselines holds what the probes found before each Machine's last operation.
+	baselines map[string]*probeBaseline
+
 	// The rest belongs to the scheduler.
 	published, nextPass time.Time
 	managerNode         string
+	vitals              timedVitals
+}
+
+func (c *clusterMemory) verdict() nodeops.Verdict {
+	if verdict := c.lastVerdict.Load(); verdict != nil {
+		return *verdict
+	}
+
+	return nodeops.Verdict{}
 }
 
 // decodedState is the state of one version of a Machine.
@@ -69,6 +84,9 @@ type result struct {
 
 	// ready is true if the node responded and Talos considers it ready.
 	ready bool
+
+	// problem is why the node is unreachable or not ready.
+	problem string
 
 	// serviceError describes a failing service of a Machine without a Node.
 	serviceError string
@@ -136,8 +154,10 @@ func (c *clusterMemory) remember(machine string, now result) bool {
 	before := c.results[machine]
 	c.results[machine] = now
 
-	return before.key != now.key || before.ready != now.ready || before.revision != now.revision || before.last != now.last ||
-		before.serviceError != now.serviceError
+	reassessed := before.key != now.key || before.revision != now.revision || before.last != now.last
+	healthChanged := before.ready != now.ready || before.problem != now.problem || before.serviceError != now.serviceError
+
+	return reassessed || healthChanged
 }
 
 // stateOf is nodeops.StateOf for callers that read many Machines. They must not modify the state.
@@ -178,6 +198,7 @@ func (c *clusterMemory) resultsOf(machines map[string]bool) map[string]result {
 
 	maps.DeleteFunc(c.results, func(name string, _ result) bool { return !machines[name] })
 	maps.DeleteFunc(c.unjoined, func(name string, _ unjoinedNode) bool { return !machines[name] })
+	maps.DeleteFunc(c.baselines, func(name string, _ *probeBaseline) bool { return !machines[name] })
 	maps.DeleteFunc(c.states, func(name string, _ decodedState) bool { return !machines[name] })
 
 	return maps.Clone(c.results)

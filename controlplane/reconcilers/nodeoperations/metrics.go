@@ -16,6 +16,11 @@ var (
 		Help: "Nodes of a Cluster, by Talos version and by their reason in the plan.",
 	}, []string{"namespace", "cluster", "talos_version", "reason"})
 
+	endpointGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_control_plane_endpoint_up",
+		Help: "0 while a Cluster's control-plane endpoint is down and no running operation explains that, otherwise 1.",
+	}, []string{"namespace", "cluster"})
+
 	operationsCounter = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "ichor_node_operations_total",
 		Help: "Node operations that ended, by kind and result.",
@@ -39,7 +44,7 @@ var (
 )
 
 func init() {
-	ctrlmetrics.Registry.MustRegister(nodesGauge, operationsCounter, snapshotGauge, snapshotDueGauge, stepDuration)
+	ctrlmetrics.Registry.MustRegister(nodesGauge, endpointGauge, operationsCounter, snapshotGauge, snapshotDueGauge, stepDuration)
 }
 
 func recordPlan(cluster client.ObjectKey, plan nodeops.Plan) {
@@ -53,6 +58,15 @@ func recordPlan(cluster client.ObjectKey, plan nodeops.Plan) {
 	for labels, count := range counts {
 		nodesGauge.WithLabelValues(cluster.Namespace, cluster.Name, labels[0], labels[1]).Set(count)
 	}
+}
+
+func recordEndpoint(cluster client.ObjectKey, up bool) {
+	var value float64
+	if up {
+		value = 1
+	}
+
+	endpointGauge.WithLabelValues(cluster.Namespace, cluster.Name).Set(value)
 }
 
 func forgetMetrics(cluster client.ObjectKey) {

@@ -5,7 +5,6 @@ package nodeoperations
 import (
 	"context"
 
-	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -102,17 +101,22 @@ func (o *operation) decide(ctx context.Context) (nodeops.Decision, error) {
 }
 
 func (s *scope) findManager(ctx context.Context, into *safety, live client.Reader) error {
-	nodes, err := s.workloadNodes(ctx)
+	// A list of all Nodes is large, and each running operation would hold one.
+	nodes, err := s.workloadNodes(ctx, client.Limit(2))
 	if err != nil {
 		return err
 	}
 
 	into.singleNode = len(nodes) == 1
 
-	var pod *corev1.Pod
-	if pod, err = workload.FindPod(ctx, live, s.Pod); pod != nil {
-		into.managerNode, into.soleHost = pod.Spec.NodeName, !workload.CanMove(pod, nodes)
+	pod, err := workload.FindPod(ctx, live, s.Pod)
+	if pod == nil {
+		return err
 	}
+
+	nodes, err = s.workloadNodes(ctx)
+	into.managerNode = pod.Spec.NodeName
+	into.soleHost = !workload.CanMove(pod, nodes)
 
 	return err
 }
@@ -131,6 +135,7 @@ func (s *scope) disruptionOf(from *safety, machine *clusterv1.Machine, work *nod
 	d := nodeops.Disruption{
 		Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work, Unused: from.unused, APIServers: from.apiServers,
 		SoleHost: from.soleHost && from.managerNode == node, Etcd: from.etcd, Storage: from.longhorn,
+		EndpointDown: s.shared.verdict().EndpointDown != "",
 		Request: storage.Request{
 			Node: node, Disrupted: disrupted, Policy: policy, AllowDowntime: allowDowntime != nil && *allowDowntime,
 		}.WithAnnotations(machine.Annotations),

@@ -34,6 +34,7 @@ func (r *Reconciler) schedule(ctx context.Context, req ctrl.Request) (ctrl.Resul
 		r.memory.forget(req.NamespacedName)
 		r.Talos.Forget(req.NamespacedName)
 		forgetMetrics(req.NamespacedName)
+		endpointGauge.DeleteLabelValues(req.Namespace, req.Name)
 		snapshotGauge.DeleteLabelValues(req.Namespace, req.Name)
 		snapshotDueGauge.DeleteLabelValues(req.Namespace, req.Name)
 
@@ -59,14 +60,28 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 
 	defer func() { s.shared.nextPass = time.Now().Add(time.Duration(len(v.all)) * restPerMachine) }()
 
-	if err := s.holdDeletions(ctx, v); err != nil || s.deleting() {
+	if err := s.holdDeletions(ctx, v); err != nil {
 		return poll, err
+	}
+
+	if s.deleting() {
+		return poll, nil
 	}
 
 	s.snapshotOnSchedule(ctx)
 
+	if v.problem == nil && !v.stale {
+		err = s.watch(ctx, v)
+	}
+
+	poll.RequeueAfter = s.watchInterval()
+
 	for _, machine := range v.wake {
 		s.executor.add(client.ObjectKey{Namespace: s.key.Namespace, Name: machine}, 0)
+	}
+
+	if err != nil {
+		return poll, err
 	}
 
 	admissions, admitErr := s.admit(ctx, v)
@@ -81,7 +96,7 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 	case v.stale:
 		return poll, nil
 	default:
-		return poll, s.report(ctx, v, nodeops.NewPlan(admissions))
+		return poll, s.report(ctx, v, nodeops.NewPlan(admissions).WithHealth(&v.Cluster))
 	}
 }
 
@@ -108,6 +123,7 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission,
 
 	if slices.ContainsFunc(v.Machines, func(m nodeops.Machine) bool { return m.ControlPlane && m.Work().Pending() && !m.Work().Light }) {
 		s.readControlPlane(ctx, read, v.all)
+		s.markVIPHolders(ctx, v)
 	}
 
 	if i := slices.IndexFunc(v.Machines, func(m nodeops.Machine) bool { return m.Work().Reboot }); i >= 0 && !v.Unused {

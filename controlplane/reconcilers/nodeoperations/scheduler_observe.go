@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -45,27 +46,35 @@ type clusterView struct {
 func (s *scope) observeCluster(ctx context.Context) (_ *clusterView, err error) {
 	v := &clusterView{Cluster: nodeops.Cluster{Now: s.Clock.Now(), Spec: s.tcp.Spec.NodeOperations}, objects: map[string]*clusterv1.Machine{}}
 
-	if v.lease, err = disruption.Read(ctx, s.Client, s.cluster); err != nil {
+	v.lease, err = disruption.Read(ctx, s.Client, s.cluster)
+	if err != nil {
 		return nil, err
 	}
 
-	if err = v.lease.Prune(ctx, s.Client, s.APIReader); err != nil {
+	if err := v.lease.Prune(ctx, s.Client, s.APIReader); err != nil {
 		return nil, err
 	}
 
-	if v.all, err = s.machines(ctx); err != nil || s.deleting() {
-		return v, err
+	v.all, err = s.machines(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	if s.deleting() {
+		return v, nil
 	}
 
 	names := make(map[string]bool, len(v.all))
 	for i := range v.all {
-		v.objects[v.all[i].Name], names[v.all[i].Name] = &v.all[i], true
+		v.objects[v.all[i].Name] = &v.all[i]
+		names[v.all[i].Name] = true
 	}
 
 	// The results are read before the revision, so that none can be newer than the revision that it is compared with.
 	results := s.shared.resultsOf(names)
 
-	if s.connection, v.problem = s.connect(ctx, v.all); v.problem == nil {
+	s.connection, v.problem = s.connect(ctx, v.all)
+	if v.problem == nil {
 		s.addMachines(ctx, v, results)
 	}
 
@@ -76,12 +85,13 @@ func (s *scope) observeCluster(ctx context.Context) (_ *clusterView, err error) 
 
 func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[string]result) {
 	nodes, err := s.workloadNodes(ctx)
-	v.Disconnected, v.ControlPlaneChanging = err != nil, s.controlPlaneChanging(v.all)
+	v.Disconnected = err != nil
+	v.ControlPlaneChanging = s.controlPlaneChanging(v.all)
 	v.Unused = s.neverServed(v.all)
 
-	available, down := make(map[string]bool, len(nodes)), make(map[string]bool, len(nodes))
+	byName := make(map[string]*corev1.Node, len(nodes))
 	for i := range nodes {
-		available[nodes[i].Name], down[nodes[i].Name] = workload.NodeAvailable(&nodes[i]), !workload.NodeReady(&nodes[i])
+		byName[nodes[i].Name] = &nodes[i]
 	}
 
 	v.Machines = make([]nodeops.Machine, 0, len(v.all))
@@ -98,9 +108,12 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 		}
 
 		m := s.machineOf(v, object, results[object.Name])
-		m.NodeDown = down[m.NodeName]
 		m.Unjoined = !object.Status.NodeRef.IsDefined() && !results[m.Name].ready
-		m.Unavailable = !results[m.Name].ready && !m.Deleting || !v.Disconnected && !available[m.NodeName]
+		m.IsEndpoint = slices.ContainsFunc(object.Status.Addresses, func(a clusterv1.MachineAddress) bool {
+			return a.Address == s.cluster.Spec.ControlPlaneEndpoint.Host
+		})
+
+		v.addHealth(&m, results[m.Name], byName[m.NodeName])
 
 		if m.Work().Component != "" {
 			m.Skew = s.checkSkew(object, kubelets)
@@ -116,6 +129,21 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 	v.markManager(s.shared.managerNode)
 }
 
+// addHealth combines the last probe of a node with its Node, which may be nil.
+func (v *clusterView) addHealth(m *nodeops.Machine, probed result, node *corev1.Node) {
+	available := node != nil && workload.NodeAvailable(node)
+	unavailableInTalos := !probed.ready && !m.Deleting
+	unavailableInKubernetes := !v.Disconnected && !available
+
+	m.Unavailable = unavailableInTalos || unavailableInKubernetes
+	m.Unhealthy = probed.problem
+
+	if node != nil {
+		m.NodeDown = !workload.NodeReady(node)
+		m.Unhealthy = cmp.Or(m.Unhealthy, workload.NodeProblem(node))
+	}
+}
+
 func (v *clusterView) markManager(node string) {
 	for i := range v.Machines {
 		v.Machines[i].RunsManager = node != "" && v.Machines[i].NodeName == node
@@ -128,7 +156,8 @@ func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result
 
 	entry, leased := v.lease.Entries[object.Name]
 	if leased && entry.Operation == state.History.Last {
-		v.finished, leased = append(v.finished, object.Name), false
+		v.finished = append(v.finished, object.Name)
+		leased = false
 	}
 
 	m := nodeops.Machine{
@@ -159,7 +188,8 @@ func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result
 }
 
 func (s *scope) controlPlaneChanging(machines []clusterv1.Machine) bool {
-	replaces, count := rollout.StrategyOf(&s.tcp.Spec) == controlplanev1.RollingUpdateRollout, int32(0)
+	replaces := rollout.StrategyOf(&s.tcp.Spec) == controlplanev1.RollingUpdateRollout
+	count := int32(0)
 
 	for i := range machines {
 		if m := &machines[i]; util.IsControlPlaneMachine(m) {
@@ -176,16 +206,22 @@ func (s *scope) controlPlaneChanging(machines []clusterv1.Machine) bool {
 
 // checkSkew compares a control plane's new API server with all kubelets, and a worker's new kubelet with the oldest API server.
 func (s *scope) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) nodeops.Blocker {
-	apiServer, versions := s.tcp.Spec.Version, slices.Sorted(maps.Keys(kubelets))
+	apiServer := s.tcp.Spec.Version
+	versions := slices.Sorted(maps.Keys(kubelets))
 	if !util.IsControlPlaneMachine(machine) {
-		apiServer, versions = s.tcp.Status.Version, []string{machine.Spec.Version}
+		apiServer = s.tcp.Status.Version
+		versions = []string{machine.Spec.Version}
 	}
 
 	for _, each := range versions {
 		server, serverErr := version.ParseKubernetes(apiServer)
 		kubelet, kubeletErr := version.ParseKubernetes(each)
 
-		if err := version.CheckSkew(server, kubelet); serverErr == nil && kubeletErr == nil && err != nil {
+		if serverErr != nil || kubeletErr != nil {
+			continue
+		}
+
+		if err := version.CheckSkew(server, kubelet); err != nil {
 			return nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "%v", err)
 		}
 	}

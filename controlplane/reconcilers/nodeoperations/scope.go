@@ -15,6 +15,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -43,6 +44,9 @@ type connection struct {
 
 	// verified holds the signatures of the changes that some node is healthy with.
 	verified map[string]bool
+
+	// leaving names the Machines that are being deleted or remediated.
+	leaving []string
 }
 
 // scopeOf returns nil if the Cluster does not exist or has no TalosControlPlane that this manager serves.
@@ -62,7 +66,7 @@ func (r *Reconciler) scopeOf(ctx context.Context, reader client.Reader, key clie
 		return nil, client.IgnoreNotFound(err)
 	}
 
-	if r.WatchFilter != "" && s.tcp.Labels[clusterv1.WatchLabel] != r.WatchFilter {
+	if !watchfilter.Selects(r.WatchFilter, s.tcp) {
 		return nil, nil
 	}
 
@@ -88,14 +92,14 @@ func (s *scope) machines(ctx context.Context) ([]clusterv1.Machine, error) {
 }
 
 // workloadNodes returns the cache's own objects, which must not be modified.
-func (s *scope) workloadNodes(ctx context.Context) ([]corev1.Node, error) {
+func (s *scope) workloadNodes(ctx context.Context, options ...client.ListOption) ([]corev1.Node, error) {
 	reader, err := s.ClusterCache.GetReader(ctx, s.key)
 	if err != nil {
 		return nil, err
 	}
 
 	list := &corev1.NodeList{}
-	err = reader.List(ctx, list, client.UnsafeDisableDeepCopy)
+	err = reader.List(ctx, list, append(options, client.UnsafeDisableDeepCopy)...)
 
 	return list.Items, err
 }
@@ -121,7 +125,9 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 	}
 
 	c := &connection{verified: map[string]bool{}}
-	if c.revision, c.referenced, err = s.inputs.Revision(ctx, s.key.Namespace); err != nil {
+
+	c.revision, c.referenced, err = s.inputs.Revision(ctx, s.key.Namespace)
+	if err != nil {
 		return nil, err
 	}
 
@@ -129,14 +135,22 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 
 	if s.connection != nil && s.revision == c.revision {
 		c.bundle = s.bundle
-	} else if c.bundle, err = s.Secrets.Read(state.Bundle); err != nil {
-		return nil, err
+	} else {
+		c.bundle, err = s.Secrets.Read(state.Bundle)
+		if err != nil {
+			return nil, err
+		}
 	}
 
 	known := make([]talos.Machine, len(machines))
 	for i := range machines {
-		if known[i] = talos.MachineOf(&machines[i]); len(known[i].Addresses) == 0 {
+		known[i] = talos.MachineOf(&machines[i])
+		if len(known[i].Addresses) == 0 {
 			known[i].Addresses = s.shared.unjoinedNode(known[i].Name).addresses
+		}
+
+		if isLeaving(&machines[i]) {
+			c.leaving = append(c.leaving, machines[i].Name)
 		}
 	}
 

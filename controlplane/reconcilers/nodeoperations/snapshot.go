@@ -28,7 +28,9 @@ const (
 
 // checkSnapshot blocks the upgrade of a control-plane Machine that has passed all other gates, until its etcd snapshot is stored.
 func (s *scope) checkSnapshot(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
-	record, upgrade := nodeops.SnapshotRecordOf(s.tcp), s.tcp.Spec.Version
+	record := nodeops.SnapshotRecordOf(s.tcp)
+
+	upgrade := s.tcp.Spec.Version
 	if m.Work().Kind == nodeops.KindUpgrade {
 		upgrade = m.Work().Goal
 	}
@@ -86,7 +88,8 @@ func (s *scope) startSnapshot(ctx context.Context, upgrade string) {
 }
 
 func (s *scope) takeSnapshot(ctx context.Context, upgrade string) error {
-	record, now := nodeops.SnapshotRecordOf(s.tcp), s.Clock.Now()
+	record := nodeops.SnapshotRecordOf(s.tcp)
+	now := s.Clock.Now()
 	next := record.With(snapshot.Name(now), now, upgrade)
 
 	saved, err := s.saveSnapshot(ctx, next)

@@ -35,12 +35,15 @@ func (s *scope) neverServed(machines []clusterv1.Machine) bool {
 	record, recorded := s.tcp.Annotations[controlplanev1.BootstrapAnnotation]
 	mark := rollout.ParseBootstrapMark(record, recorded)
 
-	served := mark.Record.Done || mark.Problem != "" ||
-		ptr.Deref(s.tcp.Status.Initialization.ControlPlaneInitialized, false) ||
-		metav1.HasAnnotation(s.tcp.ObjectMeta, controlplanev1.ServedElsewhereAnnotation) ||
-		slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })
+	mayBeBootstrapped := mark.Record.Done || mark.Problem != ""
+	initialized := ptr.Deref(s.tcp.Status.Initialization.ControlPlaneInitialized, false)
+	servedElsewhere := metav1.HasAnnotation(s.tcp.ObjectMeta, controlplanev1.ServedElsewhereAnnotation)
 
-	return !served
+	if mayBeBootstrapped || initialized || servedElsewhere {
+		return false
+	}
+
+	return !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })
 }
 
 // findAddresses gives the scheduler the addresses that Cluster API has not copied to a Machine yet.

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
 
@@ -49,7 +50,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	if annotations.HasPaused(object) || (r.WatchFilter != "" && object.Labels[clusterv1.WatchLabel] != r.WatchFilter) {
+	if annotations.HasPaused(object) || !watchfilter.Selects(r.WatchFilter, object) {
 		return ctrl.Result{}, nil
 	}
 

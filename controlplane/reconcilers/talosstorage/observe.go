@@ -126,7 +126,11 @@ func (r *Reconciler) converged(ctx context.Context, m *clusterv1.Machine, object
 		err = r.Client.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: m.Spec.Bootstrap.ConfigRef.Name}, &config)
 	}
 
-	return err == nil && m.Status.NodeRef.IsDefined() && slices.ContainsFunc(config.Status.Inputs, func(input bootstrapv1.RenderedInput) bool {
+	if err != nil {
+		return false
+	}
+
+	return m.Status.NodeRef.IsDefined() && slices.ContainsFunc(config.Status.Inputs, func(input bootstrapv1.RenderedInput) bool {
 		return input.Kind == "TalosStorage" && cmp.Or(input.Name, m.Spec.Bootstrap.ConfigRef.Name) == object.Name &&
 			sameGeneration(ptr.Deref(input.Generation, 0), object.Generation)
 	})
@@ -147,7 +151,8 @@ func (r *Reconciler) observeWorkload(ctx context.Context, c *cluster, object *bo
 
 	nodes, err := reader.Nodes(ctx)
 	if err != nil {
-		c.state, c.nodesErr = storage.Unreadable(err), err
+		c.state = storage.Unreadable(err)
+		c.nodesErr = err
 
 		return
 	}

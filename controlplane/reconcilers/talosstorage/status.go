@@ -24,7 +24,9 @@ type check struct {
 
 // record adds the result for an object. An empty problem means that it passed.
 func (c *check) record(object, problem string) {
-	if c.evaluated = true; problem != "" {
+	c.evaluated = true
+
+	if problem != "" {
 		c.problems.Add(object, problem)
 	}
 }
@@ -72,7 +74,8 @@ func setStatus(object *bootstrapv1.TalosStorage, clusters []cluster) {
 		}
 	}
 
-	object.Status.ObservedGeneration, object.Status.BlockingVolumes = object.Generation, s.blocking[:min(len(s.blocking), maxBlockingVolumes)]
+	object.Status.ObservedGeneration = object.Generation
+	object.Status.BlockingVolumes = s.blocking[:min(len(s.blocking), maxBlockingVolumes)]
 
 	conditions.Set(object, ready(clusters))
 	conditions.Set(object, s.settings.condition(bootstrapv1.StorageSystemConsistentCondition, bootstrapv1.StorageSettingsMismatchReason))
@@ -89,7 +92,9 @@ func ready(clusters []cluster) metav1.Condition {
 
 	for _, c := range clusters {
 		for _, m := range c.machines {
-			if governed++; !m.converged && m.DeletionTimestamp.IsZero() {
+			governed++
+
+			if !m.converged && m.DeletionTimestamp.IsZero() {
 				waiting = append(waiting, m.Name)
 			}
 		}

@@ -19,12 +19,12 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
 
-func TestReadyWithoutMachines(t *testing.T) {
+func TestStorageIsReadyWithoutMachines(t *testing.T) {
 	NewWithT(t).Expect(ready([]cluster{{name: "c"}})).To(And(
 		HaveField("Status", metav1.ConditionTrue), HaveField("Reason", bootstrapv1.TalosStorageNoMachinesSelectedReason)))
 }
 
-func TestMisconfiguredNode(t *testing.T) {
+func TestMisconfiguredNodeIsReported(t *testing.T) {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1", Labels: map[string]string{"extensions.talos.dev/iscsi-tools": "v0.2.0"}}}
 	node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse("20Gi")}
 
@@ -50,8 +50,8 @@ func TestMisconfiguredNode(t *testing.T) {
 	}
 }
 
-// Node a has the only replica of a volume, and b has room for it.
-func TestStorageSafeFollowsRebootStrategy(t *testing.T) {
+// Node a has the only replica of a volume, and node b has space for it.
+func TestStorageSafeConditionFollowsTheRebootStrategy(t *testing.T) {
 	g := NewWithT(t)
 
 	model, err := longhornsim.Offline([]string{"a", "b"}, longhornsim.NewVolume("data").On("a"))
@@ -81,7 +81,7 @@ func TestStorageSafeFollowsRebootStrategy(t *testing.T) {
 	}
 }
 
-func TestSameGeneration(t *testing.T) {
+func TestStorageEditsAreDetectedAcrossAMove(t *testing.T) {
 	for name, test := range map[string]struct {
 		running, current int64
 		want             bool

@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// Timeouts of the probes that stay within the cluster, and of those that wait for a registry, a time server or a DNS server.
+const (
+	probeTimeout         = 3 * time.Second
+	outboundProbeTimeout = 5 * time.Second
+)
+
+// probeFuncs holds the probes by name. An error means that the probe could not run.
+var probeFuncs = map[string]func(*prober, context.Context) (nodeops.Check, error){
+	nodeops.ProbeEtcdPorts:     (*prober).etcdPorts,
+	nodeops.ProbeTrustdPort:    (*prober).trustdPort,
+	nodeops.ProbeAPIPort:       (*prober).apiPort,
+	nodeops.ProbeKubeletPort:   (*prober).kubeletPort,
+	nodeops.ProbeFlannelPort:   (*prober).flannelPort,
+	nodeops.ProbePodTraffic:    (*prober).podTraffic,
+	nodeops.ProbeVIP:           (*prober).virtualIP,
+	nodeops.ProbeEndpoint:      (*prober).endpoint,
+	nodeops.ProbeKubeletAccess: (*prober).kubeletAccess,
+	nodeops.ProbeToken:         (*prober).token,
+	nodeops.ProbeKubePrism:     (*prober).kubePrism,
+	nodeops.ProbePressure:      (*prober).pressure,
+	nodeops.ProbeImagePull:     (*prober).imagePull,
+	nodeops.ProbeTimeServer:    (*prober).timeServer,
+	nodeops.ProbeResolver:      (*prober).resolver,
+	nodeops.ProbeKubeletSpec:   (*prober).kubeletSpec,
+	nodeops.ProbeSysctls:       (*prober).sysctls,
+}
+
+// probeBaseline is what the probes found before a change. It is lost when the manager restarts, and the probes that need it are then
+// skipped.
+type probeBaseline struct {
+	operation string
+
+	// ran holds the probes that could run.
+	ran map[string]bool
+
+	// passed holds the probes that query an outside server, which may limit its rate, and that need not do so again.
+	passed map[probeRun]bool
+
+	token  workload.Token
+	images []string
+	routes []podRoute
+}
+
+// probeRun is a probe with the hash of the config that was active.
+type probeRun struct{ name, config string }
+
+func (c *clusterMemory) baseline(machine, operation string) *probeBaseline {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if c.baselines == nil {
+		c.baselines = map[string]*probeBaseline{}
+	}
+
+	if known := c.baselines[machine]; known == nil || known.operation != operation {
+		c.baselines[machine] = &probeBaseline{operation: operation, ran: map[string]bool{}, passed: map[probeRun]bool{}}
+	}
+
+	return c.baselines[machine]
+}
+
+// prober runs the probes of one poll. They run concurrently, and each writes only its own field of the baseline.
+type prober struct {
+	*operation
+
+	node     talos.Node
+	baseline *probeBaseline
+
+	// before is true until the change is applied.
+	before bool
+
+	firewall func() (talos.Firewall, error)
+}
+
+// runProbes returns a check for each probe of the work, in the steps just before and after the change.
+func (o *operation) runProbes(ctx context.Context, node talos.Node) nodeops.Health {
+	record := &o.State.Record
+	before := record.Step == nodeops.StepApply || record.Step == nodeops.StepPrepare
+	after := record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify
+
+	if len(record.Work.Probes) == 0 || !before && !after {
+		return nil
+	}
+
+	shared, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+
+	p := &prober{operation: o, node: node, before: before, baseline: o.shared.baseline(o.machine.Name, record.ID)}
+	p.firewall = sync.OnceValues(func() (talos.Firewall, error) { return o.nodes.Firewall(shared, o.machine.Name) })
+
+	var running sync.WaitGroup
+
+	config := nodeops.Hash(o.Node.Active)
+	checks := make(nodeops.Health, len(record.Work.Probes))
+
+	for i, name := range record.Work.Probes {
+		if !p.baseline.passed[probeRun{name, config}] {
+			running.Go(func() { checks[i] = p.run(ctx, name) })
+		}
+	}
+
+	running.Wait()
+
+	// Talos' controllers need a moment to act on a new config.
+	inEffect := before || o.Now.Sub(record.Since) > probeTimeout
+
+	for i, name := range record.Work.Probes {
+		rateLimited := name == nodeops.ProbeImagePull || name == nodeops.ProbeTimeServer
+		p.baseline.passed[probeRun{name, config}] = rateLimited && inEffect && checks[i] == nodeops.Check{}
+
+		if before {
+			p.baseline.ran[name] = checks[i].Skipped == ""
+		}
+
+		checks[i].Name = name
+		checks[i].Probe = true
+	}
+
+	return checks
+}
+
+// run fails a probe that cannot run only if it could before the change.
+func (p *prober) run(ctx context.Context, name string) nodeops.Check {
+	probe, known := probeFuncs[name]
+
+	switch {
+	case !known:
+		return nodeops.Skips("this release of Ichor does not have the probe")
+	case !p.before && slices.Contains(p.State.Record.Before.Failing, name):
+		return nodeops.Skips("it already failed before the change")
+	}
+
+	timeout := probeTimeout
+	if name == nodeops.ProbeImagePull || name == nodeops.ProbeTimeServer || name == nodeops.ProbeResolver {
+		timeout = outboundProbeTimeout
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	switch check, err := probe(p, ctx); {
+	case err == nil:
+		return check
+	case !p.before && p.baseline.ran[name]:
+		return nodeops.Check{Problem: "the " + name + " probe can no longer run: " + talos.Message(err), Severity: nodeops.Unreadable}
+	default:
+		return nodeops.Skips("%s", talos.Message(err))
+	}
+}
+
+// apiServer returns a client for the API server at an address, or for the control-plane endpoint if that is empty.
+func (p *prober) apiServer(ctx context.Context, hostPort string) (*workload.APIServer, error) {
+	return workload.NewAPIServer(ctx, p.Client, p.key, hostPort)
+}
+
+func apiAddress(node talos.Node) string {
+	return net.JoinHostPort(node.Host, strconv.Itoa(node.APIServerPort))
+}
+
+func (p *prober) kubeletSpec(ctx context.Context) (nodeops.Check, error) {
+	return p.nodes.CheckKubeletSpec(ctx, p.machine.Name, p.Node.Active)
+}
+
+func (p *prober) sysctls(ctx context.Context) (nodeops.Check, error) {
+	return p.nodes.CheckSysctls(ctx, p.machine.Name)
+}
+
+func (p *prober) timeServer(ctx context.Context) (nodeops.Check, error) {
+	return p.nodes.CheckTimeServers(ctx, p.machine.Name)
+}
+
+func (p *prober) resolver(ctx context.Context) (nodeops.Check, error) {
+	return p.nodes.CheckResolver(ctx, p.machine.Name)
+}
+
+// imagePull requires the images that the node could pull before the change. Others may need a pod's pull secret.
+func (p *prober) imagePull(ctx context.Context) (nodeops.Check, error) {
+	if p.before {
+		samples, err := p.nodes.SampleImages(ctx, p.machine.Name)
+		if err != nil {
+			return nodeops.Check{}, err
+		}
+
+		p.baseline.images, err = p.nodes.Pullable(ctx, p.machine.Name, samples)
+		if err != nil {
+			return nodeops.Check{}, err
+		}
+
+		if len(p.baseline.images) > 0 {
+			return nodeops.Check{}, nil
+		}
+	}
+
+	if len(p.baseline.images) == 0 {
+		return nodeops.Skips("no image is known that the node could pull before the change"), nil
+	}
+
+	pullable, err := p.nodes.Pullable(ctx, p.machine.Name, p.baseline.images)
+
+	lost := slices.DeleteFunc(slices.Clone(p.baseline.images), func(image string) bool { return slices.Contains(pullable, image) })
+	if len(lost) > 0 {
+		return nodeops.Fails("the node can no longer pull %s", prose.Names(lost)), err
+	}
+
+	return nodeops.Check{}, err
+}
+
+func (p *prober) pressure(ctx context.Context) (nodeops.Check, error) {
+	server, err := p.apiServer(ctx, "")
+	if err != nil {
+		return nodeops.Check{}, err
+	}
+
+	node, err := server.Node(ctx, p.nodeName(p.machine))
+	if err != nil {
+		return nodeops.Check{}, err
+	}
+
+	failed, err := server.Pods(ctx, "", "status.phase=Failed,spec.nodeName="+node.Name)
+
+	return nodeops.Pressure(node, failed, p.State.Record.Since), err
+}

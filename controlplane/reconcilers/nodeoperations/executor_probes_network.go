@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload"
+)
+
+// The port probes evaluate the node's firewall for the addresses of its peers. A connection from the manager would prove nothing,
+// because a firewall may rightly admit only nodes.
+
+func anyMachine(*clusterv1.Machine) bool { return true }
+
+func (p *prober) etcdPorts(ctx context.Context) (nodeops.Check, error) {
+	return p.admits(ctx, "etcd", util.IsControlPlaneMachine, talos.Port{Number: constants.EtcdPeerPort}, talos.Port{Number: constants.EtcdClientPort})
+}
+
+func (p *prober) trustdPort(ctx context.Context) (nodeops.Check, error) {
+	isWorker := func(m *clusterv1.Machine) bool { return !util.IsControlPlaneMachine(m) }
+
+	return p.admits(ctx, "trustd", isWorker, talos.Port{Number: constants.TrustdPort})
+}
+
+func (p *prober) apiPort(ctx context.Context) (nodeops.Check, error) {
+	if p.node.Err != nil {
+		return nodeops.Check{}, p.node.Err
+	}
+
+	return p.admits(ctx, "the API server", anyMachine, talos.Port{Number: p.node.APIServerPort})
+}
+
+func (p *prober) kubeletPort(ctx context.Context) (nodeops.Check, error) {
+	return p.admits(ctx, "the kubelet", util.IsControlPlaneMachine, talos.Port{Number: constants.KubeletPort})
+}
+
+func (p *prober) flannelPort(ctx context.Context) (nodeops.Check, error) {
+	server, err := p.apiServer(ctx, "")
+	if err != nil {
+		return nodeops.Check{}, err
+	}
+
+	port, err := server.FlannelPort(ctx)
+	if port == 0 {
+		return nodeops.Check{}, err
+	}
+
+	return p.admits(ctx, "Flannel", anyMachine, talos.Port{Number: port, UDP: true})
+}
+
+// admits requires that each peer can connect from one of its addresses.
+func (p *prober) admits(ctx context.Context, service string, isPeer func(*clusterv1.Machine) bool, ports ...talos.Port) (nodeops.Check, error) {
+	firewall, err := p.firewall()
+	if err != nil {
+		return nodeops.Check{}, err
+	}
+
+	if firewall.KubeSpan {
+		return nodeops.Skips("other nodes connect through KubeSpan, which the firewall trusts"), nil
+	}
+
+	peers, err := p.peerAddresses(ctx, isPeer)
+	if err != nil {
+		return nodeops.Check{}, err
+	}
+
+	for _, peer := range slices.Sorted(maps.Keys(peers)) {
+		for _, port := range ports {
+			if !slices.ContainsFunc(peers[peer], func(source netip.Addr) bool { return firewall.Admits(source, port) }) {
+				return nodeops.Fails("its firewall blocks new connections from Machine %s to %s at %s", peer, service, port), nil
+			}
+		}
+	}
+
+	return nodeops.Check{}, nil
+}
+
+// peerAddresses returns all addresses of the other Machines whose Node or Talos API reports some. A Machine's own status may lack the
+// private ones.
+func (p *prober) peerAddresses(ctx context.Context, isPeer func(*clusterv1.Machine) bool) (map[string][]netip.Addr, error) {
+	machines, err := p.machines(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	nodes, err := p.workloadNodes(ctx)
+	nodesUnreadable := err != nil
+	ofNode := map[string][]netip.Addr{}
+
+	for i := range nodes {
+		for _, address := range nodes[i].Status.Addresses {
+			ofNode[nodes[i].Name] = appendIP(ofNode[nodes[i].Name], address.Address)
+		}
+	}
+
+	peers := map[string][]netip.Addr{}
+
+	for i := range machines {
+		m := &machines[i]
+
+		addresses := slices.Concat(ofNode[m.Status.NodeRef.Name], p.safety.controlPlanes[m.Name].Addresses())
+		if len(addresses) == 0 || m.Name == p.machine.Name || !isPeer(m) {
+			continue
+		}
+
+		for _, address := range m.Status.Addresses {
+			addresses = appendIP(addresses, address.Address)
+		}
+
+		peers[m.Name] = addresses
+	}
+
+	if len(peers) == 0 && nodesUnreadable {
+		return nil, errors.New("failed to read the addresses of the other Nodes")
+	}
+
+	return peers, nil
+}
+
+func appendIP(addresses []netip.Addr, text string) []netip.Addr {
+	if ip, err := netip.ParseAddr(text); err == nil {
+		return append(addresses, ip)
+	}
+
+	return addresses
+}
+
+// maxPodsPerSide limits the pods that are requested on the node, and on other nodes.
+const maxPodsPerSide = 4
+
+// podRoute leads from an API server to a pod on another node. One of its ends is the changed node.
+type podRoute struct {
+	// from is the address of the API server, or empty for the control-plane endpoint.
+	from string
+	to   workload.PodTarget
+}
+
+// podTraffic requires that one of the routes that worked before the change still does. NetworkPolicies may block the others.
+func (p *prober) podTraffic(ctx context.Context) (nodeops.Check, error) {
+	inbound, outbound, err := p.podRoutes(ctx)
+	if err != nil {
+		return nodeops.Check{}, err
+	}
+
+	if p.before {
+		first := func(routes []podRoute) []podRoute { return routes[:min(len(routes), maxPodsPerSide)] }
+		p.baseline.routes = p.working(ctx, slices.Concat(first(inbound), first(outbound)))
+	}
+
+	known := slices.DeleteFunc(slices.Concat(inbound, outbound), func(route podRoute) bool { return !slices.Contains(p.baseline.routes, route) })
+
+	switch {
+	case len(known) == 0:
+		return nodeops.Skips("no pod with an HTTP health check is known to have responded across nodes before the change"), nil
+	case p.before || len(p.working(ctx, known)) > 0:
+		return nodeops.Check{}, nil
+	default:
+		return nodeops.Fails("Pod %s/%s no longer responds to traffic between this node and another", known[0].to.Namespace, known[0].to.Name), nil
+	}
+}
+
+// podRoutes returns the routes to the node's pods, and those from its API server to system pods on other nodes.
+func (p *prober) podRoutes(ctx context.Context) (inbound, outbound []podRoute, err error) {
+	onNode, elsewhere := "spec.nodeName="+p.nodeName(p.machine), "spec.nodeName!="+p.nodeName(p.machine)
+
+	if !p.Disruption.ControlPlane {
+		inbound, err = p.routesTo(ctx, "", metav1.NamespaceAll, onNode)
+
+		return inbound, nil, err
+	}
+
+	if others := p.otherControlPlanes(); len(others) > 0 {
+		inbound, err = p.routesTo(ctx, apiAddress(others[0]), metav1.NamespaceAll, onNode)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+
+	outbound, err = p.routesTo(ctx, apiAddress(p.node), metav1.NamespaceSystem, elsewhere)
+
+	return inbound, outbound, err
+}
+
+func (p *prober) routesTo(ctx context.Context, from, namespace, fields string) ([]podRoute, error) {
+	server, err := p.apiServer(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+
+	var routes []podRoute
+
+	pods, err := server.Pods(ctx, namespace, fields)
+	for _, target := range workload.PodTargets(pods) {
+		routes = append(routes, podRoute{from, target})
+	}
+
+	return routes, err
+}
+
+// working returns the routes on which the pod responds.
+func (p *prober) working(ctx context.Context, routes []podRoute) []podRoute {
+	var (
+		mu       sync.Mutex
+		requests sync.WaitGroup
+		working  []podRoute
+	)
+
+	for _, route := range routes {
+		requests.Go(func() {
+			server, err := p.apiServer(ctx, route.from)
+			if err != nil {
+				return
+			}
+
+			if server.Reaches(ctx, route.to) {
+				mu.Lock()
+				defer mu.Unlock()
+
+				working = append(working, route)
+			}
+		})
+	}
+
+	requests.Wait()
+
+	return working
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// assess replaces nodeops.Assess, which needs real configs. It orders the kinds of operation in the same way.
+func (n *node) assess() nodeops.Assessment {
+	if !n.reachable() {
+		return nodeops.Assessment{Problem: nodeops.Blocked("NodesUnknown", "the node is unreachable")}
+	}
+
+	desired := n.wantConfig.bytes()
+	a := nodeops.Assessment{
+		Current: nodeops.System{Version: n.image}, Target: nodeops.System{Version: n.wantImage},
+		Goals:  map[nodeops.Kind]string{nodeops.KindUpgrade: n.wantImage, nodeops.KindConfig: string(desired), nodeops.KindReboot: n.wantReboot},
+		InSync: n.active == n.wantConfig && n.persistent == n.wantConfig,
+	}
+
+	armed := n.state.History.Armed
+	configNeedsReboot := n.active.files != n.nextStage(n.wantConfig).files
+
+	switch {
+	case armed != nil && armed.BootID == n.bootID() && (a.InSync || configNeedsReboot):
+		a.Work = armed.Work
+	case !a.InSync:
+		a.Work, a.Config = n.configWork(n.wantConfig), n.nextStage(n.wantConfig).bytes()
+		a.Work.Returns = slices.ContainsFunc(n.kept, n.returnsTo)
+	case a.Outdated():
+		a.Work = nodeops.Work{
+			Kind: nodeops.KindUpgrade, Goal: n.wantImage, Key: n.wantImage, Signature: n.wantImage, Summary: "upgrade Talos to " + n.wantImage,
+			Reboot: true, Installer: installerTag + n.wantImage, Target: a.Target, Legacy: n.cluster.legacyUpgrades,
+		}
+	case n.wantReboot != "" && n.wantReboot != n.state.History.Rebooted:
+		a.Work = nodeops.Work{Kind: nodeops.KindReboot, Goal: n.wantReboot, Key: n.wantReboot, Signature: n.wantReboot, Summary: "reboot on request", Reboot: true}
+	}
+
+	o := nodeops.Operation{State: n.state, Verdict: n.cluster.verdict, Orders: n.cluster.verdict.Orders[n.name]}
+	if o.TakesBack() && !a.Supersedes(nodeops.KindConfig, n.state.History.Trial.Goal) {
+		n.takeBack(&a)
+	}
+
+	return a
+}
+
+func (n *node) takeBack(a *nodeops.Assessment) {
+	trial := &n.state.History.Trial
+	configs := append([]machineConfig{n.active}, n.kept...)
+
+	i := slices.IndexFunc(configs, func(c machineConfig) bool { return nodeops.Hash(c.bytes()) == trial.Previous })
+	n.cluster.never(i < 0, "the last good config of %s was not kept", n.name)
+
+	if a.TakenBack = i <= 0; a.TakenBack {
+		return
+	}
+
+	a.Work, a.Config, a.InSync = n.configWork(configs[i]), n.nextStage(configs[i]).bytes(), false
+	a.Work.Goal, a.Work.TakesBack, a.Work.Probes = trial.Goal, true, nil
+	a.Work.Summary = "take back: " + a.Work.Summary
+}
+
+// returnsTo reports whether every change in the next stage restores a value from the other config.
+func (n *node) returnsTo(kept machineConfig) bool {
+	restores := func(active, desired, previous string) bool { return desired == active || desired == previous }
+
+	stage := n.nextStage(n.wantConfig)
+
+	return restores(n.active.sysctl, stage.sysctl, kept.sysctl) && restores(n.active.apiServer, stage.apiServer, kept.apiServer) &&
+		restores(n.active.firewall, stage.firewall, kept.firewall) && restores(n.active.files, stage.files, kept.files)
+}
+
+// nextStage returns the next config to apply. A firewall change is tried alone, before anything restarts.
+func (n *node) nextStage(target machineConfig) machineConfig {
+	if n.active.firewall == target.firewall {
+		return target
+	}
+
+	stage := n.active
+	stage.firewall = target.firewall
+
+	return stage
+}
+
+func (n *node) configWork(target machineConfig) nodeops.Work {
+	stage := n.nextStage(target)
+	work := nodeops.Work{Kind: nodeops.KindConfig, Goal: string(target.bytes()), ConfigHash: nodeops.Hash(stage.bytes())}
+
+	switch {
+	case n.active.firewall != stage.firewall:
+		work.Summary, work.Try, work.Probes = "change the firewall", true, []string{trafficProbe}
+	case n.active.files != stage.files:
+		work.Summary, work.Reboot = "change files with a reboot", true
+	case n.active.apiServer != stage.apiServer:
+		work.Summary, work.Manifests = "change the API server", []string{"kube-proxy"}
+	default:
+		work.Summary, work.Light = "change a sysctl", true
+	}
+
+	work.Key = work.ConfigHash + work.Summary
+	work.Signature = work.Goal + work.Summary
+	work.Change = nodeops.Change{Revision: n.cluster.revision(), Paths: work.Summary}
+
+	return work
+}
+
+const trafficProbe = "traffic"
+
+func (n *node) trafficCheck() nodeops.Check {
+	check := nodeops.Check{Name: trafficProbe, Probe: true}
+
+	switch {
+	case n.cluster.probesSkipped:
+		check.Skipped = "the manager has no route"
+	case n.active.firewall == blocksPods, n.active.firewall == blocksEtcd:
+		check.Problem = "the node blocks new connections"
+	}
+
+	return check
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"slices"
+	"time"
+)
+
+// Urgent work goes back to a config that the node has run before. It needs only the node's Talos API, and is never undone.
+
+func (o *Operation) revert() Decision {
+	work := &o.State.Record.Work
+
+	switch unsafe := o.unsafe(); {
+	case o.applied():
+		return store(o.State.At(StepRecover, o.Now))
+	case unsafe != "":
+		return o.wait("%s", unsafe)
+	}
+
+	s := o.withBaseline()
+
+	switch {
+	case work.Reboot:
+		s.Record.Before.BootID = o.Node.BootID
+
+		return Decision{s.At(StepReboot, o.Now), Reboot{}}
+	case work.Try && !work.TakesBack:
+		return o.startTry(s) // the network may have changed since the node ran these settings, and no way back leads through a lost node
+	default:
+		return Decision{s.waiting("putting the previous config back"), Revert{}}
+	}
+}
+
+// goBack leaves the running work for the work that goes back. A drained node stays drained. For any other, the scheduler decides.
+func (o *Operation) goBack(s State) State {
+	s.Record.Verified = false
+
+	if !s.Record.cordons() || o.Settings.Hold.Blocks() {
+		return s.abandon(o.Now)
+	}
+
+	work := o.Assessment.Work
+	work.Urgent = true
+	work.Probes = nil
+
+	s.Record.Work = work
+	s.Record.Trial = o.trialOf(work)
+	s.Record.Cordoned = true
+	s.Record.Harm = Harm{}
+	s.Record.LostCalls = 0
+
+	return s.At(StepRevert, o.Now)
+}
+
+// mustGoBack reports whether the running step waits for something that the work that goes back has to repair, or has made pointless.
+func (o *Operation) mustGoBack() bool {
+	record := &o.State.Record
+	next := &o.Assessment.Work
+	due := next.TakesBack || next.Returns && o.Orders.Urgent
+
+	switch record.Step {
+	case StepRecover:
+		return due && !record.Work.Urgent
+	case StepVerify:
+		return due && next.Key != record.Work.Key
+	case StepRestore:
+		justTried := record.Work.Urgent && next.Key == record.Work.Key && o.elapsed() < o.Timing.Backoff
+		urgentlyDue := due && o.Orders.Urgent
+
+		return urgentlyDue && !justTried && !o.Settings.Hold.Blocks()
+	default:
+		return false
+	}
+}
+
+// awaitedElsewhere reports whether a step that follows the uncordon should end, because the node has to go back.
+func (o *Operation) awaitedElsewhere() bool {
+	next := &o.Assessment.Work
+	mustReturn := next.Returns && (o.Orders.Urgent || o.State.Record.Stuck)
+
+	return next.TakesBack || mustReturn
+}
+
+// recoveryTime is how long a node may need to show the effect of a config that was put back.
+func (t Timing) recoveryTime(work Work) time.Duration {
+	if work.Light || work.Try {
+		return t.TryTimeout
+	}
+
+	return t.RestartTimeout
+}
+
+// repaired records whether the return to a kept config has ended a failure of this node.
+func (o *Operation) repaired(s State) State {
+	own := []string{symptomNode, symptomEndpoint, etcdSymptom(o.Disruption.Machine).Name}
+
+	if trial := &s.History.Trial; s.Record.Work.Returns {
+		trial.Repaired = trial.Repaired || slices.ContainsFunc(trial.Failing, func(name string) bool { return slices.Contains(own, name) })
+	}
+
+	return s
+}

@@ -1,0 +1,345 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// rolloutGap is how long a rollout can pause and still continue as one unit.
+const rolloutGap = time.Hour
+
+// Verdict is what Watch has decided for a cluster. The zero value decides nothing.
+type Verdict struct {
+	// Culprit names the Machine on which Failure is to be stored. That starts taking a rollout back.
+	Culprit string
+	Failure Failure
+
+	// Orders holds those that are not the zero value, by Machine.
+	Orders map[string]Orders
+
+	// Symptoms are the current ones. The next call of Watch needs them.
+	Symptoms Symptoms
+
+	// Watching is true while a rollout can still be taken back. Suspect is a symptom that will have that effect if it lasts.
+	Watching bool
+	Suspect  string
+
+	// Insisted is true if the user insists on the desired configs.
+	Insisted bool
+
+	// Repairing is true if returning to a kept config has repaired a node. The other nodes then follow it for good.
+	Repairing bool
+
+	// EndpointFails is true if the control-plane endpoint does not serve now. EndpointDown is set once that has outlasted the tolerance,
+	// unless an operation explains it.
+	EndpointFails bool
+	EndpointDown  string
+
+	// rollouts holds the rollouts that can continue, by both parts of their Change. failed holds those that are to be taken back.
+	rollouts map[string]string
+	failed   map[string]bool
+}
+
+func (v Verdict) rolloutOf(change Change) string {
+	if rollout, found := v.rollouts[change.Revision]; found {
+		return rollout
+	}
+
+	return v.rollouts[change.Paths]
+}
+
+// baseline returns the names of the symptoms that a change on a Machine is not blamed for.
+func (v Verdict) baseline(orders Orders) []string {
+	var names []string
+
+	for key := range v.Symptoms {
+		if key.Machine == "" {
+			names = append(names, key.Name)
+		}
+	}
+
+	if orders.Failing {
+		names = append(names, symptomNode)
+	}
+
+	slices.Sort(names)
+
+	return names
+}
+
+// watcher is a Cluster with the state of its rollouts.
+type watcher struct {
+	*Cluster
+	Verdict // the new one, which hides the Cluster's
+
+	// latest is the Machine that last got a change that is still desired, and is nil unless that was within the watch period.
+	latest *Machine
+
+	// watched holds the rollouts within the watch period.
+	watched map[string]bool
+
+	// returnFailed is when a return that began on a healthy cluster was last worked on, if it has failed.
+	returnFailed time.Time
+}
+
+// Watch judges the config rollouts of a cluster. If something that was healthy before fails while a change rolls out, or within the watch
+// period after it, the change is taken back on every node that has it. before are the symptoms of the previous call, or nil.
+func Watch(cluster Cluster, before Symptoms) Verdict {
+	w := &watcher{Cluster: &cluster, watched: map[string]bool{}}
+	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, failed: map[string]bool{}}
+	w.EndpointFails = cluster.Vitals.Endpoint != ""
+	w.Vitals.APIServers = cluster.Vitals.APIServers.given(w.EndpointFails)
+	w.Insisted = cluster.Insist != "" && cluster.Insist == cluster.Revision
+
+	for i := range w.Machines {
+		if m := &w.Machines[i]; !m.Deleting {
+			w.index(m)
+		}
+	}
+
+	w.observe(before)
+
+	if !w.Insisted {
+		w.inheritFailures()
+		w.judge()
+	}
+
+	for i := range w.Machines {
+		if orders := w.ordersFor(&w.Machines[i]); orders != (Orders{}) {
+			w.Orders[w.Machines[i].Name] = orders
+		}
+	}
+
+	return w.Verdict
+}
+
+// onTrial reports whether the Machine's last config change is still desired.
+func (m *Machine) onTrial() bool {
+	trial := &m.State.History.Trial
+
+	return trial.Rollout != "" && !m.Deleting && !m.Assessment.Supersedes(KindConfig, trial.Goal)
+}
+
+// changing reports whether an operation is working on the Machine's trial.
+func (m *Machine) changing() bool {
+	record := &m.State.Record
+
+	return record.Work.Kind == KindConfig && record.Work.Goal == m.State.History.Trial.Goal
+}
+
+func (w *watcher) index(m *Machine) {
+	trial := &m.State.History.Trial
+
+	w.indexFailure(m)
+
+	if !m.onTrial() {
+		return
+	}
+
+	age := w.Now.Sub(trial.Time)
+
+	// An unreachable node cannot tell whether its change is still desired.
+	confirmed := age < rolloutGap && m.Assessment.Goals[KindConfig] == trial.Goal
+
+	if confirmed && trial.reversible() {
+		w.rollouts[trial.Change.Revision] = trial.Rollout
+		w.rollouts[trial.Change.Paths] = trial.Rollout
+	}
+
+	w.Repairing = w.Repairing || trial.Repaired && confirmed
+
+	inProgress := m.changing() && !m.State.Record.Stuck
+	watchEnded := age >= w.Timing.Watch && !inProgress
+
+	if watchEnded || trial.Final {
+		return
+	}
+
+	w.watched[trial.Rollout] = true
+
+	if w.latest == nil || trial.Time.After(w.latest.State.History.Trial.Time) {
+		w.latest = m
+	}
+}
+
+func (w *watcher) indexFailure(m *Machine) {
+	failure := &m.State.Failure
+	trial := &m.State.History.Trial
+
+	if failure.Rollout == "" || w.Insisted || m.Assessment.Supersedes(KindConfig, failure.Goal) {
+		return
+	}
+
+	w.failed[failure.Rollout] = true
+
+	if trial.Returns && len(trial.Failing) == 0 {
+		w.returnFailed = trial.Time
+	}
+}
+
+// inheritFailures moves the failure of a Machine that is being deleted to another one of its rollout, so that the rollout stays stopped.
+func (w *watcher) inheritFailures() {
+	for i := range w.Machines {
+		deleted := &w.Machines[i]
+		failure := deleted.State.Failure
+
+		if !deleted.Deleting || failure.Rollout == "" || w.failed[failure.Rollout] {
+			continue
+		}
+
+		successor := slices.IndexFunc(w.Machines, func(m Machine) bool { return m.onTrial() && m.State.History.Trial.Rollout == failure.Rollout })
+		if successor < 0 {
+			continue
+		}
+
+		failure.Goal = w.Machines[successor].State.History.Trial.Goal
+		w.Culprit = w.Machines[successor].Name
+		w.Failure = failure
+		w.failed[failure.Rollout] = true
+
+		return
+	}
+}
+
+// suspected reports whether a failure can still take the Machine's change back.
+func (w *watcher) suspected(m *Machine) bool {
+	trial := &m.State.History.Trial
+
+	return m.onTrial() && trial.reversible() && !w.failed[trial.Rollout]
+}
+
+// judge finds the first symptom that a watched change is to blame for.
+func (w *watcher) judge() {
+	var members []*Machine
+
+	for i := range w.Machines {
+		m := &w.Machines[i]
+		if !w.suspected(m) {
+			continue
+		}
+
+		if record := &m.State.Record; m.changing() && record.Stuck && record.Step == StepReboot {
+			w.convict(m, "the node did not return from its reboot")
+		}
+
+		if w.watched[m.State.History.Trial.Rollout] {
+			members = append(members, m)
+		}
+	}
+
+	w.Watching = len(members) > 0
+
+	for _, key := range w.Symptoms.oldestFirst() {
+		symptom := w.Symptoms[key]
+		if !symptom.New {
+			continue
+		}
+
+		switch culprit := culpritOf(key, members); {
+		case culprit == nil:
+		case symptom.Lasting:
+			w.convict(culprit, symptom.Problem)
+		case w.Suspect == "":
+			w.Suspect = symptom.Problem
+		}
+	}
+}
+
+// culpritOf returns the Machine whose change may have caused a symptom, or nil. A node is held only against its own change, and etcd
+// only against a change of the control plane.
+func culpritOf(key SymptomKey, members []*Machine) *Machine {
+	var culprit *Machine
+
+	for _, m := range members {
+		ownSymptom := key.Machine == m.Name
+		clusterSymptom := key.Machine == "" && (key.Name == symptomEndpoint || m.ControlPlane)
+		related := ownSymptom || clusterSymptom
+
+		if related && (culprit == nil || m.State.History.Trial.Time.After(culprit.State.History.Trial.Time)) {
+			culprit = m
+		}
+	}
+
+	return culprit
+}
+
+// convict keeps the first cause.
+func (w *watcher) convict(m *Machine, cause string) {
+	if w.Culprit != "" {
+		return
+	}
+
+	trial := &m.State.History.Trial
+	message := fmt.Sprintf(harmFormat, trial.Summary, cause)
+
+	w.Culprit = m.Name
+	w.Failure = Failure{Kind: KindConfig, Goal: trial.Goal, Message: prose.Shorten(message), Rollout: trial.Rollout}
+
+	if m.State.Failure.Goal == trial.Goal {
+		w.Failure.Message = m.State.Failure.Message
+	}
+}
+
+func (w *watcher) ordersFor(m *Machine) Orders {
+	trial := &m.State.History.Trial
+	_, failing := w.Symptoms[SymptomKey{symptomNode, m.Name}]
+
+	return Orders{
+		TakeBack: m.onTrial() && trial.reversible() && w.failed[trial.Rollout],
+		Urgent:   m.Assessment.Work.GoesBack() && w.urgent(m),
+		Failing:  failing,
+	}
+}
+
+// urgent reports whether work that goes back skips the ordinary steps. A reboot does only on a node that is itself unhealthy. While
+// the user's own return is watched, a new symptom does not hurry it: the return may be its cause. Once that return has failed, a later
+// symptom does not either: the cluster was healthy without the return, and not with it.
+func (w *watcher) urgent(m *Machine) bool {
+	work := &m.Assessment.Work
+	certain := work.TakesBack || w.Repairing
+
+	established := func(key SymptomKey) bool { return w.established(w.Symptoms[key], certain) }
+	nodeFails := established(SymptomKey{symptomNode, m.Name})
+
+	if work.Reboot {
+		apiDown := established(SymptomKey{Name: symptomEndpoint}) && !w.Vitals.APIServers.servedBy(m.Name)
+		nodeDown := nodeFails && m.Unavailable
+		controlPlaneFails := m.ControlPlane && (apiDown || established(etcdSymptom(m.Name)))
+
+		return nodeDown || controlPlaneFails
+	}
+
+	if certain || nodeFails || w.crashesNowAndThen(m) {
+		return true
+	}
+
+	for key := range w.Symptoms {
+		if key.Machine == "" && established(key) {
+			return true
+		}
+	}
+
+	return false
+}
+
+// established reports whether a symptom lasts, and cannot be the effect of a return.
+func (w *watcher) established(symptom Symptom, certain bool) bool {
+	afterFailedReturn := !w.returnFailed.IsZero() && symptom.Since.Sub(w.returnFailed) > w.Timing.Watch
+	mayStemFromReturn := symptom.New || afterFailedReturn
+
+	return symptom.Lasting && (certain || !mayStemFromReturn)
+}
+
+// crashesNowAndThen reports whether the node's API server is down, after an ordinary attempt had to wait for one. API servers that keep
+// crashing never fail for long, and never all serve for long enough either.
+func (w *watcher) crashesNowAndThen(m *Machine) bool {
+	postponed := !m.postponedUntil().IsZero()
+	apiServerDown := m.ControlPlane && !w.Vitals.APIServers.servedBy(m.Name)
+
+	return apiServerDown && postponed && w.returnFailed.IsZero()
+}
