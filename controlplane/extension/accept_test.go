@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-// situation is a Cluster with one worker, which is to get Kubernetes 1.36.
+// situation is a Cluster with one worker that is being upgraded to Kubernetes 1.36.
 type situation struct {
 	tcp     controlplanev1.TalosControlPlane
 	machine clusterv1.Machine
@@ -62,7 +62,7 @@ func (s *situation) extension(t *testing.T) *Extension {
 	return &Extension{Client: c}
 }
 
-func TestAcceptsOnlyUpdatesThatWillBeApplied(t *testing.T) {
+func TestExtensionAcceptsOnlyInPlaceUpdatesThatWillBeApplied(t *testing.T) {
 	const report, planOnly, oldTalos = controlplanev1.ReportConfigChanges, controlplanev1.PlanOnlyMode, "v1.12.11"
 
 	for name, test := range map[string]struct {
@@ -99,7 +99,7 @@ func TestAcceptsOnlyUpdatesThatWillBeApplied(t *testing.T) {
 			g.Expect(forMachine.Status).To(Equal(hooksv1.ResponseStatusSuccess), forMachine.Message)
 			g.Expect(forMachine.MachinePatch.IsDefined()).To(Equal(test.accepted), "CanUpdateMachine")
 
-			// The template lacks the Machine's own labels.
+			// A MachineSet's template lacks the labels that are specific to one Machine.
 			set := hooksv1.CanUpdateMachineSetRequestObjects{BootstrapConfigTemplate: config}
 			set.MachineSet.Namespace, set.MachineSet.Name, set.MachineSet.Spec.Template.Spec = "team", "old", s.machine.Spec
 			forSet := &hooksv1.CanUpdateMachineSetResponse{}

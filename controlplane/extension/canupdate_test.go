@@ -8,7 +8,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-func TestPatches(t *testing.T) {
+func TestCanUpdateReturnsPatchesForInPlaceChanges(t *testing.T) {
 	for name, test := range map[string]struct {
 		desired bootstrapv1.TalosConfigSpec
 		want    string

@@ -13,14 +13,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
-// Values stay in the cache for a cluster's own Secrets and its kubeconfig only, and never for a machine's.
-func TestCachedSecrets(t *testing.T) {
+// The cache keeps the values of the cluster-wide Secrets and the kubeconfig, never those of a machine's bootstrap data.
+func TestCacheKeepsValuesOnlyOfClusterSecrets(t *testing.T) {
 	tests := map[string]struct{ name, want string }{
-		"bundle":        {"c-talos", "secret"},
-		"authority":     {"c-ca", "secret"},
-		"kubeconfig":    {"c-kubeconfig", "secret"},
-		"machine":       {"c-cp-x7f2k", "-"},
-		"only a suffix": {"-talos", "-"},
+		"bundle":                {"c-talos", "secret"},
+		"authority":             {"c-ca", "secret"},
+		"kubeconfig":            {"c-kubeconfig", "secret"},
+		"machine":               {"c-cp-x7f2k", "-"},
+		"name is only a suffix": {"-talos", "-"},
 	}
 
 	for name, test := range tests {
@@ -39,8 +39,7 @@ func TestCachedSecrets(t *testing.T) {
 	}
 }
 
-// Of a Node, what makes up most of it is left out, and what tells how it is stays.
-func TestStripNode(t *testing.T) {
+func TestCachedNodeKeepsHealthAndDropsBulkyFields(t *testing.T) {
 	g := NewWithT(t)
 
 	spec := corev1.NodeSpec{ProviderID: "sim:///a", Unschedulable: true}
@@ -61,8 +60,7 @@ func TestStripNode(t *testing.T) {
 	g.Expect(stripped).To(Equal(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n"}, Spec: spec, Status: status}))
 }
 
-// Only Clusters whose control plane is a TalosControlPlane are connected to.
-func TestIsOurs(t *testing.T) {
+func TestOnlyClustersWithATalosControlPlaneAreConnected(t *testing.T) {
 	g := NewWithT(t)
 
 	of := func(group, kind string) *clusterv1.Cluster {

@@ -26,6 +26,7 @@ func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, o
 		ClusterCache: shared.ClusterCache, Talos: pool, Clock: shared.Clock, Pod: options.Pod, SnapshotRoot: options.SnapshotRoot,
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
 		OperationTiming: options.OperationTiming,
+		RunsOutside:     options.RunsOutside,
 	}
 
 	return reconciler.SetupWithManager(mgr, options.Concurrency)

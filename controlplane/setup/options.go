@@ -40,6 +40,9 @@ type Options struct {
 	// OperationTiming holds the delays that the safety of node operations depends on.
 	OperationTiming nodeops.Timing
 
+	// RunsOutside is true if the manager runs in none of the clusters that it manages.
+	RunsOutside bool
+
 	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
 	SnapshotRoot string
 
@@ -87,6 +90,8 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval,
 		"Interval between probes of control-plane nodes while waiting for a change. New nodes are probed more often.")
 	addTimingFlags(set, &o.OperationTiming)
+	set.BoolVar(&o.RunsOutside, "runs-outside", o.RunsOutside,
+		"Set if the manager runs outside all clusters that it manages. It then retries a control-plane change that Talos undid for lack of confirmation.")
 	set.StringVar(&o.SnapshotRoot, "etcd-snapshot-root", o.SnapshotRoot,
 		"Absolute path of the directory that TalosControlPlanes may store etcd snapshots in. If unset, only S3 is allowed.")
 	set.IntVar(&o.ClusterCacheConcurrency, "clustercache-concurrency", o.ClusterCacheConcurrency,

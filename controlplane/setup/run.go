@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spf13/pflag"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
@@ -23,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload/restconfig"
 )
 
 // managerName is the manager's name in user agents, events and leases.
@@ -35,6 +37,13 @@ const managerName = "ichor-controlplane-manager"
 
 // Run runs the manager with command-line arguments until ctx is done. Help goes to out.
 func Run(ctx context.Context, version string, args []string, out io.Writer) error {
+	return program().Run(ctx, version, args, out)
+}
+
+// Flags returns the manager's flags with their defaults.
+func Flags() (*pflag.FlagSet, error) { return program().Flags() }
+
+func program() launch.Program {
 	options := NewOptions()
 
 	return launch.Program{
@@ -45,7 +54,7 @@ func Run(ctx context.Context, version string, args []string, out io.Writer) erro
 		NewManager: func(ctx context.Context, config *rest.Config) (ctrl.Manager, error) {
 			return NewManager(ctx, config, options)
 		},
-	}.Run(ctx, version, args, out)
+	}
 }
 
 // NewManager returns a manager with all webhooks and reconcilers, ready to start. The change functions may modify the
@@ -120,7 +129,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 // manager, regardless of the binary's name.
 func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (clustercache.ClusterCache, error) {
 	clusters, err := clustercache.SetupWithManager(ctx, mgr, clustercache.Options{
-		SecretClient:     mgr.GetClient(),
+		SecretClient:     restconfig.Secrets{Reader: mgr.GetClient()},
 		WatchFilterValue: options.WatchFilter,
 		ClusterFilter:    isOurs,
 		Cache:            workloadCache(),

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/controlplane/setup"
 )
 
-func TestRunRefusesFlags(t *testing.T) {
+func TestRunRejectsInvalidFlags(t *testing.T) {
 	tests := map[string]struct {
 		args []string
 		want string
@@ -38,7 +38,7 @@ func TestRunRefusesFlags(t *testing.T) {
 }
 
 // contract: the manager has the flags --namespace and --watch-filter.
-func TestRunHelp(t *testing.T) {
+func TestHelpListsTheContractFlags(t *testing.T) {
 	g := NewWithT(t)
 	out := &bytes.Buffer{}
 

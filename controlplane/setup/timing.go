@@ -14,17 +14,22 @@ import (
 
 func addTimingFlags(set *pflag.FlagSet, timing *nodeops.Timing) {
 	set.DurationVar(&timing.Settle, "operation-settle-period", timing.Settle,
-		"How long a node must stay healthy with a live change that restarts no control-plane component.")
+		"How long a worker must stay healthy after a live change, and any node after an Immediate change. "+
+			"Once one node has passed an Immediate change, the others are checked only once.")
 	set.DurationVar(&timing.Stability, "operation-stability-period", timing.Stability,
-		"How long a control-plane node must stay healthy, without a restart, after any other change or a reboot.")
+		"How long a control-plane node must stay healthy, without a restart, after a reboot or a change that is not Immediate.")
 	set.DurationVar(&timing.Grace, "operation-call-grace-period", timing.Grace,
-		"How long a call may take to reach a node before it counts as lost.")
+		"How long a call may take to reach a node before it is considered lost.")
 	set.DurationVar(&timing.TryTimeout, "operation-try-timeout", timing.TryTimeout,
-		"When Talos undoes an unconfirmed change that restarts nothing.")
+		"Timeout after which Talos undoes an unconfirmed Immediate change, or an unconfirmed Try change on a worker.")
 	set.DurationVar(&timing.RestartTimeout, "operation-restart-timeout", timing.RestartTimeout,
-		"When Talos undoes an unconfirmed change that may restart the kubelet or a control-plane component.")
+		"Timeout after which Talos undoes an unconfirmed live change that may restart the kubelet or a control-plane component.")
 	set.DurationVar(&timing.Backoff, "operation-retry-delay", timing.Backoff,
 		"Delay before a postponed node operation is retried.")
+	set.DurationVar(&timing.Watch, "operation-watch-period", timing.Watch,
+		"How long the cluster is monitored after a config change reaches the last node. A failure in this period takes the change back.")
+	set.DurationVar(&timing.Tolerance, "operation-failure-period", timing.Tolerance,
+		"How long the endpoint or a probe must keep failing to be considered failed. Nodes and etcd members get three times as long.")
 }
 
 // validateTiming rejects timeouts within which no change could be confirmed.
@@ -45,6 +50,8 @@ func validateTiming(timing nodeops.Timing) error {
 	atLeast("try-timeout", timing.TryTimeout, timing.Settle+2*timing.Grace, toConfirm)
 	atLeast("restart-timeout", timing.RestartTimeout, timing.Stability+2*timing.Grace, toConfirm)
 	atLeast("retry-delay", timing.Backoff, time.Second, "")
+	atLeast("failure-period", timing.Tolerance, time.Second, "")
+	atLeast("watch-period", timing.Watch, 3*timing.Tolerance, ", the time in which a node counts as failed")
 
 	return errors.Join(faults...)
 }

@@ -28,6 +28,9 @@ const (
 	// Machine and Cluster are those of the host's claim.
 	Machine Field = "machine"
 	Cluster Field = "cluster"
+
+	// Hostname matches the static hostname of a claimed host, and the name of its Node.
+	Hostname Field = "hostname"
 )
 
 // Nobody is the Holder of a host that no TalosHostMachine holds.
@@ -40,6 +43,11 @@ func Add(ctx context.Context, indexer client.FieldIndexer) error {
 		Holder:  func(host *infrastructurev1.TalosHost) []string { return []string{recordOf(host).Holder()} },
 		Machine: func(host *infrastructurev1.TalosHost) []string { return []string{recordOf(host).Claim.MachineName} },
 		Cluster: func(host *infrastructurev1.TalosHost) []string { return []string{recordOf(host).Claim.ClusterName} },
+		Hostname: func(host *infrastructurev1.TalosHost) []string {
+			record := recordOf(host)
+
+			return []string{record.Hostname, record.NodeName}
+		},
 	} {
 		err := indexer.IndexField(ctx, &infrastructurev1.TalosHost{}, string(field), func(object client.Object) []string {
 			host, _ := object.(*infrastructurev1.TalosHost)

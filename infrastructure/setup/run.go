@@ -75,7 +75,8 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 	o.Options.AddFlags(set, "TalosHosts and TalosHostMachines")
 
 	set.DurationVar(&o.HealthInterval, "health-interval", o.HealthInterval, "Interval between probes of a ready host.")
-	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval, "Interval between probes of any other host, and between attempts to link a Node.")
+	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval,
+		"Interval between probes of a host that is not ready, and between attempts to link a Node.")
 	set.DurationVar(&o.Timing.ReleaseTimeout, "release-timeout", o.Timing.ReleaseTimeout,
 		"How long the deletion of a Machine waits for its host to return to maintenance mode. The host is then retained.")
 }
@@ -98,6 +99,13 @@ func (o *Options) Validate() error {
 
 // Run runs the manager with command-line arguments until ctx is done. Help goes to out.
 func Run(ctx context.Context, version string, args []string, out io.Writer) error {
+	return program().Run(ctx, version, args, out)
+}
+
+// Flags returns the manager's flags with their defaults.
+func Flags() (*pflag.FlagSet, error) { return program().Flags() }
+
+func program() launch.Program {
 	options := NewOptions()
 
 	return launch.Program{
@@ -105,7 +113,7 @@ func Run(ctx context.Context, version string, args []string, out io.Writer) erro
 		NewManager: func(ctx context.Context, config *rest.Config) (ctrl.Manager, error) {
 			return NewManager(ctx, config, options)
 		},
-	}.Run(ctx, version, args, out)
+	}
 }
 
 // NewManager returns a manager with both reconcilers, ready to start. The change functions may modify the controller-runtime options.

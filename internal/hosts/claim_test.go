@@ -26,7 +26,7 @@ func withRole(role string) hosts.Request {
 	return hosts.Request{HostSelection: infrastructurev1.HostSelection{HostSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"role": role}}}}
 }
 
-func TestChoose(t *testing.T) {
+func TestOnlyAnAvailableMatchingHostIsChosen(t *testing.T) {
 	named := func(name, domain string) hosts.Request {
 		return hosts.Request{HostSelection: infrastructurev1.HostSelection{HostName: name}, FailureDomain: domain}
 	}
@@ -37,7 +37,7 @@ func TestChoose(t *testing.T) {
 		request hosts.Request
 		change  func(host)
 
-		// problem is empty if the host is chosen.
+		// problem is the reason why the host is not chosen, or empty if it is.
 		problem string
 	}{
 		"by label":             {request: withRole("worker")},
@@ -84,7 +84,7 @@ func TestMachinesPreferDifferentHosts(t *testing.T) {
 		preferred[chosen.Name] = true
 	}
 
-	// Random choices would give about 63.
+	// Uniformly random choices would give about 63 distinct hosts.
 	if len(preferred) < count/2 {
 		t.Errorf("%d Machines prefer only %d hosts", count, len(preferred))
 	}

@@ -20,15 +20,6 @@ func Paused(object metav1.Object) bool {
 	return paused || moving
 }
 
-// PausedCondition returns the Paused condition of a TalosHost or a TalosHostMachine.
-func PausedCondition(paused bool) metav1.Condition {
-	if paused {
-		return metav1.Condition{Type: clusterv1.PausedCondition, Status: metav1.ConditionTrue, Reason: clusterv1.PausedReason}
-	}
-
-	return metav1.Condition{Type: clusterv1.PausedCondition, Status: metav1.ConditionFalse, Reason: clusterv1.NotPausedReason}
-}
-
 // Status is the reason and the message of a condition.
 type Status struct{ Reason, Message string }
 

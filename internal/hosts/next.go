@@ -69,6 +69,10 @@ func (s Snapshot) claimed() Decision {
 		return s.free()
 	}
 
+	if s.Record.Adopted {
+		return s.adopting()
+	}
+
 	if problem := s.notConfigurable(); problem.isSet() {
 		return s.stay(problem)
 	}
@@ -78,7 +82,21 @@ func (s Snapshot) claimed() Decision {
 			"is waiting for the bootstrap data of Machine %s; if this lasts, see its TalosConfig", s.Record.Claim.MachineName))
 	}
 
+	// The hostname is recorded first, so that of two hosts that are claimed at once, the later one sees the other's.
+	if hostname := s.Install.Config.Hostname; s.Record.Hostname != hostname {
+		s.Record.Hostname = hostname
+
+		return s.stay(s.status(infrastructurev1.WaitingForBootstrapDataReason, "is checking the config of Machine %s", s.Record.Claim.MachineName))
+	}
+
+	s.Record.Schematic = cmp.Or(s.Record.Schematic, s.Install.awaitedSchematic())
+
+	if problem := s.doomed(); problem.isSet() {
+		return s.stay(problem)
+	}
+
 	s.Record.Phase, s.Record.SystemUUID = infrastructurev1.HostProvisioning, s.Node.SystemUUID
+	s.Record.Container = s.Node.InContainer()
 
 	return s.call(ApplyConfig, s.starting())
 }
@@ -185,7 +203,8 @@ func (s Snapshot) wrongFingerprint() Status {
 	}
 
 	return s.status(infrastructurev1.IdentityMismatchReason,
-		"has another certificate than expected; it changes at each boot, so copy spec.certificateFingerprint from the console again")
+		"has another certificate than expected. Talos replaces it at each boot, every 12 hours, and when the host's time or address changes; "+
+			"copy spec.certificateFingerprint from the console again, shortly before the host is claimed")
 }
 
 // settled reports whether the last call has had time to take effect.

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
@@ -22,7 +24,7 @@ var (
 	claim = infrastructurev1.HostClaim{ClusterName: "c", MachineName: "m", HostMachineName: "hm"}
 )
 
-// in returns a host whose next step in a phase has no obstacle.
+// in returns a host in the given phase, with nothing that blocks its next step.
 func in(phase infrastructurev1.HostPhase) hosts.Snapshot {
 	s := hosts.Snapshot{
 		Now: start, Timing: hosts.DefaultTiming(), Name: "h", Spec: infrastructurev1.TalosHostSpec{Address: "192.0.2.1"},
@@ -71,7 +73,34 @@ func fingerprint(value string) change {
 	return func(s *hosts.Snapshot) { s.Spec.CertificateFingerprint = value }
 }
 
-func TestNext(t *testing.T) {
+const realUUID = "4c4c4544-0039-3510-8052-b7c04f4e3732"
+
+func container(s *hosts.Snapshot) { s.Node.Platform = "container" }
+
+func withIPv4Link(s *hosts.Snapshot) {
+	s.Node.Links = []infrastructurev1.HostLink{{Addresses: []string{"192.0.2.1/24"}}}
+}
+
+func at(address string) change { return func(s *hosts.Snapshot) { s.Spec.Address = address } }
+
+func uuid(value string) change {
+	return func(s *hosts.Snapshot) { s.Node.SystemUUID, s.Record.SystemUUID = value, value }
+}
+
+// install gives the host a first config for a Cluster with Talos' default subnets.
+func install(install hosts.Install) change {
+	install.Cluster = &clusterv1.Cluster{}
+
+	return func(s *hosts.Snapshot) { s.Install = install }
+}
+
+var unregistered = hosts.Install{
+	Config: hosts.Config{Installer: "factory/abc:v1"}, SchematicProblem: "no zsf", Schematics: []string{"abc"}, ToRegister: []string{"abc"},
+}
+
+func awaited(s *hosts.Snapshot) { s.Record.Schematic = "abc" }
+
+func TestHostAdvancesThroughItsLifecyclePhases(t *testing.T) {
 	// want is the next phase, the call if there is one, and the reason. The part after a colon must be in the message.
 	type row struct {
 		changes []change
@@ -94,6 +123,22 @@ func TestNext(t *testing.T) {
 		infrastructurev1.HostClaimed: {
 			"ready":                    given("Provisioning ApplyConfig Provisioning"),
 			"matching fingerprint":     given("Provisioning ApplyConfig Provisioning", fingerprint("boot")),
+			"renewed certificate":      given("Claimed IdentityMismatch: every 12 hours", fingerprint("other")),
+			"suitable config":          given("Provisioning ApplyConfig Provisioning", install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), uuid(realUUID)),
+			"in the service subnet":    given("Claimed ConfigUnsuitable: service subnet 10.96.0.0/12", install(hosts.Install{}), at("10.100.0.11")),
+			"only IPv6":                given("Claimed ConfigUnsuitable: no node IP", install(hosts.Install{}), at("2001:db8::11")),
+			"IPv6 beside IPv4":         given("Provisioning ApplyConfig Provisioning", install(hosts.Install{}), at("2001:db8::11"), withIPv4Link),
+			"placeholder UUID":         given("Claimed ConfigUnsuitable: nodeID", install(hosts.Install{Config: hosts.Config{NodeIDKey: true}}), uuid("")),
+			"hostname not recorded":    given("Claimed WaitingForBootstrapData", install(hosts.Install{Config: hosts.Config{Hostname: "a"}})),
+			"copied hostname":          given("Claimed ConfigUnsuitable: TalosHost twin", install(hosts.Install{SameHostname: "twin"})),
+			"unregistered schematic":   given("Claimed WaitingForSchematic: no zsf", install(unregistered)),
+			"another pool's schematic": given("Provisioning ApplyConfig Provisioning", install(hosts.Install{SchematicProblem: "no zsf", ToRegister: []string{"abc"}})),
+			"registration turned off":  given("Provisioning ApplyConfig Provisioning", install(hosts.Install{Schematics: []string{"abc"}}), awaited),
+			"schematic replaced":       given("Claimed ConfigUnsuitable: no longer has", install(hosts.Install{Schematics: []string{"def"}}), awaited),
+			"copied static address":    given("Claimed ConfigUnsuitable: TalosHost twin", install(hosts.Install{SameAddress: "twin"})),
+			"IPv4 from the config":     given("Provisioning ApplyConfig Provisioning", install(hosts.Install{Config: hosts.Config{Addresses: []string{"192.0.2.9"}}}), at("2001:db8::11")),
+			"node IP from the config":  given("Provisioning ApplyConfig Provisioning", install(hosts.Install{Config: hosts.Config{SelectsNodeIP: true}}), at("2001:db8::11")),
+			"needs no installer":       given("Provisioning ApplyConfig Provisioning", install(unregistered), container),
 			"other fingerprint":        given("Claimed IdentityMismatch: spec.certificateFingerprint", fingerprint("other")),
 			"other hardware":           given("Claimed IdentityMismatch", swapped),
 			"duplicate address":        given("Claimed DuplicateAddress", duplicate),
@@ -128,6 +173,7 @@ func TestNext(t *testing.T) {
 			"drained":                      given("Releasing Reset Releasing", drained),
 			"drain was skipped":            given("Retained Retained: did not drain", drained, func(s *hosts.Snapshot) { s.Claimant.DrainSkipped = true }),
 			"Cluster is deleted":           given("Retained Retained: Cluster c", drained, teardown),
+			"a container's Cluster is too": given("Retained Retained: delete the container", drained, teardown, container),
 			"Cluster is deleted, Reset":    given("Releasing Reset Releasing", drained, teardown, policy(infrastructurev1.ReleaseReset)),
 			"Retain":                       given("Retained Retained: policy is Retain", drained, policy(infrastructurev1.ReleaseRetain)),
 			"container":                    given("Retained ShutDown Retained: container", drained, func(s *hosts.Snapshot) { s.Node.Platform = "container" }),
@@ -175,7 +221,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-func TestStoredRecordOpens(t *testing.T) {
+func TestStoredHostRecordIsDecodedAndValidated(t *testing.T) {
 	const stored = `{"phase":"Releasing","claim":{"clusterName":"c","machineName":"m","hostMachineName":"hm"},"systemUUID":"u","nodeName":"n",` +
 		`"lastCall":"2026-01-01T00:00:00Z","released":"2026-01-01T00:00:00Z","wiped":true,"problem":"p"}`
 

@@ -18,11 +18,23 @@ type Record struct {
 	Phase infrastructurev1.HostPhase `json:"phase"`
 	Claim infrastructurev1.HostClaim `json:"claim,omitzero"`
 
+	// Adopted is true if the host ran as a node before its claim. It never receives a config.
+	Adopted bool `json:"adopted,omitempty"`
+
 	// SystemUUID is the one that the host reported when it was last available. It outlives claims.
 	SystemUUID string `json:"systemUUID,omitempty"`
 
 	// NodeName is the name under which the host's kubelet registers.
 	NodeName string `json:"nodeName,omitempty"`
+
+	// Hostname is the static one in the config of the claim, if that has one.
+	Hostname string `json:"hostname,omitempty"`
+
+	// Schematic is the ID of the config's schematic, if the host had to wait for its registration.
+	Schematic string `json:"schematic,omitempty"`
+
+	// Container is true if Talos runs in a container, which cannot be reset.
+	Container bool `json:"container,omitempty"`
 
 	// LastCall is when a config or a reset was last sent, and Released when the release began.
 	LastCall time.Time `json:"lastCall,omitzero"`
@@ -72,7 +84,9 @@ func (r Record) Holder() string {
 }
 
 // MayBeNode reports whether the host may run with the config of its claim, and is therefore queried with its cluster's credentials.
-func (r Record) MayBeNode() bool { return r.Holder() != "" && r.Phase != infrastructurev1.HostClaimed }
+func (r Record) MayBeNode() bool {
+	return r.Holder() != "" && (r.Adopted || r.Phase != infrastructurev1.HostClaimed)
+}
 
 // freed returns the record without its claim.
 func (r Record) freed() Record {

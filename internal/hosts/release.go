@@ -84,6 +84,8 @@ func (s Snapshot) whyRetain() string {
 	switch policy := s.Spec.Release.Policy; {
 	case policy == infrastructurev1.ReleaseRetain:
 		return "spec.release.policy is Retain"
+	case s.Record.Adopted && policy != infrastructurev1.ReleaseReset:
+		return "it was adopted, and spec.release.policy is not Reset"
 	case s.Claimant.Machine != Deleting:
 		return "Machine " + s.Record.Claim.MachineName + " was removed before its deletion had finished"
 	case s.Claimant.Teardown && policy != infrastructurev1.ReleaseReset:
@@ -97,6 +99,7 @@ func (s Snapshot) whyRetain() string {
 
 func (s Snapshot) retain(why string) Decision {
 	s.Record.Phase, s.Record.Problem = infrastructurev1.HostRetained, why
+	s.Record.Container = s.Record.Container || s.Node.InContainer()
 
 	return s.stay(s.retainedBecause(why))
 }
@@ -110,6 +113,11 @@ func (s Snapshot) retained() Decision {
 }
 
 func (s Snapshot) retainedBecause(why string) Status {
+	if s.Record.Container {
+		return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, delete the container and "+
+			"its volumes, and create it again with address %s", why, s.Spec.Address)
+	}
+
 	return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, erase them with: %s",
 		why, fmt.Sprintf(resetCommand, s.Spec.Address))
 }

@@ -31,7 +31,7 @@ type model struct {
 
 	hardware hardware
 
-	// off and swapped hide the machine: it is unreachable, or another has its address.
+	// off is true while the machine is unreachable, and swapped while another machine has its address.
 	off, swapped bool
 
 	// everDrained is true if Cluster API has finished draining the current Machine.
@@ -62,7 +62,7 @@ func (m *model) observe() hosts.Node {
 	return node
 }
 
-// reconcile takes one step. With faults, the write of the record, or the call after it, may be lost.
+// reconcile runs one reconcile of the host. With faults enabled, its status record or the Talos call after it may be lost.
 func (m *model) reconcile(faults bool) {
 	m.Node = m.observe()
 
@@ -177,7 +177,7 @@ func TestRandomSequences(t *testing.T) {
 			m.advance()
 		}
 
-		// Whatever state the host is in, and even if it stays unreachable, a deletion ends.
+		// A Machine's deletion completes whatever state its host is in, even if the host stays unreachable.
 		m.deleteMachine(false)
 
 		for range 200 {

@@ -22,6 +22,9 @@ type Snapshot struct {
 
 	Claimant Claimant
 	Node     Node
+
+	// Install is set while a claimed host's Machine has bootstrap data.
+	Install Install
 }
 
 // Timing holds the delays of the life cycle.
@@ -101,15 +104,29 @@ type Node struct {
 	// only to the boot that it was decided for.
 	Boot string
 
-	// The schematic that the host booted, its Secure Boot state, and its disks and links are set in maintenance mode.
+	// The schematic and extensions that the host booted, its Secure Boot state, and its disks and links are set in maintenance mode.
 	SchematicID, SchematicYAML string
+	Extensions                 []string
 	SecureBoot                 bool
 	Disks                      []infrastructurev1.HostDisk
+	DiskDetails                map[string]DiskDetails // by device path
 	Links                      []infrastructurev1.HostLink
 
 	// The rest is set for a member. Installed is false until Talos is on a disk. Busy is true while it installs, reboots or resets.
 	NodeName        string
 	Installed, Busy bool
+}
+
+// DiskDetails are the facts about a disk that only the choice of disks needs.
+type DiskDetails struct {
+	// BusPath names the port that the disk is attached to.
+	BusPath string
+
+	// Format is the partition table or file system that Talos recognizes. It recognizes neither MBR, NTFS nor exFAT.
+	Format string
+
+	// Partitions are the names of those that the kernel sees.
+	Partitions []string
 }
 
 // InContainer reports whether Talos runs in a container, which has no disks.

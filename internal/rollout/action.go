@@ -68,6 +68,9 @@ type (
 	// lock. It is only planned while the secrets are usable.
 	RecordBootstrap struct{ Record BootstrapRecord }
 
+	// RecordAdoption sets AdoptedAnnotation on the control plane.
+	RecordAdoption struct{}
+
 	// RecordServing sets ServedElsewhereAnnotation on the control plane.
 	RecordServing struct{}
 
@@ -136,6 +139,7 @@ func (AddHook) isAction()             {}
 func (RecordAddress) isAction()       {}
 func (RecordMember) isAction()        {}
 func (RecordBootstrap) isAction()     {}
+func (RecordAdoption) isAction()      {}
 func (RecordServing) isAction()       {}
 func (Bootstrap) isAction()           {}
 func (CreateMachine) isAction()       {}
@@ -165,7 +169,7 @@ func acts(a Action) bool {
 	switch a.(type) {
 	case Rest, Wait:
 		return false
-	case AdoptMachine, AddHook, RecordAddress, RecordMember, RecordBootstrap, RecordServing, Bootstrap, CreateMachine, DeleteMachine,
+	case AdoptMachine, AddHook, RecordAddress, RecordMember, RecordBootstrap, RecordAdoption, RecordServing, Bootstrap, CreateMachine, DeleteMachine,
 		RecordRemediation, ClearRemediation, ForwardLeadership, LeaveEtcd, RemoveEtcdMember, ShutDownNode, ReleaseHook, ReleaseHooks, DeleteMachines,
 		ReleaseControlPlane:
 		return true

@@ -9,8 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// apply carries an action out in the world, and says what is wrong with it. Half is for a controller that is killed in the middle of what
-// takes two writes.
+// apply performs a planned action on the model and returns any invariant violation. half simulates a controller that is killed between two
+// writes.
 func (w *world) apply(action rollout.Action, half bool) {
 	had := w.quorum(0)
 
@@ -28,7 +28,7 @@ func (w *world) apply(action rollout.Action, half bool) {
 		}
 	case rollout.RecordAddress:
 		if n := w.node(a.Machine); !n.provisioned || n.AddressRecorded {
-			w.against("an address of %s is noted down, which has none or has it noted down", a.Machine)
+			w.against("an address is recorded for %s, which has none or already has it recorded", a.Machine)
 		} else {
 			n.AddressRecorded = true
 		}
@@ -40,6 +40,8 @@ func (w *world) apply(action rollout.Action, half bool) {
 		if !half {
 			w.own = w.bundle
 		}
+	case rollout.RecordAdoption:
+		w.against("a control plane that is not being adopted is recorded as adopted")
 	case rollout.RecordServing:
 		w.recordServing()
 	case rollout.Bootstrap:
@@ -78,7 +80,7 @@ func (w *world) apply(action rollout.Action, half bool) {
 		w.whole()
 
 		if len(w.nodes) > 0 {
-			w.against("the control plane is let go with Machines left")
+			w.against("the control plane's finalizer is removed while Machines remain")
 		}
 
 		w.gone = true
@@ -91,18 +93,18 @@ func (w *world) apply(action rollout.Action, half bool) {
 	w.elect()
 
 	for _, n := range w.nodes {
-		n.earlier = nil // who acts observes after that
+		n.earlier = nil // the controller observes again after acting
 	}
 }
 
 func (w *world) whole() {
 	if !w.deleting || (!w.clusterGone && len(w.workers) > 0) {
-		w.against("the whole control plane goes too early")
+		w.against("the whole control plane is deleted too early")
 	}
 }
 
-// bootstrap has a node start a cluster of one member, which it has some ticks later, or never when what it does is lost. half: the controller
-// is killed before the call.
+// bootstrap makes a node start a single-member cluster some ticks later, or never if the call is lost. half kills the controller before the
+// call.
 func (w *world) bootstrap(machine string, half bool) {
 	if w.own.Record.Machine != machine || w.bundle.Record.Machine != machine {
 		w.against("etcd is bootstrapped on %s without a record in both places", machine)
@@ -121,7 +123,7 @@ func (w *world) bootstrap(machine string, half bool) {
 	n := w.node(machine)
 
 	if called := n.BootstrapCalled; !called.IsZero() && w.now.Before(called.Add(rollout.BootstrapWait)) {
-		w.against("%s is asked to bootstrap etcd at %s, and again at %s", machine, called, w.now)
+		w.against("Bootstrap is called on %s at %s, and again at %s", machine, called, w.now)
 	}
 
 	n.BootstrapCalled, n.starting = w.now, 2
@@ -134,7 +136,7 @@ func (w *world) bootstrap(machine string, half bool) {
 	}
 }
 
-// start has a node's etcd come up that was bootstrapped.
+// start brings up etcd on a bootstrapped node.
 func (w *world) start(n *node) {
 	if n.starting--; n.starting > 0 {
 		return
@@ -144,7 +146,7 @@ func (w *world) start(n *node) {
 		w.against("etcd is bootstrapped a second time")
 	}
 
-	n.member, n.data, n.earlier = w.add(n), true, nil // who bootstraps looks first
+	n.member, n.data, n.earlier = w.add(n), true, nil // the controller observes before it bootstraps
 
 	m := w.memberBy(n.member)
 	m.learner, m.started = false, true
@@ -162,20 +164,20 @@ func (w *world) create(a rollout.CreateMachine) {
 	}
 
 	if live > int(*w.spec.Replicas) {
-		w.against("a machine is made beside %d, and replicas is %d", live, *w.spec.Replicas)
+		w.against("a machine is created in addition to %d, and replicas is %d", live, *w.spec.Replicas)
 	}
 
 	if leaving > 0 && live > 0 {
-		w.against("a machine is made while another goes")
+		w.against("a machine is created while another is being deleted")
 	}
 
-	// A learner that joins at this moment is soon through with it. A voter that is down is not.
+	// A joining learner soon finishes, but a voter that is down may stay down.
 	if up, all := w.voters(0); up < all && len(w.nodes) > 0 {
-		w.against("a machine is made, and %d of %d voters are down: etcd may not take it in", all-up, all)
+		w.against("a machine is created while %d of %d voters are down: etcd may reject it", all-up, all)
 	}
 
 	if live+leaving == 0 && w.elsewhere() && !w.initialized && !w.own.Record.Done && !w.bundle.Record.Done {
-		w.against("a first machine is made beside a control plane of this cluster that lives")
+		w.against("a first machine is created while another control plane of this cluster is running")
 	}
 
 	n := w.machine()
@@ -191,7 +193,7 @@ func (w *world) create(a rollout.CreateMachine) {
 	}
 }
 
-// busy is true while an operation in place runs on a machine beside one.
+// busy is true while an in-place operation runs on another machine.
 func (w *world) busy(beside *node) bool {
 	for _, n := range w.nodes {
 		if n != beside && n.Operation != "" {
@@ -206,9 +208,9 @@ func (w *world) delete(machine string) {
 	n := w.node(machine)
 
 	for _, other := range w.nodes {
-		// One that is dead may go to let another one go that waits for it.
+		// A dead machine may be deleted while another deletion is in progress, to unblock it.
 		if other.stage > 0 && (n.up || other.stage < atHook || !other.Hook) {
-			w.against("%s is deleted while %s goes", machine, other.Name)
+			w.against("%s is deleted while %s is being deleted", machine, other.Name)
 		}
 	}
 
@@ -227,7 +229,7 @@ func (w *world) delete(machine string) {
 	w.userDeletes(n)
 }
 
-// remediate notes down which machine is replaced. One at a time is, unless it is what keeps the replacement of the last from joining.
+// remediate records which machine is being replaced. Only one is at a time, unless it blocks the previous replacement from joining.
 func (w *world) remediate(record rollout.RemediationRecord) {
 	if last := w.remediation; last != nil && last.Machine != record.Machine && w.node(last.Machine) == nil {
 		replaced := false
@@ -249,12 +251,12 @@ func (w *world) remediate(record rollout.RemediationRecord) {
 	w.remediation = &record
 }
 
-// showed is true when a node answered in the last snapshot.
+// showed is true if the node responded when the controller last probed it.
 func (w *world) showed(machine string) bool {
 	return slices.ContainsFunc(w.shown, func(m rollout.Machine) bool { return m.Name == machine && m.Etcd.Answered })
 }
 
-// forward gives leadership to the first other voter that is up, as Talos does: it does not ask for whom.
+// forward transfers leadership to the first other running voter. Like Talos, it takes no target.
 func (w *world) forward(a rollout.ForwardLeadership) {
 	if a.From != w.leader {
 		w.against("leadership is forwarded by %s, which does not lead", a.Machine)
@@ -302,10 +304,10 @@ func (w *world) leave(a rollout.LeaveEtcd) {
 	w.drop(a.Member)
 
 	n.data = false
-	n.member = noMember // Talos does not join again before the next boot
+	n.member = noMember // Talos does not rejoin before the next boot
 }
 
-// noMember is on a node that has left etcd.
+// noMember is the member ID of a node that has left etcd.
 const noMember = etcd.MemberID(1 << 60)
 
 func (w *world) remove(a rollout.RemoveEtcdMember) {
@@ -334,7 +336,7 @@ func (w *world) remove(a rollout.RemoveEtcdMember) {
 		w.against("the member of %s is removed, whose Machine has not been brought", m.host)
 	}
 
-	// A member that looks dead, if only in a stale response, does not wait for an operation.
+	// A member that appears dead, even if only in a stale response, can be removed without waiting for an in-place operation.
 	if w.busy(n) && n != nil && n.up && n.reachable && n.earlier == nil && n.member == a.Member && !n.foreign && m.started {
 		w.against("live member %s is removed during an operation in place on another machine", a.Member)
 	}
@@ -345,22 +347,22 @@ func (w *world) remove(a rollout.RemoveEtcdMember) {
 func (w *world) release(machine string) {
 	n := w.node(machine)
 	if n.stage != atHook {
-		w.against("%s is let go before its turn", machine)
+		w.against("the hook of %s is removed before its turn", machine)
 	}
 
-	// One that is just joining cannot be told from one that never will. It has no vote yet.
+	// An etcd member that is still joining looks the same as one that never will. It has no vote yet.
 	m := w.memberBy(n.member)
 	if m != nil && !m.learner && w.initialized {
-		w.against("%s is let go as a voting member of etcd", machine)
+		w.against("the hook of %s is removed while it is a voting member of etcd", machine)
 	}
 
 	if w.initialized && !w.quorum(0) {
-		w.against("%s is let go without a quorum", machine)
+		w.against("the hook of %s is removed without a quorum", machine)
 	}
 
 	for _, other := range w.nodes {
 		if other != n && other.stage > 0 && !other.Hook {
-			w.against("%s is let go while %s goes", machine, other.Name)
+			w.against("the hook of %s is removed while %s is being deleted", machine, other.Name)
 		}
 	}
 

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// TestGoesBesideBootstrap is about cp02, which is at its hook while etcd is to be bootstrapped on cp01.
-func TestGoesBesideBootstrap(t *testing.T) {
+// cp02 is being deleted and waits at its pre-terminate hook, while etcd is to be bootstrapped on cp01.
+func TestMachineDeletionIsHandledWhileBootstrapIsPending(t *testing.T) {
 	t.Parallel()
 
 	silent := func(i int) func(*rollout.Snapshot) {
@@ -27,12 +27,12 @@ func TestGoesBesideBootstrap(t *testing.T) {
 		changes  []func(*rollout.Snapshot)
 		released string
 	}{
-		"nothing is recorded yet":        {false, nil, ""},
-		"about to be called":             {true, nil, ""},
-		"called":                         {true, []func(*rollout.Snapshot){called}, ""},
-		"called, and it is silent since": {true, []func(*rollout.Snapshot){called, silent(1)}, ""},
-		"it is what the call waits for":  {true, []func(*rollout.Snapshot){silent(1)}, "cp02"},
-		"both are silent and go":         {false, []func(*rollout.Snapshot){silent(0), silent(1), deleted}, "cp01"},
+		"nothing is recorded yet":                {false, nil, ""},
+		"about to be called":                     {true, nil, ""},
+		"called":                                 {true, []func(*rollout.Snapshot){called}, ""},
+		"called, and unreachable since":          {true, []func(*rollout.Snapshot){called, silent(1)}, ""},
+		"the call waits for the deleted machine": {true, []func(*rollout.Snapshot){silent(1)}, "cp02"},
+		"both are unreachable and being deleted": {false, []func(*rollout.Snapshot){silent(0), silent(1), deleted}, "cp01"},
 	}
 
 	for name, tc := range cases {
@@ -63,25 +63,24 @@ func TestGoesBesideBootstrap(t *testing.T) {
 			}
 
 			if released != tc.released {
-				t.Errorf("%q is let go, want %q: %s: %s", released, tc.released, d.Reason, d.Message)
+				t.Errorf("the hook of %q is removed, want %q: %s: %s", released, tc.released, d.Reason, d.Message)
 			}
 		})
 	}
 }
 
-// TestLetGoBeforeItAnswered is about the only machine, which was let go before an API server had answered, and whose etcd and API server came up
-// after that.
-func TestLetGoBeforeItAnswered(t *testing.T) {
+// The only Machine's pre-terminate hook was removed before any API server responded. Its etcd and API server came up afterwards.
+func TestOnlyMachineDeletedBeforeInitializationIsHandled(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
 		change func(*rollout.Snapshot)
 		name   string
 	}{
-		"let go": {func(*rollout.Snapshot) {}, "Wait"},
-		"let go, and there is another in its etcd": {func(s *rollout.Snapshot) { s.Machines = append(s.Machines, settled(2).Machines[1]) }, "AddHook"},
+		"hook removed": {func(*rollout.Snapshot) {}, "Wait"},
+		"hook removed, and its etcd has another member": {func(s *rollout.Snapshot) { s.Machines = append(s.Machines, settled(2).Machines[1]) }, "AddHook"},
 		"kept": {func(s *rollout.Snapshot) { s.Machines[0].Hook = true }, "RecordBootstrap"},
-		"initialized before, and its hook was taken off": {func(s *rollout.Snapshot) {
+		"initialized earlier, and its hook was removed": {func(s *rollout.Snapshot) {
 			s.ControlPlane.Bootstrap.Record.Done, s.ControlPlane.BundleBootstrap.Record.Done = true, true
 		}, "AddHook"},
 	}
@@ -106,10 +105,10 @@ func TestLetGoBeforeItAnswered(t *testing.T) {
 	}
 }
 
-// TestBootstrapAgain is about two machines without etcd data, and a record that names cp01 in one place or both.
+// Two machines have no etcd data, and one or both bootstrap records name cp01.
 //
-// contract: etcd is bootstrapped once, whatever of status is lost.
-func TestBootstrapAgain(t *testing.T) {
+// contract: etcd is bootstrapped once, whichever part of the status is lost.
+func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {
 	t.Parallel()
 
 	called := func(ago time.Duration) func(*rollout.Snapshot) {
@@ -133,23 +132,23 @@ func TestBootstrapAgain(t *testing.T) {
 		"called a moment ago":      {true, true, called(time.Second), "Wait", controlplanev1.PlanBootstrappingReason},
 		"called nearly 5 min. ago": {true, true, called(rollout.BootstrapWait - 1), "Wait", controlplanev1.PlanBootstrappingReason},
 		"called 5 minutes ago":     {true, true, called(rollout.BootstrapWait), "Bootstrap", controlplanev1.PlanBootstrappingReason},
-		"called, and now it does not answer": {true, true, func(s *rollout.Snapshot) {
+		"called, and now unreachable": {true, true, func(s *rollout.Snapshot) {
 			called(time.Minute)(s)
 			s.Machines[0].Etcd = etcd.View{Problem: "no answer"}
 		}, "Wait", controlplanev1.PlanBootstrappingReason},
-		"called long ago, and now it does not answer": {true, true, func(s *rollout.Snapshot) {
+		"called long ago, and now unreachable": {true, true, func(s *rollout.Snapshot) {
 			called(time.Hour)(s)
 			s.Machines[0].Etcd = etcd.View{Problem: "no answer"}
 		}, "Wait", controlplanev1.PlanBootstrapUnprovenReason},
-		"only on the control plane":                          {true, false, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"only on the Secret":                                 {false, true, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the machine is gone":                                {true, true, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
-		"the machine is gone, removed from the Secret":       {true, false, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
-		"the machine is gone, removed from the controlplane": {false, true, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
-		"the machine is gone, removed from both":             {false, false, vanished, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"another goes, and leaves etcd if it has joined":     {true, true, going(true), "Bootstrap", controlplanev1.PlanBootstrappingReason},
-		"another goes, and nothing keeps it":                 {true, true, going(false), "Wait", controlplanev1.PlanMachineDeletingReason},
-		"no record, another goes, and nothing keeps it":      {false, false, going(false), "Wait", controlplanev1.PlanMachineDeletingReason},
+		"only on the control plane":                            {true, false, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
+		"only on the Secret":                                   {false, true, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
+		"the machine is gone":                                  {true, true, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
+		"the machine is gone, removed from the Secret":         {true, false, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
+		"the machine is gone, removed from the controlplane":   {false, true, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
+		"the machine is gone, removed from both":               {false, false, vanished, "RecordBootstrap", controlplanev1.PlanRecordingReason},
+		"another is deleted, and leaves etcd if it has joined": {true, true, going(true), "Bootstrap", controlplanev1.PlanBootstrappingReason},
+		"another is deleted, and nothing holds it":             {true, true, going(false), "Wait", controlplanev1.PlanMachineDeletingReason},
+		"no record, another is deleted, and nothing holds it":  {false, false, going(false), "Wait", controlplanev1.PlanMachineDeletingReason},
 	}
 
 	for name, tc := range cases {

@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// settled is a control plane at rest: cp1, cp2 and so on, with members 1, 2 and so on.
+// settled returns a control plane in steady state: Machines cp1, cp2 and so on, with etcd members 1, 2 and so on.
 func settled(n int32) rollout.Snapshot {
 	record := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp1", Done: true}}
 	s := rollout.Snapshot{
@@ -53,7 +53,7 @@ func settled(n int32) rollout.Snapshot {
 	return s
 }
 
-// ill has a MachineHealthCheck want a machine replaced, whose node does not answer.
+// ill makes a machine's node unreachable and marks the machine for remediation.
 func ill(m *rollout.Machine) {
 	m.Etcd = etcd.View{Problem: "no answer"}
 	m.Conditions = slices.Clone(m.Conditions)
@@ -73,14 +73,14 @@ func outdated(s *rollout.Snapshot, machines ...int) {
 	}
 }
 
-// ails has something be wrong with the Talos of machines, and nothing with etcd and Kubernetes.
+// ails makes Talos unhealthy on the machines, while etcd and Kubernetes stay healthy.
 func ails(s *rollout.Snapshot, machines ...int) {
 	for _, i := range machines {
 		s.Machines[i].Conditions = ailing
 	}
 }
 
-// unscheduled has the scheduler of machines be not well, and nothing else.
+// unscheduled makes only the scheduler unhealthy on the machines.
 func unscheduled(s *rollout.Snapshot, machines ...int) {
 	for _, i := range machines {
 		s.Machines[i].Conditions = slices.Clone(s.Machines[i].Conditions)
@@ -88,14 +88,14 @@ func unscheduled(s *rollout.Snapshot, machines ...int) {
 	}
 }
 
-// strange makes a machine one whose node says that it has no etcd data, and of which nothing is noted down.
+// strange makes a Machine's node report no etcd data, and removes the Machine's recorded member and address.
 func strange(s *rollout.Snapshot, i int) {
 	m := &s.Machines[i]
 	m.Etcd, m.RecordedMembers, m.HadAddress = etcd.View{Answered: true, Data: etcd.DataAbsent}, nil, true
 }
 
-// joining has cp04 be let go that never told anything, and cp03 come up, whose node has another hostname: etcd has had a learner of that name for a
-// while, and cp03 was asked before.
+// joining removes the hook of cp04, which never responded, and starts cp03, whose node has a different hostname. Etcd has had a learner
+// with that name for a while, and cp03 was probed before it appeared.
 func joining(since time.Duration) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		for i := range 2 {
@@ -114,13 +114,13 @@ func joining(since time.Duration) func(*rollout.Snapshot) {
 	}
 }
 
-// after has a machine that was made before spec.rollout.after.
+// after sets spec.rollout.after so that a Machine becomes outdated.
 func after(s *rollout.Snapshot, strategy controlplanev1.RolloutStrategyType) {
 	s.ControlPlane.Spec.Rollout.Strategy.Type = strategy
 	s.Machines[1].Differences = []rollout.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}}
 }
 
-// decision is the part of a Decision that programs go by.
+// decision is the machine-readable part of a Decision.
 type decision struct {
 	Action any
 	Reason string
@@ -128,7 +128,7 @@ type decision struct {
 
 func wait(reason string) decision { return decision{rollout.Wait{}, reason} }
 
-// planCase is a control plane at rest with so many replicas to which something has happened, and what is decided then.
+// planCase is a change to a steady control plane with the given replicas, and the expected decision.
 type planCase struct {
 	replicas int32
 	change   func(*rollout.Snapshot)
@@ -157,10 +157,10 @@ func decides(t *testing.T, cases map[string]planCase) {
 	}
 }
 
-// TestPlan is about what comes before the number of machines and their replacement is looked at: owners, hooks, records, etcd.
+// Ownership, hooks, records and the etcd bootstrap are handled before scaling and replacement.
 //
-// contract: orphans are adopted, and the hook is put back.
-func TestPlan(t *testing.T) {
+// contract: orphans are adopted, and the hook is restored.
+func TestPlanHandlesOwnersHooksRecordsAndEtcdFirst(t *testing.T) {
 	t.Parallel()
 	decides(t, map[string]planCase{
 		"at rest":       {3, func(*rollout.Snapshot) {}, decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason}},
@@ -171,45 +171,45 @@ func TestPlan(t *testing.T) {
 			3, func(s *rollout.Snapshot) { s.Machines[1].Ours, s.Machines[1].Orphan = false, true },
 			decision{rollout.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
 		},
-		"a Machine without an owner that goes, and waits for us": {
+		"a deleting Machine without an owner waits for its hook": {
 			3, func(s *rollout.Snapshot) {
 				leaving(s, 1, stages[3])
 				s.Machines[1].Ours, s.Machines[1].Orphan = false, true
 			},
 			decision{rollout.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
 		},
-		"the control plane goes, and its Machines stay": {
+		"the control plane is deleted, and its Machines are orphaned": {
 			3, func(s *rollout.Snapshot) { s.ControlPlane.Deleting, s.ControlPlane.Orphaning = true, true },
 			wait(controlplanev1.PlanDeletingReason),
 		},
-		"the control plane goes without its Machines, and with the workers that need it": {
+		"the control plane is deleted without its Machines, along with the workers that need it": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Deleting, s.ControlPlane.Orphaning, s.Workers = true, true, []string{"w-1"}
 				leaving(s, 1, stages[3])
 			},
 			wait(controlplanev1.PlanDeletingReason),
 		},
-		"the control plane has gone without its Machines, and workers are there": {
+		"the control plane was deleted without its Machines, and workers exist": {
 			1, func(s *rollout.Snapshot) {
 				s.ControlPlane.Deleting, s.Workers = true, []string{"w-1"}
 				s.Machines[0].Ours, s.Machines[0].Orphan = false, true
 			},
 			decision{rollout.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
 		},
-		"the control plane goes and has no Machine, and workers are there": {
+		"the deleting control plane has no Machine, and workers exist": {
 			1, func(s *rollout.Snapshot) {
 				s.ControlPlane.Deleting, s.Workers, s.Machines = true, []string{"w-1"}, nil
 			},
 			decision{rollout.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
-		"the control plane goes, and its Cluster never had an infrastructure": {
+		"the control plane is deleted, and its Cluster never had infrastructure": {
 			1, func(s *rollout.Snapshot) {
 				uninitialized(s)
 				s.ControlPlane.Deleting, s.Machines, s.Cluster.InfrastructureProvisioned = true, nil, false
 			},
 			decision{rollout.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
-		"the control plane goes, and a Machine with our hook has lost its owner": {
+		"the control plane is deleted, and a Machine with the hook has lost its owner": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Deleting = true
 				s.Machines = s.Machines[1:2]
@@ -217,7 +217,7 @@ func TestPlan(t *testing.T) {
 			},
 			decision{rollout.ReleaseHooks{Machines: []string{"cp02"}}, controlplanev1.PlanDeletingReason},
 		},
-		"the control plane goes, and a Machine has lost its owner and our hook": {
+		"the control plane is deleted, and a Machine has lost its owner and its hook": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Deleting = true
 				s.Machines = s.Machines[1:2]
@@ -228,7 +228,7 @@ func TestPlan(t *testing.T) {
 		"a Machine without our hook": {
 			3, func(s *rollout.Snapshot) { s.Machines[1].Hook = false }, decision{rollout.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
 		},
-		"a member that is not noted down": {
+		"a member that is not recorded": {
 			3, func(s *rollout.Snapshot) { s.Machines[1].RecordedMembers = nil },
 			decision{rollout.RecordMember{Machine: "cp02", Member: 2}, controlplanev1.PlanRecordingReason},
 		},
@@ -249,7 +249,7 @@ func TestPlan(t *testing.T) {
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
-		"records that differ, and nobody knows whether it is initialized": {
+		"records differ, and initialization is unknown": {
 			3, func(s *rollout.Snapshot) {
 				mark := func(machine string) rollout.BootstrapMark {
 					return rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: machine}}
@@ -268,10 +268,10 @@ func TestPlan(t *testing.T) {
 			},
 			decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason},
 		},
-		"an address that is not noted down": {
+		"an address that is not recorded": {
 			3, func(s *rollout.Snapshot) { strange(s, 1) }, decision{rollout.RecordAddress{Machine: "cp02"}, controlplanev1.PlanRecordingReason},
 		},
-		"not bootstrapped, and a machine that had an address before a move is silent": {
+		"not bootstrapped, and a machine that had an address before a move is unreachable": {
 			2, func(s *rollout.Snapshot) {
 				uninitialized(s)
 
@@ -284,7 +284,7 @@ func TestPlan(t *testing.T) {
 			},
 			wait(controlplanev1.PlanBootstrapUnprovenReason),
 		},
-		"not bootstrapped, and a machine that never had an address is silent": {
+		"not bootstrapped, and a machine that never had an address is unreachable": {
 			2, func(s *rollout.Snapshot) {
 				uninitialized(s)
 
@@ -305,7 +305,7 @@ func TestPlan(t *testing.T) {
 			},
 			wait(controlplanev1.PlanWaitingForSecretsReason),
 		},
-		"let go before it was initialized, with data": {
+		"hook removed before initialization, with etcd data": {
 			1, func(s *rollout.Snapshot) {
 				uninitialized(s)
 				leaving(s, 0, stages[3])
@@ -313,21 +313,21 @@ func TestPlan(t *testing.T) {
 			},
 			wait(controlplanev1.PlanMachineDeletingReason),
 		},
-		"let go by a user while it is a member": {
+		"hook removed by a user while it is a member": {
 			3, func(s *rollout.Snapshot) {
 				leaving(s, 1, stages[3])
 				s.Machines[1].Hook = false
 			},
 			decision{rollout.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
 		},
-		"let go without a member, and its node has joined since, while its infrastructure goes": {
+		"hook removed without a member, and its node joins while its infrastructure is deleted": {
 			2, func(s *rollout.Snapshot) {
 				leaving(s, 1, stages[4])
 				s.Machines[1].Hook, s.Machines[1].RecordedMembers, s.Machines[1].AddressRecorded = false, nil, false
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp02", Member: 2, Through: "cp01"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"let go without a member, and its node has joined since under another name and says nothing": {
+		"hook removed without a member, and its unreachable node has joined under another name": {
 			3, func(s *rollout.Snapshot) {
 				leaving(s, 2, stages[4])
 				s.Machines[2].Hook, s.Machines[2].RecordedMembers, s.Machines[2].Etcd = false, nil, etcd.View{Problem: "no answer"}
@@ -339,13 +339,13 @@ func TestPlan(t *testing.T) {
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp03", Member: 3, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"let go without a member, and one is being added for another that comes up": {
+		"hook removed without a member, and one is being added for a starting machine": {
 			4, joining(0), wait(controlplanev1.PlanMachineDeletingReason),
 		},
-		"let go without a member, and one was added long ago, and another comes up": {
+		"hook removed without a member, one was added long ago, and another machine is starting": {
 			4, joining(rollout.OrphanGrace), decision{rollout.RemoveEtcdMember{Machine: "cp04", Member: 3, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"a silent one goes, and a member is being added for another that comes up": {
+		"an unreachable machine is deleted, and a member is being added for a starting one": {
 			4, func(s *rollout.Snapshot) {
 				joining(0)(s)
 				s.Machines[3].Hook = true
@@ -353,7 +353,7 @@ func TestPlan(t *testing.T) {
 			},
 			wait(controlplanev1.PlanEtcdUnaccountedReason),
 		},
-		"a silent one goes, and a member may be that of another silent one that is still drained": {
+		"an unreachable machine is deleted, and a member may belong to another that is draining": {
 			4, func(s *rollout.Snapshot) {
 				for i := 2; i < 4; i++ {
 					strange(s, i)
@@ -370,7 +370,7 @@ func TestPlan(t *testing.T) {
 			},
 			wait(controlplanev1.PlanMachineDeletingReason),
 		},
-		"two are let go, and the node of the second has joined since": {
+		"two hooks are removed, and the second node has joined since": {
 			4, func(s *rollout.Snapshot) {
 				for i := range 2 {
 					leaving(s, i+2, stages[4])
@@ -385,39 +385,39 @@ func TestPlan(t *testing.T) {
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp04", Member: 4, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"a leader goes": {
+		"the leader is deleted": {
 			3, func(s *rollout.Snapshot) { leaving(s, 0, stages[3]) },
 			decision{rollout.ForwardLeadership{Machine: "cp01", From: 1, To: 3}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"a leader goes that cannot give up leadership": {
+		"a deleted leader cannot transfer leadership": {
 			3, func(s *rollout.Snapshot) {
 				leaving(s, 0, stages[3])
 				s.Machines[0].ForwardFailed = true
 			},
 			decision{rollout.LeaveEtcd{Machine: "cp01", Member: 1}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"a leader goes that can neither give up leadership nor leave": {
+		"a deleted leader can neither transfer leadership nor leave": {
 			3, func(s *rollout.Snapshot) {
 				leaving(s, 0, stages[3])
 				s.Machines[0].ForwardFailed, s.Machines[0].LeaveFailed = true, true
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp01", Member: 1, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"one goes during an operation on another": {
+		"one is deleted during an operation on another": {
 			3, func(s *rollout.Snapshot) {
 				leaving(s, 1, stages[3])
 				s.Machines[2].Operation = "reboot"
 			},
 			wait(controlplanev1.PlanOperationRunningReason),
 		},
-		"one goes during its own operation": {
+		"one is deleted during its own operation": {
 			3, func(s *rollout.Snapshot) {
 				leaving(s, 1, stages[3])
 				s.Machines[1].Operation = "reboot"
 			},
 			decision{rollout.LeaveEtcd{Machine: "cp02", Member: 2}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"one that has left goes during an operation on another": {
+		"one that has left etcd is deleted during an operation on another": {
 			3, func(s *rollout.Snapshot) {
 				leaving(s, 1, stages[3])
 				s.Machines[2].Operation = "reboot"
@@ -429,7 +429,7 @@ func TestPlan(t *testing.T) {
 			},
 			decision{rollout.ReleaseHook{Machine: "cp02"}, controlplanev1.PlanReleasingReason},
 		},
-		"one goes whose node was reset, has joined again with another address, and is silent": {
+		"a deleted machine was reset, rejoined with another address, and is unreachable": {
 			3, func(s *rollout.Snapshot) {
 				unanswered("no answer within 10s")(s)
 				everywhere(s, func(m *etcd.Member) { m.ID, m.PeerURLs = 4, []string{"https://10.0.0.44:2380"} })

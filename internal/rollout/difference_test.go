@@ -22,7 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// storedObjects is a machine as a management cluster has stored it.
+// storedObjects is a machine as stored in a management cluster.
 type storedObjects struct {
 	Spec        controlplanev1.TalosControlPlaneSpec `json:"spec"`
 	Machine     clusterv1.Machine                    `json:"machine"`
@@ -53,9 +53,9 @@ func load(t *testing.T, name string) *storedObjects {
 	return out
 }
 
-// TestStoredObjectsDoNotDiffer holds every later version to this: what earlier ones have stored is no difference from the spec that it was
-// made from. A file is never changed; a new form of stored objects is a new file.
-func TestStoredObjectsDoNotDiffer(t *testing.T) {
+// Objects stored by earlier versions must not differ from the spec that they were created from. Never edit a fixture; add a file for each
+// new stored format.
+func TestObjectsStoredByEarlierVersionsAreUpToDate(t *testing.T) {
 	t.Parallel()
 
 	files, err := os.ReadDir(filepath.Join("testdata", "stored"))
@@ -74,8 +74,8 @@ func TestStoredObjectsDoNotDiffer(t *testing.T) {
 	}
 }
 
-// contract: metadata, timeouts, taints and readiness gates are no reason to replace a machine.
-func TestDifferences(t *testing.T) {
+// contract: changes to metadata, timeouts, taints and readiness gates do not replace a machine.
+func TestDifferencesListOnlyReasonsToReplace(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
@@ -91,7 +91,7 @@ func TestDifferences(t *testing.T) {
 			func(s *storedObjects) { s.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "cp-2" },
 			[]rollout.Difference{{Field: "machineTemplate.spec.infrastructureRef", Message: "Created from SimMachineTemplate.infrastructure.ichor.maesh.dev cp-1, SimMachineTemplate.infrastructure.ichor.maesh.dev cp-2 required"}},
 		},
-		"template of a machine that says no template": {
+		"machine that records no template": {
 			func(s *storedObjects) {
 				s.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "cp-2"
 				delete(s.Annotations, clusterv1.TemplateClonedFromNameAnnotation)
@@ -113,11 +113,11 @@ func TestDifferences(t *testing.T) {
 			},
 			[]rollout.Difference{{Field: "talosConfigSpec.patchRefs", Message: "TalosConfig differs in patchRefs", InPlace: true}},
 		},
-		"the default platform, said":   {func(s *storedObjects) { s.Spec.TalosConfigSpec.Platform = bootstrapv1.PlatformMetal }, nil},
-		"the default wipe, said":       {func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Wipe = new(bool) }, nil},
-		"the pinned contract, said":    {func(s *storedObjects) { s.Spec.TalosConfigSpec.ConfigContract = "v1.14" }, nil},
-		"an empty list of arguments":   {func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.ExtraKernelArgs = []string{} }, nil},
-		"an empty list where none was": {func(s *storedObjects) { s.Config.Spec.Install.ExtraKernelArgs = []string{} }, nil},
+		"the default platform, set explicitly": {func(s *storedObjects) { s.Spec.TalosConfigSpec.Platform = bootstrapv1.PlatformMetal }, nil},
+		"the default wipe, set explicitly":     {func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Wipe = new(bool) }, nil},
+		"the pinned contract, set explicitly":  {func(s *storedObjects) { s.Spec.TalosConfigSpec.ConfigContract = "v1.14" }, nil},
+		"an empty list of arguments":           {func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.ExtraKernelArgs = []string{} }, nil},
+		"an empty list where none was":         {func(s *storedObjects) { s.Config.Spec.Install.ExtraKernelArgs = []string{} }, nil},
 		"no hostname": {
 			func(s *storedObjects) { s.Spec.TalosConfigSpec.Hostname = bootstrapv1.HostnameSpec{} },
 			[]rollout.Difference{{Field: "talosConfigSpec.hostname.source", Message: "TalosConfig differs in hostname.source"}},
@@ -126,8 +126,8 @@ func TestDifferences(t *testing.T) {
 			func(s *storedObjects) { s.Spec.TalosConfigSpec.ConfigContract = "v1.13" },
 			[]rollout.Difference{{Field: "talosConfigSpec.configContract", Message: "TalosConfig differs in configContract"}},
 		},
-		"a contract of its own, given up": {func(s *storedObjects) { s.Config.Spec.ConfigContract = "v1.13" }, nil},
-		"a contract, and nobody knows the machine's": {
+		"explicit contract removed": {func(s *storedObjects) { s.Config.Spec.ConfigContract = "v1.13" }, nil},
+		"a contract, and the machine's is unknown": {
 			func(s *storedObjects) {
 				s.Spec.TalosConfigSpec.ConfigContract = "v1.13"
 				s.Config.Status.ConfigContract, s.Contract = "", ""
@@ -142,13 +142,13 @@ func TestDifferences(t *testing.T) {
 				template.Spec.ReadinessGates = []clusterv1.MachineReadinessGate{{ConditionType: "A"}}
 			}, nil,
 		},
-		"rollout after a time that is over": {
+		"rollout after a past time": {
 			func(s *storedObjects) {
 				s.Spec.Rollout.After = metav1.NewTime(time.Date(2026, 11, 30, 7, 0, 0, 0, time.UTC))
 			},
 			[]rollout.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}},
 		},
-		"rollout after a time to come": {
+		"rollout after a future time": {
 			func(s *storedObjects) {
 				s.Spec.Rollout.After = metav1.NewTime(time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC))
 			}, nil,
@@ -174,8 +174,8 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
-// TestEveryFieldIsCompared finds a new field of a TalosConfigSpec that nobody has decided about.
-func TestEveryFieldIsCompared(t *testing.T) {
+// The test fails for a new TalosConfigSpec field until someone decides how a rollout compares it.
+func TestEveryTalosConfigFieldIsComparedForRollout(t *testing.T) {
 	t.Parallel()
 
 	var leaves []string
@@ -201,7 +201,7 @@ func TestEveryFieldIsCompared(t *testing.T) {
 	}
 }
 
-func TestMachineOf(t *testing.T) {
+func TestMachineSnapshotIsBuiltFromItsObjects(t *testing.T) {
 	t.Parallel()
 
 	s := load(t, "0001-full.yaml")
@@ -255,7 +255,7 @@ func TestMachineOf(t *testing.T) {
 	s.Machine.OwnerReferences = nil
 
 	if got, err = rollout.MachineOf(&s.Spec, "another", stored, now); err != nil || got.Ours || !got.Orphan {
-		t.Errorf("the Machine of nobody: %+v, %v", got, err)
+		t.Errorf("a Machine without an owner: %+v, %v", got, err)
 	}
 
 	for annotation, value := range map[string]string{
@@ -270,7 +270,7 @@ func TestMachineOf(t *testing.T) {
 	}
 }
 
-func TestMembers(t *testing.T) {
+func TestRecordedMembersAreBoundedAndKeepTheLatest(t *testing.T) {
 	t.Parallel()
 
 	var all []etcd.MemberID

@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-func TestDeletionsAndStorage(t *testing.T) {
+func TestDeletionsRespectStorageSafety(t *testing.T) {
 	waitsForNode := func(s *rollout.Snapshot) {
 		leaving(s, 1, stages[1])
 		s.Machines[1].StorageBlocker, s.Machines[1].NeedsStorageNode = "1 volume blocks node cp02", true

@@ -7,7 +7,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// PlanNoting is Orphans, for see to note in s.Orphans, and then Plan, for a test that has no time to judge etcd twice.
+// PlanNoting runs Orphans, lets see record the result in s.Orphans, and runs Plan. It saves tests from evaluating etcd twice.
 func PlanNoting(s Snapshot, see func([]etcd.MemberID)) Decision {
 	p := newPlanner(&s)
 	see(orphansOf(p.etcd))
@@ -15,7 +15,7 @@ func PlanNoting(s Snapshot, see func([]etcd.MemberID)) Decision {
 	return p.plan()
 }
 
-// ConfigFields are the fields of a TalosConfigSpec that are compared.
+// ConfigFields returns the fields of a TalosConfigSpec that are compared.
 func ConfigFields() []string {
 	out := make([]string, 0, len(configFields))
 	for _, field := range configFields {
@@ -25,7 +25,8 @@ func ConfigFields() []string {
 	return out
 }
 
-// GateOf asks one gate of a list in Gates about a machine, or about a creation when machine is empty: the reason of its no, or empty.
+// GateOf evaluates one gate in Gates for a machine, or for a creation if machine is empty. It returns the blocking reason, or an empty
+// string.
 func GateOf(list string, i int, s Snapshot, machine string) string {
 	p := newPlanner(&s)
 	m := p.machine(machine)

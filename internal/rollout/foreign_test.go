@@ -10,14 +10,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// A foreign control plane is one of this cluster whose Machines are not here: another management cluster has them, or none has any more. Its
-// nodes are of the world as all others, but for their Machines, which nobody sees before they are brought.
+// A foreign control plane belongs to this cluster, but its Machines are in another management cluster or in none. Its nodes are modeled
+// like all others, but their Machines are invisible until they are restored here.
 
-// foreignControlPlane begins the world with one. So does, sometimes, a machine that was made here before there were secrets to ask anybody by.
+// foreignControlPlane starts the model with a foreign control plane. Sometimes it adds a local machine that was created before the secrets
+// needed to probe the cluster existed.
 func (w *world) foreignControlPlane() {
 	members := []int{1, 3, 3}[w.rng.IntN(3)]
 
-	// A node of here that was let go before anybody could tell that it joins takes a vote with it, which a single member cannot lose.
+	// A single etcd member loses quorum if a local node joins and is deleted before its join is visible, so local nodes join only larger
+	// clusters.
 	w.discovers, w.bootstraps = members > 1 && w.rng.IntN(2) == 0, 1
 
 	for range members {
@@ -36,7 +38,7 @@ func (w *world) foreignControlPlane() {
 	w.elect()
 }
 
-// machine is a new one in the world, as one that is made here.
+// machine adds a new local machine to the model.
 func (w *world) machine() *node {
 	w.made++
 
@@ -49,33 +51,32 @@ func (w *world) machine() *node {
 	return n
 }
 
-// here are the nodes whose Machines are here.
+// here returns the nodes whose Machines are in this management cluster.
 func (w *world) here() []*node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.foreign })
 }
 
-// elsewhere is true as long as a control plane of this cluster lives whose Machines are not here.
+// elsewhere is true while a control plane of this cluster runs without Machines in this management cluster.
 func (w *world) elsewhere() bool {
 	return slices.ContainsFunc(w.nodes, func(n *node) bool { return n.foreign })
 }
 
-// serves is true when an API server of the cluster answers whoever asks at the endpoint: that of the foreign control plane, also when its Machines
-// have just been brought, and nobody here has heard of them.
+// serves is true if the foreign control plane's API server responds at the endpoint, including just after its Machines were restored and
+// before they were observed.
 func (w *world) serves() bool {
 	return !w.outOfReach && w.quorum(0) && slices.ContainsFunc(w.nodes, func(n *node) bool { return n.joined && n.up })
 }
 
-// recordServing notes down that it does.
+// recordServing records that the API server responded.
 func (w *world) recordServing() {
 	if !w.serves() {
-		w.against("it is noted down that an API server answers, and none does")
+		w.against("a responding API server is recorded, but none responds")
 	}
 
 	w.noted = true
 }
 
-// bring has the Machines of the foreign control plane here, as a backup does: without status, and without the owner that they had. Some of them may be
-// left out for now.
+// bring restores the foreign control plane's Machines as from a backup, without status or owner. It may leave some for later.
 func (w *world) bring(some bool) {
 	for _, n := range w.nodes {
 		if n.foreign && (!some || w.rng.IntN(2) == 0) {
@@ -84,8 +85,8 @@ func (w *world) bring(some bool) {
 	}
 }
 
-// lose has nothing left of it. That does not happen once a machine of here has joined its etcd: it is this control plane's then, and what is lost
-// with it is for a backup to bring back.
+// lose destroys the foreign control plane, unless a local machine has joined its etcd. That etcd then belongs to this control plane, and
+// only a backup could recover it.
 func (w *world) lose() bool {
 	if w.initialized || w.own.Record.Done || w.bundle.Record.Done || slices.ContainsFunc(w.here(), func(n *node) bool { return n.data }) {
 		return false
@@ -96,8 +97,8 @@ func (w *world) lose() bool {
 	return true
 }
 
-// foreignEvent is something that happens to a foreign control plane. Nobody who has never heard of it can know of one that is out of reach, so it is
-// only then.
+// foreignEvent injects an event on the foreign control plane. It becomes unreachable only after it has been seen, because otherwise no
+// controller could know of it.
 func (w *world) foreignEvent(h *history) {
 	switch w.rng.IntN(5) {
 	case 0, 1:
@@ -109,19 +110,19 @@ func (w *world) foreignEvent(h *history) {
 		w.bring(some)
 	case 3:
 		if n := w.nodes[w.rng.IntN(len(w.nodes))]; n.foreign && n.up && w.spare(n) {
-			h.add("%s dies, where nobody sees it", n.Name)
+			h.add("%s dies unobserved", n.Name)
 			w.kill(n)
 		}
 	default:
 		if w.lose() {
-			h.add("the foreign control plane is lost, and a user says so")
+			h.add("the foreign control plane is lost, and a user confirms it")
 
 			w.noted = false
 		}
 	}
 }
 
-// foreignEnds brings a foreign control plane, or has it gone for good, and a user says that nothing of it is elsewhere any more.
+// foreignEnds restores or destroys the foreign control plane, and the user confirms that no part of it runs elsewhere.
 func (w *world) foreignEnds(h *history) {
 	if w.elsewhere() && (w.rng.IntN(2) == 0 || !w.lose()) {
 		w.bring(false)
@@ -132,8 +133,8 @@ func (w *world) foreignEnds(h *history) {
 	w.outOfReach, w.noted = false, false
 }
 
-// sparing looks at who has said what when a member is removed that is on no Machine: beside it, those that answer must be a quorum of all that
-// there are, since nobody knows whether it is well.
+// sparing verifies the removal of an etcd member that matches no Machine. Its health is unknown, so the other responding members must be a
+// quorum of all members.
 func (w *world) sparing(orphan etcd.MemberID) {
 	voters, answer := map[etcd.MemberID]bool{}, 0
 
@@ -158,6 +159,6 @@ func (w *world) sparing(orphan etcd.MemberID) {
 	}
 
 	if answer < etcd.Quorum(all) {
-		w.against("member %s is removed, which matches no Machine, and %d of %d voters answer beside it", orphan, answer, all)
+		w.against("unmatched member %s is removed while %d of %d other voters respond", orphan, answer, all)
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// gateCase is a change to a snapshot in which a gate is open, and what the gate says then.
+// gateCase is a change to a snapshot that passes a safety gate, and the gate's expected result.
 type gateCase struct {
 	change func(*rollout.Snapshot)
 	want   string // empty: it stays open
@@ -66,7 +66,7 @@ var before = map[string]gateCase{
 	"The infrastructure machine is cloned from the template.":  {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
 }
 
-// gateCases close each gate, by list and reason. After a bar is what leaves it open all the same.
+// gateCases make each safety gate block, keyed by list and reason. A case with a suffix after "|" must pass the gate.
 var gateCases = map[string]map[string]gateCase{
 	"first machine": before,
 	"creation": with(before, map[string]gateCase{
@@ -82,7 +82,7 @@ var gateCases = map[string]map[string]gateCase{
 			unwell(s)
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, ""},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | the Talos of none is well": {func(s *rollout.Snapshot) {
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | Talos is unhealthy on all": {func(s *rollout.Snapshot) {
 			ails(s, 0, 1, 2, 3, 4)
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, ""},
@@ -111,7 +111,7 @@ var gateCases = map[string]map[string]gateCase{
 		}, ""},
 		"Each remaining Machine must have a Node and true health conditions; Unknown does not count.": {unwell, controlplanev1.PlanMachineUnhealthyReason},
 		"The remaining members must form a quorum.":                                                   {silent(0, 1), controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"The remaining members must form a quorum. | the one that goes does not answer":               {silent(4), ""},
+		"The remaining members must form a quorum. | the deleted one is unreachable":                  {silent(4), ""},
 	},
 	"remediation": {
 		"Cluster deletion takes precedence.":                                                 {gone, deferred},
@@ -155,8 +155,8 @@ var gateCases = map[string]map[string]gateCase{
 				s.Machines[i].Conditions = unknown
 			}
 		}, cannot},
-		"The remaining members must form a quorum.":                     {silent(0, 1), deferred},
-		"The remaining members must form a quorum. | it is well itself": {func(s *rollout.Snapshot) { silent(0, 1)(s); s.Machines[4].Etcd = settled(5).Machines[4].Etcd }, cannot},
+		"The remaining members must form a quorum.":                              {silent(0, 1), deferred},
+		"The remaining members must form a quorum. | the deleted one is healthy": {func(s *rollout.Snapshot) { silent(0, 1)(s); s.Machines[4].Etcd = settled(5).Machines[4].Etcd }, cannot},
 	},
 }
 
@@ -167,7 +167,7 @@ func with(some, more map[string]gateCase) map[string]gateCase {
 	return out
 }
 
-// open is a snapshot in which all gates of a list are open.
+// open returns a snapshot that passes all safety gates of a list.
 func open(list string) (rollout.Snapshot, string) {
 	s := settled(5)
 
@@ -186,10 +186,10 @@ func open(list string) (rollout.Snapshot, string) {
 	return s, "cp05"
 }
 
-// TestEachGate closes each gate of the safety specification, and finds all of them open without a reason to be closed.
+// Each gate of the safety specification closes for its reason, and all are open otherwise.
 //
-// contract: one operation at a time, and none before every machine has a Node and is well and the topology has settled.
-func TestEachGate(t *testing.T) {
+// contract: one operation runs at a time, and none starts until every machine has a Node and is healthy and the topology has settled.
+func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 	t.Parallel()
 
 	gates := rollout.Gates()
@@ -213,7 +213,7 @@ func TestEachGate(t *testing.T) {
 
 				s, machine := open(list)
 				if reason := rollout.GateOf(list, i, s, machine); reason != "" {
-					t.Errorf("%q: says %s, and nothing is wrong", why, reason)
+					t.Errorf("%q: reports %s, but nothing is wrong", why, reason)
 				}
 
 				closes := false
@@ -227,7 +227,7 @@ func TestEachGate(t *testing.T) {
 					tc.change(&s)
 
 					if reason := rollout.GateOf(list, i, s, machine); reason != tc.want {
-						t.Errorf("%q: says %q, want %q", key, reason, tc.want)
+						t.Errorf("%q: reports %q, want %q", key, reason, tc.want)
 					}
 
 					closes = closes || tc.want != ""

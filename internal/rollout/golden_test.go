@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "regenerate the golden files")
 
 // golden compares text with a file of testdata.
 func golden(t *testing.T, name, got string) {
@@ -39,11 +39,11 @@ func golden(t *testing.T, name, got string) {
 	}
 
 	if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(got, "\n")); diff != "" {
-		t.Errorf("%s differs (go test -update writes it anew):\n%s", file, diff)
+		t.Errorf("%s differs (go test -update regenerates it):\n%s", file, diff)
 	}
 }
 
-// transcript is a world in which somebody does something now and then, and what is decided until there is nothing left to do.
+// transcript records the decisions in a model while a test injects events, until nothing is left to do.
 type transcript struct {
 	*world
 
@@ -57,7 +57,7 @@ func (s *transcript) say(format string, args ...any) {
 	s.last = ""
 }
 
-// step decides once, carries that out, and lets half a minute go by.
+// step makes one decision, applies it, and advances the clock by 30 seconds.
 func (s *transcript) step() rollout.Decision {
 	d := s.decide()
 
@@ -77,7 +77,7 @@ func (s *transcript) step() rollout.Decision {
 	return d
 }
 
-// until goes on until the decision has a reason.
+// until steps until the decision has the given reason.
 func (s *transcript) until(reason string) {
 	for range 400 {
 		if d := s.step(); d.Reason == reason {
@@ -85,10 +85,10 @@ func (s *transcript) until(reason string) {
 		}
 	}
 
-	s.t.Fatalf("it never says %s\n%s", reason, &s.text)
+	s.t.Fatalf("the plan never reports %s\n%s", reason, &s.text)
 }
 
-// untilAction goes on until something is done.
+// untilAction steps until a decision has an action.
 func (s *transcript) untilAction(name string) {
 	for range 400 {
 		if d := s.step(); rollout.Name(d.Action) == name {
@@ -99,7 +99,6 @@ func (s *transcript) untilAction(name string) {
 	s.t.Fatalf("it never does %s\n%s", name, &s.text)
 }
 
-// steps goes on for a while.
 func (s *transcript) steps(n int) {
 	for range n {
 		s.step()
@@ -113,9 +112,9 @@ const (
 	upToDate = controlplanev1.PlanUpToDateReason
 )
 
-// contract: a member leaves at the hook and one machine at a time goes; a whole control plane waits for its workers and goes at once;
-// nothing is done while paused.
-func TestTranscripts(t *testing.T) {
+// contract: a member leaves at the hook, and machines are deleted one at a time; a deleted control plane waits for its workers, then
+// deletes all machines at once; nothing is done while paused.
+func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
@@ -219,9 +218,9 @@ func TestTranscripts(t *testing.T) {
 			s.destroy(s.node("cp03"))
 			s.until(upToDate)
 		}},
-		"status is lost and nobody answers": {3, rolling, func(s *transcript) {
+		"status is lost and no node responds": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("a move loses status, and no node answers any more")
+			s.say("a move loses status, and all nodes become unreachable")
 			s.move(func() int { return 3 })
 
 			for _, n := range s.nodes {
@@ -232,7 +231,7 @@ func TestTranscripts(t *testing.T) {
 			s.say("the records are lost too")
 			s.own, s.bundle = rollout.BootstrapMark{}, rollout.BootstrapMark{}
 			s.steps(3)
-			s.say("one node answers: it has data")
+			s.say("one node responds: it has data")
 			s.node("cp02").reachable = true
 			s.steps(4)
 		}},
@@ -270,7 +269,7 @@ func TestTranscripts(t *testing.T) {
 			s.say("a user names another machine")
 			s.lost = "cp02"
 			s.steps(2)
-			s.say("a user does what the message says")
+			s.say("a user follows the message's advice")
 			s.beginAnew("cp01")
 			s.until(upToDate)
 			s.say("status is lost")
@@ -291,7 +290,7 @@ func TestTranscripts(t *testing.T) {
 			s.until(upToDate)
 			s.workers = []string{"w-2", "w-1"}
 			s.deleting = true
-			s.say("the control plane is deleted; no node answers")
+			s.say("the control plane is deleted; no node responds")
 
 			for _, n := range s.nodes {
 				n.reachable = false
@@ -350,8 +349,8 @@ func (s *transcript) oldestOutdated() string {
 	return ""
 }
 
-// TestGates writes the safety specification for reading.
-func TestGates(t *testing.T) {
+// The golden file lists every safety gate in readable form.
+func TestGatesMatchGoldenFile(t *testing.T) {
 	t.Parallel()
 
 	var b strings.Builder

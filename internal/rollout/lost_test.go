@@ -11,10 +11,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// TestLoseEtcd is about a control plane without Machines whose etcd was bootstrapped on cp01, and a user who says that it is lost.
+// The control plane has no Machines, etcd was bootstrapped on cp01, and the user declares it lost.
 //
 // contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
-func TestLoseEtcd(t *testing.T) {
+func TestUserCanDeclareEtcdLost(t *testing.T) {
 	t.Parallel()
 
 	mark := func(machine string, done bool) rollout.BootstrapMark {
@@ -27,17 +27,17 @@ func TestLoseEtcd(t *testing.T) {
 		lost        string
 		name        string
 	}{
-		"nobody says so":                       {mark("cp01", true), mark("cp01", true), 0, "", "Wait"},
-		"the machine of the records":           {mark("cp01", true), mark("cp01", true), 0, "cp01", "CreateMachine"},
-		"another machine":                      {mark("cp01", true), mark("cp01", true), 0, "cp02", "Wait"},
-		"a control plane that was made anew":   {rollout.BootstrapMark{}, mark("cp01", true), 0, "cp01", "CreateMachine"},
-		"without a record, the control plane":  {rollout.BootstrapMark{}, rollout.BootstrapMark{}, 0, "demo", "CreateMachine"},
-		"without a record, a machine":          {rollout.BootstrapMark{}, rollout.BootstrapMark{}, 0, "cp01", "Wait"},
-		"half of the next record":              {mark("cp01", true), mark("cp02", false), 0, "cp01", "CreateMachine"},
-		"the next one is there, and lost, too": {mark("cp02", true), mark("cp02", true), 0, "cp01", "Wait"},
-		"a record that nobody can read":        {rollout.BootstrapMark{Set: true, Problem: "no JSON"}, mark("cp01", true), 0, "cp01", "Wait"},
-		"the machine is there, and well":       {mark("cp01", true), mark("cp01", true), 1, "cp01", "None"},
-		"others are there, and well":           {mark("cp00", true), mark("cp00", true), 3, "cp00", "RecordBootstrap"},
+		"no annotation":                           {mark("cp01", true), mark("cp01", true), 0, "", "Wait"},
+		"annotation names the recorded machine":   {mark("cp01", true), mark("cp01", true), 0, "cp01", "CreateMachine"},
+		"another machine":                         {mark("cp01", true), mark("cp01", true), 0, "cp02", "Wait"},
+		"recreated control plane":                 {rollout.BootstrapMark{}, mark("cp01", true), 0, "cp01", "CreateMachine"},
+		"without a record, the control plane":     {rollout.BootstrapMark{}, rollout.BootstrapMark{}, 0, "demo", "CreateMachine"},
+		"without a record, a machine":             {rollout.BootstrapMark{}, rollout.BootstrapMark{}, 0, "cp01", "Wait"},
+		"half of the next record":                 {mark("cp01", true), mark("cp02", false), 0, "cp01", "CreateMachine"},
+		"the next machine exists and is lost too": {mark("cp02", true), mark("cp02", true), 0, "cp01", "Wait"},
+		"unreadable record":                       {rollout.BootstrapMark{Set: true, Problem: "no JSON"}, mark("cp01", true), 0, "cp01", "Wait"},
+		"the machine exists and is healthy":       {mark("cp01", true), mark("cp01", true), 1, "cp01", "None"},
+		"other machines exist and are healthy":    {mark("cp00", true), mark("cp00", true), 3, "cp00", "RecordBootstrap"},
 	}
 
 	for name, tc := range cases {
@@ -58,20 +58,19 @@ func TestLoseEtcd(t *testing.T) {
 				t.Errorf("%s %s, want %s: %s", rollout.Name(d.Action), d.Reason, tc.name, d.Message)
 			}
 
-			// What is asked for must be what is heeded.
+			// The annotation that the message suggests must unblock the plan.
 			if _, asked, ok := strings.Cut(d.Message, controlplanev1.EtcdLostAnnotation+" of TalosControlPlane demo to "); ok {
 				s.LoseEtcd(strings.Split(asked, ":")[0])
 
 				if d := rollout.Plan(s); rollout.Name(d.Action) != "CreateMachine" {
-					t.Errorf("after what was asked for: %s %s: %s", rollout.Name(d.Action), d.Reason, d.Message)
+					t.Errorf("after following the advice: %s %s: %s", rollout.Name(d.Action), d.Reason, d.Message)
 				}
 			}
 		})
 	}
 }
 
-// TestUnansweredAdvises has what can be done about a first API server that does not come up said when it should have been there.
-func TestUnansweredAdvises(t *testing.T) {
+func TestOverdueFirstAPIServerGetsAdvice(t *testing.T) {
 	t.Parallel()
 
 	const advice = "delete Machine cp01"
@@ -92,17 +91,16 @@ func TestUnansweredAdvises(t *testing.T) {
 	}
 }
 
-// TestDefaultStrategy replaces machines when nothing else is said.
-func TestDefaultStrategy(t *testing.T) {
+func TestDefaultStrategyReplacesMachines(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
 		strategy controlplanev1.RolloutStrategy
 		reason   string
 	}{
-		"nothing is said":         {controlplanev1.RolloutStrategy{}, controlplanev1.PlanRollingOutReason},
+		"nothing is declared":     {controlplanev1.RolloutStrategy{}, controlplanev1.PlanRollingOutReason},
 		"InPlace":                 {controlplanev1.RolloutStrategy{Type: inPlace}, controlplanev1.PlanInPlaceReason},
-		"a setting of InPlace's ": {controlplanev1.RolloutStrategy{InPlace: controlplanev1.InPlaceUpdate{Fallback: controlplanev1.NoFallback}}, controlplanev1.PlanInPlaceReason},
+		"only an InPlace setting": {controlplanev1.RolloutStrategy{InPlace: controlplanev1.InPlaceUpdate{Fallback: controlplanev1.NoFallback}}, controlplanev1.PlanInPlaceReason},
 	}
 
 	for name, tc := range cases {

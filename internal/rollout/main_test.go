@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestMain has the collector run less often: interleavings make much that is soon forgotten, and hold next to nothing.
+// TestMain reduces garbage collection: the interleavings allocate a lot and retain almost nothing.
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(1_000)
 	os.Exit(m.Run())

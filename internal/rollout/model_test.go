@@ -17,19 +17,19 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// world is a small model of a Cluster: Machines with nodes that come up, join etcd as learners first, and go through the stages of Cluster
-// API's deletion. It has the truth; snapshot shows of it what a controller would see.
+// world is a small model of a Cluster. Its Machines have nodes that boot, join etcd as learners, and pass through Cluster API's deletion
+// stages. It holds the true state; snapshot returns what a controller would see.
 type world struct {
 	now      time.Time
 	spec     controlplanev1.TalosControlPlaneSpec
 	template string // what infrastructureRef names
 
-	// rng draws what differs from one moment to the next: which nodes were asked before the last change, and which addresses come back. A
-	// world without has everything asked at once, and no address twice.
+	// rng decides which probe results are stale and which addresses are reused. If it is nil, all results are fresh and no address is
+	// reused.
 	rng *rand.Rand
 
-	// strict is etcd up to 3.6.9: it takes no member in while it is not connected to every voter. Later ones want a quorum of the members
-	// that there will be.
+	// strict models etcd up to 3.6.9, which adds a member only while connected to every voter. Later versions require a quorum of the
+	// resulting membership.
 	strict bool
 
 	cluster        rollout.Cluster
@@ -50,20 +50,19 @@ type world struct {
 	orphans          map[etcd.MemberID]time.Time
 	freed            []string // addresses
 
-	// hostnames is true where nodes have hostnames of their own, and not the names of their Machines; apart where members know each other by addresses
-	// that Machines do not have.
+	// hostnames is true if node hostnames differ from Machine names; apart, if members use peer addresses that the Machines do not list.
 	hostnames, apart bool
 
-	lost string // the machine whose etcd a user has said to be lost
+	lost string // the machine whose etcd the user declared lost
 
-	// A control plane of this cluster whose Machines are not here: whether it is out of reach, whether it is noted down that it has answered, and
-	// whether nodes of here find its etcd and join it.
+	// State of the foreign control plane: whether it is unreachable, whether its response is recorded, and whether local nodes discover and
+	// join its etcd.
 	outOfReach, noted, discovers bool
 
 	shown      []rollout.Machine
 	shownNodes []rollout.Node
 
-	// broken is what the world says against the actions that it was given.
+	// broken lists the invariant violations caused by the applied actions.
 	broken []string
 }
 
@@ -72,33 +71,33 @@ type node struct {
 	rollout.Machine
 
 	version, template string
-	differ            [4]string // what Differences were made of
+	differ            [4]string // the inputs of Differences
 	address           string
-	stage             int // of its deletion, 0 when it has none
+	stage             int // deletion stage, 0 if not deleting
 	up                bool
 	reachable         bool
 	dead              bool // its disk is lost
 	coming            int  // ticks until it is up
 	pulling           int  // ticks after that until it can join etcd
-	halting           int  // ticks until it is down, after it was told to shut down
-	away              int  // ticks until an operation in place is over
+	halting           int  // ticks until it is down after a shutdown request
+	away              int  // ticks until an in-place operation ends
 	forgotten         int  // ticks until its Machine has a status again
 	provisioned       bool // it has been up, so its infrastructure machine knows its address
 	joined            bool // it has a Node
-	released          bool // its hook was taken off
-	lingers           int  // ticks that Cluster API and the infrastructure take for it when no hook is left
+	released          bool // its hook was removed
+	lingers           int  // ticks that deletion takes after the last hook
 	data              bool
 	member            etcd.MemberID
 	leaveFails        bool
 	forwardFails      bool
-	startFails        bool // it answers Bootstrap, and nothing comes of it
-	starting          int  // ticks until the etcd that was bootstrapped has data
-	ill               int  // ticks since it was last well
-	ails              bool // its Talos is not well, and etcd and Kubernetes are
-	suffers           bool // a MachineHealthCheck wants one that ails replaced
-	foreign           bool // its Machine is not here
+	startFails        bool // Bootstrap succeeds but has no effect
+	starting          int  // ticks until the bootstrapped etcd has data
+	ill               int  // ticks since it was last healthy
+	ails              bool // Talos is unhealthy; etcd and Kubernetes are healthy
+	suffers           bool // a MachineHealthCheck remediates it if it ails
+	foreign           bool // its Machine is in another management cluster
 
-	// earlier is what it said before the last tick. It is gone once something has been done.
+	// earlier is the node's probe response from before the last tick. Any action clears it.
 	earlier *etcd.View
 	kept    etcd.View
 }
@@ -115,7 +114,7 @@ var stages = []string{
 	clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason,
 }
 
-// atHook is the stage at which a Machine waits for its hooks.
+// atHook is the deletion stage at which a Machine waits for its pre-terminate hooks.
 const atHook = 3
 
 func newWorld(replicas int32, strategy controlplanev1.RolloutStrategyType) *world {
@@ -158,14 +157,14 @@ func (w *world) memberBy(id etcd.MemberID) *member {
 	return nil
 }
 
-// runs is true when a member's node is up with it.
+// runs is true if the member's node is up and running it.
 func (w *world) runs(m *member) bool {
 	n := w.node(m.host)
 
 	return n != nil && n.up && n.member == m.id
 }
 
-// voters are how many there are, and how many run, beside one.
+// voters counts all voters and the running ones, excluding one member.
 func (w *world) voters(beside etcd.MemberID) (up, all int) {
 	for _, m := range w.members {
 		if m.learner || m.id == beside {
@@ -182,14 +181,14 @@ func (w *world) voters(beside etcd.MemberID) (up, all int) {
 	return up, all
 }
 
-// quorum is the truth about etcd, beside a member that is taken away.
+// quorum reports whether etcd really has quorum without the given member.
 func (w *world) quorum(beside etcd.MemberID) bool {
 	up, all := w.voters(beside)
 
 	return all > 0 && up >= etcd.Quorum(all)
 }
 
-// takesIn is etcd's word on one more member.
+// takesIn reports whether etcd would accept another member.
 func (w *world) takesIn() bool {
 	up, all := w.voters(0)
 	if slices.ContainsFunc(w.members, func(m *member) bool { return m.learner }) || !w.quorum(0) {
@@ -199,7 +198,7 @@ func (w *world) takesIn() bool {
 	return all == 1 || (w.strict && up == all) || (!w.strict && up >= etcd.Quorum(all+1))
 }
 
-// elect sees to it that a member which is up leads, if there is a quorum.
+// elect makes a running member the leader, if there is a quorum.
 func (w *world) elect() {
 	if m := w.memberBy(w.leader); m != nil && !m.learner && w.runs(m) && w.quorum(0) {
 		return
@@ -220,7 +219,7 @@ func (w *world) elect() {
 	}
 }
 
-// tick lets the world go on for half a minute.
+// tick advances the model by 30 seconds.
 func (w *world) tick() {
 	w.now = w.now.Add(30 * time.Second)
 
@@ -283,8 +282,8 @@ func (w *world) tickNode(n *node) {
 	}
 }
 
-// tickDeletion lets the deletion of a Machine go on. It is true when nothing is left. Between the last hook and the end the node goes on, and
-// now and then Cluster API takes a while to see that there is no hook any more.
+// tickDeletion advances a Machine's deletion and returns true when it is complete. The node keeps running after the last hook is removed,
+// and Cluster API is sometimes slow to notice the removal.
 func (w *world) tickDeletion(n *node) bool {
 	switch {
 	case n.stage == 0:
@@ -306,7 +305,7 @@ func (w *world) tickDeletion(n *node) bool {
 	return false
 }
 
-// tickOperation takes a node away for a tick and brings it back, when the quorum allows that.
+// tickOperation takes a node down for one tick, if quorum allows.
 func (w *world) tickOperation(n *node) {
 	switch {
 	case n.Operation == "":
@@ -321,8 +320,8 @@ func (w *world) tickOperation(n *node) {
 	}
 }
 
-// join does what Talos does by itself: a control-plane node joins as a learner, one at a time, and becomes a voter. Etcd refuses a member
-// whose peer URL it has already.
+// join simulates Talos: control-plane nodes join as learners, one at a time, and become voters. Etcd rejects a member with a duplicate peer
+// URL.
 func (w *world) join(n *node) {
 	m := w.memberBy(n.member)
 
@@ -369,7 +368,7 @@ func (w *world) drop(id etcd.MemberID) {
 	w.list = nil
 }
 
-// destroy is what Cluster API does after the last hook: infrastructure, then the Machine.
+// destroy deletes the infrastructure and then the Machine, as Cluster API does after the last hook.
 func (w *world) destroy(n *node) {
 	done, had := w.initialized || w.own.Record.Done || w.bundle.Record.Done, w.quorum(0)
 
@@ -382,13 +381,13 @@ func (w *world) destroy(n *node) {
 	w.elect()
 }
 
-// kill loses a machine for good; its Machine stays.
+// kill destroys a node permanently. Its Machine remains.
 func (w *world) kill(n *node) {
 	n.up, n.dead, n.coming, n.earlier = false, true, 0, nil
 	w.elect()
 }
 
-// move loses what clusterctl move and a restored backup lose: all status, and what the controller has only seen.
+// move drops all status and the controller's in-memory state, like clusterctl move or a restore.
 func (w *world) move(ticks func() int) {
 	w.initialized = false
 	clear(w.orphans)
@@ -400,13 +399,13 @@ func (w *world) move(ticks func() int) {
 	}
 }
 
-// beginAnew is a user who says that the etcd which was bootstrapped on a machine is lost.
+// beginAnew simulates a user who declares the etcd bootstrapped on a machine lost.
 func (w *world) beginAnew(machine string) {
 	w.lost = machine
 	w.members, w.list, w.leader, w.bootstraps = nil, nil, 0, 0
 }
 
-// userDeletes is kubectl delete machine.
+// userDeletes simulates kubectl delete machine.
 func (w *world) userDeletes(n *node) {
 	if n.stage == 0 {
 		n.stage, n.Deletion = 1, &rollout.Deletion{Since: w.now}
@@ -417,7 +416,7 @@ func (w *world) against(format string, args ...any) {
 	w.broken = append(w.broken, fmt.Sprintf(format, args...))
 }
 
-// spare is true when a machine can be lost without the quorum.
+// spare is true if etcd keeps quorum without the machine.
 func (w *world) spare(n *node) bool {
 	m := w.memberBy(n.member)
 
@@ -434,7 +433,7 @@ func (w *world) spare(n *node) bool {
 	}
 }
 
-// seeOrphans is the observer's memory.
+// seeOrphans simulates the reconciler recording the etcd members that match no Machine.
 func (w *world) seeOrphans(found []etcd.MemberID) {
 	maps.DeleteFunc(w.orphans, func(id etcd.MemberID, _ time.Time) bool { return !slices.Contains(found, id) })
 

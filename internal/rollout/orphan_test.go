@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// left adds voting members to the list of every node that no Machine has, noted since so long.
+// left adds voting etcd members that match no Machine to every node's list, first seen the given time ago.
 func left(since time.Duration, members ...etcd.MemberID) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		s.Orphans = map[etcd.MemberID]time.Time{}
@@ -31,9 +31,9 @@ func left(since time.Duration, members ...etcd.MemberID) func(*rollout.Snapshot)
 	}
 }
 
-// TestOrphan says when an etcd member is removed that no Machine has: when it has been so for long enough, when nothing may know better, and
-// when the others are a quorum of all members of now, and not only of those that would be left.
-func TestOrphan(t *testing.T) {
+// A member that matches no Machine is removed only after the timeout, when no better information can arrive, and when the others are a
+// quorum of the current membership, not just of the remaining one.
+func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 	t.Parallel()
 
 	silent := func(i int) func(*rollout.Snapshot) {
@@ -62,19 +62,19 @@ func TestOrphan(t *testing.T) {
 	}{
 		"long enough":         {3, []func(*rollout.Snapshot){left(long, 9)}, 9, ""},
 		"one after the other": {3, []func(*rollout.Snapshot){left(long, 9, 8)}, 8, ""},
-		"the one that still joins first": {3, []func(*rollout.Snapshot){left(long, 9, 8), func(s *rollout.Snapshot) {
+		"a joining member is removed first": {3, []func(*rollout.Snapshot){left(long, 9, 8), func(s *rollout.Snapshot) {
 			for i := range s.Machines {
 				s.Machines[i].Etcd.Members[3].Learner = true // 9
 			}
 		}}, 9, ""},
-		"it has just been seen":             {3, []func(*rollout.Snapshot){left(0, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
-		"not long enough":                   {3, []func(*rollout.Snapshot){left(long-time.Second, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
-		"nobody noted since when":           {3, []func(*rollout.Snapshot){left(long, 9), func(s *rollout.Snapshot) { s.Orphans = nil }}, 0, controlplanev1.PlanRemovingOrphanReason},
-		"two of four tell of it":            {3, []func(*rollout.Snapshot){left(long, 9), silent(2)}, 0, controlplanev1.PlanEtcdUnknownReason},
-		"four of six are healthy":           {5, []func(*rollout.Snapshot){left(long, 9), silent(4)}, 9, ""},
-		"three of six are healthy":          {5, []func(*rollout.Snapshot){left(long, 9), silent(4), behind(3)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"three of five, and two to be gone": {3, []func(*rollout.Snapshot){left(long, 9, 8), behind(2)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"the Nodes cannot be read":          {3, []func(*rollout.Snapshot){left(long, 9), node(rollout.Nodes{})}, 0, controlplanev1.PlanEtcdUnaccountedReason},
+		"it has just been seen":            {3, []func(*rollout.Snapshot){left(0, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
+		"not long enough":                  {3, []func(*rollout.Snapshot){left(long-time.Second, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
+		"no first-seen time":               {3, []func(*rollout.Snapshot){left(long, 9), func(s *rollout.Snapshot) { s.Orphans = nil }}, 0, controlplanev1.PlanRemovingOrphanReason},
+		"two of four report it":            {3, []func(*rollout.Snapshot){left(long, 9), silent(2)}, 0, controlplanev1.PlanEtcdUnknownReason},
+		"four of six are healthy":          {5, []func(*rollout.Snapshot){left(long, 9), silent(4)}, 9, ""},
+		"three of six are healthy":         {5, []func(*rollout.Snapshot){left(long, 9), silent(4), behind(3)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"three of five, and two to remove": {3, []func(*rollout.Snapshot){left(long, 9, 8), behind(2)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"the Nodes cannot be read":         {3, []func(*rollout.Snapshot){left(long, 9), node(rollout.Nodes{})}, 0, controlplanev1.PlanEtcdUnaccountedReason},
 		"a Node without a Machine has its address": {3, []func(*rollout.Snapshot){left(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
 			{Name: "kube-9", Addresses: []string{"10.9.9.9"}, Ready: true},
 		}})}, 0, controlplanev1.PlanEtcdUnaccountedReason},
@@ -82,7 +82,7 @@ func TestOrphan(t *testing.T) {
 			{Name: "kube-9", Addresses: []string{"10.9.9.9"}},
 		}})}, 9, ""},
 		"during an operation": {3, []func(*rollout.Snapshot){left(long, 9), func(s *rollout.Snapshot) { s.Machines[0].Operation = "Upgrade" }}, 9, ""},
-		"a machine whose part in etcd is not known": {3, []func(*rollout.Snapshot){left(long, 9), silent(2), func(s *rollout.Snapshot) {
+		"a machine's etcd membership is unknown": {3, []func(*rollout.Snapshot){left(long, 9), silent(2), func(s *rollout.Snapshot) {
 			s.Machines = append(s.Machines, s.Machines[2])
 			s.Machines[3].Name, s.Machines[3].RecordedMembers, s.Machines[3].Addresses, s.Machines[3].AddressRecorded = "cp04", nil, []string{"10.0.0.44"}, true
 			s.ControlPlane.Spec.Replicas = ptr.To[int32](4)
@@ -116,10 +116,10 @@ func TestOrphan(t *testing.T) {
 	}
 }
 
-// TestNeverMade has a Machine go that never had an address, while a node without a Machine may only be rebooting: that node's member gets the
-// time that any orphan gets. One that has the Machine's name is the Machine's own, and nobody notes since when it is there. One
-// that still joins is removed while that costs no vote.
-func TestNeverMade(t *testing.T) {
+// A Machine that never had an address is deleted while a node without a Machine may only be rebooting. That node's member gets the usual
+// timeout. A member with the Machine's name belongs to the Machine and needs no timeout. One that is still joining is removed while it has
+// no vote.
+func TestDeletingUnprovisionedMachineSparesUnmatchedMembers(t *testing.T) {
 	t.Parallel()
 
 	removal := rollout.RemoveEtcdMember{Machine: "cp04", Member: 9, Through: "cp03"}
@@ -144,7 +144,7 @@ func TestNeverMade(t *testing.T) {
 		"just seen":         {[]func(*rollout.Snapshot){left(0, 9)}, rollout.Wait{}},
 		"not long enough":   {[]func(*rollout.Snapshot){left(rollout.OrphanGrace-time.Second, 9)}, rollout.Wait{}},
 		"long enough":       {[]func(*rollout.Snapshot){left(rollout.OrphanGrace, 9)}, removal},
-		"one that joins":    {[]func(*rollout.Snapshot){left(0, 9), joins}, removal},
+		"joining member":    {[]func(*rollout.Snapshot){left(0, 9), joins}, removal},
 		"the Machine's own": {[]func(*rollout.Snapshot){left(0, 9), own}, removal},
 	}
 

@@ -67,6 +67,7 @@ var steps = []step{
 	{"Every Machine gets the etcd hook before anything may delete it.", (*planner).protect},
 	{"Member IDs are recorded while the node can still report them.", (*planner).recordMember},
 	{"Having had an address is recorded before bootstrap: the node may hold etcd data, and a move drops status.", (*planner).recordAddress},
+	{"Nothing is created, bootstrapped or removed while a running control plane is being adopted.", (*planner).adoptionHold},
 	{"Etcd is bootstrapped only once: the record precedes the call, and both precede all later steps.", (*planner).bootstrap},
 	{"An unmatched member counts against quorum, so it is removed first, after a grace period.", (*planner).orphans},
 	{"Deleted Machines leave etcd one at a time, and all later steps wait for them.", (*planner).leave},
@@ -247,6 +248,11 @@ func (p *planner) adopt() *Decision {
 
 // protect adds missing hooks. A deleted Machine gets one only while it has an etcd member and its infrastructure exists.
 func (p *planner) protect() *Decision {
+	// During an adoption no member is removed, so a hook would only make the deletion of a mistaken Machine hang.
+	if p.adopting() {
+		return nil
+	}
+
 	for _, m := range p.ours {
 		if m.Hook {
 			continue

@@ -16,8 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// TestRetryAfter has somebody look again whatever is decided.
-func TestRetryAfter(t *testing.T) {
+func TestEveryDecisionHasTheExpectedRequeueDelay(t *testing.T) {
 	t.Parallel()
 
 	due := func(in time.Duration) func(*rollout.Snapshot) {
@@ -28,12 +27,12 @@ func TestRetryAfter(t *testing.T) {
 		change func(*rollout.Snapshot)
 		want   time.Duration
 	}{
-		"at rest":                             {func(*rollout.Snapshot) {}, 5 * time.Minute},
-		"at rest, and a rollout is due soon":  {due(time.Minute), time.Minute},
-		"at rest, and a rollout is due later": {due(time.Hour), 5 * time.Minute},
-		"after an action":                     {func(s *rollout.Snapshot) { leaving(s, 1, stages[3]) }, 2 * time.Second},
-		"waiting":                             {func(s *rollout.Snapshot) { leaving(s, 1, stages[1]) }, 20 * time.Second},
-		"paused":                              {func(s *rollout.Snapshot) { s.Cluster.Paused = true }, 20 * time.Second},
+		"at rest":                            {func(*rollout.Snapshot) {}, 5 * time.Minute},
+		"steady, and a rollout is due soon":  {due(time.Minute), time.Minute},
+		"steady, and a rollout is due later": {due(time.Hour), 5 * time.Minute},
+		"after an action":                    {func(s *rollout.Snapshot) { leaving(s, 1, stages[3]) }, 2 * time.Second},
+		"waiting":                            {func(s *rollout.Snapshot) { leaving(s, 1, stages[1]) }, 20 * time.Second},
+		"paused":                             {func(s *rollout.Snapshot) { s.Cluster.Paused = true }, 20 * time.Second},
 		"no infrastructure yet": {func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines, s.Cluster.InfrastructureProvisioned = nil, false
@@ -48,14 +47,14 @@ func TestRetryAfter(t *testing.T) {
 			tc.change(&s)
 
 			if d := rollout.Plan(s); d.RetryAfter != tc.want {
-				t.Errorf("%s: looks again after %s, want %s", d.Reason, d.RetryAfter, tc.want)
+				t.Errorf("%s: requeues after %s, want %s", d.Reason, d.RetryAfter, tc.want)
 			}
 		})
 	}
 }
 
-// TestMessageFits holds messages to what status.plan.message has room for, however much others have to say.
-func TestMessageFits(t *testing.T) {
+// The message fits into status.plan, however long the messages that it quotes are.
+func TestMessageFitsIntoThePlanStatus(t *testing.T) {
 	t.Parallel()
 
 	s := settled(7)
@@ -80,8 +79,8 @@ func TestMessageFits(t *testing.T) {
 	}
 }
 
-// TestDeletionWithoutCluster has somebody told what keeps Machines that nobody deletes: without a Cluster, Cluster API does not look at them.
-func TestDeletionWithoutCluster(t *testing.T) {
+// Without a Cluster, Cluster API does not reconcile the Machines. The plan explains why they remain.
+func TestDeletionWithoutAClusterIsExplained(t *testing.T) {
 	t.Parallel()
 
 	const advice = "recreate the Cluster"

@@ -25,10 +25,10 @@ var (
 	oneSeed = flag.Uint64("seed", 0, "draw only this one, and print what happens")
 )
 
-// maxAsked is how many of a thousand interleavings may end with a question to a person: with what nobody but a person can decide.
+// maxAsked is how many of 1,000 random runs may end waiting for a decision that only a user can make.
 const maxAsked = 2
 
-// history is what has happened in a world, for the message of a failure. What is said again and again is there once. Nil records nothing.
+// history records a model's events for the failure message. Repeats are recorded once. A nil history records nothing.
 type history []happened
 
 type happened struct {
@@ -67,18 +67,18 @@ func (h *history) String() string {
 	return b.String()
 }
 
-// line is a decision in a transcript.
+// line formats a decision for a transcript.
 func line(d rollout.Decision) string {
 	return fmt.Sprintf("%-18s %s: %s", rollout.Name(d.Action), d.Reason, d.Message)
 }
 
-// TestInterleavings draws orders of events: users that scale, change and delete, machines that die and nodes out of reach, operations in place,
-// addresses that come back, controllers that are killed between two writes and forget, status that is lost, nodes that go on for a while after
-// their Machine was let go. In every one the quorum is kept, one machine at a time goes, what was let go is not kept again, etcd is bootstrapped
-// once, and at the end everything is as the spec wants it, but for the few that end with a question: those are counted, and are held to the same.
+// Random event sequences include: users scaling, editing and deleting; dead and unreachable nodes; in-place operations; reused addresses;
+// controllers killed between two writes; lost status; and nodes that outlive their Machine's hook. In every sequence quorum is kept, one
+// machine is deleted at a time, a released machine is never held again, and etcd is bootstrapped once. All end up to date, except a counted
+// few that wait for the user, to which the same invariants apply.
 //
 // contract: etcd is bootstrapped once and keeps its quorum, whatever is killed or lost.
-func TestInterleavings(t *testing.T) {
+func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {
 	t.Parallel()
 
 	if *oneSeed != 0 {
@@ -109,7 +109,7 @@ func TestInterleavings(t *testing.T) {
 				endings[shard][ending]++
 
 				if fault != "" {
-					var h history // the same again, and noted down
+					var h history // replay with recording
 
 					interleave(seed, &h)
 					t.Errorf("-seed %d: %s\n%s", seed, fault, &h)
@@ -132,11 +132,11 @@ func TestInterleavings(t *testing.T) {
 	}
 
 	if asked := *seeds - all[upToDate]; !t.Failed() && asked*1000 > *seeds*maxAsked+999 {
-		t.Errorf("%d of %d interleavings end with a question to a person, want at most %d of 1000", asked, *seeds, maxAsked)
+		t.Errorf("%d of %d interleavings end waiting for the user, want at most %d of 1000", asked, *seeds, maxAsked)
 	}
 }
 
-// interleave draws one order of events. It gives the reason of the last decision, and what was wrong.
+// interleave runs one random event sequence. It returns the last decision's reason and any violation.
 func interleave(seed uint64, h *history) (ending, fault string) {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	w := newWorld([]int32{1, 3, 3, 3, 5, 5}[rng.IntN(6)], controlplanev1.RollingUpdateRollout)
@@ -190,7 +190,7 @@ func interleave(seed uint64, h *history) (ending, fault string) {
 			return d.Reason, strings.Join(w.broken, "; ")
 		case d.Reason == controlplanev1.PlanBootstrapMachineGoneReason && w.nothingLeft():
 			if seed%3 == 0 {
-				h.add("a user does what the message says")
+				h.add("a user follows the message's advice")
 				w.beginAnew(cmp.Or(w.own.Record.Machine, w.bundle.Record.Machine))
 
 				break
@@ -204,14 +204,14 @@ func interleave(seed uint64, h *history) (ending, fault string) {
 				w.bundle = rollout.BootstrapMark{}
 			}
 
-			if !w.own.Set && !w.bundle.Set { // whoever deletes the only machine while its etcd starts begins anew
+			if !w.own.Set && !w.bundle.Set { // deleting the only machine while its etcd starts begins a new bootstrap
 				w.members, w.list, w.leader, w.bootstraps = nil, nil, 0, 0
 			}
 		case !asked(d):
 			questions = 0
 		default:
-			if questions++; questions == 30 { // for half an hour: nothing will change that
-				// Who deletes the only machine before anybody could know that the control plane was initialized loses etcd.
+			if questions++; questions == 30 { // after 30 minutes, nothing will change
+				// Deleting the only machine before initialization can be observed loses etcd.
 				if d.Reason != controlplanev1.PlanBootstrapMachineGoneReason {
 					w.kept()
 				}
@@ -230,12 +230,12 @@ func interleave(seed uint64, h *history) (ending, fault string) {
 	return "", "it does not end"
 }
 
-// nothingLeft is true when no machine has anything of an etcd that was bootstrapped.
+// nothingLeft is true if no machine has data of a bootstrapped etcd.
 func (w *world) nothingLeft() bool {
 	return !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.data })
 }
 
-// asked is true when a decision waits for a person.
+// asked is true if the decision waits for the user.
 func asked(d rollout.Decision) bool {
 	return slices.Contains([]string{
 		controlplanev1.PlanBootstrapMachineGoneReason, controlplanev1.PlanBootstrapRecordInvalidReason, controlplanev1.PlanOnDeleteReason,
@@ -243,7 +243,7 @@ func asked(d rollout.Decision) bool {
 	}, d.Reason)
 }
 
-// event is something that happens to the world from outside. It never costs the quorum: that is what decisions are held to.
+// event injects an external event. It never breaks quorum, so any loss of quorum is caused by a decision.
 func (w *world) event(h *history) {
 	rng, here := w.rng, w.here()
 
@@ -322,7 +322,7 @@ func (w *world) event(h *history) {
 		}
 	case 19:
 		n.suffers = !n.suffers
-		h.add("a MachineHealthCheck looks at the Talos of %s: %t", n.Name, n.suffers)
+		h.add("a MachineHealthCheck covers Talos health on %s: %t", n.Name, n.suffers)
 	default:
 		if n.up && n.stage == 0 && n.joined && !w.busy(nil) && w.spare(n) {
 			n.Operation = "upgrade to Talos v1.14.1"
@@ -331,9 +331,9 @@ func (w *world) event(h *history) {
 	}
 }
 
-// heal ends what people and networks can end. What ails machines a user mends in the spec: those that are made of it are well.
+// heal ends all faults that an operator or a recovering network could end. The user fixes the spec, so new machines are healthy.
 func (w *world) heal(h *history) {
-	h.add("everything is mended that can be")
+	h.add("all fixable faults are fixed")
 
 	w.paused = false
 	w.foreignEnds(h)
@@ -347,7 +347,7 @@ func (w *world) heal(h *history) {
 	}
 }
 
-// kept says what must be so at any end.
+// kept checks the invariants that must hold however a run ends.
 func (w *world) kept() {
 	if w.bootstraps > 1 || (w.bootstraps == 1 && !w.quorum(0)) {
 		w.against("%d bootstraps, quorum: %t", w.bootstraps, w.quorum(0))
@@ -360,7 +360,7 @@ func (w *world) kept() {
 	}
 }
 
-// settled says whether everything is as it should be when nothing is left to do.
+// settled checks the expected final state once nothing is left to do.
 func (w *world) settled() {
 	w.kept()
 

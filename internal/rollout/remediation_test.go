@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// contract: remediation is forecast, limited, and deferred while it cannot be.
-func TestRemediation(t *testing.T) {
+// contract: remediation is forecast, limited, and deferred while it is unsafe.
+func TestRemediationIsLimitedAndDeferred(t *testing.T) {
 	t.Parallel()
 
 	last := func(ago time.Duration, retries int) *rollout.RemediationRecord {
@@ -26,7 +26,7 @@ func TestRemediation(t *testing.T) {
 	cases := map[string]struct {
 		replicas int32
 		change   func(*rollout.Snapshot)
-		want     string // of the note on the machine; empty when the remediation begins
+		want     string // in the machine's message; empty if remediation starts
 		retries  int
 	}{
 		"one of three":      {3, func(*rollout.Snapshot) {}, "", 0},
@@ -36,24 +36,24 @@ func TestRemediation(t *testing.T) {
 		"the others would be no quorum": {5, func(s *rollout.Snapshot) {
 			s.Machines[3].Etcd.Applied, s.Machines[4].Etcd.Applied = 250_000, 250_000 // the second and the third are far behind
 		}, controlplanev1.MachineCannotBeRemediatedReason, 0},
-		"nobody else serves":   {3, func(s *rollout.Snapshot) { s.Machines[1].Conditions, s.Machines[2].Conditions = nil, nil }, controlplanev1.MachineCannotBeRemediatedReason, 0},
-		"another goes":         {3, func(s *rollout.Snapshot) { s.Machines[1].Deletion = &rollout.Deletion{Since: s.Now} }, controlplanev1.MachineRemediationDeferredReason, 0},
-		"another comes up":     {3, func(s *rollout.Snapshot) { s.Machines[1].NodeName = "" }, controlplanev1.MachineRemediationDeferredReason, 0},
-		"an operation of ours": {3, func(s *rollout.Snapshot) { s.Machines[0].Operation = "reboot" }, controlplanev1.MachineRemediationDeferredReason, 0},
-		"the first's replacement is not made, and its member is well": {5, func(s *rollout.Snapshot) {
+		"no other machine serves":  {3, func(s *rollout.Snapshot) { s.Machines[1].Conditions, s.Machines[2].Conditions = nil, nil }, controlplanev1.MachineCannotBeRemediatedReason, 0},
+		"another is being deleted": {3, func(s *rollout.Snapshot) { s.Machines[1].Deletion = &rollout.Deletion{Since: s.Now} }, controlplanev1.MachineRemediationDeferredReason, 0},
+		"another is starting":      {3, func(s *rollout.Snapshot) { s.Machines[1].NodeName = "" }, controlplanev1.MachineRemediationDeferredReason, 0},
+		"during a node operation":  {3, func(s *rollout.Snapshot) { s.Machines[0].Operation = "reboot" }, controlplanev1.MachineRemediationDeferredReason, 0},
+		"first replacement is not created, and its member is healthy": {5, func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &rollout.RemediationRecord{Machine: "gone"}, ptr.To[int32](7)
 			s.Machines[0].Etcd = settled(5).Machines[0].Etcd
 		}, controlplanev1.MachineRemediationDeferredReason, 0},
-		"the first's replacement is not made, and its member keeps that out": {5, func(s *rollout.Snapshot) {
+		"first replacement is not created, and its member blocks it": {5, func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &rollout.RemediationRecord{Machine: "gone", RetryCount: 3}, ptr.To[int32](7)
 		}, "", 3},
-		"the first's replacement is not made before the only member has gone, which waits for a new one": {2, func(s *rollout.Snapshot) {
+		"first replacement waits for the only member, which waits for a new one": {2, func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &rollout.RemediationRecord{Machine: "gone"}, ptr.To[int32](3)
 			s.Machines[0].RecordedMembers, s.Machines[0].AddressRecorded, s.Machines[0].NodeName = nil, true, ""
 			s.Machines[1].Etcd.Members = s.Machines[1].Etcd.Members[1:]
 			leaving(s, 1, stages[atHook])
 		}, "", 0},
-		"the first's replacement is not made, and a member that keeps that out may be its own": {3, func(s *rollout.Snapshot) {
+		"first replacement is not created, and the blocking member may be its own": {3, func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &rollout.RemediationRecord{Machine: "gone", RetryCount: 3}, ptr.To[int32](4)
 			s.Machines[0].RecordedMembers, s.Machines[0].AddressRecorded, s.Machines[0].NodeName = nil, true, ""
 
@@ -76,7 +76,7 @@ func TestRemediation(t *testing.T) {
 			s.ControlPlane.Initialized, s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = false, rollout.BootstrapMark{}, rollout.BootstrapMark{}
 			s.Machines[0].NodeName, s.Machines[0].RecordedMembers, s.Machines[0].Addresses, s.Machines[0].HadAddress = "", nil, nil, false
 		}, "", 0},
-		"it may run the API server that has answered": {1, func(s *rollout.Snapshot) {
+		"it may run the API server that responded": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[0].NodeName, s.Machines[0].RecordedMembers, s.Machines[0].AddressRecorded = "", nil, true
 			s.ControlPlane.ServedElsewhere = true
@@ -95,7 +95,7 @@ func TestRemediation(t *testing.T) {
 			s := settled(tc.replicas)
 			ill(&s.Machines[0])
 
-			// The leader is one that answers.
+			// Choose a responding member as the leader.
 			for i := range s.Machines {
 				if s.Machines[i].Etcd.Answered {
 					s.Machines[i].Etcd.Leader = etcd.MemberID(len(s.Machines))
@@ -127,10 +127,10 @@ func TestRemediation(t *testing.T) {
 	}
 }
 
-// TestRemediationOfTheNext has the machine that a user wants replaced first wait for a replacement, which waits for the dead member of another.
+// The machine that the user wants replaced first waits for a replacement, which in turn waits for another machine's dead member.
 //
 // contract: one machine at a time is remediated.
-func TestRemediationOfTheNext(t *testing.T) {
+func TestNextRemediationUnblocksAStuckReplacement(t *testing.T) {
 	t.Parallel()
 
 	s := settled(5)
@@ -146,7 +146,7 @@ func TestRemediationOfTheNext(t *testing.T) {
 		t.Fatal(line(d))
 	}
 
-	// And what is noted down is done, though the other comes first otherwise.
+	// The remediation that is already recorded proceeds, although the other machine would otherwise come first.
 	s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "cp02"}
 
 	if d = rollout.Plan(s); d.Action != (rollout.DeleteMachine{Machine: "cp02"}) {

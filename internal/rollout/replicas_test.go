@@ -14,10 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// TestReplicas is about how many machines there are and which of them goes.
-//
-// contract: the annotation to delete a machine first is followed, and failure domains are levelled.
-func TestReplicas(t *testing.T) {
+// contract: the delete-machine annotation is respected, and failure domains are balanced.
+func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 	t.Parallel()
 	decides(t, map[string]planCase{
 		"too few, and the infrastructure is gone": {
@@ -79,7 +77,7 @@ func TestReplicas(t *testing.T) {
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
-		"too few, and the Cluster goes": {
+		"too few, and the Cluster is being deleted": {
 			3, func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = ptr.To[int32](5); s.Cluster.Deleting = true },
 			wait(controlplanev1.PlanClusterDeletingReason),
 		},
@@ -111,7 +109,7 @@ func TestReplicas(t *testing.T) {
 			},
 			decision{rollout.DeleteMachine{Machine: "cp03"}, controlplanev1.PlanScalingDownReason},
 		},
-		"too many: the ill one": {
+		"too many: the unhealthy one": {
 			5, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
 				s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "cp04"}
@@ -142,7 +140,7 @@ func TestReplicas(t *testing.T) {
 	})
 }
 
-// idle has nothing of a machine be well, for a reason.
+// idle sets every health condition of a Machine to unhealthy, with the given reason.
 func idle(m *rollout.Machine, created time.Time, reason string) {
 	m.Created, m.Conditions = created, conditionsOf(metav1.ConditionFalse, "It is not")
 	for i := range m.Conditions {
@@ -150,15 +148,14 @@ func idle(m *rollout.Machine, created time.Time, reason string) {
 	}
 }
 
-// TestReplacement is about machines that are not as the spec wants them, and what the others must be like meanwhile.
-func TestReplacement(t *testing.T) {
+func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 	t.Parallel()
 	decides(t, map[string]planCase{
-		"made before spec.rollout.after, in place": {
+		"created before spec.rollout.after, in place": {
 			3, func(s *rollout.Snapshot) { after(s, controlplanev1.InPlaceRollout) },
 			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
-		"made before spec.rollout.after, on deletion": {
+		"created before spec.rollout.after, on deletion": {
 			3, func(s *rollout.Snapshot) { after(s, controlplanev1.OnDeleteRollout) }, wait(controlplanev1.PlanOnDeleteReason),
 		},
 		"outdated: first a new one": {
@@ -173,7 +170,7 @@ func TestReplacement(t *testing.T) {
 			},
 			wait(controlplanev1.PlanWaitingForTemplateReason),
 		},
-		"outdated and not well, and the template is missing": {
+		"outdated and unhealthy, and the template is missing": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
 				noTemplate(s)
@@ -181,7 +178,7 @@ func TestReplacement(t *testing.T) {
 			},
 			wait(controlplanev1.PlanWaitingForTemplateReason),
 		},
-		"ill, and the template is missing": {
+		"unhealthy, and the template is missing": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "cp02"}
 				ill(&s.Machines[1])
@@ -189,7 +186,7 @@ func TestReplacement(t *testing.T) {
 			},
 			wait(controlplanev1.MachineRemediationDeferredReason),
 		},
-		"outdated and not well, with the others well: it goes first": {
+		"outdated and unhealthy, with the others healthy: it is replaced first": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 1)
 				ill(&s.Machines[1])
@@ -197,28 +194,28 @@ func TestReplacement(t *testing.T) {
 			},
 			decision{rollout.DeleteMachine{Machine: "cp02"}, controlplanev1.PlanRollingOutReason},
 		},
-		"the only one outdated, and its Talos not well": {
+		"the only one is outdated, and its Talos is unhealthy": {
 			1, func(s *rollout.Snapshot) {
 				outdated(s, 0)
 				ails(s, 0)
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
-		"the only one goes, and its Talos is not well": {
+		"the only one is deleted, and its Talos is unhealthy": {
 			1, func(s *rollout.Snapshot) {
 				leaving(s, 0, stages[3])
 				ails(s, 0)
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
-		"all outdated, and the Talos of none is well": {
+		"all outdated, and Talos is unhealthy on all": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
 				ails(s, 0, 1, 2)
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
-		"all outdated, the Talos of none is well, and one machine fewer at a time": {
+		"all outdated, Talos is unhealthy on all, and maxSurge is 0": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
 				ails(s, 0, 1, 2)
@@ -227,7 +224,7 @@ func TestReplacement(t *testing.T) {
 			},
 			decision{rollout.DeleteMachine{Machine: "cp01"}, controlplanev1.PlanRollingOutReason},
 		},
-		"all outdated, the Talos of none is well, and one is on its way down": {
+		"all outdated, Talos is unhealthy on all, and one is shutting down": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
 				ails(s, 0, 1, 2)
@@ -236,7 +233,7 @@ func TestReplacement(t *testing.T) {
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
-		"outdated, and the Talos of one that is not is not well": {
+		"outdated, and Talos is unhealthy on an up-to-date one": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1)
 				ails(s, 2)
@@ -250,7 +247,7 @@ func TestReplacement(t *testing.T) {
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
-		"the only one goes, and has no scheduler": {
+		"the only one is deleted, and has no scheduler": {
 			1, func(s *rollout.Snapshot) {
 				leaving(s, 0, stages[3])
 				unscheduled(s, 0)
@@ -315,14 +312,14 @@ func TestReplacement(t *testing.T) {
 			},
 			wait(controlplanev1.PlanWaitingForMachineReason),
 		},
-		"too few, and the Talos of one is not well": {
+		"too few, and Talos is unhealthy on one": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
 				ails(s, 1)
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
-		"one was ill and is gone, and the Talos of none is well": {
+		"one was remediated, and Talos is unhealthy on all": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
 				s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
@@ -330,7 +327,7 @@ func TestReplacement(t *testing.T) {
 			},
 			decision{rollout.CreateMachine{Remediation: &rollout.RemediationRecord{Machine: "gone"}}, controlplanev1.PlanRemediatingReason},
 		},
-		"outdated, and another is not well": {
+		"outdated, and another is unhealthy": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 1)
 				ill(&s.Machines[2])
@@ -338,7 +335,7 @@ func TestReplacement(t *testing.T) {
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
-		"the only one outdated and not well": {
+		"the only one is outdated and unhealthy": {
 			1, func(s *rollout.Snapshot) {
 				outdated(s, 0)
 				s.Machines[0].Conditions = nil

@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-func TestRestoreHold(t *testing.T) {
+func TestEtcdRestoreSuspendsTheRollout(t *testing.T) {
 	t.Parallel()
 
 	const waiting = controlplanev1.PlanWaitingForRestoreReason

@@ -110,7 +110,10 @@ func (p *planner) surge() int {
 func (p *planner) scale() *Decision {
 	have, want := len(p.live), p.replicas()
 
-	switch {
+	switch foreign := p.foreign(); {
+	case have < want && len(foreign) > 0:
+		return wait(controlplanev1.PlanAdoptionIncompleteReason, "Not creating a Machine beside control-plane Machines that the TalosControlPlane does "+
+			"not own. Migrate or delete them: %s", prose.Names(foreign))
 	case have == 0 && !p.initialized && len(p.leaving) == 0:
 		if d := cmp.Or(p.pass(first, nil), p.served()); d != nil {
 			return d

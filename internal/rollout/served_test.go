@@ -12,11 +12,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// TestServedElsewhere is about a cluster whose API server answers, or has answered, before anything of it was begun here: no first machine is
-// made, and etcd is bootstrapped on none that there is. Without the answer each case is one that begins something, so that it is asked for.
+// If the API server responds, or once did, before this management cluster started anything, no first machine is created and etcd is not
+// bootstrapped on an existing one. Without that response each case would act, which triggers the probe.
 //
-// contract: etcd is never bootstrapped beside a control plane of the cluster that lives.
-func TestServedElsewhere(t *testing.T) {
+// contract: etcd is never bootstrapped while another control plane of the cluster is running.
+func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 	t.Parallel()
 
 	empty := func(machines int32) rollout.Snapshot {
@@ -46,13 +46,13 @@ func TestServedElsewhere(t *testing.T) {
 		machines int32
 		change   func(*rollout.Snapshot)
 		begins   string
-		ends     string // the annotation that a user is to remove who knows better
+		ends     string // the annotation that the user removes to override
 	}{
-		"no machine":                  {0, func(*rollout.Snapshot) {}, "CreateMachine", controlplanev1.ServedElsewhereAnnotation},
-		"an empty machine":            {1, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"a record, and no call":       {1, recorded(0), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"a call that came to nothing": {2, recorded(time.Hour), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
-		"the only machine is deleted and tells nothing": {1, func(s *rollout.Snapshot) {
+		"no machine":            {0, func(*rollout.Snapshot) {}, "CreateMachine", controlplanev1.ServedElsewhereAnnotation},
+		"an empty machine":      {1, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.ServedElsewhereAnnotation},
+		"a record, and no call": {1, recorded(0), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
+		"a call without effect": {2, recorded(time.Hour), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
+		"the only machine is deleted and unreachable": {1, func(s *rollout.Snapshot) {
 			s.Machines[0].Etcd = etcd.View{Problem: "no answer"}
 			leaving(s, 0, stages[atHook])
 		}, "ReleaseHook", controlplanev1.PreTerminateHookAnnotation},
@@ -66,32 +66,32 @@ func TestServedElsewhere(t *testing.T) {
 			tc.change(&s)
 
 			if d := rollout.Plan(s); rollout.Name(d.Action) != tc.begins || !rollout.Begins(s) {
-				t.Fatalf("without an answer: %s, want %s: %s; begins: %t", rollout.Name(d.Action), tc.begins, d.Message, rollout.Begins(s))
+				t.Fatalf("without a response: %s, want %s: %s; begins: %t", rollout.Name(d.Action), tc.begins, d.Message, rollout.Begins(s))
 			}
 
 			s.ControlPlane.Serving = true
 
 			if d := rollout.Plan(s); d.Action != (rollout.RecordServing{}) || d.Reason != controlplanev1.PlanServedElsewhereReason {
-				t.Errorf("it answers: %s %s: %s", rollout.Name(d.Action), d.Reason, d.Message)
+				t.Errorf("the API server responds: %s %s: %s", rollout.Name(d.Action), d.Reason, d.Message)
 			}
 
 			s.ControlPlane.Serving, s.ControlPlane.ServedElsewhere = false, true
 
 			d := rollout.Plan(s)
 			if d.Action != (rollout.Wait{}) || d.Reason != controlplanev1.PlanServedElsewhereReason || !strings.Contains(d.Message, tc.ends) {
-				t.Errorf("it has answered, and does not now: %s %s: %s", rollout.Name(d.Action), d.Reason, d.Message)
+				t.Errorf("the API server responded only earlier: %s %s: %s", rollout.Name(d.Action), d.Reason, d.Message)
 			}
 
 			if rollout.Begins(s) {
-				t.Error("it is asked again, and nothing hangs on the answer")
+				t.Error("the API server is probed again although nothing depends on it")
 			}
 		})
 	}
 }
 
-// TestServedElsewhereGoesOn has what is noted down keep nothing from going on but the bootstrap: machines with etcd data are those that were
-// brought, an empty one that is deleted may go, and a member on none of them stays.
-func TestServedElsewhereGoesOn(t *testing.T) {
+// Despite the record, Machines with etcd data count as restored, an empty machine can be deleted, and a member that matches no Machine is
+// kept.
+func TestRecordOfAnotherControlPlaneBlocksOnlyBootstrap(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
@@ -99,7 +99,7 @@ func TestServedElsewhereGoesOn(t *testing.T) {
 		change       func(*rollout.Snapshot)
 		name, reason string
 	}{
-		"its Machines are brought": {3, uninitialized, "RecordBootstrap", controlplanev1.PlanRecordingReason},
+		"its Machines are restored": {3, uninitialized, "RecordBootstrap", controlplanev1.PlanRecordingReason},
 		"the empty one is deleted": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			strange(s, 0)
@@ -111,7 +111,7 @@ func TestServedElsewhereGoesOn(t *testing.T) {
 			s.Machines[0] = rollout.Machine{Name: "cp01", Ours: true, Hook: true, Created: s.Now}
 			leaving(s, 0, stages[atHook])
 		}, "ReleaseHook", controlplanev1.PlanReleasingReason},
-		"one on which etcd was to be bootstrapped is deleted and tells nothing": {1, func(s *rollout.Snapshot) {
+		"the machine chosen for bootstrap is deleted and unreachable": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			strange(s, 0)
 			s.Machines[0].Etcd, s.Machines[0].AddressRecorded = etcd.View{Problem: "no answer"}, true
@@ -119,17 +119,17 @@ func TestServedElsewhereGoesOn(t *testing.T) {
 			s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
 			leaving(s, 0, stages[atHook])
 		}, "ReleaseHook", controlplanev1.PlanReleasingReason},
-		"the only one that was brought has data, and its etcd does not run": {1, func(s *rollout.Snapshot) {
+		"the only restored machine has data, but its etcd is down": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[0].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
 			s.Machines[0].RecordedMembers, s.Machines[0].AddressRecorded = nil, true
 			leaving(s, 0, stages[atHook])
 		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the only one that was brought is silent": {1, func(s *rollout.Snapshot) {
+		"the only restored machine is unreachable": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[0].Etcd = etcd.View{Problem: "no answer"}
 		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"the only one that was brought is deleted": {1, func(s *rollout.Snapshot) {
+		"the only restored machine is deleted": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			leaving(s, 0, stages[atHook])
 		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
@@ -142,11 +142,11 @@ func TestServedElsewhereGoesOn(t *testing.T) {
 			s.Machines = s.Machines[:3]
 			s.Orphans = map[etcd.MemberID]time.Time{4: s.Now.Add(-time.Hour)}
 		}, "Wait", controlplanev1.PlanServedElsewhereReason},
-		"a silent machine is deleted, and a member may be its own": {3, func(s *rollout.Snapshot) {
-			situations["it is silent, and its member has only its address"](s)
+		"an unreachable machine is deleted, and a member may be its own": {3, func(s *rollout.Snapshot) {
+			situations["it is unreachable, and its member matches only by address"](s)
 			leaving(s, 2, stages[atHook])
 		}, "Wait", controlplanev1.PlanServedElsewhereReason},
-		"all is well": {3, func(*rollout.Snapshot) {}, "None", controlplanev1.PlanUpToDateReason},
+		"all are healthy": {3, func(*rollout.Snapshot) {}, "None", controlplanev1.PlanUpToDateReason},
 	}
 
 	for name, tc := range cases {

@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// decide observes and decides.
+// decide takes a snapshot of the model and returns the planner's decision.
 func (w *world) decide() rollout.Decision {
 	s := w.snapshot()
 	s.ControlPlane.ServedElsewhere = w.noted
@@ -22,7 +22,7 @@ func (w *world) decide() rollout.Decision {
 	return rollout.PlanNoting(s, w.seeOrphans)
 }
 
-// snapshot is what a controller sees. It is good until the next one.
+// snapshot returns what a controller sees. It is valid until the next call.
 func (w *world) snapshot() rollout.Snapshot {
 	s := rollout.Snapshot{
 		Now: w.now,
@@ -98,13 +98,13 @@ func differences(made [4]string) []rollout.Difference {
 	return out
 }
 
-// view is what a node says of etcd. A member lists the others only with a quorum, and a learner never does.
+// view returns a node's etcd report. A member lists the others only with quorum, and a learner never does.
 func (w *world) view(n *node) etcd.View {
 	switch {
 	case !n.provisioned:
 		return etcd.View{}
 	case !n.up || !n.reachable:
-		return etcd.View{Problem: "no answer from its Talos API"}
+		return etcd.View{Problem: "no response from its Talos API"}
 	case w.rng != nil && n.pulling > 3:
 		return etcd.View{Answered: true, Problem: "its disk is not there yet"}
 	}
@@ -115,7 +115,7 @@ func (w *world) view(n *node) etcd.View {
 	}
 
 	if m == nil || !m.started {
-		return v // etcd has the member before the node has data
+		return v // etcd lists the member before the node has data
 	}
 
 	v.Self, v.Applied = n.member, 100
@@ -135,7 +135,7 @@ func (w *world) view(n *node) etcd.View {
 	return v
 }
 
-// listed is the member list. It is made anew after each change, so that views of different moments have their own.
+// listed returns the member list. It is rebuilt after each change, so that earlier views keep their own copy.
 func (w *world) listed() []etcd.Member {
 	if w.list == nil {
 		w.list = make([]etcd.Member, 0, len(w.members))
@@ -153,7 +153,7 @@ func (w *world) listed() []etcd.Member {
 	return w.list
 }
 
-// conditionsOf are those of a machine of which all say the same.
+// conditionsOf returns machine conditions that all have the same status.
 func conditionsOf(status metav1.ConditionStatus, message string) []metav1.Condition {
 	var out []metav1.Condition
 
@@ -169,18 +169,18 @@ func conditionsOf(status metav1.ConditionStatus, message string) []metav1.Condit
 
 var (
 	well    = conditionsOf(metav1.ConditionTrue, "")
-	unknown = conditionsOf(metav1.ConditionUnknown, "Node does not answer")
+	unknown = conditionsOf(metav1.ConditionUnknown, "Node is unreachable")
 
-	// Etcd and the Kubernetes control plane are well, and something else of Talos is not.
+	// Etcd and the Kubernetes control plane are healthy, but another part of Talos is not.
 	ailing = append(conditionsOf(metav1.ConditionTrue, "")[:4:4], metav1.Condition{
 		Type: controlplanev1.MachineTalosHealthyCondition, Status: metav1.ConditionFalse, Reason: "Model", Message: "It waits for what it does not have",
 	})
 
-	// So it is, and a MachineHealthCheck has lost patience.
+	// Talos is unhealthy, and a MachineHealthCheck has timed out.
 	given = append(slices.Clone(ailing), lost[5:]...)
 
-	// A MachineHealthCheck has lost patience.
-	lost = append(conditionsOf(metav1.ConditionUnknown, "Node does not answer"),
+	// A MachineHealthCheck has timed out.
+	lost = append(conditionsOf(metav1.ConditionUnknown, "Node is unreachable"),
 		metav1.Condition{Type: clusterv1.MachineHealthCheckSucceededCondition, Status: metav1.ConditionFalse},
 		metav1.Condition{Type: clusterv1.MachineOwnerRemediatedCondition, Status: metav1.ConditionFalse})
 )

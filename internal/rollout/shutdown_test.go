@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// tickUp lets a node that is up go on: it pulls etcd before it joins, and may still join while it shuts down.
+// tickUp advances a running node. It pulls the etcd image before it joins, and may still join while shutting down.
 func (w *world) tickUp(n *node) {
 	switch {
 	case n.starting > 0:
@@ -29,7 +29,7 @@ func (w *world) tickUp(n *node) {
 	}
 }
 
-// shutDown has a node go down within a tick, if it has no etcd data.
+// shutDown stops a node within one tick, if it has no etcd data.
 func (w *world) shutDown(n *node) {
 	known := w.initialized || w.own.Record.Done || w.bundle.Record.Done // status may have been lost
 
@@ -46,7 +46,7 @@ func (w *world) shutDown(n *node) {
 	}
 }
 
-// comingUp is a control plane of which the last machine has not joined etcd, and is being deleted.
+// comingUp returns a control plane whose last machine has not joined etcd and is being deleted.
 func comingUp(change func(s *rollout.Snapshot, last *rollout.Machine)) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		at := len(s.Machines) - 1
@@ -63,8 +63,8 @@ func comingUp(change func(s *rollout.Snapshot, last *rollout.Machine)) func(*rol
 	}
 }
 
-// A node that comes up is shut down before its Machine is let go, and keeps it for a minute at most.
-func TestShutDown(t *testing.T) {
+// Shutting down the node delays the removal of the Machine's pre-terminate hook by at most a minute.
+func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 	t.Parallel()
 
 	var (
@@ -80,48 +80,48 @@ func TestShutDown(t *testing.T) {
 
 	decides(t, map[string]planCase{
 		"it comes up": {2, comingUp(func(*rollout.Snapshot, *rollout.Machine) {}), shutDown},
-		"it was asked, and goes on": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"shutdown was requested, and it keeps running": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.ShutdownCalled = s.Now.Add(-rollout.ShutdownWait / 2)
 		}), shutDown},
-		"it was asked, and is on its way down": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"shutdown was requested, and it is shutting down": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.ShutdownCalled, last.Steady = s.Now.Add(-time.Second), false
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"it was asked a minute ago, and goes on": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"shutdown was requested a minute ago, and it keeps running": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.ShutdownCalled = s.Now.Add(-rollout.ShutdownWait)
 		}), letGo},
-		"it was asked a minute ago, and is still on its way down": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"shutdown was requested a minute ago, and it is still shutting down": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.ShutdownCalled, last.Steady = s.Now.Add(-rollout.ShutdownWait), false
 		}), letGo},
-		"it is on its way down, and nobody remembers why": {2, comingUp(func(_ *rollout.Snapshot, last *rollout.Machine) { last.Steady = false }), letGo},
-		"it is down":                         {2, comingUp(silent(rollout.StartWait)), letGo},
-		"it is silent, and may be coming up": {2, comingUp(silent(rollout.StartWait - 1)), wait(controlplanev1.PlanReleasingReason)},
-		"it is silent, and was made when a clock was a year ahead": {2, comingUp(silent(-365 * 24 * time.Hour)), wait(controlplanev1.PlanReleasingReason)},
-		"it is silent, was made when a clock was a year ahead, and was deleted a while ago": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"it is shutting down without a recorded request": {2, comingUp(func(_ *rollout.Snapshot, last *rollout.Machine) { last.Steady = false }), letGo},
+		"it is down":                             {2, comingUp(silent(rollout.StartWait)), letGo},
+		"it is unreachable, and may be starting": {2, comingUp(silent(rollout.StartWait - 1)), wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, and was created when a clock was a year ahead": {2, comingUp(silent(-365 * 24 * time.Hour)), wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, was created when a clock was a year ahead, and was deleted a while ago": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
 			silent(-365*24*time.Hour)(s, last)
 			last.Deletion.Since = s.Now.Add(-rollout.StartWait)
 		}), letGo},
-		"it says that it has no data, and a member of another name has just been added": {2, comingUp(func(s *rollout.Snapshot, _ *rollout.Machine) {
+		"it reports no data, and a member of another name has just been added": {2, comingUp(func(s *rollout.Snapshot, _ *rollout.Machine) {
 			s.Machines[0].Etcd.Members = append(slices.Clone(s.Machines[0].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
 		}), wait(controlplanev1.PlanRemovingOrphanReason)},
-		"it says that it has no data, and a member of another name was added long ago": {2, comingUp(func(s *rollout.Snapshot, _ *rollout.Machine) {
+		"it reports no data, and a member of another name was added long ago": {2, comingUp(func(s *rollout.Snapshot, _ *rollout.Machine) {
 			s.Machines[0].Etcd.Members = append(slices.Clone(s.Machines[0].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
 			s.Orphans = map[etcd.MemberID]time.Time{2: s.Now.Add(-rollout.OrphanGrace)}
 		}), decision{rollout.RemoveEtcdMember{Member: 2, Through: "cp01"}, controlplanev1.PlanRemovingOrphanReason}},
-		"it answers, and cannot tell yet whether it has data": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"it responds, but cannot report yet whether it has data": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.Etcd, last.Created = etcd.View{Answered: true, Problem: "service etcd is Waiting"}, s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"it answers, and runs a member that the other did not list yet": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"it responds, and runs a member that the other did not list yet": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.Etcd, last.Created = etcd.View{Answered: true, Data: etcd.DataPresent, Self: 2}, s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"it is silent, and was asked": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"it is unreachable after a shutdown request": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
 			silent(0)(s, last)
 			last.ShutdownCalled = s.Now.Add(-time.Second)
 		}), letGo},
-		"it is silent, and was never made": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"it is unreachable, and was never provisioned": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
 			silent(0)(s, last)
 			last.Addresses, last.NodeName, last.HadAddress, last.AddressRecorded = nil, "", false, false
 		}), letGo},
-		"it is silent, and two are in etcd without it": {3, comingUp(silent(0)), decision{rollout.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
+		"it is unreachable, and two are in etcd without it": {3, comingUp(silent(0)), decision{rollout.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
 		"it was a member, and has left": {2, comingUp(func(_ *rollout.Snapshot, last *rollout.Machine) {
 			last.RecordedMembers = []etcd.MemberID{2}
 		}), letGo},

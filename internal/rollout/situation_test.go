@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// everywhere changes member 3 in the list of every node.
+// everywhere changes etcd member 3 in the member list of every node.
 func everywhere(s *rollout.Snapshot, change func(*etcd.Member)) {
 	for i := range s.Machines {
 		members := slices.Clone(s.Machines[i].Etcd.Members)
@@ -32,14 +32,14 @@ func everywhere(s *rollout.Snapshot, change func(*etcd.Member)) {
 	}
 }
 
-// unanswered is cp03 whose node gives no answer.
+// unanswered makes the node of cp03 unresponsive.
 func unanswered(problem string) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		s.Machines[2].Etcd, s.Machines[2].Conditions = etcd.View{Problem: problem}, unknown
 	}
 }
 
-// unmade is cp03 that has no machine yet, of which Cluster API says why. The node is told to have no address.
+// unmade leaves cp03 unprovisioned, with a reason from Cluster API and no node address.
 func unmade(condition, message string) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		s.Machines[2] = rollout.Machine{
@@ -52,14 +52,14 @@ func unmade(condition, message string) func(*rollout.Snapshot) {
 	}
 }
 
-// situations are what control planes get into. All are about cp03 of three.
+// situations are the control plane states under test. Each concerns cp03, one of three machines.
 var situations = map[string]func(*rollout.Snapshot){
-	"all is well": func(*rollout.Snapshot) {},
+	"all are healthy": func(*rollout.Snapshot) {},
 	"its node has another hostname": func(s *rollout.Snapshot) {
 		everywhere(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
 		s.Machines[2].NodeName = "talos-w9x-yz1"
 	},
-	"its node has another hostname, is silent, and its member was never noted down": func(s *rollout.Snapshot) {
+	"its node has another hostname, is unreachable, and its member was never recorded": func(s *rollout.Snapshot) {
 		unanswered("no answer within 10s")(s)
 		everywhere(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
 		s.Machines[2].RecordedMembers, s.Machines[2].AddressRecorded, s.Machines[2].NodeName = nil, true, "kube-3"
@@ -68,10 +68,10 @@ var situations = map[string]func(*rollout.Snapshot){
 		s.Machines[0].Addresses = append(s.Machines[0].Addresses, "10.0.0.100")
 		s.Machines[2].Addresses = append(s.Machines[2].Addresses, "10.0.0.100")
 	},
-	"another machine's node answers at its address": unanswered("the node that answers at 10.0.0.3 is that of another machine"),
-	"its node has the certificate of another authority": unanswered(
+	"another machine's node responds at its address": unanswered("the node that answers at 10.0.0.3 is that of another machine"),
+	"its node has a certificate from another CA": unanswered(
 		"the node that answers has a certificate of another authority: it is not a node of this cluster"),
-	"it is silent, and its member has only its address": func(s *rollout.Snapshot) {
+	"it is unreachable, and its member matches only by address": func(s *rollout.Snapshot) {
 		unanswered("no answer within 10s")(s)
 		everywhere(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
 		s.Machines[2].RecordedMembers, s.Machines[2].AddressRecorded, s.Machines[2].NodeName = nil, true, ""
@@ -87,7 +87,7 @@ var situations = map[string]func(*rollout.Snapshot){
 	},
 	"its config does not render": unmade(clusterv1.MachineBootstrapConfigReadyCondition, `* TalosConfigPatch registry: Secret "pull"
   does not exist`),
-	"its infrastructure cannot be made": unmade(clusterv1.MachineInfrastructureReadyCondition, "the quota of virtual machines is used up"),
+	"its infrastructure cannot be created": unmade(clusterv1.MachineInfrastructureReadyCondition, "the quota of virtual machines is used up"),
 	"its member is a learner": func(s *rollout.Snapshot) {
 		everywhere(s, func(m *etcd.Member) { m.Learner = true })
 		s.Machines[2].Etcd.Members, s.Machines[2].Conditions, s.Machines[2].NodeName = nil, unknown, ""
@@ -140,9 +140,9 @@ var situations = map[string]func(*rollout.Snapshot){
 	},
 }
 
-// TestSituations tells what is said of cp03's member and what is decided, when nothing is wanted, when two more machines are, and when a user
-// deletes cp03; and what is said is the same in whatever order the machines are read.
-func TestSituations(t *testing.T) {
+// For each situation, the test checks the assessment of cp03's etcd member, and the decision in three cases: no change, scaling up by two,
+// and deleting cp03. The assessment must not depend on the order of the machines.
+func TestEtcdMemberStateDeterminesScalingAndDeletionDecisions(t *testing.T) {
 	t.Parallel()
 
 	wanted := map[string]func(*rollout.Snapshot){
@@ -175,14 +175,14 @@ func TestSituations(t *testing.T) {
 			fmt.Fprintf(&b, "%s: %s %s: %s\n", want, rollout.Name(d.Action), d.Reason, d.Message)
 
 			if d.RetryAfter <= 0 {
-				t.Errorf("%s: %s: nobody looks again", name, want)
+				t.Errorf("%s: %s: no requeue", name, want)
 			}
 
 			blind := s
 			blind.Nodes = rollout.Nodes{}
 
 			if again := rollout.Plan(blind); again.Message != d.Message && !rollout.NeedsNodes(s) {
-				t.Errorf("%s: %s: %q, and without the Nodes, which nobody would read, %q", name, want, d.Message, again.Message)
+				t.Errorf("%s: %s: %q, but %q without the Nodes, which would not be read", name, want, d.Message, again.Message)
 			}
 
 			slices.Reverse(s.Machines)
@@ -200,22 +200,23 @@ func TestSituations(t *testing.T) {
 
 func word(m etcd.MemberState) string {
 	if m.Healthy() {
-		return "is well"
+		return "is healthy"
 	}
 
 	return m.Problem
 }
 
-// TestNodesAreReadForOneThatGoes has a member that matches the Machine which goes by its address only be removed: nobody else can tell whose it is.
-func TestNodesAreReadForOneThatGoes(t *testing.T) {
+// An etcd member that matches the deleting Machine only by address is removed. Only the workload cluster's Nodes can show which Machine it
+// belongs to.
+func TestNodesAreReadToMatchADeletingMachinesMember(t *testing.T) {
 	t.Parallel()
 
 	s := settled(3)
 	if rollout.NeedsNodes(s) {
-		t.Error("the Nodes are read while all is well")
+		t.Error("the Nodes are read although all machines are healthy")
 	}
 
-	situations["it is silent, and its member has only its address"](&s)
+	situations["it is unreachable, and its member matches only by address"](&s)
 	leaving(&s, 2, stages[3])
 
 	if orphans := rollout.Orphans(s); len(orphans) > 0 {
@@ -237,8 +238,8 @@ func TestNodesAreReadForOneThatGoes(t *testing.T) {
 	}
 }
 
-// TestOneAlarmIsOneMembers has an alarm at one member, as etcd's Status repeats it at each, cost one member and no more.
-func TestOneAlarmIsOneMembers(t *testing.T) {
+// Etcd's Status call repeats one member's alarm on every member.
+func TestAlarmCountsAgainstOnlyOneMember(t *testing.T) {
 	t.Parallel()
 
 	s := settled(3)

@@ -77,6 +77,9 @@ type ControlPlane struct {
 	// TemplateProblem explains why the infrastructure template is unusable, or is empty.
 	TemplateProblem string
 
+	// Adopted is true once every etcd member of an adopted control plane has had a Machine.
+	Adopted bool
+
 	// Restoring is true while the etcd restore command is to bootstrap etcd.
 	Restoring bool
 

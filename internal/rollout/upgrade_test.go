@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// storedControlPlane is a control plane as a management cluster has stored it.
+// storedControlPlane is a control plane as stored in a management cluster.
 type storedControlPlane struct {
 	controlPlane   controlplanev1.TalosControlPlane
 	machines       []*clusterv1.Machine
@@ -27,7 +27,7 @@ type storedControlPlane struct {
 	infrastructure map[string]map[string]string
 }
 
-// readControlPlane reads the documents of a file strictly: a field that is there no more is an error.
+// readControlPlane decodes a file's documents strictly, so a removed field is an error.
 func readControlPlane(t *testing.T, file string) storedControlPlane {
 	t.Helper()
 
@@ -69,7 +69,7 @@ func readControlPlane(t *testing.T, file string) storedControlPlane {
 	return out
 }
 
-// snapshot is what an observer of now makes of it, with nodes that are well.
+// snapshot returns what the current observer would see, with healthy nodes.
 func (s storedControlPlane) snapshot(t *testing.T, now time.Time) rollout.Snapshot {
 	t.Helper()
 
@@ -108,9 +108,9 @@ func (s storedControlPlane) snapshot(t *testing.T, now time.Time) rollout.Snapsh
 	return out
 }
 
-// TestUpgradeChangesNothing holds every later version to this: what an earlier build has stored of a whole control plane leads to no action,
-// whatever the strategy. Files of testdata/upgrade are never changed; what a later build stores is a new file.
-func TestUpgradeChangesNothing(t *testing.T) {
+// A control plane stored by an earlier build causes no action under any strategy. Never edit files in testdata/upgrade; add one for each
+// new stored format.
+func TestUpgradingIchorCausesNoRollout(t *testing.T) {
 	t.Parallel()
 
 	files, err := filepath.Glob(filepath.Join("testdata", "upgrade", "*.yaml"))
@@ -139,7 +139,7 @@ func TestUpgradeChangesNothing(t *testing.T) {
 					t.Errorf("an upgrade of Ichor: %s", line(d))
 				}
 
-				// And the same machines are replaced, or reported, once the user wants something else.
+				// The same machines are replaced or reported once the user changes the spec.
 				stored.controlPlane.Spec.TalosConfigSpec.Install.Disk = "/dev/nvme0n1"
 
 				if d := rollout.Plan(stored.snapshot(t, now)); d.Action == (rollout.Rest{}) {

@@ -18,16 +18,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// telling are nodes that say what they are told to, and count how often they are asked.
-type telling struct {
+// presetNodes is a set of fake nodes that return preset responses and count the probes.
+type presetNodes struct {
 	nodes
 
-	all   []string
-	says  map[string]talos.Node
-	asked map[string]int
+	all       []string
+	responses map[string]talos.Node
+	asked     map[string]int
 }
 
-func (n *telling) Observe(_ context.Context, names ...string) map[string]talos.Node {
+func (n *presetNodes) Observe(_ context.Context, names ...string) map[string]talos.Node {
 	if len(names) == 0 {
 		names = n.all
 	}
@@ -36,8 +36,8 @@ func (n *telling) Observe(_ context.Context, names ...string) map[string]talos.N
 
 	for _, name := range names {
 		n.asked[name]++
-		out[name] = n.says[name]
-		// Its etcd writes all the time.
+		out[name] = n.responses[name]
+		// The node's etcd keeps committing entries between probes.
 		moving := out[name]
 		moving.Etcd.Applied = uint64(n.asked[name])
 		out[name] = moving
@@ -46,15 +46,15 @@ func (n *telling) Observe(_ context.Context, names ...string) map[string]talos.N
 	return out
 }
 
-// watched is a control plane of three machines, the last of which comes up.
+// watched is a fake control plane of three machines, the last of which is starting.
 type watched struct {
 	r     *Reconciler
 	clock *clocktesting.FakeClock
-	nodes *telling
+	nodes *presetNodes
 	plane *plane
 	born  time.Time
 
-	// going is the last machine when it is being deleted.
+	// going marks the last Machine as being deleted.
 	going *rollout.Machine
 }
 
@@ -64,15 +64,15 @@ func newWatched() *watched {
 	return &watched{
 		r:     &Reconciler{Clock: clock, PollInterval: pollPeriod, HealthInterval: healthPeriod},
 		clock: clock, born: clock.Now(), plane: newMemory().of(lifeKey, "uid"),
-		nodes: &telling{
+		nodes: &presetNodes{
 			all: []string{"cp-0", "cp-1", "cp-2"}, asked: map[string]int{},
-			says: map[string]talos.Node{"cp-0": {Stage: runningStage}, "cp-1": {Stage: runningStage}, "cp-2": {Err: errors.New("connection refused")}},
+			responses: map[string]talos.Node{"cp-0": {Stage: runningStage}, "cp-1": {Stage: runningStage}, "cp-2": {Err: errors.New("connection refused")}},
 		},
 	}
 }
 
-// look is one reconcile, and the pause after it. It says whether all nodes were asked.
-func (w *watched) look(ctx context.Context, initialized bool) bool {
+// reconcile runs one reconcile and waits out its requeue delay. It reports whether all nodes were probed.
+func (w *watched) reconcile(ctx context.Context, initialized bool) bool {
 	seen := &observation{controlPlane: &controlplanev1.TalosControlPlane{}, plane: w.plane, nodes: w.nodes}
 	seen.snapshot.Now = w.clock.Now()
 	seen.snapshot.ControlPlane.Initialized = initialized
@@ -105,57 +105,58 @@ func (w *watched) look(ctx context.Context, initialized bool) bool {
 	return seen.fresh
 }
 
-// What comes up is noticed within two seconds, and those that are well are not asked more often for that; nor is a node, for ever, that never
-// answers.
-func TestComingUpIsNoticed(t *testing.T) {
+// A starting node is noticed within two seconds, without probing healthy nodes more often. A node that never responds is not probed at that
+// rate forever.
+func TestStartingNodeIsNoticedQuickly(t *testing.T) {
 	t.Parallel()
 
 	w := newWatched()
 
 	for w.clock.Since(w.born) < 2*time.Minute {
-		w.look(t.Context(), true)
+		w.reconcile(t.Context(), true)
 	}
 
 	if well, coming := w.nodes.asked["cp-0"], w.nodes.asked["cp-2"]; well > 7 || coming < 60 {
-		t.Errorf("in two minutes a node that is well is asked %d times, and one that comes up %d times", well, coming)
+		t.Errorf("in two minutes a healthy node is probed %d times, and a starting one %d times", well, coming)
 	}
 
-	w.nodes.says["cp-2"] = talos.Node{Stage: bootingStage}
+	w.nodes.responses["cp-2"] = talos.Node{Stage: bootingStage}
 	begin := w.clock.Now()
 
-	for !w.look(t.Context(), true) {
+	for !w.reconcile(t.Context(), true) {
 		if w.clock.Since(begin) > 2*time.Second {
-			t.Fatal("nobody has noticed for two seconds that a node answers")
+			t.Fatal("the node's response went unnoticed for two seconds")
 		}
 	}
 
 	if got := w.plane.views["cp-2"].node.Stage; got != bootingStage {
-		t.Errorf("the node says that it is %s, and what is known is %q", bootingStage, got)
+		t.Errorf("the node reports %s, but the observed state is %q", bootingStage, got)
 	}
 
 	w.clock.Step(2 * time.Hour)
 	w.nodes.asked = map[string]int{}
 
 	for begin := w.clock.Now(); w.clock.Since(begin) < 10*time.Minute; {
-		w.look(t.Context(), true)
+		w.reconcile(t.Context(), true)
 	}
 
 	if coming := w.nodes.asked["cp-2"]; coming > 31 {
-		t.Errorf("a node that has not come up for two hours is asked %d times in ten minutes", coming)
+		t.Errorf("a node that has been down for two hours is probed %d times in ten minutes", coming)
 	}
 }
 
-// A node that was let go may join etcd as long as it runs, and its infrastructure is gone within seconds. For one that shuts down its Machine waits.
-func TestNodeThatGoesIsWatched(t *testing.T) {
+// A node whose Machine's pre-terminate hook was removed can still join etcd until its infrastructure is deleted, within seconds. A Machine
+// also waits for a node that is shutting down.
+func TestDeletingNodeIsProbedFrequently(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {
 		going   rollout.Machine
 		watched bool
 	}{
-		"it was let go":   {rollout.Machine{}, true},
-		"it is kept":      {rollout.Machine{Hook: true}, false},
-		"it is shut down": {rollout.Machine{Hook: true, ShutdownCalled: time.Unix(1, 0)}, true},
+		"hook removed":  {rollout.Machine{}, true},
+		"hook held":     {rollout.Machine{Hook: true}, false},
+		"shutting down": {rollout.Machine{Hook: true, ShutdownCalled: time.Unix(1, 0)}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -164,34 +165,34 @@ func TestNodeThatGoesIsWatched(t *testing.T) {
 			w.going = &test.going
 
 			for w.clock.Since(w.born) < time.Minute {
-				w.look(t.Context(), true)
+				w.reconcile(t.Context(), true)
 			}
 
 			if asked := w.nodes.asked["cp-2"]; (asked >= 30) != test.watched {
-				t.Errorf("in a minute it is asked %d times", asked)
+				t.Errorf("the node is probed %d times in a minute", asked)
 			}
 
 			if alone := w.nodes.asked["cp-2"] - w.nodes.asked["cp-0"]; alone > 0 {
-				t.Errorf("it is silent, and is asked %d times without others, when it is waited for to the end", alone)
+				t.Errorf("the unreachable node is probed %d times alone, each time until the timeout", alone)
 			}
 
-			w.nodes.says["cp-2"] = talos.Node{Stage: runningStage}
-			w.look(t.Context(), true)
+			w.nodes.responses["cp-2"] = talos.Node{Stage: runningStage}
+			w.reconcile(t.Context(), true)
 
 			w.nodes.asked = map[string]int{}
 			for range 10 {
-				w.look(t.Context(), true)
+				w.reconcile(t.Context(), true)
 			}
 
 			if well := w.nodes.asked["cp-0"]; test.watched && well > 1 {
-				t.Errorf("it answers, and those that are well are asked %d times in ten seconds", well)
+				t.Errorf("the API server responds, but healthy nodes are probed %d times in ten seconds", well)
 			}
 		})
 	}
 }
 
-// As long as the API server has not answered all are asked: whether it does is asked beside them.
-func TestFirstAnswerIsNoticed(t *testing.T) {
+// The API server is probed along with the nodes, so all nodes are probed frequently until it first responds.
+func TestFirstAPIServerResponseIsNoticedQuickly(t *testing.T) {
 	t.Parallel()
 
 	w := newWatched()
@@ -199,8 +200,8 @@ func TestFirstAnswerIsNoticed(t *testing.T) {
 	for range 10 {
 		begin := w.clock.Now()
 
-		if !w.look(t.Context(), false) || w.clock.Since(begin) > 2*time.Second {
-			t.Fatalf("nobody looks for %s whether the API server answers", w.clock.Since(begin))
+		if !w.reconcile(t.Context(), false) || w.clock.Since(begin) > 2*time.Second {
+			t.Fatalf("the API server was not probed for %s", w.clock.Since(begin))
 		}
 	}
 }

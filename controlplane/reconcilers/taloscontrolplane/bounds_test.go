@@ -25,9 +25,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// No message is longer than the API takes, whatever nodes, users and Cluster API say and of however many machines; and what Cluster API makes of
-// those of a Machine is not either.
-func TestMessagesAreBounded(t *testing.T) {
+// Messages stay within the API's limit for any input from nodes, users and Cluster API, and any number of machines. So do the summaries
+// that Cluster API builds from a Machine's conditions.
+func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	content, err := os.ReadFile("../../../config/controlplane/crd/bases/controlplane.ichor.maesh.dev_taloscontrolplanes.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestMessagesAreBounded(t *testing.T) {
 	ofPlan, ofCondition := status["plan"].Properties["message"].MaxLength, status["conditions"].Items.Schema.Properties["message"].MaxLength
 
 	endless := strings.Repeat("endless ", 20_000)
-	seen := wellPlane()
+	seen := healthyPlane()
 
 	for i := range 40 {
 		name := fmt.Sprintf("more-%d", i)

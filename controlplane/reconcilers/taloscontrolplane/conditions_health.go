@@ -140,7 +140,8 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 	}
 }
 
-// availableCondition is true when etcd has a quorum and a machine has a whole Kubernetes control plane.
+// availableCondition is true when etcd has a quorum and a machine has a whole Kubernetes control plane, unless the endpoint
+// is down.
 //
 //nolint:gocyclo // One counter for each condition status.
 func availableCondition(seen *observation, members etcd.Cluster) metav1.Condition {
@@ -194,6 +195,8 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 	}
 
 	switch message := sentence(strings.Join(problems, "; ")); {
+	case len(problems) == 0 && seen.operations.EndpointDown != "":
+		return no(condition, controlplanev1.NotAvailableReason, sentence(seen.operations.EndpointDown))
 	case len(problems) == 0:
 		return yes(condition, controlplanev1.AvailableReason, "")
 	case healthy+doubtful >= quorum && serving+maybe > 0:

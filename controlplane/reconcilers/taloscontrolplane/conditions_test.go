@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// wellPlane is a control plane of three machines, well in every way.
-func wellPlane() *observation {
+// healthyPlane returns a fully healthy control plane of three machines.
+func healthyPlane() *observation {
 	seen := &observation{controlPlane: planeWith(nil), clusterName: "prod", bundle: &corev1.Secret{}}
 	seen.controlPlane.Spec.Replicas = new(int32(3))
 	seen.snapshot = rollout.Snapshot{
@@ -56,7 +56,7 @@ func wellPlane() *observation {
 	return seen
 }
 
-// says sets a condition of some machines.
+// says sets a condition on some of the control plane's Machines.
 func says(condition string, status metav1.ConditionStatus, message string, machines ...int) func(*observation) {
 	return func(seen *observation) {
 		for _, i := range machines {
@@ -65,7 +65,7 @@ func says(condition string, status metav1.ConditionStatus, message string, machi
 	}
 }
 
-// members changes the member list, as every node has it.
+// members changes the etcd member list that every node reports.
 func members(change func([]etcd.Member)) func(*observation) {
 	return func(seen *observation) {
 		for i := range seen.snapshot.Machines {
@@ -84,11 +84,10 @@ func both(changes ...func(*observation)) func(*observation) {
 	}
 }
 
-// Every reason of the conditions of a control plane is reached, and comes back from what is better or worse: none stays for good that was
-// true once.
+// Every condition reason is reachable from both better and worse states, and none is sticky.
 //
-// contract: a control plane is available as long as etcd has a quorum, one machine serves and the certificates are there.
-func TestConditions(t *testing.T) {
+// contract: a control plane is available while etcd has quorum, one machine serves and the certificates exist.
+func TestConditionsReachAndLeaveEveryReason(t *testing.T) {
 	const (
 		available  = controlplanev1.AvailableCondition
 		member     = controlplanev1.MachineEtcdMemberHealthyCondition
@@ -112,26 +111,26 @@ func TestConditions(t *testing.T) {
 		condition string
 		want      string
 	}{
-		"well, available":        {both(), available, "True Available: "},
-		"well, etcd":             {both(), members3, "True Healthy: "},
-		"well, components":       {both(), components, "True Healthy: "},
-		"one member is ill":      {says(member, not, "", 3), available, "True Available: "},
-		"two members are ill":    {says(member, not, "", 2, 3), available, "False NotAvailable: 1 of 3 etcd members are healthy, and 2 are needed"},
-		"two are not known":      {says(member, maybe, "", 2, 3), available, "Unknown AvailableUnknown: 1 of 3 etcd members are healthy, and 2 are needed"},
-		"one machine serves":     {says(server, not, "", 2, 3), available, "True Available: "},
-		"none serves as a whole": {both(says(server, not, "", 1, 2), says(manager, not, "", 3)), available, "False NotAvailable: No machine has a healthy API server"},
-		"it may be served":       {both(says(server, not, "", 1, 2), says(manager, maybe, "", 3)), available, "Unknown AvailableUnknown: No machine has a healthy API server"},
-		"it is being deleted":    {func(seen *observation) { seen.snapshot.ControlPlane.Deleting = true }, available, "False NotAvailable: The control plane is being deleted"},
-		"a component is ill": {
+		"healthy, available":             {both(), available, "True Available: "},
+		"healthy, etcd":                  {both(), members3, "True Healthy: "},
+		"healthy, components":            {both(), components, "True Healthy: "},
+		"one member is unhealthy":        {says(member, not, "", 3), available, "True Available: "},
+		"two members are unhealthy":      {says(member, not, "", 2, 3), available, "False NotAvailable: 1 of 3 etcd members are healthy, and 2 are needed"},
+		"two are not known":              {says(member, maybe, "", 2, 3), available, "Unknown AvailableUnknown: 1 of 3 etcd members are healthy, and 2 are needed"},
+		"one machine serves":             {says(server, not, "", 2, 3), available, "True Available: "},
+		"none serves as a whole":         {both(says(server, not, "", 1, 2), says(manager, not, "", 3)), available, "False NotAvailable: No machine has a healthy API server"},
+		"serving is unknown":             {both(says(server, not, "", 1, 2), says(manager, maybe, "", 3)), available, "Unknown AvailableUnknown: No machine has a healthy API server"},
+		"control plane is being deleted": {func(seen *observation) { seen.snapshot.ControlPlane.Deleting = true }, available, "False NotAvailable: The control plane is being deleted"},
+		"a component is unhealthy": {
 			says(server, not, "kube-apiserver is not ready", 2), components, "False NotHealthy: Machine cp-2: kube-apiserver is not ready",
 		},
-		"a component is not known": {says(server, maybe, "", 2), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-2"},
+		"a component is unknown": {says(server, maybe, "", 2), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-2"},
 		"nothing is provisioned": {func(seen *observation) {
 			for _, m := range seen.machines {
 				m.object.Spec.ProviderID = ""
 			}
 		}, components, "Unknown HealthUnknown: No machine is provisioned"},
-		"an alarm, told once": {both(says(member, not, "", 2), func(seen *observation) {
+		"an alarm, reported once": {both(says(member, not, "", 2), func(seen *observation) {
 			for i := range seen.snapshot.Machines {
 				seen.snapshot.Machines[i].Etcd.Alarms = []etcd.Alarm{corrupt}
 			}
@@ -139,7 +138,7 @@ func TestConditions(t *testing.T) {
 		"two alarms of a member": {both(says(member, not, "", 2), func(seen *observation) {
 			seen.snapshot.Machines[0].Etcd.Alarms = []etcd.Alarm{{Member: 2, Type: "NOSPACE"}, corrupt}
 		}), members3, "False NotHealthy: Member 2 (Machine cp-2) has the alarm " + corrupt.String() + " and the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
-		"an alarm that is no member's": {func(seen *observation) {
+		"alarm without a member ID": {func(seen *observation) {
 			seen.snapshot.Machines[0].Etcd.Alarms = []etcd.Alarm{{Type: "CORRUPT"}}
 		}, members3, "False NotHealthy: Etcd has the alarm CORRUPT (its members' data differ"},
 		"a learner": {both(says(member, not, "", 3), members(func(all []etcd.Member) { all[2].Learner = true }), func(seen *observation) {
@@ -151,20 +150,20 @@ func TestConditions(t *testing.T) {
 		"a member out of reach": {
 			both(says(member, maybe, "", 3), unheard(3)), members3, "Unknown HealthUnknown: Member 3 (Machine cp-3) is on a node that reports no etcd status: no route to host",
 		},
-		"a member out of reach for a short while":    {unheard(3), members3, "True Healthy: "},
-		"a member out of reach, which was ill":       {both(says(member, not, "", 3), unheard(3)), members3, "False NotHealthy: Member 3 (Machine cp-3) is on a node that reports no etcd status"},
+		"member briefly unreachable":                 {unheard(3), members3, "True Healthy: "},
+		"unreachable member that was unhealthy":      {both(says(member, not, "", 3), unheard(3)), members3, "False NotHealthy: Member 3 (Machine cp-3) is on a node that reports no etcd status"},
 		"a machine out of reach, and its components": {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-3"},
-		"a machine out of reach, and what serves":    {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), available, "True Available: "},
-		"a member out of reach, and another that is ill": {
+		"unreachable machine and the serving count":  {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), available, "True Available: "},
+		"one member unreachable, another unhealthy": {
 			both(says(member, maybe, "", 3), unheard(3), says(member, not, "", 2), func(seen *observation) {
 				seen.snapshot.Machines[1].Etcd.Self, seen.snapshot.Machines[1].Etcd.Problem = 0, "service etcd has failed"
 				seen.snapshot.Machines[1].Etcd.Members = nil
 			}), members3, "Unknown InspectionFailed: ",
 		},
-		"a member out of reach, and one with an alarm": {both(says(member, maybe, "", 3), unheard(3), func(seen *observation) {
+		"one member unreachable, another with an alarm": {both(says(member, maybe, "", 3), unheard(3), func(seen *observation) {
 			seen.snapshot.Machines[0].Etcd.Alarms = []etcd.Alarm{{Member: 3, Type: "NOSPACE"}}
 		}), members3, "False NotHealthy: Member 3 (Machine cp-3) has the alarm NOSPACE"},
-		"a member on no Machine": {members(func(all []etcd.Member) {
+		"member that matches no Machine": {members(func(all []etcd.Member) {
 			all[2] = etcd.Member{ID: 9, Name: "gone", PeerURLs: []string{"https://10.0.0.9:2380"}}
 		}), members3, `False NotHealthy: Member 9 ("gone") matches no Machine`},
 		"no response":                   {both(says(member, maybe, "", 1, 2, 3), silence), members3, "Unknown InspectionFailed: No node reports etcd members"},
@@ -175,16 +174,16 @@ func TestConditions(t *testing.T) {
 				view.Members, view.Leader = []etcd.Member{view.Members[i]}, view.Self
 			}
 		}, members3, "False NotHealthy: Found two separate etcd clusters"},
-		"no bundle yet":          {func(seen *observation) { seen.bundle = nil }, controlplanev1.CertificatesAvailableCondition, "False NotCreated: "},
-		"not initialized yet":    {uninitialized, controlplanev1.InitializedCondition, "False NotInitialized: "},
-		"initialized":            {both(), controlplanev1.InitializedCondition, "True Initialized: "},
-		"all as the spec has it": {both(), controlplanev1.RollingOutCondition, "False NotRollingOut: "},
-		"the version comes first": {
+		"no bundle yet":       {func(seen *observation) { seen.bundle = nil }, controlplanev1.CertificatesAvailableCondition, "False NotCreated: "},
+		"not initialized yet": {uninitialized, controlplanev1.InitializedCondition, "False NotInitialized: "},
+		"initialized":         {both(), controlplanev1.InitializedCondition, "True Initialized: "},
+		"all up to date":      {both(), controlplanev1.RollingOutCondition, "False NotRollingOut: "},
+		"version difference comes first": {
 			says(controlplanev1.MachineUpToDateCondition, not, "* Install.disk differs\n* Version v1.35.1, v1.36.1 required", 1, 2),
 			controlplanev1.RollingOutCondition, "True RollingOut: Rolling out 2 not up-to-date replicas\n* Version v1.35.1, v1.36.1 required\n* Install.disk differs",
 		},
-		"too few":  {func(seen *observation) { seen.controlPlane.Spec.Replicas = new(int32(5)) }, controlplanev1.ScalingUpCondition, "True ScalingUp: Scaling up from 3 to 5 replicas is blocked because:\n* it waits"},
-		"too many": {func(seen *observation) { seen.controlPlane.Spec.Replicas = new(int32(1)) }, controlplanev1.ScalingDownCondition, "True ScalingDown: Scaling down from 3 to 1 replicas"},
+		"too few machines":  {func(seen *observation) { seen.controlPlane.Spec.Replicas = new(int32(5)) }, controlplanev1.ScalingUpCondition, "True ScalingUp: Scaling up from 3 to 5 replicas is blocked because:\n* it waits"},
+		"too many machines": {func(seen *observation) { seen.controlPlane.Spec.Replicas = new(int32(1)) }, controlplanev1.ScalingDownCondition, "True ScalingDown: Scaling down from 3 to 1 replicas"},
 		"unhealthy, and to be remediated": {
 			both(says(clusterv1.MachineHealthCheckSucceededCondition, not, "", 2), says(controlplanev1.MachineOwnerRemediatedCondition, not, "it waits for etcd", 2)),
 			controlplanev1.RemediatingCondition, "True Remediating: Machine cp-2: it waits for etcd",
@@ -196,7 +195,7 @@ func TestConditions(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			seen := wellPlane()
+			seen := healthyPlane()
 			test.change(seen)
 			(&Reconciler{}).setConditions(t.Context(), seen, rollout.Decision{Action: rollout.Wait{}, Message: "it waits"})
 
@@ -208,7 +207,7 @@ func TestConditions(t *testing.T) {
 	}
 }
 
-// unheard takes away what the nodes of some machines have said.
+// unheard makes the nodes of some Machines unreachable.
 func unheard(machines ...int) func(*observation) {
 	return func(seen *observation) {
 		for _, i := range machines {
@@ -217,7 +216,7 @@ func unheard(machines ...int) func(*observation) {
 	}
 }
 
-// uninitialized is a control plane of which nothing says that its API server has ever answered.
+// uninitialized is a control plane with no evidence that its API server ever responded.
 func uninitialized(seen *observation) {
 	seen.snapshot.ControlPlane.Initialized = false
 	for i := range seen.snapshot.Machines {
@@ -225,44 +224,44 @@ func uninitialized(seen *observation) {
 	}
 }
 
-// That the API server has answered once is found again after everything in status is lost, by each of its traces.
+// Any one record that the API server once responded is enough to restore the initialized status.
 //
-// contract: status.initialization.controlPlaneInitialized comes back after a move, and is never taken back.
-func TestInitializedIsFoundAgain(t *testing.T) {
+// contract: status.initialization.controlPlaneInitialized is restored after a move, and is never unset.
+func TestInitializedIsRecoveredAfterStatusLoss(t *testing.T) {
 	done := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp-1", Done: true}}
 
 	tests := map[string]struct {
 		change func(*observation)
 		want   bool
 	}{
-		"no trace":                        {both(), false},
-		"etcd was bootstrapped, no more":  {func(seen *observation) { seen.snapshot.ControlPlane.Bootstrap.Record.Machine = "cp-1" }, false},
+		"no evidence":                     {both(), false},
+		"etcd bootstrapped only":          {func(seen *observation) { seen.snapshot.ControlPlane.Bootstrap.Record.Machine = "cp-1" }, false},
 		"the record on the control plane": {func(seen *observation) { seen.snapshot.ControlPlane.Bootstrap = done }, true},
 		"the record on the bundle":        {func(seen *observation) { seen.snapshot.ControlPlane.BundleBootstrap = done }, true},
 		"a Machine with a Node":           {func(seen *observation) { seen.snapshot.Machines[1].NodeName = "cp-2" }, true},
-		"a Machine with a Node, that was let go": {func(seen *observation) {
+		"released Machine with a Node": {func(seen *observation) {
 			m := &seen.snapshot.Machines[1]
 			m.NodeName, m.Hook, m.Deletion = "cp-2", false, &rollout.Deletion{}
 		}, false},
-		"a Machine with a Node, that leaves": {func(seen *observation) {
+		"deleting Machine with a Node": {func(seen *observation) {
 			m := &seen.snapshot.Machines[1]
 			m.NodeName, m.Hook, m.Deletion = "cp-2", true, &rollout.Deletion{}
 		}, true},
 		"its own status, or the Cluster's": {func(seen *observation) { seen.snapshot.ControlPlane.Initialized = true }, true},
-		"its status of before": {func(seen *observation) {
+		"previous status": {func(seen *observation) {
 			seen.controlPlane.Status.Initialization.ControlPlaneInitialized = new(true)
 		}, true},
-		"its status of before, and no Cluster owns it any more": {func(seen *observation) {
+		"previous status without an owning Cluster": {func(seen *observation) {
 			seen.cluster, seen.controlPlane.Status.Initialization.ControlPlaneInitialized = nil, new(true)
 		}, true},
-		"a record on a bundle, which may be another's as long as no Cluster owns it": {func(seen *observation) {
+		"bundle record is not trusted without an owning Cluster": {func(seen *observation) {
 			seen.cluster, seen.snapshot.ControlPlane.BundleBootstrap = nil, done
 		}, false},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			seen := wellPlane()
+			seen := healthyPlane()
 			seen.cluster = &clusterv1.Cluster{}
 			uninitialized(seen)
 			test.change(seen)
@@ -276,9 +275,9 @@ func TestInitializedIsFoundAgain(t *testing.T) {
 	}
 }
 
-// contract: counters are written also when they are zero, versions only when there are some.
-func TestStatusOfNothing(t *testing.T) {
-	seen := wellPlane()
+// contract: counters are written even if zero, versions only if there are any.
+func TestStatusWithoutMachinesHasZeroCounters(t *testing.T) {
+	seen := healthyPlane()
 	seen.machines, seen.snapshot.Machines = nil, nil
 
 	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Wait{}, Reason: "X", Message: "it waits"}, nil)
@@ -297,8 +296,8 @@ func TestStatusOfNothing(t *testing.T) {
 	}
 }
 
-// What is done for several machines is done for each, and every fault is told. A conflict is the whole's: all of them are looked at again.
-func TestEveryFaultIsTold(t *testing.T) {
+// An operation on several machines is attempted on each, and every error is reported. A conflict requeues all of them.
+func TestEveryMachineErrorIsReported(t *testing.T) {
 	conflict := apierrors.NewConflict(schema.GroupResource{}, "b", errors.New("changed"))
 	fails := map[string]error{"a": errors.New("a is refused"), "c": errors.New("c is refused")}
 
@@ -316,10 +315,10 @@ func TestEveryFaultIsTold(t *testing.T) {
 	fails["b"] = conflict
 
 	if err := each([]string{"a", "b", "c"}, func(name string) error { return fails[name] }); !apierrors.IsConflict(err) {
-		t.Errorf("a conflict is not told as one: %v", err)
+		t.Errorf("the error is not a conflict: %v", err)
 	}
 
-	seen := wellPlane()
+	seen := healthyPlane()
 	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Rest{}, Message: "All is well"}, errors.Join(fails["a"], fails["c"]))
 
 	for _, each := range []string{"a is refused", "c is refused"} {
@@ -329,8 +328,8 @@ func TestEveryFaultIsTold(t *testing.T) {
 	}
 }
 
-// contract: UpToDate of a Machine is set by the control plane, with a line for each difference.
-func TestUpToDate(t *testing.T) {
+// contract: the control plane sets a Machine's UpToDate condition, with one line per difference.
+func TestUpToDateConditionListsEachDifference(t *testing.T) {
 	kubelet := func(version string) *clusterv1.Machine {
 		m := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: "v1.36.1"}, Status: clusterv1.MachineStatus{NodeInfo: &corev1.NodeSystemInfo{}}}
 		m.Status.NodeInfo.KubeletVersion = version
@@ -343,10 +342,10 @@ func TestUpToDate(t *testing.T) {
 		differences []rollout.Difference
 		want        string
 	}{
-		"as the spec has it":           {kubelet("v1.36.1"), nil, "True UpToDate: "},
+		"matches the spec":             {kubelet("v1.36.1"), nil, "True UpToDate: "},
 		"no Node yet":                  {&clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: "v1.36.1"}}, nil, "True UpToDate: "},
 		"a kubelet of another version": {kubelet("v1.36.0"), nil, "False Updating: * Kubelet has version v1.36.0, v1.36.1 required"},
-		"other than the spec has it": {
+		"differs from the spec": {
 			kubelet("v1.36.1"),
 			[]rollout.Difference{{Message: "Version v1.36.1, v1.36.2 required"}, {Message: "Install.disk differs"}},
 			"False NotUpToDate: * Version v1.36.1, v1.36.2 required\n* Install.disk differs",

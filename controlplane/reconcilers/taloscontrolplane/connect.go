@@ -34,7 +34,7 @@ func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) erro
 
 	if seen.bundle == nil {
 		// The bundle is created with the first machine config, unless it was lost.
-		err = r.Secrets.RefuseLost(ctx, seen.cluster)
+		err = r.Secrets.ExplainLost(ctx, seen.cluster)
 	} else if err = r.Secrets.RefuseLeftover(ctx, seen.cluster, seen.bundle); err == nil {
 		_, err = r.Secrets.Look(ctx, seen.cluster, "")
 	}

@@ -24,6 +24,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -108,7 +109,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	if !r.responsible(tcp) {
+	if !watchfilter.Selects(r.WatchFilter, tcp) {
 		return ctrl.Result{}, nil
 	}
 
@@ -218,11 +219,6 @@ func (r *Reconciler) decide(ctx context.Context, seen *observation) rollout.Deci
 	}
 
 	return r.checkStorage(ctx, seen, decision)
-}
-
-// responsible applies the watch filter, which mapped events bypass.
-func (r *Reconciler) responsible(tcp *controlplanev1.TalosControlPlane) bool {
-	return r.WatchFilter == "" || tcp.Labels[clusterv1.WatchLabel] == r.WatchFilter
 }
 
 // acts reports whether an action changes something.

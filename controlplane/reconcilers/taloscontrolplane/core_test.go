@@ -35,7 +35,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// lifeSecrets are of a cluster, and what is made with them.
+// lifeSecrets holds the secrets of a simulated cluster and the credentials derived from them.
 type lifeSecrets struct {
 	objects    []*corev1.Secret
 	config     []byte
@@ -103,7 +103,7 @@ func newLifeSecrets(t *testing.T) *lifeSecrets {
 	return out
 }
 
-// servingOf is a certificate for a server on the loopback address.
+// servingOf returns a serving certificate for the loopback address.
 func servingOf(t *testing.T, authorityPEM, keyPEM []byte) tls.Certificate {
 	t.Helper()
 
@@ -134,7 +134,7 @@ func servingOf(t *testing.T, authorityPEM, keyPEM []byte) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{certificate.Raw}, PrivateKey: key}
 }
 
-// lifeObjects are what a user creates, and the definitions that providers have installed.
+// lifeObjects returns a simulation's initial objects: those that a user creates, and the providers' CRDs.
 func lifeObjects(endpoint clusterv1.APIEndpoint, replicas int32) []client.Object {
 	contract := map[string]string{"cluster.x-k8s.io/v1beta2": "v1alpha1"}
 	template := clusterv1.ContractVersionedObjectReference{APIGroup: infrav1.GroupVersion.Group, Kind: "SimMachineTemplate", Name: lifePlane}
@@ -161,7 +161,8 @@ func lifeObjects(endpoint clusterv1.APIEndpoint, replicas int32) []client.Object
 	}
 }
 
-// core plays everybody else: Cluster API's core manager, the bootstrap provider, the infrastructure provider, and the Kubernetes API server.
+// core simulates all other components: Cluster API's core manager, the bootstrap provider, the infrastructure provider and the Kubernetes
+// API server.
 func (l *life) core() {
 	l.t.Helper()
 	l.ownCluster()
@@ -171,7 +172,7 @@ func (l *life) core() {
 	for _, machine := range l.machines() {
 		switch {
 		case !machine.DeletionTimestamp.IsZero():
-			// What is known of a machine that there is, is still told.
+			// The status of an existing machine is still reported.
 			if l.nodes[machine.Name] != nil {
 				l.provision(&machine)
 			}
@@ -182,13 +183,13 @@ func (l *life) core() {
 		}
 	}
 
-	// With a machine goes the API server that it ran.
+	// Deleting a machine also stops the API server that runs on it.
 	if !l.answering() {
 		l.serves.Store(false)
 	}
 }
 
-// answering says whether a node has what an API server needs.
+// answering reports whether any node can run an API server.
 func (l *life) answering() bool {
 	for _, node := range l.nodes {
 		if node.On() && node.EtcdMemberID() != 0 {
@@ -199,7 +200,7 @@ func (l *life) answering() bool {
 	return false
 }
 
-// ownCluster has the infrastructure of the Cluster be there, and the control plane belong to it.
+// ownCluster marks the Cluster's infrastructure as provisioned and makes the Cluster own the control plane.
 func (l *life) ownCluster() {
 	cluster := &clusterv1.Cluster{}
 	l.must(l.store.Get(l.ctx, client.ObjectKey{Namespace: lifeNamespace, Name: lifeCluster}, cluster))
@@ -219,7 +220,7 @@ func (l *life) ownCluster() {
 	}
 }
 
-// owned has a Machine own what belongs to it. The first of them has the cluster's secrets made, too.
+// owned makes a Machine own its TalosConfig and infrastructure machine. The first Machine also triggers creating the cluster's secrets.
 func (l *life) owned(machine *clusterv1.Machine) bool {
 	if len(machine.Finalizers) == 0 {
 		before := machine.DeepCopy()
@@ -247,8 +248,8 @@ func (l *life) owned(machine *clusterv1.Machine) bool {
 	return true
 }
 
-// makeSecrets makes the Secrets of the cluster, once. In most lives a user has made the kubeconfig: the key in it takes longer than all the
-// rest.
+// makeSecrets creates the cluster's Secrets once. Most runs use a user-supplied kubeconfig, because generating its key takes longer than
+// everything else.
 func (l *life) makeSecrets() {
 	last := l.secrets.objects[len(l.secrets.objects)-1]
 
@@ -289,7 +290,7 @@ func (l *life) makeSecrets() {
 	})
 }
 
-// provision brings a machine up, and says what is known of it, each some time after the other.
+// provision simulates the infrastructure provider: it starts a machine and reports its status, with a delay between the steps.
 func (l *life) provision(machine *clusterv1.Machine) {
 	node := l.nodes[machine.Name]
 
@@ -329,7 +330,7 @@ func (l *life) provision(machine *clusterv1.Machine) {
 	l.must(l.store.Status().Patch(l.ctx, machine, client.MergeFrom(before)))
 }
 
-// link finds the Node of a Machine.
+// link sets a Machine's nodeRef, as Cluster API does.
 func (l *life) link(machine *clusterv1.Machine) {
 	node := l.nodes[machine.Name]
 	if node == nil || node.EtcdMemberID() == 0 || machine.Status.NodeRef.Name != "" || !l.serves.Load() || (l.storm && l.rng.IntN(3) > 0) {
@@ -353,7 +354,7 @@ func (l *life) remove(machine *clusterv1.Machine) {
 		return
 	}
 
-	// A platform takes its time, in which the machine goes on.
+	// The infrastructure takes time to delete, and the machine keeps running meanwhile.
 	if l.storm && l.rng.IntN(2) == 0 {
 		return
 	}

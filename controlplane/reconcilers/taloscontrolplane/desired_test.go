@@ -28,11 +28,10 @@ func planeWith(change func(*controlplanev1.TalosControlPlane)) *controlplanev1.T
 	return tcp
 }
 
-// A Machine is born with owner, hook and gates, and keeps what is its own when the template changes.
+// An existing Machine keeps the settings that it was created with when the template changes.
 //
-// contract: a Machine is born with the labels, the owner, the hook and the readiness gates of a control plane's; a user's gates are
-// added.
-func TestMachineFor(t *testing.T) {
+// contract: a Machine is created with a control plane's labels, owner, hook and readiness gates; the user's gates are added.
+func TestNewMachineHasOwnerHookAndGates(t *testing.T) {
 	tcp := planeWith(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold", clusterv1.ClusterNameLabel: "a lie"}
 		tcp.Spec.MachineTemplate.Spec.ReadinessGates = []clusterv1.MachineReadinessGate{
@@ -63,7 +62,7 @@ func TestMachineFor(t *testing.T) {
 		t.Errorf("%d readiness gates: %v", n, born.Spec.ReadinessGates)
 	}
 
-	// Later: another version is a rollout, and nothing of that reaches the machine.
+	// A new version needs a rollout, so it is not propagated to the existing Machine.
 	tcp.Spec.Version = "v1.36.2"
 	tcp.Spec.MachineTemplate.ObjectMeta.Labels = nil
 	later := machineFor(tcp, "prod", born)
@@ -80,7 +79,7 @@ func TestMachineFor(t *testing.T) {
 		t.Error("a label that the template no longer has is still there")
 	}
 
-	// Who took the hook off by hand is told, by an action of its own.
+	// A pre-terminate hook that the user removed is restored by a separate action, which the plan reports.
 	delete(born.Annotations, controlplanev1.PreTerminateHookAnnotation)
 
 	if _, ok := machineFor(tcp, "prod", born).Annotations[controlplanev1.PreTerminateHookAnnotation]; ok {
@@ -88,8 +87,8 @@ func TestMachineFor(t *testing.T) {
 	}
 }
 
-// contract: status.versions is sorted by meaning, and a kubelet's version counts before that of the spec.
-func TestVersionsOf(t *testing.T) {
+// contract: status.versions is sorted semantically, and the kubelet's version takes precedence over the spec's.
+func TestVersionsAreSortedAndPreferTheKubelet(t *testing.T) {
 	machine := func(version, kubelet string) *clusterv1.Machine {
 		m := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: version}}
 		if kubelet != "" {
@@ -105,11 +104,11 @@ func TestVersionsOf(t *testing.T) {
 		want     []clusterv1.StatusVersion
 	}{
 		"none": {nil, nil},
-		"sorted by meaning": {
+		"sorted semantically": {
 			[]*clusterv1.Machine{machine("v1.36.10", ""), machine("v1.36.9", ""), machine("v1.36.10", "")},
 			[]clusterv1.StatusVersion{{Version: "v1.36.9", Replicas: 1}, {Version: "v1.36.10", Replicas: 2}},
 		},
-		"the kubelet knows better": {
+		"kubelet version takes precedence": {
 			[]*clusterv1.Machine{machine("v1.36.2", "v1.36.1"), machine("v1.36.2", "")},
 			[]clusterv1.StatusVersion{{Version: "v1.36.1", Replicas: 1}, {Version: "v1.36.2", Replicas: 1}},
 		},
@@ -128,8 +127,7 @@ func TestVersionsOf(t *testing.T) {
 	}
 }
 
-// Since changes with action and reason, and not with the message.
-func TestSetPlan(t *testing.T) {
+func TestPlanTimestampChangesOnlyWithItsActionOrReason(t *testing.T) {
 	tcp, begin := planeWith(nil), time.Unix(1000, 0).UTC()
 	wait := rollout.Decision{Action: rollout.Wait{}, Reason: "A", Message: "one"}
 

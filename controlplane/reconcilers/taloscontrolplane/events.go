@@ -75,7 +75,7 @@ func eventSubject(action rollout.Action) (machine string, news bool) {
 		return action.Machine, true
 	case rollout.ReleaseHook:
 		return action.Machine, true
-	case rollout.RecordServing, rollout.CreateMachine, rollout.ReleaseHooks, rollout.DeleteMachines, rollout.ReleaseControlPlane:
+	case rollout.RecordAdoption, rollout.RecordServing, rollout.CreateMachine, rollout.ReleaseHooks, rollout.DeleteMachines, rollout.ReleaseControlPlane:
 		return "", true
 	}
 

@@ -76,6 +76,8 @@ func (r *Reconciler) act(ctx context.Context, seen *observation, decision rollou
 		return r.recordMember(ctx, seen, action)
 	case rollout.RecordBootstrap:
 		return r.recordBootstrap(ctx, seen, action.Record)
+	case rollout.RecordAdoption:
+		return r.annotate(ctx, seen, controlplanev1.AdoptedAnnotation, "true")
 	case rollout.RecordServing:
 		return r.annotate(ctx, seen, controlplanev1.ServedElsewhereAnnotation, seen.cluster.Spec.ControlPlaneEndpoint.String())
 	case rollout.Bootstrap:

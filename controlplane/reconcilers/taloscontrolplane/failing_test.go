@@ -23,7 +23,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// failing is a client of an API server that refuses some of what it is asked.
+// failing is a client that rejects some requests.
 type failing struct {
 	client.Client
 
@@ -72,7 +72,7 @@ func failures(t *testing.T, action string) float64 {
 	return out.GetCounter().GetValue()
 }
 
-// grown is a control plane of one machine, and its manager.
+// grown returns a simulated control plane of one machine, and its manager.
 func grown(t *testing.T) (*life, *process) {
 	t.Helper()
 	ctrl.SetLogger(logr.Discard())
@@ -86,8 +86,7 @@ func grown(t *testing.T) (*life, *process) {
 	return l, l.processes[0]
 }
 
-// A machine that cannot be made, for however long, does not keep labels from reaching those that there are.
-func TestSettlesBesideAFailure(t *testing.T) {
+func TestLabelsPropagateWhileMachineCreationFails(t *testing.T) {
 	l, p := grown(t)
 
 	p.Client = failing{Client: p.Client, apply: func(kind string) error {
@@ -117,9 +116,9 @@ func TestSettlesBesideAFailure(t *testing.T) {
 	}
 }
 
-// A machine of which a part is refused leaves nothing behind, however often it is tried: not the infrastructure machine, which costs money, nor
-// the TalosConfig. Nothing is old enough to be swept.
-func TestRefusedMachineLeavesNothing(t *testing.T) {
+// However often creating a Machine is retried, neither an infrastructure machine, which costs money, nor a TalosConfig is left behind. The
+// objects are too young for the periodic cleanup to delete them.
+func TestRejectedMachineLeavesNothingBehind(t *testing.T) {
 	for _, refused := range []string{talosConfigKind, machineKind} {
 		t.Run(refused, func(t *testing.T) {
 			l, p := grown(t)
@@ -157,8 +156,9 @@ func TestRefusedMachineLeavesNothing(t *testing.T) {
 	}
 }
 
-// What a manager leaves that hears nothing of a Machine, and does not know whether it was made, goes by itself when it is old.
-func TestLeftoversGo(t *testing.T) {
+// If the manager cannot tell whether a Machine was created, it keeps the TalosConfig and infrastructure machine, and deletes them once they
+// are old.
+func TestLeftoverDependentsAreDeletedWhenOld(t *testing.T) {
 	l, p := grown(t)
 	well := p.Client
 
@@ -200,7 +200,7 @@ func TestLeftoversGo(t *testing.T) {
 	}
 }
 
-// parts are how many TalosConfigs and infrastructure machines there are.
+// parts counts the TalosConfigs and infrastructure machines.
 func (l *life) parts() map[string]int {
 	out := map[string]int{}
 
@@ -214,8 +214,8 @@ func (l *life) parts() map[string]int {
 	return out
 }
 
-// A manager that cannot read what there is says so where people and alerts look: once, and in words that are not the API server's.
-func TestCannotObserve(t *testing.T) {
+// A failed read is reported once in the control plane's status, without quoting the API server.
+func TestFailureToReadClusterStateIsReported(t *testing.T) {
 	l, p := grown(t)
 
 	const words = "etcdserver: secret-ish words"
@@ -239,15 +239,15 @@ func TestCannotObserve(t *testing.T) {
 	p.reconcile()
 	p.reconcile()
 
-	told := l.controlPlane()
-	if plan := told.Status.Plan; plan.Reason != controlplanev1.PlanObservationFailedReason || plan.Action != "Wait" || strings.Contains(plan.Message, words) {
+	reported := l.controlPlane()
+	if plan := reported.Status.Plan; plan.Reason != controlplanev1.PlanObservationFailedReason || plan.Action != "Wait" || strings.Contains(plan.Message, words) {
 		t.Errorf("the plan is %s %s: %s", plan.Action, plan.Reason, plan.Message)
 	}
 
 	p.reconcile()
 	p.reconcile()
 
-	if again := l.controlPlane(); again.ResourceVersion != told.ResourceVersion {
+	if again := l.controlPlane(); again.ResourceVersion != reported.ResourceVersion {
 		t.Error("it is written with each try")
 	}
 
@@ -263,8 +263,8 @@ func TestCannotObserve(t *testing.T) {
 	}
 }
 
-// Two TalosClusterConfigs say two ways to the nodes. It is told, and none is taken.
-func TestTwoClusterConfigs(t *testing.T) {
+// Two TalosClusterConfigs specify different ways to reach the nodes. The conflict is reported, and neither is used.
+func TestConflictingClusterConfigsAreReported(t *testing.T) {
 	l, p := grown(t)
 
 	for _, name := range []string{"b", "a"} {
@@ -273,7 +273,7 @@ func TestTwoClusterConfigs(t *testing.T) {
 		l.create(config)
 	}
 
-	p.look()
+	p.syncCache()
 	l.clock.Step(healthPeriod)
 	p.reconcile()
 
@@ -300,7 +300,7 @@ func TestTwoClusterConfigs(t *testing.T) {
 }
 
 // A failed step must reach controller-runtime, which counts it in controller_runtime_reconcile_errors_total.
-func TestFailedStepIsReturned(t *testing.T) {
+func TestFailedStepIsReturnedAsAReconcileError(t *testing.T) {
 	_, p := grown(t)
 
 	failure := errors.New("connection refused")

@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// wellNode is a node of a cluster of one, well in every way.
-func wellNode() talos.Node {
+// healthyNode returns the probe result of a fully healthy node in a single-node cluster.
+func healthyNode() talos.Node {
 	node := talos.Node{
 		Machine: "cp-1", Stage: "running", Ready: true, PodsKnown: true, TimeSynced: new(true),
 		Services: []talos.Service{{ID: "etcd", State: "Running", Healthy: new(true)}},
@@ -40,11 +40,11 @@ func wellNode() talos.Node {
 	return node
 }
 
-// contract: a Machine of a control plane says how its API server, controller manager, scheduler and etcd member are.
-func TestHealth(t *testing.T) {
-	type said map[string]string
+// contract: a control-plane Machine reports the health of its API server, controller manager, scheduler and etcd member.
+func TestMachineConditionsReportComponentHealth(t *testing.T) {
+	type messages map[string]string
 
-	well := said{
+	well := messages{
 		controlplanev1.MachineAPIServerPodHealthyCondition:         "True Running: ",
 		controlplanev1.MachineControllerManagerPodHealthyCondition: "True Running: ",
 		controlplanev1.MachineSchedulerPodHealthyCondition:         "True Running: ",
@@ -54,10 +54,10 @@ func TestHealth(t *testing.T) {
 
 	tests := map[string]struct {
 		change func(*talos.Node)
-		want   said
+		want   messages
 	}{
 		"well": {func(*talos.Node) {}, nil},
-		"no answer": {func(n *talos.Node) { *n = talos.Node{Err: errors.New("machine cp-1: connection refused")} }, said{
+		"no answer": {func(n *talos.Node) { *n = talos.Node{Err: errors.New("machine cp-1: connection refused")} }, messages{
 			controlplanev1.MachineAPIServerPodHealthyCondition:         "Unknown NotInspected: Machine cp-1: connection refused",
 			controlplanev1.MachineControllerManagerPodHealthyCondition: "Unknown NotInspected: Machine cp-1: connection refused",
 			controlplanev1.MachineSchedulerPodHealthyCondition:         "Unknown NotInspected: Machine cp-1: connection refused",
@@ -70,61 +70,61 @@ func TestHealth(t *testing.T) {
 					n.StaticPods[i].Ready, n.StaticPods[i].Problem = false, "crash loop"
 				}
 			}
-		}, said{controlplanev1.MachineSchedulerPodHealthyCondition: "False NotReady: kube-scheduler is not ready: crash loop"}},
-		"no pods": {func(n *talos.Node) { n.StaticPods = nil }, said{
+		}, messages{controlplanev1.MachineSchedulerPodHealthyCondition: "False NotReady: kube-scheduler is not ready: crash loop"}},
+		"no pods": {func(n *talos.Node) { n.StaticPods = nil }, messages{
 			controlplanev1.MachineAPIServerPodHealthyCondition:         "False DoesNotExist: The node is not running kube-apiserver",
 			controlplanev1.MachineControllerManagerPodHealthyCondition: "False DoesNotExist: The node is not running kube-controller-manager",
 			controlplanev1.MachineSchedulerPodHealthyCondition:         "False DoesNotExist: The node is not running kube-scheduler",
 		}},
-		"pods that are not known": {func(n *talos.Node) { n.StaticPods, n.PodsKnown = nil, false }, said{
+		"pods unknown": {func(n *talos.Node) { n.StaticPods, n.PodsKnown = nil, false }, messages{
 			controlplanev1.MachineAPIServerPodHealthyCondition:         "Unknown InspectionFailed: The node did not report its static pods",
 			controlplanev1.MachineControllerManagerPodHealthyCondition: "Unknown InspectionFailed: The node did not report its static pods",
 			controlplanev1.MachineSchedulerPodHealthyCondition:         "Unknown InspectionFailed: The node did not report its static pods",
 		}},
 		"a member with an alarm": {
 			func(n *talos.Node) { n.Etcd.Alarms = []etcd.Alarm{{Member: 1, Type: "NOSPACE"}} },
-			said{controlplanev1.MachineEtcdMemberHealthyCondition: "False NotHealthy: Etcd member 1 has the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
+			messages{controlplanev1.MachineEtcdMemberHealthyCondition: "False NotHealthy: Etcd member 1 has the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
 		},
 		"no member": {
 			func(n *talos.Node) {
 				n.Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent, Problem: "service etcd is preparing"}
 			},
-			said{controlplanev1.MachineEtcdMemberHealthyCondition: "False NoMember: The machine has no etcd member: service etcd is preparing"},
+			messages{controlplanev1.MachineEtcdMemberHealthyCondition: "False NoMember: The machine has no etcd member: service etcd is preparing"},
 		},
-		"services that are not known": {func(n *talos.Node) {
+		"services unknown": {func(n *talos.Node) {
 			n.Services, n.Etcd = nil, etcd.View{Answered: true, Data: etcd.DataPresent, Problem: "its node did not report the state of etcd"}
-		}, said{controlplanev1.MachineEtcdMemberHealthyCondition: "Unknown InspectionFailed: The node did not report the state of etcd"}},
-		"no quorum": {func(n *talos.Node) { n.Etcd.Leader = 0 }, said{
+		}, messages{controlplanev1.MachineEtcdMemberHealthyCondition: "Unknown InspectionFailed: The node did not report the state of etcd"}},
+		"no quorum": {func(n *talos.Node) { n.Etcd.Leader = 0 }, messages{
 			controlplanev1.MachineEtcdMemberHealthyCondition: "False NotHealthy: 0 of 1 voting etcd members agree on the member list and the leader, 1 are needed",
 		}},
 		"not ready": {
 			func(n *talos.Node) {
 				n.Ready, n.Unmet = false, []talos.Unmet{{Name: "services", Reason: "kubelet not running"}}
 			},
-			said{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: Services: kubelet not running"},
+			messages{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: Services: kubelet not running"},
 		},
 		"rebooting": {
 			func(n *talos.Node) { n.Ready, n.Stage = false, "rebooting" },
-			said{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The node is rebooting"},
+			messages{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The node is rebooting"},
 		},
 		"the wrong time": {
 			func(n *talos.Node) { n.TimeSynced = new(false) },
-			said{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The time is not synchronized: check that the node can reach its time servers (talosctl get timeservers)"},
+			messages{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The time is not synchronized: check that the node can reach its time servers (talosctl get timeservers)"},
 		},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			node := wellNode()
+			node := healthyNode()
 			test.change(&node)
 
 			members := etcd.Assess([]etcd.Host{{Name: "cp-1", Addresses: []string{"10.0.0.1"}, NodeName: "cp-1", View: node.Etcd}})
 
-			want := said{}
+			want := messages{}
 			maps.Copy(want, well)
 			maps.Copy(want, test.want)
 
-			got := said{}
+			got := messages{}
 			for _, c := range health("cp-1", node, members, false) {
 				got[c.Type] = string(c.Status) + " " + c.Reason + ": " + c.Message
 			}
@@ -136,10 +136,10 @@ func TestHealth(t *testing.T) {
 	}
 }
 
-// A node that answers and follows a leader is well, though nobody hears of the other members; one that follows none is not.
+// A node that responds and follows a leader is healthy even if the other members are unreachable. One without a leader is not.
 //
-// contract: nodes out of reach make no other machine unhealthy.
-func TestOthersOutOfReach(t *testing.T) {
+// contract: unreachable nodes do not make other machines unhealthy.
+func TestUnreachablePeersDoNotMakeAMachineUnhealthy(t *testing.T) {
 	const shortfall = "False NotHealthy: 1 of 3 voting etcd members agree on the member list and the leader, 2 are needed"
 
 	list := []etcd.Member{
@@ -152,13 +152,13 @@ func TestOthersOutOfReach(t *testing.T) {
 		leader etcd.MemberID
 		want   string
 	}{
-		"it follows one that is silent": {2, "True Healthy: "},
-		"it leads":                      {1, "True Healthy: "},
-		"it follows none":               {0, strings.Replace(shortfall, "1 of 3", "0 of 3", 1)},
-		"it follows one that is none":   {9, strings.Replace(shortfall, "1 of 3", "0 of 3", 1)},
+		"follows an unreachable leader":         {2, "True Healthy: "},
+		"is the leader":                         {1, "True Healthy: "},
+		"has no leader":                         {0, strings.Replace(shortfall, "1 of 3", "0 of 3", 1)},
+		"follows a leader that is not a member": {9, strings.Replace(shortfall, "1 of 3", "0 of 3", 1)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := wellNode()
+			node := healthyNode()
 			node.Etcd.Members, node.Etcd.Leader = list, test.leader
 
 			silent := etcd.View{Problem: "no answer"}
@@ -180,8 +180,8 @@ func TestOthersOutOfReach(t *testing.T) {
 	}
 }
 
-// What Talos does without is told and is no fault, and what a machine of Kubernetes cannot do without is one.
-func TestTalosHealth(t *testing.T) {
+// A problem with an optional Talos component is reported but is not a failure. A problem with one that Kubernetes needs is a failure.
+func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
 	tests := map[string]struct {
 		change      func(*talos.Node)
 		othersReady bool
@@ -193,7 +193,7 @@ func TestTalosHealth(t *testing.T) {
 			},
 			want: "True Healthy: Service ext-qemu-guest-agent is waiting",
 		},
-		"an extension waits, and Talos with it": {
+		"an extension waits and blocks the boot": {
 			change: func(n *talos.Node) {
 				n.Stage, n.Services = "booting", []talos.Service{{ID: "ext-qemu-guest-agent", State: "Waiting"}}
 			},
@@ -210,7 +210,7 @@ func TestTalosHealth(t *testing.T) {
 			},
 			want: "False NotHealthy: Service udevd is not healthy",
 		},
-		"a service is not healthy, and Talos says so too": {
+		"a service is unhealthy, and Talos reports it too": {
 			change: func(n *talos.Node) {
 				n.Ready, n.Unmet = false, []talos.Unmet{{Name: "services", Reason: "etcd not healthy"}}
 				n.Services = []talos.Service{{ID: "etcd", State: "Running", Healthy: new(false)}}
@@ -231,13 +231,13 @@ func TestTalosHealth(t *testing.T) {
 			othersReady: true,
 			want:        `False NotHealthy: NodeReady: node "cp-1" is not ready`,
 		},
-		"no Node is ready, and more is not": {
+		"no Node is ready, plus another problem": {
 			change: func(n *talos.Node) {
 				n.Ready, n.Unmet = false, []talos.Unmet{{Name: "nodeReady", Reason: "no"}, {Name: "network", Reason: "waiting on: connectivity"}}
 			},
 			want: "False NotHealthy: Network: waiting on: connectivity",
 		},
-		"not ready, and nothing is said of why": {
+		"not ready without a reason": {
 			change: func(n *talos.Node) { n.Ready = false },
 			want:   "False NotHealthy: The node is not ready",
 		},
@@ -245,7 +245,7 @@ func TestTalosHealth(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			node := wellNode()
+			node := healthyNode()
 			test.change(&node)
 
 			got := talosHealth(node, test.othersReady)
@@ -256,10 +256,8 @@ func TestTalosHealth(t *testing.T) {
 	}
 }
 
-// A node that is out of reach changes nothing until the grace period is over.
-//
-// contract: a node out of reach changes no condition within the grace period.
-func TestGrace(t *testing.T) {
+// contract: an unreachable node changes no condition within the grace period.
+func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 	r := &Reconciler{GracePeriod: time.Minute}
 	before := &metav1.Condition{Type: "X", Status: metav1.ConditionTrue, Reason: controlplanev1.MachineHealthyReason}
 	never := &metav1.Condition{Type: "X", Status: metav1.ConditionUnknown, Reason: controlplanev1.MachineNotInspectedReason}
@@ -272,11 +270,11 @@ func TestGrace(t *testing.T) {
 		silent time.Duration
 		want   string
 	}{
-		"an answer counts at once":        {bad, before, 0, "False NotHealthy"},
-		"silent for a while":              {now, before, time.Minute, "True Healthy"},
-		"silent for too long":             {now, before, time.Minute + 1, "Unknown ConnectionDown"},
-		"never answered, for a long time": {now, never, time.Hour, "Unknown NotInspected"},
-		"never said anything":             {now, nil, 0, "Unknown NotInspected"},
+		"a response counts immediately":    {bad, before, 0, "False NotHealthy"},
+		"briefly unreachable":              {now, before, time.Minute, "True Healthy"},
+		"unreachable for too long":         {now, before, time.Minute + 1, "Unknown ConnectionDown"},
+		"never responded, for a long time": {now, never, time.Hour, "Unknown NotInspected"},
+		"never responded":                  {now, nil, 0, "Unknown NotInspected"},
 	}
 
 	for name, test := range tests {
@@ -289,10 +287,8 @@ func TestGrace(t *testing.T) {
 	}
 }
 
-// When the way to the nodes is lost the conditions stay for the grace period, and say then that nobody knows, and why.
-//
-// contract: a connection that is lost changes no condition within the grace period, and makes them unknown after it.
-func TestNobodyCanAsk(t *testing.T) {
+// contract: a lost connection changes no condition within the grace period. Afterwards the conditions become Unknown, with the cause.
+func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 	const why = "cluster prod: spec.acceptedCAsSecretRef has no certificates"
 
 	begin := time.Unix(1000, 0)
@@ -302,7 +298,7 @@ func TestNobodyCanAsk(t *testing.T) {
 	stored := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "cp-1", UID: "one"}}
 	conditions.Set(stored, yes(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineHealthyReason, ""))
 
-	judged := func(after time.Duration, way nodes, disconnected string) string {
+	evaluated := func(after time.Duration, way nodes, disconnected string) string {
 		m := &machine{object: stored.DeepCopy(), stored: stored.DeepCopy()}
 		r.evaluateHealth(&observation{
 			machines: []*machine{m}, plane: p, nodes: way, disconnected: disconnected,
@@ -325,35 +321,34 @@ func TestNobodyCanAsk(t *testing.T) {
 		{0, nil, why, well},
 		{time.Minute, nil, why, well},
 		{time.Minute + 1, nil, why, lost},
-		{2 * time.Minute, answers{}, "", well}, // to be asked in this very reconcile
+		{2 * time.Minute, answers{}, "", well}, // must be probed in this reconcile
 		{3 * time.Minute, nil, why, well},
 		{4*time.Minute + 1, nil, why, lost},
 	} {
-		if diff := cmp.Diff(step.want, judged(step.after, step.way, step.disconnected)); diff != "" {
+		if diff := cmp.Diff(step.want, evaluated(step.after, step.way, step.disconnected)); diff != "" {
 			t.Errorf("step %d: %s", i, diff)
 		}
 	}
 }
 
-// Another host name than the TalosConfig asks for is told, and is no fault.
-func TestHostnameIsNoted(t *testing.T) {
+func TestUnexpectedHostnameIsReportedButHealthy(t *testing.T) {
 	tests := map[string]struct {
 		source             bootstrapv1.HostnameSource
 		machine, node, say string
 	}{
-		"as it is wanted":           {bootstrapv1.HostnameSourceMachineName, "cp-1", "cp-1", ""},
-		"in other letters":          {bootstrapv1.HostnameSourceMachineName, "cp-1", "CP-1", ""},
-		"without the domain":        {bootstrapv1.HostnameSourceMachineName, "cp-1.example", "cp-1", ""},
-		"not known":                 {bootstrapv1.HostnameSourceMachineName, "cp-1", "", ""},
-		"left to Talos":             {bootstrapv1.HostnameSourceAutomatic, "cp-1", "talos-x", ""},
-		"not said, left to Talos":   {"", "cp-1", "talos-x", ""},
-		"another than is wanted":    {bootstrapv1.HostnameSourceMachineName, "cp-1", "talos-x", "The hostname is talos-x, but hostname.source in the TalosConfig expects the Machine name"},
-		"only the first part of it": {bootstrapv1.HostnameSourceMachineName, "cp-1", "cp", "The hostname is cp, but hostname.source in the TalosConfig expects the Machine name"},
+		"as requested":                     {bootstrapv1.HostnameSourceMachineName, "cp-1", "cp-1", ""},
+		"in a different case":              {bootstrapv1.HostnameSourceMachineName, "cp-1", "CP-1", ""},
+		"without the domain":               {bootstrapv1.HostnameSourceMachineName, "cp-1.example", "cp-1", ""},
+		"unknown":                          {bootstrapv1.HostnameSourceMachineName, "cp-1", "", ""},
+		"left to Talos":                    {bootstrapv1.HostnameSourceAutomatic, "cp-1", "talos-x", ""},
+		"unspecified, left to Talos":       {"", "cp-1", "talos-x", ""},
+		"different from the requested one": {bootstrapv1.HostnameSourceMachineName, "cp-1", "talos-x", "The hostname is talos-x, but hostname.source in the TalosConfig expects the Machine name"},
+		"only its first part":              {bootstrapv1.HostnameSourceMachineName, "cp-1", "cp", "The hostname is cp, but hostname.source in the TalosConfig expects the Machine name"},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			node := wellNode()
+			node := healthyNode()
 			node.Hostname = test.node
 
 			spec := &bootstrapv1.TalosConfigSpec{Hostname: bootstrapv1.HostnameSpec{Source: test.source}}

@@ -24,11 +24,11 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// A user asks for a new client certificate by an annotation: once for each value, and once more when it has been removed and set again.
-func TestKubeconfigIsRotated(t *testing.T) {
+// The rotation annotation triggers one rotation per value, and another if it is removed and set again.
+func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
 	w := newKubeconfigWorld(t)
 	w.ensure()
-	w.told("KubeconfigCreated")
+	w.reports("KubeconfigCreated")
 
 	for _, value := range []string{"leaked", "leaked again", ""} {
 		before := w.content()
@@ -44,9 +44,9 @@ func TestKubeconfigIsRotated(t *testing.T) {
 			t.Errorf("%q: %s", value, why)
 		}
 
-		w.told("KubeconfigRenewed Renewed the kubeconfig in Secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation")
+		w.reports("KubeconfigRenewed Renewed the kubeconfig in Secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation")
 
-		// Once.
+		// An unchanged annotation does not rotate the kubeconfig again.
 		version := w.secret().ResourceVersion
 		w.ensure()
 
@@ -60,7 +60,7 @@ func TestKubeconfigIsRotated(t *testing.T) {
 	w.ensure()
 
 	if _, noted := w.secret().Annotations[controlplanev1.RotatedAnnotation]; noted || w.content() != before {
-		t.Errorf("a request that was taken back: noted %t", noted)
+		t.Errorf("a withdrawn request: recorded %t", noted)
 	}
 
 	w.ask("")
@@ -71,8 +71,8 @@ func TestKubeconfigIsRotated(t *testing.T) {
 	}
 }
 
-// What cannot be rotated is left as it is, and it is told what to do: of one that is immutable, and of a user's own, which is none of ours.
-func TestKubeconfigIsNotRotated(t *testing.T) {
+// The kubeconfig Secret is left unchanged, and a condition reports the remedy.
+func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 	w := newKubeconfigWorld(t)
 	w.ensure()
 	w.change(func(object *corev1.Secret) { object.Immutable = new(true) })
@@ -88,7 +88,7 @@ func TestKubeconfigIsNotRotated(t *testing.T) {
 	}
 
 	if _, noted := w.secret().Annotations[controlplanev1.RotatedAnnotation]; noted || w.content() != string(before.Data["value"]) {
-		t.Errorf("immutable: noted %t", noted)
+		t.Errorf("immutable: recorded %t", noted)
 	}
 
 	mine := before.DeepCopy()
@@ -106,7 +106,7 @@ func TestKubeconfigIsNotRotated(t *testing.T) {
 	const users = "Secret prod-kubeconfig is user-managed and was not renewed, although the annotation controlplane.ichor.maesh.dev/rotate requests " +
 		"a rotation: delete it to regenerate it, or remove the annotation"
 
-	told := func(want string) {
+	reports := func(want string) {
 		t.Helper()
 
 		seen := w.seen()
@@ -118,22 +118,22 @@ func TestKubeconfigIsNotRotated(t *testing.T) {
 			t.Errorf("%s %q, want %q", got.Status, got.Message, want)
 		}
 
-		// What is told stays as long as nobody looks again.
+		// The condition keeps its message until the kubeconfig is next checked.
 		conditions.Set(seen.controlPlane, certificatesCondition(seen))
 
 		seen.kubeconfigLooked, seen.kubeconfigNote = false, ""
 		if got := certificatesCondition(seen); got.Message != want {
-			t.Errorf("without a look: %q, want %q", got.Message, want)
+			t.Errorf("without a reconcile: %q, want %q", got.Message, want)
 		}
 	}
 
-	told(users)
+	reports(users)
 
 	if diff := cmp.Diff(mine, w.secret()); diff != "" {
 		t.Error(diff)
 	}
 
-	// In no cache but that of metadata it is the same.
+	// A Secret that is only in the metadata cache is not rotated either.
 	all := w.Client
 	w.Reconciler.Client = interceptor.NewClient(w.stored, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
@@ -144,14 +144,14 @@ func TestKubeconfigIsNotRotated(t *testing.T) {
 			return c.Get(ctx, key, object, options...)
 		},
 	})
-	told(users)
+	reports(users)
 
 	w.Reconciler.Client = all
 	w.change(func(object *corev1.Secret) { delete(object.Annotations, controlplanev1.RotateAnnotation) })
-	told("")
+	reports("")
 }
 
-// kubeconfigWorld is a cluster with an authority, of whose Secrets a reconciler sees all.
+// kubeconfigWorld is a cluster with a CA. The reconciler sees all its Secrets.
 type kubeconfigWorld struct {
 	*Reconciler
 
@@ -233,8 +233,8 @@ func (w *kubeconfigWorld) ask(value string) {
 	})
 }
 
-// told checks that there was one event.
-func (w *kubeconfigWorld) told(want string) {
+// reports checks that exactly one event was emitted.
+func (w *kubeconfigWorld) reports(want string) {
 	w.t.Helper()
 
 	select {

@@ -29,14 +29,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// authorityOf makes the Secret with a new cluster's Kubernetes authority.
+// authorityOf returns a Secret with a new Kubernetes CA.
 func authorityOf(t *testing.T, cluster *clusterv1.Cluster) *corev1.Secret {
 	t.Helper()
 
 	return authorityAt(t, cluster, time.Now())
 }
 
-// authorityAt is a cluster's authority that was made then.
+// authorityAt returns a cluster CA created at the given time.
 func authorityAt(t *testing.T, cluster *clusterv1.Cluster, then time.Time) *corev1.Secret {
 	t.Helper()
 
@@ -56,14 +56,13 @@ func authorityAt(t *testing.T, cluster *clusterv1.Cluster, then time.Time) *core
 		}
 	}
 
-	t.Fatal("there is no authority")
+	t.Fatal("no CA exists")
 
 	return nil
 }
 
-// A kubeconfig that has just been made is not made again, however old its authority is: Cluster API's client certificates are valid from when
-// that is.
-func TestNewIsNotStale(t *testing.T) {
+// Cluster API's client certificates are valid from the CA's start time, so an old CA must not make a new kubeconfig look due for renewal.
+func TestNewKubeconfigWithAnOldCAIsNotStale(t *testing.T) {
 	t.Parallel()
 
 	const year = 365 * 24 * time.Hour
@@ -90,8 +89,8 @@ func TestNewIsNotStale(t *testing.T) {
 	}
 }
 
-// contract: the kubeconfig is renewed at half of the life of its certificate.
-func TestStale(t *testing.T) {
+// contract: the kubeconfig is renewed halfway through its certificate's lifetime.
+func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 	cluster := &clusterv1.Cluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "prod"},
 		Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "fd00::1", Port: 6443}},
@@ -136,12 +135,12 @@ func TestStale(t *testing.T) {
 		after   time.Duration
 		want    string
 	}{
-		"new":                         {content, 0, ""},
-		"before half":                 {content, year/2 - 24*time.Hour, ""},
-		"after half":                  {content, year/2 + 24*time.Hour, "its client certificate is past half its lifetime"},
-		"another authority":           {foreign, 0, "the certificate authority has changed"},
-		"a user of another authority": {edited(func(c *api.Config) { c.AuthInfos = foreignConfig.AuthInfos }), 0, "the certificate authority has changed"},
-		"it trusts another authority": {edited(func(c *api.Config) {
+		"new":                              {content, 0, ""},
+		"before half":                      {content, year/2 - 24*time.Hour, ""},
+		"after half":                       {content, year/2 + 24*time.Hour, "its client certificate is past half its lifetime"},
+		"another authority":                {foreign, 0, "the certificate authority has changed"},
+		"user certificate from another CA": {edited(func(c *api.Config) { c.AuthInfos = foreignConfig.AuthInfos }), 0, "the certificate authority has changed"},
+		"trusts another CA": {edited(func(c *api.Config) {
 			c.Clusters["prod"].CertificateAuthorityData = foreignConfig.Clusters["prod"].CertificateAuthorityData
 		}), 0, "the certificate authority has changed"},
 		"another endpoint": {edited(func(c *api.Config) { c.Clusters["prod"].Server = "https://10.0.0.1:6443" }), 0, "the endpoint has changed"},
@@ -161,7 +160,7 @@ func TestStale(t *testing.T) {
 	}
 }
 
-// everySecret is what the cache of metadata knows: every Secret, whatever its labels.
+// everySecret simulates the metadata cache, which has every Secret regardless of labels.
 type everySecret struct {
 	cache.Cache
 	reader client.Reader
@@ -180,7 +179,7 @@ func (e everySecret) Get(ctx context.Context, key client.ObjectKey, object clien
 
 	metadata, ok := object.(*metav1.PartialObjectMetadata)
 	if !ok {
-		return fmt.Errorf("%T is asked for", object)
+		return fmt.Errorf("unexpected read of %T", object)
 	}
 
 	*metadata = *kept.(*metav1.PartialObjectMetadata)
@@ -188,10 +187,11 @@ func (e everySecret) Get(ctx context.Context, key client.ObjectKey, object clien
 	return nil
 }
 
-// The kubeconfig is made when there is none and taken over when it is Cluster API's own; one that a user has made is left as it is.
+// The kubeconfig is created if missing, and adopted if Cluster API generated it.
 //
-// contract: <cluster>-kubeconfig has Cluster API's type and label, the key value, and the control plane as its controller; a user's own is not touched.
-func TestKubeconfigOfAUser(t *testing.T) {
+// contract: <cluster>-kubeconfig has Cluster API's type and label, the key "value", and the control plane as its controller; a user's own
+// is not modified.
+func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 	scheme := runtime.NewScheme()
 	if err := corev1.AddToScheme(scheme); err != nil {
 		t.Fatal(err)
@@ -215,11 +215,11 @@ func TestKubeconfigOfAUser(t *testing.T) {
 		cached   bool
 		ours     bool
 	}{
-		"none":                              {ours: true},
-		"a user's, without the label":       {existing: &corev1.Secret{Type: corev1.SecretTypeOpaque, Data: map[string][]byte{"value": []byte("mine")}}},
-		"a user's, with the label":          {existing: &corev1.Secret{Type: corev1.SecretTypeOpaque, ObjectMeta: metav1.ObjectMeta{Labels: labelled}, Data: map[string][]byte{"value": []byte("mine")}}, cached: true},
-		"of Cluster API, of another life":   {existing: &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{Labels: labelled, OwnerReferences: []metav1.OwnerReference{before}}, Data: map[string][]byte{"value": content}}, cached: true, ours: true},
-		"of Cluster API, without a content": {existing: &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{Labels: labelled}}, cached: true, ours: true},
+		"none":                  {ours: true},
+		"user-owned, unlabeled": {existing: &corev1.Secret{Type: corev1.SecretTypeOpaque, Data: map[string][]byte{"value": []byte("mine")}}},
+		"user-owned, labeled":   {existing: &corev1.Secret{Type: corev1.SecretTypeOpaque, ObjectMeta: metav1.ObjectMeta{Labels: labelled}, Data: map[string][]byte{"value": []byte("mine")}}, cached: true},
+		"from Cluster API, for an earlier cluster": {existing: &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{Labels: labelled, OwnerReferences: []metav1.OwnerReference{before}}, Data: map[string][]byte{"value": content}}, cached: true, ours: true},
+		"from Cluster API, empty":                  {existing: &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{Labels: labelled}}, cached: true, ours: true},
 	}
 
 	for name, test := range tests {

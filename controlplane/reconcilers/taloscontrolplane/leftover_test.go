@@ -18,17 +18,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// TestLeftoverOfAnEarlierCluster makes a Cluster whose name another had that has just been deleted: the garbage collector has not taken that one's
-// Secrets yet, and they say that etcd was bootstrapped. Nothing is begun with them, and nothing of them is believed; when they are gone the new
-// cluster comes up like any other.
-func TestLeftoverOfAnEarlierCluster(t *testing.T) {
+// A Cluster reuses the name of one that was just deleted. The old Secrets, not yet garbage collected, record that etcd was bootstrapped.
+// They are neither used nor trusted, and once they are gone the new cluster starts normally.
+func TestSecretsOfADeletedClusterAreNotTrusted(t *testing.T) {
 	ctrl.SetLogger(logr.Discard())
 
 	t.Run("in the cache", func(t *testing.T) { leftover(t, true) })
 	t.Run("in no cache", func(t *testing.T) { leftover(t, false) })
 }
 
-// leftover plays it. Without its label no cache has the earlier bundle.
+// leftover creates a Cluster beside the Secrets of a deleted one. Without its label, the old bundle is in no cache.
 func leftover(t *testing.T, labelled bool) {
 	t.Helper()
 

@@ -36,12 +36,11 @@ const (
 
 var lifeKey = client.ObjectKey{Namespace: lifeNamespace, Name: lifePlane}
 
-// life is that of one control plane, from nothing on. Real are the reconciler and everything below it, Talos' API and its certificates, and the
-// simulated nodes, of light fidelity: etcd is a model there. The clock is a fake, the API server controller-runtime's fake (see store). The part
-// of Cluster API, of the bootstrap provider and of the infrastructure provider is played in core.
+// life is one simulated run of a control plane, from its creation. The reconciler and everything below it are real, including the Talos API
+// and its certificates. The nodes are simulated, with a model of etcd. The clock and the API server are fakes (see store), and core
+// simulates Cluster API and the other providers.
 //
-// Everything that happens is drawn from a seed. Where the control plane writes, reads live, or is about to, is a step; at each something may
-// happen to it, see happen.
+// All events derive from a seed. Each write or live read of the control plane is a step at which a fault can be injected; see happen.
 type life struct {
 	t     *testing.T
 	ctx   context.Context //nolint:containedctx // That of the test.
@@ -49,33 +48,33 @@ type life struct {
 	clock *clocktesting.FakeClock
 	uids  int
 
-	// store is the management cluster of now, and kept what a backup of it had.
+	// store is the current management cluster's storage, and kept is its backup.
 	store *store
 	kept  []client.Object
 
 	processes []*process
 	started   int
 
-	// nodes are the machines that there have been, by the name of their Machine: it is the same machine in every management cluster.
+	// nodes holds every node ever created, by Machine name, which is the same in every management cluster.
 	sim   *talossim.World
 	nodes map[string]*talossim.Node
 
-	// secrets are of the cluster, made once for all lives.
+	// secrets are the cluster's secrets, generated once for all runs.
 	secrets  *lifeSecrets
 	endpoint clusterv1.APIEndpoint
-	// serves is true while the Kubernetes API server answers, alive while one does that none of the nodes runs.
+	// serves is true while this control plane's API server responds. alive is true while that of another control plane does.
 	serves, alive atomic.Bool
 
-	// storm is true while things happen.
+	// storm is true while random faults are being injected.
 	storm  bool
 	inside bool
 	steps  int
 
-	// killAt kills the first process at one step, if it is set, and nothing else happens. killAfter has the step done before.
+	// killAt, if set, kills the first manager at that API request and disables other faults. killAfter lets the request complete first.
 	killAt    int
 	killAfter bool
 
-	told []string
+	history []string
 }
 
 func newLife(t *testing.T, seed uint64, secrets *lifeSecrets, replicas int32) *life {
@@ -109,7 +108,7 @@ func (l *life) end() {
 	}
 }
 
-// serve plays the Kubernetes API server of the cluster: all that is asked of it is whether it is ready.
+// serve simulates the workload cluster's API server, which only gets readiness checks.
 func (l *life) serve() {
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !l.serves.Load() {
@@ -119,9 +118,9 @@ func (l *life) serve() {
 	server.TLS = &tls.Config{
 		Certificates: []tls.Certificate{l.secrets.serving}, MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			// Before etcd is there, nothing of the cluster answers.
+			// The API server cannot respond before etcd is up.
 			if !l.serves.Load() && !l.alive.Load() {
-				return nil, errors.New("nobody is there")
+				return nil, errors.New("no API server is running")
 			}
 
 			return nil, nil
@@ -155,7 +154,7 @@ func (l *life) create(objects ...client.Object) {
 	}
 }
 
-// change changes an object, but for its status.
+// change updates an object, except for its status.
 func (l *life) change(object client.Object, change func()) {
 	l.t.Helper()
 
@@ -165,17 +164,17 @@ func (l *life) change(object client.Object, change func()) {
 	l.must(l.store.Patch(l.ctx, object, client.MergeFrom(before)))
 }
 
-// say notes what happened, for the message of a failure. What is said again and again is there once.
+// say records an event for the failure message. Repeats are recorded once.
 func (l *life) say(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	if n := len(l.told); n == 0 || l.told[n-1] != text {
-		l.told = append(l.told, text)
+	if n := len(l.history); n == 0 || l.history[n-1] != text {
+		l.history = append(l.history, text)
 	}
 }
 
-func (l *life) String() string { return strings.Join(l.told, "\n") + "\n" + l.sim.Transcript() }
+func (l *life) String() string { return strings.Join(l.history, "\n") + "\n" + l.sim.Transcript() }
 
-// start starts a manager, with an empty memory and a cache of everything that there is.
+// start starts a manager with no in-memory state and an up-to-date cache.
 func (l *life) start() *process {
 	l.started++
 
@@ -185,7 +184,7 @@ func (l *life) start() *process {
 	return p
 }
 
-// round lets everybody do something, once.
+// round runs the managers and the simulated controllers once each.
 func (l *life) round() {
 	l.core()
 
@@ -206,12 +205,12 @@ func (l *life) round() {
 		l.start()
 	}
 
-	// Nobody comes to everything at once, and a life in which each second is gone through takes too long.
+	// Advance the clock in larger steps, because components react with some delay and simulating every second would take too long.
 	l.clock.Step(max(pause.Sub(l.clock.Now()), pollPeriod/2))
 	l.once()
 }
 
-// once is the invariant: of all nodes that there have ever been, one has made an etcd cluster, once.
+// once checks the invariant: across all nodes ever created, etcd is bootstrapped only once.
 func (l *life) once() int {
 	l.t.Helper()
 

@@ -23,7 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// deferring counts how often the next reconcile was held back.
+// deferring counts how often the next reconcile was deferred.
 type deferring struct{ times int }
 
 func (d *deferring) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {
@@ -32,10 +32,10 @@ func (d *deferring) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicont
 
 func (*deferring) ClearConsistencyStore(client.ObjectKey, types.UID) {}
 
-// What belongs to a Machine is removed only when the Machine does not exist and will not.
+// A TalosConfig and infrastructure machine are deleted only if their Machine does not exist and never will.
 //
-// contract: what belongs to a Machine that cannot be made is removed again.
-func TestMachineThatCannotBeMade(t *testing.T) {
+// contract: the dependents of a Machine that cannot be created are deleted.
+func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clusterv1.AddToScheme, bootstrapv1.AddToScheme} {
 		if err := add(scheme); err != nil {
@@ -58,15 +58,15 @@ func TestMachineThatCannotBeMade(t *testing.T) {
 		kept    bool
 		made    bool
 	}{
-		"refused":                        {fault: refused},
-		"refused at the last moment":     {fault: refused, ended: true},
-		"refused, and nobody says more":  {fault: refused, blind: true, kept: true},
-		"refused, another's has it":      {fault: refused, machine: others, kept: true},
-		"not answered, and it is there":  {fault: timeout, machine: ours, kept: true, made: true},
-		"not answered, and not there":    {fault: timeout, kept: true},
-		"the time was over, it is there": {fault: context.DeadlineExceeded, machine: ours, ended: true, kept: true, made: true},
-		"the time was over":              {fault: context.DeadlineExceeded, ended: true, kept: true},
-		"a proxy's answer":               {fault: proxy, kept: true},
+		"refused":                             {fault: refused},
+		"rejected at the last moment":         {fault: refused, ended: true},
+		"rejected without details":            {fault: refused, blind: true, kept: true},
+		"rejected, name belongs to another":   {fault: refused, machine: others, kept: true},
+		"no response, and the Machine exists": {fault: timeout, machine: ours, kept: true, made: true},
+		"no response, not created":            {fault: timeout, kept: true},
+		"timed out, but created":              {fault: context.DeadlineExceeded, machine: ours, ended: true, kept: true, made: true},
+		"the time was over":                   {fault: context.DeadlineExceeded, ended: true, kept: true},
+		"error from a proxy":                  {fault: proxy, kept: true},
 	}
 
 	for name, test := range tests {
@@ -106,7 +106,7 @@ func TestMachineThatCannotBeMade(t *testing.T) {
 
 			err := r.handleCreateFailure(ctx, &observation{controlPlane: planeWith(nil)}, test.fault, "cp-1", config)
 			if made := err == nil; made != test.made || !made && !errors.Is(err, test.fault) {
-				t.Errorf("made: %t, %v", made, err)
+				t.Errorf("created: %t, %v", made, err)
 			}
 
 			if made := held.times == 1; made != test.made {
@@ -115,7 +115,7 @@ func TestMachineThatCannotBeMade(t *testing.T) {
 
 			err = all.Get(t.Context(), client.ObjectKeyFromObject(config), &bootstrapv1.TalosConfig{})
 			if kept := err == nil; kept != test.kept {
-				t.Errorf("the TalosConfig is there: %t, %v", kept, err)
+				t.Errorf("the TalosConfig exists: %t, %v", kept, err)
 			}
 		})
 	}

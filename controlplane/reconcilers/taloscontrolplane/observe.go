@@ -334,6 +334,7 @@ func (o *observation) controlPlaneOf() rollout.ControlPlane {
 		Bootstrap:   rollout.ParseBootstrapMark(record, set),
 
 		TemplateProblem: o.missing,
+		Adopted:         metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.AdoptedAnnotation),
 		Restoring:       metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation),
 		HeldForRestore:  rollout.IsRestoreHold(tcp.Annotations[controlplanev1.EtcdRestoreAnnotation]),
 	}

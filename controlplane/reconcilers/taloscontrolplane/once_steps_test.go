@@ -12,9 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// TestBootstrapOnceKilledAtEveryStep kills the manager once in each life, at one step after the other, before it and after it, and lets nothing
-// else happen. The next manager brings the control plane up all the same. Steps are left out by default; with -lives none is.
-func TestBootstrapOnceKilledAtEveryStep(t *testing.T) {
+// Each run kills the manager once, before or after one API request, with no other faults. The next manager must still bring the control
+// plane up. Some requests are skipped unless -lives is set.
+func TestEtcdIsBootstrappedOnceWhenKilledAtAnyStep(t *testing.T) {
 	tier.OnlyLong(t)
 
 	ctrl.SetLogger(logr.Discard())
@@ -35,7 +35,7 @@ func TestBootstrapOnceKilledAtEveryStep(t *testing.T) {
 				l.storm, l.killAt, l.killAfter = false, step, after
 				l.finish(1, false)
 
-				// The control plane is up before the manager comes to that step.
+				// The control plane came up before the manager reached that step.
 				last = l.killAt > 0
 			})
 		}

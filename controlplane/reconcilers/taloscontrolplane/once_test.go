@@ -29,19 +29,19 @@ var (
 )
 
 const (
-	// stormRounds are how many rounds things happen in.
+	// stormRounds is the number of rounds in which faults are injected.
 	stormRounds = 15
 
-	// lifeBound is how long, of real time, a control plane may take to come up when nothing more happens. A machine that has too much to do
-	// is no fault of a control plane.
+	// lifeBound is the real time that a control plane has to come up after the faults end. It is generous so that a busy test host does not
+	// fail the test.
 	lifeBound = 2 * time.Minute
 )
 
-// TestBootstrapOnce draws lives of a control plane that comes up from nothing: managers are killed before and after anything that they write, a
-// second one runs at the same time, caches are behind, nodes are out of reach and lose power in the middle of Bootstrap, users delete the first
-// machine, everything is restored in another management cluster without status. Etcd is bootstrapped at most once in each. In the end the
-// control plane is up, and etcd was bootstrapped once; or the machine is gone on which that was to be done, and the user is asked.
-func TestBootstrapOnce(t *testing.T) {
+// Each run starts a control plane under random faults: managers are killed before and after writes, a second manager runs, caches are
+// stale, nodes are unreachable or lose power during Bootstrap, users delete the first machine, and everything is restored elsewhere without
+// status. Etcd is bootstrapped at most once. In the end either the control plane is up, or the machine chosen for bootstrap is gone and the
+// plan asks the user.
+func TestEtcdIsBootstrappedOnceUnderRandomFaults(t *testing.T) {
 	ctrl.SetLogger(logr.Discard())
 
 	made := newLifeSecrets(t)
@@ -85,7 +85,7 @@ func TestBootstrapOnce(t *testing.T) {
 	}
 }
 
-// live lives one life to its end.
+// live simulates one control plane from creation until it is up.
 func live(t *testing.T, seed uint64, made *lifeSecrets) *life {
 	t.Helper()
 
@@ -105,7 +105,7 @@ func live(t *testing.T, seed uint64, made *lifeSecrets) *life {
 	for n := 0; n < stormRounds; n++ {
 		l.round()
 
-		// What is left when etcd is there for good is the same each time.
+		// Once the bootstrap is recorded as done, the rest of the run is always the same.
 		if l.recorded().Done {
 			n += stormRounds / 5
 		}
@@ -113,13 +113,13 @@ func live(t *testing.T, seed uint64, made *lifeSecrets) *life {
 
 	l.calm()
 
-	// That etcd is there for good is enough in most lives: what comes after it has tests of its own.
+	// Most runs stop once the bootstrap is done. Other tests cover what follows.
 	l.finish(replicas, seed%4 > 0 && replicas == 1)
 
 	return l
 }
 
-// finish lets the control plane come up, or until etcd is there for good.
+// finish runs the simulation until the control plane is up, or only until etcd is bootstrapped.
 func (l *life) finish(replicas int32, early bool) {
 	l.t.Helper()
 
@@ -137,7 +137,7 @@ func (l *life) finish(replicas int32, early bool) {
 			l.up(replicas)
 
 			return
-		case plan.Reason == controlplanev1.PlanEtcdUnaccountedReason && l.stranger():
+		case plan.Reason == controlplanev1.PlanEtcdUnaccountedReason && l.hasUnmatchedNode():
 			l.made()
 
 			return
@@ -155,9 +155,9 @@ func (l *life) finish(replicas int32, early bool) {
 	}
 }
 
-// stranger says whether a node runs that no Machine has. It is another management cluster's, and may join etcd; without the Nodes of the cluster, which
-// nobody can read here, its member is left alone.
-func (l *life) stranger() bool {
+// hasUnmatchedNode reports whether a node without a Machine is running. It belongs to another management cluster and may join etcd. Its member is
+// left alone, because the cluster's Nodes cannot be read here.
+func (l *life) hasUnmatchedNode() bool {
 	l.t.Helper()
 
 	known := map[string]bool{}
@@ -174,14 +174,14 @@ func (l *life) stranger() bool {
 	return false
 }
 
-// up is what must be so when the control plane is up.
+// up verifies that the control plane has reached its expected running state.
 func (l *life) up(replicas int32) {
 	l.t.Helper()
 
 	l.made()
 
 	if machines := l.machines(); len(machines) != int(replicas) {
-		l.t.Errorf("%d machines are there, and replicas is %d\n%s", len(machines), replicas, l)
+		l.t.Errorf("%d machines exist, and replicas is %d\n%s", len(machines), replicas, l)
 	}
 
 	if record := l.recorded(); !record.Done {
@@ -189,7 +189,7 @@ func (l *life) up(replicas int32) {
 	}
 }
 
-// made checks that etcd was bootstrapped.
+// made checks that etcd has been bootstrapped.
 func (l *life) made() {
 	l.t.Helper()
 
@@ -198,7 +198,7 @@ func (l *life) made() {
 	}
 }
 
-// recorded is the record of the bootstrap on the control plane.
+// recorded returns the control plane's record of the etcd bootstrap.
 func (l *life) recorded() rollout.BootstrapRecord {
 	l.t.Helper()
 
@@ -207,7 +207,8 @@ func (l *life) recorded() rollout.BootstrapRecord {
 	return rollout.ParseBootstrapMark(value, set).Record
 }
 
-// asks is what must be so when the user is asked: the machine of the record is gone, and the message names it.
+// asks checks that the plan waits for the user's decision, because the Machine chosen for the etcd bootstrap is gone, and that it names the
+// Machine.
 func (l *life) asks(message string) {
 	l.t.Helper()
 
@@ -215,11 +216,11 @@ func (l *life) asks(message string) {
 
 	for _, machine := range l.machines() {
 		if machine.Name == record.Machine {
-			l.t.Errorf("Machine %s is there, and the user is asked\n%s", machine.Name, l)
+			l.t.Errorf("Machine %s exists, but the plan waits for the user\n%s", machine.Name, l)
 		}
 	}
 
 	if !strings.Contains(message, record.Machine) || !strings.Contains(message, controlplanev1.EtcdLostAnnotation) {
-		l.t.Errorf("the user is told: %s\n%s", message, l)
+		l.t.Errorf("the message is: %s\n%s", message, l)
 	}
 }

@@ -20,7 +20,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// letGo is a control plane that a user deletes with --cascade=orphan in the middle of a reconcile, which has read everything before.
+// letGo is a control plane that a user deletes with --cascade=orphan after a reconcile has finished its reads.
 type letGo struct {
 	t     *testing.T
 	store *store
@@ -55,7 +55,8 @@ func (l *letGo) must(err error) {
 	}
 }
 
-// orphan does what the garbage collector does: it takes the owner off, and lets the owner go then, which stays for its other finalizer.
+// orphan acts as the garbage collector: it removes the owner references and then the orphan finalizer. The owner remains because of its
+// other finalizer.
 func (l *letGo) orphan(object, owner client.Object) {
 	l.t.Helper()
 
@@ -68,7 +69,7 @@ func (l *letGo) orphan(object, owner client.Object) {
 	l.must(l.store.Patch(l.t.Context(), object, client.MergeFrom(before)))
 }
 
-// owners are those that an object has now.
+// owners returns an object's current owner references.
 func (l *letGo) owners(object client.Object) []metav1.OwnerReference {
 	l.t.Helper()
 	l.must(l.store.Get(l.t.Context(), client.ObjectKeyFromObject(object), object))
@@ -76,9 +77,9 @@ func (l *letGo) owners(object client.Object) []metav1.OwnerReference {
 	return object.GetOwnerReferences()
 }
 
-// What is to stay when its owner is deleted does not get that owner again from a reconcile that began before: it would be deleted with it, a
-// Machine with all that its node has.
-func TestWhatIsLetGoStaysSo(t *testing.T) {
+// A reconcile that began before the orphaning delete must not restore the owner reference. The garbage collector would then delete the
+// Machine, and the node's data with it.
+func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]func(*letGo) client.Object{
@@ -92,7 +93,7 @@ func TestWhatIsLetGoStaysSo(t *testing.T) {
 			l.orphan(made, l.seen.controlPlane.DeepCopy())
 
 			if err := l.r.propagate(l.t.Context(), l.seen); err == nil {
-				l.t.Error("nobody is told that the Machine has changed meanwhile")
+				l.t.Error("the concurrent change of the Machine was not reported")
 			}
 
 			return made
@@ -116,7 +117,7 @@ func TestWhatIsLetGoStaysSo(t *testing.T) {
 
 			return template
 		},
-		"what is made for a Machine": func(l *letGo) client.Object {
+		"a Machine's dependents": func(l *letGo) client.Object {
 			config := newConfig(l.seen.controlPlane, lifeCluster, "cp-0")
 
 			made, err := toUnstructured(storeScheme(), config)
@@ -135,7 +136,7 @@ func TestWhatIsLetGoStaysSo(t *testing.T) {
 			})
 
 			if err := l.r.applyNew(l.t.Context(), l.seen, made); err == nil {
-				l.t.Error("a Machine is made of what the control plane has lost")
+				l.t.Error("a Machine was created from objects that the control plane no longer owns")
 			}
 
 			return config
@@ -154,8 +155,7 @@ func TestWhatIsLetGoStaysSo(t *testing.T) {
 	}
 }
 
-// A provider that writes to what is new keeps no machine from being made.
-func TestOthersWriteToWhatIsNew(t *testing.T) {
+func TestProviderWritesToNewObjectsDoNotBlockCreation(t *testing.T) {
 	t.Parallel()
 
 	l := newLetGo(t)

@@ -28,16 +28,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// pollPeriod and healthPeriod are those of a manager by default.
+// pollPeriod and healthPeriod are the manager's defaults.
 const (
 	pollPeriod   = 20 * time.Second
 	healthPeriod = time.Minute
 )
 
-// errKilled is what a manager gets to hear that is not there any more.
+// errKilled is returned to every call of a killed manager.
 var errKilled = errors.New("the manager was killed")
 
-// process is a manager that runs. It reads from a cache, which may be behind but for what it has written itself.
+// process is a simulated manager process. Its cache may be stale, except for its own writes.
 type process struct {
 	*Reconciler
 
@@ -46,7 +46,7 @@ type process struct {
 	name  string
 	dead  bool
 
-	// cache is what it sees. Behind is true when it has to see its own writes first.
+	// cache is the manager's cached view of the API. behind is true if it must catch up with the manager's own writes first.
 	cache  client.WithWatch
 	seen   int
 	behind bool
@@ -55,11 +55,11 @@ type process struct {
 	ctx  context.Context //nolint:containedctx // That of the process: it ends with it.
 }
 
-// newProcess starts a manager on a store.
+// newProcess starts a simulated manager on a fake management cluster.
 func newProcess(l *life, s *store, name string) *process {
 	p := &process{life: l, store: s, name: name}
-	told := funcr.New(func(_, args string) { l.say("%s: %s", name, args) }, funcr.Options{})
-	p.ctx, p.stop = context.WithCancel(ctrl.LoggerInto(l.ctx, told))
+	logger := funcr.New(func(_, args string) { l.say("%s: %s", name, args) }, funcr.Options{})
+	p.ctx, p.stop = context.WithCancel(ctrl.LoggerInto(l.ctx, logger))
 
 	cached, live := p.client(), p.live()
 	metadata := metadataCache{reader: cached}
@@ -69,7 +69,7 @@ func newProcess(l *life, s *store, name string) *process {
 		Client: cached, APIReader: live, Metadata: metadata, Recorder: recorder, Clock: l.clock,
 		Secrets:      clustersecrets.New(cached, live, metadata, recorder, l.clock),
 		ClusterCache: clustercache.NewFakeEmptyClusterCache(),
-		// Certificates are judged by the nodes, whose time is the real one.
+		// The nodes verify certificates against real time.
 		Talos:       talos.NewPool(talos.Options{Timeout: time.Minute}),
 		GracePeriod: 5 * time.Minute, HealthInterval: healthPeriod, PollInterval: pollPeriod,
 
@@ -80,15 +80,15 @@ func newProcess(l *life, s *store, name string) *process {
 	return p
 }
 
-// DeferNextReconcileUntilCacheUpToDate notes that the cache must see what was written.
+// DeferNextReconcileUntilCacheUpToDate records that the cache must catch up with a write.
 func (p *process) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {
 	p.behind = true
 }
 
-// ClearConsistencyStore has nothing to do.
+// ClearConsistencyStore is a no-op that satisfies the interface.
 func (p *process) ClearConsistencyStore(client.ObjectKey, types.UID) {}
 
-// client reads from the process's cache and writes to the store, each write in a step.
+// client returns a client that reads from the manager's cache. A fault can be injected at each of its writes.
 func (p *process) client() client.Client {
 	return interceptor.NewClient(p.store.WithWatch, interceptor.Funcs{
 		Get: func(ctx context.Context, _ client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
@@ -100,7 +100,7 @@ func (p *process) client() client.Client {
 				return err
 			}
 
-			// Of Secrets the cache has those with the label of a cluster.
+			// The cache holds only Secrets with a cluster label.
 			if secret, ok := object.(*corev1.Secret); ok && secret.Labels[clusterv1.ClusterNameLabel] == "" {
 				return apierrors.NewNotFound(corev1.Resource("secrets"), key.Name)
 			}
@@ -136,7 +136,7 @@ func (p *process) client() client.Client {
 	})
 }
 
-// live reads from the store. It comes before what must not be done twice, so it is a step, too.
+// live returns an uncached reader. Uncached reads guard actions that must not be repeated, so a fault can be injected at each.
 func (p *process) live() client.Reader {
 	return interceptor.NewClient(p.store.WithWatch, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
@@ -149,7 +149,7 @@ func (p *process) applyStep(ctx context.Context, c client.WithWatch, applied run
 	return p.step(applying("apply", applied), func() error { return c.Apply(ctx, applied, options...) })
 }
 
-// applying tells of a step that applies something.
+// applying describes a server-side apply for the failure log.
 func applying(verb string, applied runtime.ApplyConfiguration) string {
 	if object, ok := applied.(client.Object); ok {
 		return stepOf(verb, object)
@@ -158,7 +158,7 @@ func applying(verb string, applied runtime.ApplyConfiguration) string {
 	return verb
 }
 
-// stepOf tells of a step.
+// stepOf describes an API request for the failure log.
 func stepOf(verb string, object client.Object) string {
 	if kind := object.GetObjectKind().GroupVersionKind().Kind; kind != "" {
 		return verb + " " + kind
@@ -167,7 +167,7 @@ func stepOf(verb string, object client.Object) string {
 	return fmt.Sprintf("%s %T", verb, object)
 }
 
-// metadataCache is a cache of metadata, as far as the reconciler uses it.
+// metadataCache implements the part of the metadata cache that the reconciler uses.
 type metadataCache struct {
 	cache.Cache
 
@@ -178,7 +178,7 @@ func (c metadataCache) Get(ctx context.Context, key client.ObjectKey, object cli
 	return c.reader.Get(ctx, key, object, options...)
 }
 
-// step does something that others can see, if the manager lives so long.
+// step performs an API request, unless a fault kills the manager first.
 func (p *process) step(what string, do func() error) error {
 	if p.dead {
 		return errKilled
@@ -192,9 +192,9 @@ func (p *process) step(what string, do func() error) error {
 
 	err := do()
 
-	// Who hears that somebody has written first, and looks again, finds what that was.
+	// After a conflict, the next read must see the conflicting write.
 	if apierrors.IsConflict(err) {
-		p.look()
+		p.syncCache()
 	}
 
 	p.life.happen(p, what, true)
@@ -206,15 +206,15 @@ func (p *process) step(what string, do func() error) error {
 	return err
 }
 
-// kill ends the process: nothing of it is left, and nothing that it does has an effect.
+// kill ends the process. Its state is lost, and its further calls have no effect.
 func (p *process) kill() {
 	p.dead = true
 	p.stop()
 	p.Talos.Close()
 }
 
-// look has the cache see everything that there is.
-func (p *process) look() {
+// syncCache brings the cache up to date.
+func (p *process) syncCache() {
 	p.behind = false
 
 	if p.cache != nil && p.seen == p.store.writes {
@@ -227,10 +227,10 @@ func (p *process) look() {
 	p.cache, p.seen = seenAt(objects), p.store.writes
 }
 
-// reconcile has it look at the control plane once, and says for how long it wants to wait then. Its cache may be behind.
+// reconcile runs one reconcile, possibly with a stale cache, and returns the requeue delay.
 func (p *process) reconcile() time.Duration {
 	if p.cache == nil || p.behind || p.life.rng.IntN(3) > 0 {
-		p.look()
+		p.syncCache()
 	}
 
 	result, err := p.Reconcile(p.ctx, ctrl.Request{NamespacedName: lifeKey})

@@ -20,7 +20,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// applier counts what is applied, and has nothing change by it.
+// applier counts server-side applies without performing them.
 type applier struct {
 	client.Client
 
@@ -39,9 +39,8 @@ func (a *applier) Apply(_ context.Context, object runtime.ApplyConfiguration, _ 
 	return nil
 }
 
-// What was applied in a large fleet is not applied again as long as nothing changes: one pass over all its control planes must not push out of
-// memory what the next one needs.
-func TestPropagateOnce(t *testing.T) {
+// Reconciling many control planes must not evict the record of earlier server-side applies that the next pass needs.
+func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 	const planes, machines = 500, 3
 
 	writes := &applier{}
@@ -74,7 +73,7 @@ func TestPropagateOnce(t *testing.T) {
 		t.Errorf("%d objects are applied again, and nothing has changed", got)
 	}
 
-	// A change reaches those that it is meant for, and no others.
+	// A change to one control plane's template is applied only to its own objects.
 	fleet[7].controlPlane.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold"}
 
 	if got, want := pass(), machines*3; got != want {
@@ -87,9 +86,9 @@ func TestPropagateOnce(t *testing.T) {
 	}
 }
 
-// A Machine that drains for ever, since no disruption budget lets its pods go, gets the timeout that ends that. What Cluster API has set by default is
-// left alone, and nothing is written twice.
-func TestPropagateToLeaving(t *testing.T) {
+// A Machine whose drain is blocked by a PodDisruptionBudget gets the new timeout. Cluster API's defaults are left alone, and nothing is
+// written twice.
+func TestTimeoutsPropagateToDeletingMachines(t *testing.T) {
 	const drain, deletion = 60, 10
 
 	l, p := grown(t)
@@ -102,17 +101,17 @@ func TestPropagateToLeaving(t *testing.T) {
 		tcp.Spec.MachineTemplate.Spec.Taints = []clusterv1.MachineTaint{{Key: "example.com/busy", Effect: corev1.TaintEffectNoSchedule}}
 	})
 
-	look := func(times int) {
+	reconcile := func(times int) {
 		for range times {
-			p.look()
+			p.syncCache()
 			p.reconcile()
 		}
 
 		l.must(l.store.Get(l.ctx, client.ObjectKeyFromObject(&m), &m))
 	}
 
-	// At first another machine is made, since this one is the last.
-	look(3)
+	// Only one Machine is left, so a replacement is created first.
+	reconcile(3)
 
 	want := clusterv1.MachineDeletionSpec{NodeDrainTimeoutSeconds: new(int32(drain)), NodeDeletionTimeoutSeconds: new(int32(deletion))}
 	if diff := cmp.Diff(want, m.Spec.Deletion); diff != "" || m.DeletionTimestamp.IsZero() || len(m.Spec.Taints) != 1 {
@@ -120,12 +119,12 @@ func TestPropagateToLeaving(t *testing.T) {
 	}
 
 	before := m.ResourceVersion
-	if look(3); m.ResourceVersion != before {
+	if reconcile(3); m.ResourceVersion != before {
 		t.Errorf("it is written again, and nothing has changed\n%s", l)
 	}
 }
 
-// settledPlane is a control plane whose objects have the labels that they should have.
+// settledPlane returns a control plane whose objects already have their desired labels.
 func settledPlane(r *Reconciler, n, machines int) *observation {
 	tcp := planeWith(nil)
 	tcp.Name, tcp.UID = fmt.Sprintf("cp%d", n), types.UID(fmt.Sprintf("plane-%d", n))

@@ -14,8 +14,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// Who waits for what others will tell of says so once, and does not look for it all the time.
-func TestWaitsQuietly(t *testing.T) {
+// A wait that a watch event will end is reported once, and causes no requeue.
+func TestWaitingForAWatchEventDoesNotPoll(t *testing.T) {
 	ctrl.SetLogger(logr.Discard())
 
 	made := newLifeSecrets(t)
@@ -23,7 +23,7 @@ func TestWaitsQuietly(t *testing.T) {
 	tests := map[string]struct {
 		change func(*life, *clusterv1.Cluster, *controlplanev1.TalosControlPlane)
 		reason string
-		again  time.Duration // zero: it is woken
+		again  time.Duration // zero: no requeue
 	}{
 		"the Cluster is paused": {
 			func(l *life, cluster *clusterv1.Cluster, _ *controlplanev1.TalosControlPlane) {
@@ -60,8 +60,8 @@ func TestWaitsQuietly(t *testing.T) {
 			test.change(l, cluster, tcp)
 
 			p := l.processes[0]
-			look := func() ctrl.Result {
-				p.look()
+			reconcile := func() ctrl.Result {
+				p.syncCache()
 				l.clock.Step(pollPeriod)
 
 				result, err := p.Reconcile(p.ctx, ctrl.Request{NamespacedName: lifeKey})
@@ -72,14 +72,14 @@ func TestWaitsQuietly(t *testing.T) {
 
 			// The finalizer, the condition and the plan are written one after the other.
 			for range 4 {
-				look()
+				reconcile()
 			}
 
 			writes := l.store.writes
 
 			for range 3 {
-				if got, want := look(), (ctrl.Result{RequeueAfter: test.again}); got != want {
-					t.Errorf("it is looked at again: %+v, want %+v\n%s", got, want, l)
+				if got, want := reconcile(), (ctrl.Result{RequeueAfter: test.again}); got != want {
+					t.Errorf("the result is %+v, want %+v\n%s", got, want, l)
 				}
 			}
 

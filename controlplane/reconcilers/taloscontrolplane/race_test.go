@@ -4,5 +4,5 @@
 
 package taloscontrolplane
 
-// The race detector makes a life several times as long.
+// The race detector makes each run several times slower.
 func init() { defaultLives, defaultStride = 15, 8 }

@@ -16,6 +16,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -192,7 +193,11 @@ func (r *Reconciler) shutDownNode(ctx context.Context, seen *observation, machin
 			return fmt.Errorf("read TalosHost %s: %w", name, err)
 		}
 
-		if release := host.Spec.Release; release.Policy != infrastructurev1.ReleaseRetain {
+		release := host.Spec.Release
+		record, _ := hosts.RecordOf(host) // An invalid one has no claim.
+		retained := release.Policy == infrastructurev1.ReleaseRetain || record.Adopted && release.Policy != infrastructurev1.ReleaseReset
+
+		if !retained {
 			return seen.nodes.ResetUnjoined(ctx, machine, release.WipeDisks)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// answers is a node that answers Bootstrap.
+// answers is a fake node with a preset response to the Bootstrap call.
 type answers struct {
 	nodes
 	err error
@@ -28,9 +28,9 @@ type answers struct {
 
 func (a answers) Bootstrap(context.Context, string) error { return a.err }
 
-// TestBootstrapIsRemembered has the observer remember each call that a node may have begun to follow, and no other: who remembers too little stops
-// the etcd that the call before started, who remembers too much waits for nothing.
-func TestBootstrapIsRemembered(t *testing.T) {
+// The reconciler records exactly the Bootstrap calls that the node may have acted on. Recording too few would stop the etcd that the
+// previous call started; recording too many would wait needlessly.
+func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 	t.Parallel()
 
 	now := time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC)
@@ -40,18 +40,18 @@ func TestBootstrapIsRemembered(t *testing.T) {
 		remembered bool
 		fails      bool
 	}{
-		"it says that it has begun":  {nil, true, false},
-		"it has data already":        {talos.ErrAlreadyExists, true, false},
-		"the connection is cut":      {talos.ErrUnreachable, true, true},
-		"timed out":                  {talos.ErrSlow, true, true},
-		"we are stopped meanwhile":   {talos.ErrStopped, true, true},
-		"it fails, nobody knows how": {talos.ErrFailed, true, true},
-		"another error":              {errors.New("some day's new error"), true, true},
-		"it is not ready":            {talos.ErrNotReady, false, true},
-		"it has no config yet":       {talos.ErrMaintenance, false, true},
-		"it does not know us":        {talos.ErrRefused, false, true},
-		"it is another machine's":    {talos.ErrAnotherNode, false, true},
-		"it has no address":          {talos.ErrNoAddress, false, true},
+		"accepted":                    {nil, true, false},
+		"it has data already":         {talos.ErrAlreadyExists, true, false},
+		"the connection is cut":       {talos.ErrUnreachable, true, true},
+		"timed out":                   {talos.ErrSlow, true, true},
+		"manager stops meanwhile":     {talos.ErrStopped, true, true},
+		"unknown failure":             {talos.ErrFailed, true, true},
+		"another error":               {errors.New("some day's new error"), true, true},
+		"it is not ready":             {talos.ErrNotReady, false, true},
+		"it has no config yet":        {talos.ErrMaintenance, false, true},
+		"client is not authenticated": {talos.ErrRefused, false, true},
+		"wrong node":                  {talos.ErrAnotherNode, false, true},
+		"it has no address":           {talos.ErrNoAddress, false, true},
 	}
 
 	for name, tc := range cases {
@@ -88,14 +88,14 @@ func TestBootstrapIsRemembered(t *testing.T) {
 	}
 }
 
-// Two managers may note down members of one Machine: who has not seen what the other wrote does not write over it.
-func TestNoMemberIsForgotten(t *testing.T) {
+// Two managers may record etcd members for one Machine. A stale writer must not overwrite the other's record.
+func TestConcurrentMemberRecordsAreNotLost(t *testing.T) {
 	l, p := grown(t)
 	tcp, m := l.controlPlane(), l.machines()[0]
 
 	first := m.Annotations[controlplanev1.EtcdMembersAnnotation]
 	if first == "" {
-		t.Fatalf("no member is noted down\n%s", l)
+		t.Fatalf("no member is recorded\n%s", l)
 	}
 
 	seen := &observation{controlPlane: tcp, machines: []*machine{{object: m.DeepCopy(), stored: m.DeepCopy()}}}
@@ -108,6 +108,6 @@ func TestNoMemberIsForgotten(t *testing.T) {
 	}
 
 	if noted := l.machines()[0].Annotations[controlplanev1.EtcdMembersAnnotation]; noted != both {
-		t.Errorf("noted down is %s, want %s", noted, both)
+		t.Errorf("recorded %s, want %s", noted, both)
 	}
 }

@@ -8,9 +8,8 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 )
 
-// A manager that is started anew knows at its first look how the nodes are, however long ago they booted: a node remembers few of its events, and
-// nothing is judged by them.
-func TestHealthAfterARestart(t *testing.T) {
+// A Talos node keeps only its latest events, so the health check must not depend on them, however long ago the node booted.
+func TestRestartedManagerKnowsNodeHealthImmediately(t *testing.T) {
 	l, old := grown(t)
 	name := l.machines()[0].Name
 
@@ -18,7 +17,7 @@ func TestHealthAfterARestart(t *testing.T) {
 	l.nodes[name].ForgetEvents()
 	old.kill()
 
-	// What is stored says nothing of the node's health.
+	// Remove the health conditions that the previous manager stored on the Machine.
 	machine := l.machines()[0]
 	for _, gate := range readinessGates {
 		conditions.Delete(&machine, gate.ConditionType)
@@ -30,13 +29,13 @@ func TestHealthAfterARestart(t *testing.T) {
 	machine = l.machines()[0]
 	for _, gate := range readinessGates {
 		if !conditions.IsTrue(&machine, gate.ConditionType) {
-			t.Errorf("after one look %s is %v", gate.ConditionType, conditions.Get(&machine, gate.ConditionType))
+			t.Errorf("after one reconcile %s is %v", gate.ConditionType, conditions.Get(&machine, gate.ConditionType))
 		}
 	}
 
 	for _, call := range l.nodes[name].Calls()[before:] {
 		if call.Method == "Events" {
-			t.Error("the node is asked for its events")
+			t.Error("the node's events were queried")
 		}
 	}
 }

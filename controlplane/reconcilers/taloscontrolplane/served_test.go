@@ -14,23 +14,23 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// TestNoSecondEtcd gives a management cluster the secrets and the endpoint of a control plane that lives, and none of its Machines. Nothing is
-// begun beside it, also when it is out of reach for a while and when a manager starts anew; who says that it is gone for good gets a new one.
+// The management cluster has the secrets and endpoint of a running control plane, but none of its Machines. No second one is started, even
+// while the first is unreachable or after a manager restart, until the user confirms that it is gone.
 //
-// contract: etcd is never bootstrapped beside a control plane of the cluster that lives.
-func TestNoSecondEtcd(t *testing.T) {
+// contract: etcd is never bootstrapped while another control plane of the cluster is running.
+func TestEtcdIsNotBootstrappedBesideARunningControlPlane(t *testing.T) {
 	ctrl.SetLogger(logr.Discard())
 
 	made := newLifeSecrets(t)
 
 	cases := map[string]struct {
-		// secrets are there before the first machine is made.
+		// secrets is true if the cluster's Secrets exist before the first machine is created.
 		secrets bool
 
 		machines int
 	}{
-		"the secrets are there from the beginning": {true, 0},
-		"the secrets come with the first machine":  {false, 1},
+		"secrets exist from the start":            {true, 0},
+		"the secrets come with the first machine": {false, 1},
 	}
 
 	for name, test := range cases {

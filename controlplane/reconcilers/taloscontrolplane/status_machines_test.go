@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// Conditions are written like everything else: who lives sees that something has changed, and a manager that was killed writes none.
-func TestConditionsAreWritten(t *testing.T) {
+// Machine conditions are written like all other changes: a running manager notices conflicts, and a killed one writes nothing.
+func TestMachineConditionWritesDetectConflicts(t *testing.T) {
 	l, p := grown(t)
 	written := l.machines()[0]
 
@@ -31,21 +31,21 @@ func TestConditionsAreWritten(t *testing.T) {
 	}
 
 	writes := l.store.writes
-	l.must(report("it is ill"))
+	l.must(report("unhealthy"))
 
-	said := func() string {
+	reported := func() string {
 		m := l.machines()[0]
 
 		return conditions.GetMessage(&m, controlplanev1.MachineTalosHealthyCondition)
 	}
 
-	if said() != "it is ill" || l.store.writes != writes+1 {
-		t.Errorf("the condition says %q, after %d writes", said(), l.store.writes-writes)
+	if reported() != "unhealthy" || l.store.writes != writes+1 {
+		t.Errorf("the condition says %q, after %d writes", reported(), l.store.writes-writes)
 	}
 
 	p.kill()
 
-	if err := report("it is well"); !errors.Is(err, errKilled) || said() != "it is ill" {
-		t.Errorf("a manager that was killed gets %v, and the condition says %q", err, said())
+	if err := report("healthy"); !errors.Is(err, errKilled) || reported() != "unhealthy" {
+		t.Errorf("a manager that was killed gets %v, and the condition says %q", err, reported())
 	}
 }

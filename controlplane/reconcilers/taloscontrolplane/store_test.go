@@ -34,7 +34,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// storeScheme has the kinds of a management cluster, and no others: a fake client is made for each look of a cache.
+// storeScheme has only the management cluster's kinds, because every cache refresh builds a new fake client.
 var storeScheme = sync.OnceValue(func() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 
@@ -49,7 +49,7 @@ var storeScheme = sync.OnceValue(func() *runtime.Scheme {
 	return scheme
 })
 
-// storeMapper knows their resources.
+// storeMapper maps the management cluster's kinds to resources.
 var storeMapper = sync.OnceValue(func() meta.RESTMapper { return testrestmapper.TestOnlyStaticRESTMapper(storeScheme()) })
 
 func newFake() *fake.ClientBuilder {
@@ -57,7 +57,7 @@ func newFake() *fake.ClientBuilder {
 		WithIndex(&infrav1.SimMachine{}, "metadata.name", func(o client.Object) []string { return []string{o.GetName()} })
 }
 
-// storedKinds are lists of every kind that a store has objects of.
+// storedKinds has a list type for every stored kind.
 func storedKinds() []client.ObjectList {
 	return []client.ObjectList{
 		&apiextensionsv1.CustomResourceDefinitionList{}, &clusterv1.ClusterList{}, &controlplanev1.TalosControlPlaneList{}, &clusterv1.MachineList{},
@@ -66,20 +66,20 @@ func storedKinds() []client.ObjectList {
 	}
 }
 
-// withStatus are the kinds that have the status subresource.
+// withStatus returns the kinds that have the status subresource.
 func withStatus() []client.Object {
 	return []client.Object{&clusterv1.Cluster{}, &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}, &bootstrapv1.TalosConfig{}, &infrav1.SimMachine{}}
 }
 
-// store is what a management cluster stores: controller-runtime's fake of an API server, with what that lacks and counts here. Every object has
-// a UID that no other has, in any store, and the time at which it was made; a UID that is asked for is heeded.
+// store is a management cluster's storage: controller-runtime's fake client plus the API server behavior that matters here. Every object
+// has a creation time and a UID that is unique across stores, and UID preconditions are enforced.
 type store struct {
 	client.WithWatch
 
 	clock clock.PassiveClock
 	uids  *int
 
-	// writes counts, so that who has seen the last need not look again.
+	// writes counts the writes to the store, so that an up-to-date cache can skip its refresh.
 	writes int
 }
 
@@ -128,7 +128,7 @@ func (s *store) create(ctx context.Context, c client.WithWatch, object client.Ob
 	return c.Create(ctx, object, options...)
 }
 
-// apply is a server-side apply. What is applied says the UID only to mean that very object.
+// apply performs a server-side apply. A UID in the request acts only as a precondition.
 func (s *store) apply(ctx context.Context, c client.WithWatch, applied runtime.ApplyConfiguration, options ...client.ApplyOption) error {
 	s.writes++
 
@@ -151,7 +151,8 @@ func (s *store) apply(ctx context.Context, c client.WithWatch, applied runtime.A
 
 	object.SetUID("")
 
-	// The fake would remove an object that is being deleted. An API server merges into it; for what is looked at here it is the same to leave it.
+	// The fake client would remove an object that is being deleted. An API server merges into it, which for these tests equals leaving it
+	// unchanged.
 	if !found.GetDeletionTimestamp().IsZero() {
 		object.SetUID(found.GetUID())
 		object.SetResourceVersion(found.GetResourceVersion())
@@ -210,7 +211,7 @@ func (s *store) remove(ctx context.Context, c client.WithWatch, object client.Ob
 	return c.Delete(ctx, object, options...)
 }
 
-// objects are copies of everything that is stored.
+// objects returns copies of all stored objects.
 func (s *store) objects(ctx context.Context) ([]client.Object, error) {
 	var all []client.Object
 
@@ -237,22 +238,22 @@ func (s *store) objects(ctx context.Context) ([]client.Object, error) {
 	return all, nil
 }
 
-// seenAt is what a cache has that has seen these objects and nothing since. They have been read from a store.
+// seenAt returns a fake cache that is frozen at the given objects.
 func seenAt(objects []client.Object) client.WithWatch {
-	// The builder takes what it is given for its own.
+	// Copy the objects, because the fake client's builder takes ownership of its arguments.
 	copies := make([]client.Object, len(objects))
 	for i, object := range objects {
 		copies[i], _ = object.DeepCopyObject().(client.Object)
 	}
 
-	// Nothing is written there, so nobody's fields are of interest.
+	// The cache is read-only, so it needs no managed fields.
 	tracker := clienttesting.NewObjectTracker(storeScheme(), serializer.NewCodecFactory(storeScheme()).UniversalDecoder())
 
 	return newFake().WithObjectTracker(tracker).WithObjects(copies...).Build()
 }
 
-// restore makes objects anew in another store, as `clusterctl move` does, or who restores a backup: under new UIDs, with the owners that they
-// had by the UIDs that those have now, and without status.
+// restore recreates objects in another store, like `clusterctl move` or a restore from backup: with new UIDs, updated owner references and
+// no status.
 func (s *store) restore(ctx context.Context, objects []client.Object) error {
 	uids := map[types.UID]types.UID{}
 	owners := map[client.Object][]metav1.OwnerReference{}
@@ -290,7 +291,7 @@ func (s *store) restore(ctx context.Context, objects []client.Object) error {
 	return nil
 }
 
-// withoutStatus is an object as a backup has it.
+// withoutStatus returns an object as it appears in a backup.
 func withoutStatus(scheme *runtime.Scheme, object client.Object) (client.Object, error) {
 	content, err := json.Marshal(object)
 	if err != nil {

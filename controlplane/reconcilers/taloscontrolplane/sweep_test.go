@@ -26,7 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// sweepWorld is a control plane on a real API server, without anybody else: nobody collects garbage, and nothing goes but what is swept.
+// sweepWorld is a control plane on a real API server with no other controllers, so only Ichor's cleanup of leftovers deletes anything.
 type sweepWorld struct {
 	*WithT
 
@@ -82,7 +82,7 @@ func (w *sweepWorld) create(objects ...client.Object) {
 	}
 }
 
-// manager is one that has just started, and sees all that there is. It reads and writes through a client.
+// manager returns a newly started reconciler with an up-to-date view. It reads and writes through the given client.
 func (w *sweepWorld) manager(through client.Client, now time.Time) (*Reconciler, *observation) {
 	w.t.Helper()
 
@@ -98,7 +98,7 @@ func (w *sweepWorld) manager(through client.Client, now time.Time) (*Reconciler,
 	return r, seen
 }
 
-// sweep has another manager sweep, so long after now.
+// sweep advances the clock, and then runs a new manager's cleanup of leftover objects.
 func (w *sweepWorld) sweep(after time.Duration) {
 	w.t.Helper()
 
@@ -106,7 +106,7 @@ func (w *sweepWorld) sweep(after time.Duration) {
 	w.Expect(r.sweep(w.ctx, seen)).To(Succeed())
 }
 
-// there are the TalosConfigs, infrastructure machines and Machines by kind and name, with the version that each has.
+// there returns the resource versions of the TalosConfigs, infrastructure machines and Machines, by kind and name.
 func (w *sweepWorld) there() map[string]string {
 	w.t.Helper()
 
@@ -130,7 +130,7 @@ func (w *sweepWorld) there() map[string]string {
 	return all
 }
 
-// dying is a manager that ends at its so many'th write, before it or when it is done: nothing of it gets through any more.
+// dying simulates a manager that is killed just before or after its nth write. None of its later requests get through.
 type dying struct {
 	at    int
 	after bool
@@ -139,7 +139,7 @@ type dying struct {
 	dead   bool
 }
 
-func (d *dying) look() error {
+func (d *dying) countCall() error {
 	if d.dead {
 		return errKilled
 	}
@@ -148,7 +148,7 @@ func (d *dying) look() error {
 }
 
 func (d *dying) write(do func() error) error {
-	if err := d.look(); err != nil {
+	if err := d.countCall(); err != nil {
 		return err
 	}
 
@@ -163,13 +163,13 @@ func (d *dying) write(do func() error) error {
 		return err
 	}
 
-	return d.look()
+	return d.countCall()
 }
 
 func (d *dying) through(c client.WithWatch) client.WithWatch {
 	return interceptor.NewClient(c, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
-			if err := d.look(); err != nil {
+			if err := d.countCall(); err != nil {
 				return err
 			}
 
@@ -184,19 +184,18 @@ func (d *dying) through(c client.WithWatch) client.WithWatch {
 	})
 }
 
-// What was begun and not ended goes, and nothing else.
-func TestSweep(t *testing.T) {
+func TestCleanupDeletesOnlyLeftoversOfAnInterruptedMachineCreation(t *testing.T) {
 	t.Parallel()
 
 	w := newSweepWorld(t)
 
 	t.Run("a manager that died", func(t *testing.T) { w.in(t).afterDeath() })
-	t.Run("a name that is taken", func(t *testing.T) { w.in(t).takesNoName() })
+	t.Run("name already taken", func(t *testing.T) { w.in(t).takesNoName() })
 	t.Run("what others own", func(t *testing.T) { w.in(t).leavesOthers() })
-	t.Run("the control plane goes and its Machines stay", func(t *testing.T) { w.in(t).goesAlone() })
+	t.Run("control plane is deleted and its Machines stay", func(t *testing.T) { w.in(t).goesAlone() })
 }
 
-// in is the world in another test.
+// in returns a copy of the test environment that reports to a subtest.
 func (w *sweepWorld) in(t *testing.T) *sweepWorld {
 	t.Helper()
 
@@ -206,8 +205,8 @@ func (w *sweepWorld) in(t *testing.T) *sweepWorld {
 	return &out
 }
 
-// What a machine is made of is written in several steps, and the manager may end at each. The next one knows nothing of it, and removes what was
-// begun when it is too old to be about to be ended: not before, and not when the Machine is there.
+// afterDeath kills the manager at each write of a machine creation. The next manager deletes the leftovers only when they are too old to
+// belong to a creation in progress, and never if the Machine exists.
 func (w *sweepWorld) afterDeath() {
 	w.t.Helper()
 
@@ -220,7 +219,7 @@ func (w *sweepWorld) afterDeath() {
 			err := r.createMachine(w.ctx, seen, rollout.CreateMachine{})
 
 			if !d.dead {
-				// Each of infrastructure machine and TalosConfig is written three times, the Machine once.
+				// The infrastructure machine and the TalosConfig are each written three times, the Machine once.
 				w.Expect(err).NotTo(HaveOccurred())
 				w.Expect(step).To(Equal(8))
 				w.Expect(made).To(Equal(1))
@@ -257,7 +256,7 @@ func (w *sweepWorld) afterDeath() {
 	}
 }
 
-// clear removes everything that was made.
+// clear deletes all objects that the test has created.
 func (w *sweepWorld) clear() {
 	w.t.Helper()
 
@@ -268,7 +267,7 @@ func (w *sweepWorld) clear() {
 	w.Expect(w.there()).To(BeEmpty())
 }
 
-// What looks like something that was begun and is not, or is not ours, is left as it is, of each of the kinds.
+// leavesOthers checks, for each kind, that objects which only resemble leftovers or belong to someone else are kept.
 func (w *sweepWorld) leavesOthers() {
 	w.t.Helper()
 
@@ -279,7 +278,7 @@ func (w *sweepWorld) leavesOthers() {
 	earlier := ours
 	earlier.UID = "earlier"
 
-	// What is there by what is said of it, but for the labels, which all have.
+	// The objects are keyed by description. All of them have the control plane's labels.
 	objects := map[string]func(client.Object){
 		"begun":               func(o client.Object) { o.SetOwnerReferences([]metav1.OwnerReference{ours}) },
 		"of-a-user":           func(client.Object) {},
@@ -316,7 +315,7 @@ func (w *sweepWorld) leavesOthers() {
 		}
 	}
 
-	// The cache is from before this one was made.
+	// Simulate a cache that has not seen this object yet.
 	taking := interceptor.NewClient(w.client, interceptor.Funcs{
 		Delete: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.DeleteOption) error {
 			if object.GetName() == "taken-in-the-moment" {
@@ -340,7 +339,7 @@ func (w *sweepWorld) leavesOthers() {
 
 	before := w.there()
 
-	// Who is met at the last moment has written first, and is looked at again.
+	// A write just before the cleanup's delete causes a conflict and a requeue.
 	err := r.sweep(w.ctx, seen)
 	w.Expect(err).To(MatchError(ContainSubstring("taken-in-the-moment")))
 	w.Expect(err).NotTo(MatchError(ContainSubstring("begun")))
@@ -360,7 +359,7 @@ func (w *sweepWorld) leavesOthers() {
 	}
 }
 
-// takesNoName has an object of each kind have the only name that there is: applying to it would change it, and cleaning up remove it.
+// takesNoName checks that an existing object with the new Machine's only possible name is neither modified nor deleted.
 func (w *sweepWorld) takesNoName() {
 	w.t.Helper()
 	w.clear()
@@ -391,7 +390,7 @@ func (w *sweepWorld) takesNoName() {
 	}
 }
 
-// goesAlone deletes a control plane as a user does who keeps the machines. There is no garbage collector here: it never gets further.
+// goesAlone deletes a control plane with --cascade=orphan. Without a garbage collector, the deletion never completes.
 func (w *sweepWorld) goesAlone() {
 	w.t.Helper()
 
@@ -401,7 +400,7 @@ func (w *sweepWorld) goesAlone() {
 	w.Expect(w.client.Delete(w.ctx, plane, client.PropagationPolicy(metav1.DeletePropagationOrphan))).To(Succeed())
 	w.Expect(w.client.Get(w.ctx, client.ObjectKeyFromObject(plane), plane)).To(Succeed())
 
-	// A cache that does not know of the deletion yet sees a Machine without an owner: it must not be ours again, and be deleted then.
+	// A stale cache sees a Machine without an owner. Adopting it again would get it deleted.
 	machine := newMachine(plane, "prod", "cp-1", rollout.CreateMachine{})
 	machine.OwnerReferences, machine.Spec.Bootstrap.DataSecretName = nil, new("cp-1")
 	machine.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-// kindsAnswering is a client whose reads of CustomResourceDefinitions succeed, and those of anything else end as they are told to.
+// kindsAnswering returns a client whose CRD reads succeed and whose other reads return a preset result.
 func kindsAnswering(t *testing.T, answer func(ctx context.Context, kind string) error) client.Client {
 	t.Helper()
 
@@ -46,8 +46,8 @@ func kindsAnswering(t *testing.T, answer func(ctx context.Context, kind string) 
 	})
 }
 
-// Kinds that the manager has no rights to cost a reconcile seconds, however many machines there are of them, and are told of.
-func TestKindsWithoutRights(t *testing.T) {
+// Kinds that the manager may not read delay a reconcile by only seconds, however many machines use them.
+func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 	machine := &clusterv1.Machine{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp-1"},
 		Spec: clusterv1.MachineSpec{InfrastructureRef: clusterv1.ContractVersionedObjectReference{
@@ -79,7 +79,7 @@ func TestKindsWithoutRights(t *testing.T) {
 			t.Error(err)
 		}
 
-		// The template can be read after all, and the machines cannot be listed.
+		// Now the infrastructure template is readable, but the infrastructure machines cannot be listed.
 		listing := &observation{controlPlane: tcp, unread: seen.unread, template: &metav1.PartialObjectMetadata{}}
 		listing.template.SetGroupVersionKind(schema.GroupVersionKind{Group: "infrastructure.example.com", Version: "v1", Kind: "FooMachineTemplate"})
 
@@ -99,7 +99,7 @@ func TestKindsWithoutRights(t *testing.T) {
 	})
 }
 
-func TestOfKind(t *testing.T) {
+func TestUnreadableKindIsReadOnceAndReported(t *testing.T) {
 	kind := schema.GroupKind{Group: "infrastructure.example.com", Kind: "FooMachine"}
 	resource := schema.GroupResource{Group: kind.Group, Resource: "foomachines"}
 
@@ -138,8 +138,8 @@ func TestOfKind(t *testing.T) {
 				}
 			}
 
-			if told := seen.unreadable(); reads != test.reads || !strings.Contains(told, test.tells) || (told == "") != (test.tells == "") {
-				t.Errorf("read %d times, told: %q", reads, told)
+			if message := seen.unreadable(); reads != test.reads || !strings.Contains(message, test.tells) || (message == "") != (test.tells == "") {
+				t.Errorf("read %d times, reported: %q", reads, message)
 			}
 		})
 	}

@@ -14,11 +14,11 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// A control plane that is deleted, and its Cluster is not, serves until the workers are gone, whose drain needs it. Those of another cluster do not
-// count.
+// If only the control plane is deleted, it keeps serving until the workers are gone, because draining needs it. Workers of other clusters
+// do not count.
 //
-// contract: a control plane goes after the Machines and the MachinePools of the workers.
-func TestWorkersGoFirst(t *testing.T) {
+// contract: a control plane is deleted after the worker Machines and MachinePools.
+func TestWorkersAreDeletedBeforeTheControlPlane(t *testing.T) {
 	l, p := grown(t)
 	own := l.machines()[0]
 
@@ -34,7 +34,7 @@ func TestWorkersGoFirst(t *testing.T) {
 		t.Helper()
 
 		for range 3 {
-			p.look()
+			p.syncCache()
 			p.reconcile()
 		}
 
@@ -45,7 +45,7 @@ func TestWorkersGoFirst(t *testing.T) {
 		l.must(l.store.Get(l.ctx, client.ObjectKeyFromObject(&own), &own))
 
 		if _, held := own.Annotations[controlplanev1.PreTerminateHookAnnotation]; !held || !own.DeletionTimestamp.IsZero() {
-			t.Errorf("its machine is let go\n%s", l)
+			t.Errorf("its Machine's hook was removed\n%s", l)
 		}
 	}
 

@@ -10,12 +10,12 @@ import (
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/lru"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -60,7 +60,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	if r.WatchFilter != "" && host.Labels[clusterv1.WatchLabel] != r.WatchFilter {
+	if !watchfilter.Selects(r.WatchFilter, host) {
 		return ctrl.Result{}, nil
 	}
 
@@ -110,7 +110,11 @@ func (s *scope) decide(ctx context.Context) (hosts.Decision, error) {
 		return decision, nil
 	}
 
-	err := s.observeClaimant(ctx, s.APIReader)
+	if err := s.observeClaimant(ctx, s.APIReader); err != nil {
+		return hosts.Decision{}, err
+	}
+
+	err := s.observeInstall(ctx)
 
 	return hosts.Next(s.Snapshot), err
 }

@@ -19,10 +19,8 @@ import (
 
 // execute stores the decision's record, and then makes its call.
 func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error) {
-	var config []byte
-
-	if decision.Call == hosts.ApplyConfig {
-		if config, err = s.bootstrapData(ctx); err != nil {
+	if decision.Call == hosts.ApplyConfig && s.config == nil {
+		if s.config, err = s.bootstrapData(ctx); err != nil {
 			return err
 		}
 	}
@@ -33,7 +31,7 @@ func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error
 
 	switch decision.Call {
 	case hosts.ApplyConfig:
-		err = talos.ApplyInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, config)
+		err = talos.ApplyInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, s.config)
 	case hosts.Reset:
 		err = s.nodes.Reset(ctx, s.machine.Name, s.Node.Boot, s.Spec.Release.WipeDisks)
 	case hosts.Reboot:

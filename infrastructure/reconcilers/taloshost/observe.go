@@ -36,6 +36,9 @@ type scope struct {
 	cluster *clusterv1.Cluster
 	machine *clusterv1.Machine
 
+	// config is the Machine's bootstrap data, if that has been read. It holds secrets.
+	config []byte
+
 	// nodes is set if the host was queried with its cluster's credentials.
 	nodes *talos.Nodes
 }
@@ -129,7 +132,7 @@ func (s *scope) observeHost(ctx context.Context) (err error) {
 	s.Name, s.Spec, s.Snapshot.Timing = s.host.Name, s.host.Spec, s.Reconciler.Timing
 	s.Node = s.probe(ctx)
 
-	return nil
+	return s.observeInstall(ctx)
 }
 
 // duplicate returns the first other host, in any namespace, that has one of this host's addresses.

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
 
@@ -18,7 +19,7 @@ func (s *scope) report(ctx context.Context, ready hosts.Status) error {
 	status := &updated.Status
 
 	status.Phase, status.Claim = s.Record.Phase, s.Record.Claim
-	conditions.Set(updated, hosts.PausedCondition(s.paused))
+	pause.SetCondition(updated, s.paused, "")
 
 	if !s.paused {
 		status.ObservedGeneration = updated.Generation

@@ -19,6 +19,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
 
@@ -66,7 +67,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	if r.WatchFilter != "" && s.object.Labels[clusterv1.WatchLabel] != r.WatchFilter {
+	if !watchfilter.Selects(r.WatchFilter, s.object) {
 		return ctrl.Result{}, nil
 	}
 
@@ -111,24 +112,45 @@ func (s *scope) observe(ctx context.Context) (err error) {
 	return err
 }
 
+// act reads the free hosts if the TalosHostMachine needs one, and executes the decision.
 func (s *scope) act(ctx context.Context) error {
-	switch {
-	case !s.object.DeletionTimestamp.IsZero():
-		return s.release(ctx)
-	case s.machine == nil:
-		s.problem = hosts.Status{Reason: infrastructurev1.WaitingForOwnerReason, Message: "Waiting for a Machine to own the TalosHostMachine"}
+	binding := hosts.Binding{HostMachine: s.object, Machine: s.machine, Host: s.host, Phase: s.record.Phase}
 
-		return nil
-	case !s.machine.DeletionTimestamp.IsZero():
-		return nil
+	if binding.NeedsHost() {
+		free, err := s.freeHosts(ctx)
+		if err != nil {
+			return err
+		}
+
+		binding.Free = free
 	}
 
-	if err := s.patch(ctx, func(m *infrastructurev1.TalosHostMachine) { controllerutil.AddFinalizer(m, infrastructurev1.Finalizer) }); err != nil {
+	return s.execute(ctx, hosts.Bind(binding))
+}
+
+// execute claims a host before it labels the Machine. Both writes use an optimistic lock, so a host has at most one Machine, and a
+// Machine at most one host.
+func (s *scope) execute(ctx context.Context, d hosts.BindingDecision) error {
+	s.problem = d.Problem
+
+	if err := s.updateFinalizer(ctx, d); err != nil {
 		return err
 	}
 
-	if err := s.bind(ctx); err != nil || s.record.Phase != infrastructurev1.HostProvisioned {
-		return err
+	if d.Claim != nil {
+		if err := s.storeClaim(ctx, d); err != nil {
+			return err
+		}
+	}
+
+	if d.HostLabel != "" {
+		if err := s.labelMachine(ctx, d.HostLabel); err != nil {
+			return err
+		}
+	}
+
+	if !d.LinkNode {
+		return nil
 	}
 
 	providerID := s.linkNode(ctx)
@@ -136,14 +158,14 @@ func (s *scope) act(ctx context.Context) error {
 	return s.patch(ctx, func(m *infrastructurev1.TalosHostMachine) { m.Spec.ProviderID = providerID })
 }
 
-// release lets the deletion finish once the host has been reset or retained.
-func (s *scope) release(ctx context.Context) error {
-	if s.host != nil {
-		return nil
-	}
-
+func (s *scope) updateFinalizer(ctx context.Context, d hosts.BindingDecision) error {
 	return s.patch(ctx, func(m *infrastructurev1.TalosHostMachine) {
-		controllerutil.RemoveFinalizer(m, infrastructurev1.Finalizer)
+		switch {
+		case d.AddFinalizer:
+			controllerutil.AddFinalizer(m, infrastructurev1.Finalizer)
+		case d.RemoveFinalizer:
+			controllerutil.RemoveFinalizer(m, infrastructurev1.Finalizer)
+		}
 	})
 }
 

@@ -15,15 +15,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/cluster-api/util/kubeconfig"
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/workload/restconfig"
 )
 
 const workloadTimeout = 5 * time.Second
@@ -69,8 +68,12 @@ func (s *scope) linkNode(ctx context.Context) string {
 	return providerID
 }
 
-// waitingForNode does not quote the error, which would change with every attempt.
+// waitingForNode does not quote a network error, which would change with every attempt.
 func (s *scope) waitingForNode(err error) string {
+	if errors.Is(err, restconfig.ErrInvalid) {
+		return fmt.Sprintf("Cannot connect to Cluster %s: %v", s.machine.Spec.ClusterName, err)
+	}
+
 	if s.record.NodeName == "" || apierrors.IsNotFound(err) {
 		return fmt.Sprintf("Waiting for the kubelet of TalosHost %s to register its Node", s.host.Name)
 	}
@@ -83,14 +86,9 @@ func (s *scope) readNode(ctx context.Context) (corev1client.NodeInterface, *core
 		return nil, nil, errors.New("the host has not reported its Node name")
 	}
 
-	content, err := kubeconfig.FromSecret(ctx, s.APIReader, s.key(s.machine.Spec.ClusterName))
+	config, err := restconfig.Read(ctx, s.APIReader, s.key(s.machine.Spec.ClusterName))
 	if err != nil {
 		return nil, nil, err
-	}
-
-	config, err := clientcmd.RESTConfigFromKubeConfig(content)
-	if err != nil {
-		return nil, nil, errors.New("the kubeconfig is invalid") // The parser's error may quote it.
 	}
 
 	core, err := corev1client.NewForConfig(config)
@@ -103,8 +101,9 @@ func (s *scope) readNode(ctx context.Context) (corev1client.NodeInterface, *core
 	return core.Nodes(), node, err
 }
 
+// belongsToAnother does not judge the provider ID of an adopted Node, which may be from an earlier TalosHost and cannot change.
 func (s *scope) belongsToAnother(node *corev1.Node) bool {
-	if id := node.Spec.ProviderID; strings.HasPrefix(id, hosts.ProviderIDPrefix) {
+	if id := node.Spec.ProviderID; strings.HasPrefix(id, hosts.ProviderIDPrefix) && !s.adopts() {
 		return id != hosts.ProviderID(s.host)
 	}
 

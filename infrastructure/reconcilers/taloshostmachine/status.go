@@ -11,13 +11,14 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
 
 // report writes the status if it has changed.
 func (s *scope) report(ctx context.Context) error {
 	updated := s.object.DeepCopy()
-	conditions.Set(updated, hosts.PausedCondition(s.paused))
+	pause.SetCondition(updated, s.paused, "")
 
 	if ready := s.readiness(); ready.Reason != "" && !s.paused {
 		conditions.Set(updated, ready.Condition())

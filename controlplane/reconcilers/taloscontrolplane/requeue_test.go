@@ -25,8 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// However long something fails, nodes are looked at as often as they are polled.
-func TestAgain(t *testing.T) {
+func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
 	const poll, health = 20 * time.Second, time.Minute
 
 	key, other := client.ObjectKey{Namespace: "ns", Name: "cp"}, client.ObjectKey{Namespace: "ns", Name: "other"}
@@ -38,11 +37,11 @@ func TestAgain(t *testing.T) {
 		want   []time.Duration
 	}{
 		"nothing failed":        {ctrl.Result{RequeueAfter: health}, nil, []time.Duration{health, health}},
-		"at rest":               {ctrl.Result{RequeueAfter: health}, fault, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
+		"steady state":          {ctrl.Result{RequeueAfter: health}, fault, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
 		"sooner than the retry": {ctrl.Result{RequeueAfter: 3 * time.Second}, fault, []time.Duration{1, 2, 3, 3}},
 		"an action":             {ctrl.Result{RequeueAfter: afterAction}, fault, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
 		"nothing was seen":      {ctrl.Result{}, fault, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
-		"a node that cannot do it yet": {
+		"node is not ready yet": {
 			ctrl.Result{RequeueAfter: afterAction}, &notYetError{fault}, []time.Duration{1, 2, 4, 8, 16, poll, poll},
 		},
 	}
@@ -73,14 +72,14 @@ func TestAgain(t *testing.T) {
 			r.nextReconcile(key, test.result, nil)
 
 			if pause := r.nextReconcile(key, ctrl.Result{}, fault).RequeueAfter; pause != retryDelay {
-				t.Errorf("it is the first failure since all was well, and it waits for %s", pause)
+				t.Errorf("the first failure after a success is retried only after %s", pause)
 			}
 		})
 	}
 }
 
-// What is awaited, and what somebody else was faster with, is no failure that people are told of.
-func TestRecordAction(t *testing.T) {
+// Expected waits and lost races are not reported to users as failures.
+func TestWaitsAndConflictsAreNotRecordedAsFailures(t *testing.T) {
 	node := errors.New("machine cp-1: etcd cannot be bootstrapped yet: time is not in sync yet")
 
 	tests := map[string]struct {
@@ -107,7 +106,7 @@ func TestRecordAction(t *testing.T) {
 	}
 }
 
-func TestBootstrapAwaitsTheNode(t *testing.T) {
+func TestEtcdBootstrapWaitsForTheNode(t *testing.T) {
 	record := rollout.BootstrapRecord{Machine: "cp-1"}
 	tcp := planeWith(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Annotations = map[string]string{controlplanev1.BootstrapAnnotation: record.Marshal()}

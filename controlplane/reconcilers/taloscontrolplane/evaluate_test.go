@@ -19,9 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// A Node that is not ready is a fault as soon as that of another machine is ready, and not by its own word. What may be done beside a machine goes by
-// whether its node is on its way down.
-func TestJudgedBesideOthers(t *testing.T) {
+// A NotReady Node counts as a failure only once another Machine's Node is ready. The evaluation also reports whether a node is shutting
+// down, which determines whether other operations may run.
+func TestNodeReadinessIsEvaluatedRelativeToPeers(t *testing.T) {
 	ready := func(*talos.Node) {}
 	waits := func(n *talos.Node) {
 		n.Ready, n.Unmet = false, []talos.Unmet{{Name: nodeReadyCheck, Reason: "node is not ready"}}
@@ -32,18 +32,18 @@ func TestJudgedBesideOthers(t *testing.T) {
 
 	tests := map[string]struct {
 		nodes []func(*talos.Node)
-		// want is of each machine whether its Talos is well, and whether its node is on its way down.
+		// want lists, for each Machine, whether Talos is healthy and whether the node is shutting down.
 		want []string
 	}{
-		"all are ready":                     {[]func(*talos.Node){ready, ready}, []string{"True steady", "True steady"}},
-		"none is ready":                     {[]func(*talos.Node){waits, waits, waits}, []string{"True steady", "True steady", "True steady"}},
-		"one is not":                        {[]func(*talos.Node){ready, waits, ready}, []string{"True steady", "False steady", "True steady"}},
-		"one is ready":                      {[]func(*talos.Node){waits, ready}, []string{"False steady", "True steady"}},
-		"the only one is not":               {[]func(*talos.Node){waits}, []string{"True steady"}},
-		"the one that may be is silent":     {[]func(*talos.Node){waits, silent}, []string{"True steady", "Unknown unsteady"}},
-		"one boots, and none else is up":    {[]func(*talos.Node){boots, waits}, []string{"False steady", "True steady"}},
-		"one is on its way down":            {[]func(*talos.Node){reboots, ready}, []string{"False unsteady", "True steady"}},
-		"one does not say what it is doing": {[]func(*talos.Node){func(n *talos.Node) { n.Stage = "" }}, []string{"True unsteady"}},
+		"all are ready":                         {[]func(*talos.Node){ready, ready}, []string{"True steady", "True steady"}},
+		"none is ready":                         {[]func(*talos.Node){waits, waits, waits}, []string{"True steady", "True steady", "True steady"}},
+		"one is not ready":                      {[]func(*talos.Node){ready, waits, ready}, []string{"True steady", "False steady", "True steady"}},
+		"one is ready":                          {[]func(*talos.Node){waits, ready}, []string{"False steady", "True steady"}},
+		"the only one is not ready":             {[]func(*talos.Node){waits}, []string{"True steady"}},
+		"the possibly ready one is unreachable": {[]func(*talos.Node){waits, silent}, []string{"True steady", "Unknown unsteady"}},
+		"one is booting, and no other is up":    {[]func(*talos.Node){boots, waits}, []string{"False steady", "True steady"}},
+		"one is shutting down":                  {[]func(*talos.Node){reboots, ready}, []string{"False unsteady", "True steady"}},
+		"one reports no stage":                  {[]func(*talos.Node){func(n *talos.Node) { n.Stage = "" }}, []string{"True unsteady"}},
 	}
 
 	for name, test := range tests {
@@ -53,7 +53,7 @@ func TestJudgedBesideOthers(t *testing.T) {
 
 			for i, change := range test.nodes {
 				object := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("cp-%d", i), UID: types.UID(fmt.Sprint(i))}}
-				node := wellNode()
+				node := healthyNode()
 				change(&node)
 
 				seen.machines = append(seen.machines, &machine{object: object, stored: object.DeepCopy()})
@@ -81,8 +81,8 @@ func TestJudgedBesideOthers(t *testing.T) {
 	}
 }
 
-// A machine that is off is told by the plan with the next look at it, although its conditions stay for the grace period.
-func TestOffIsToldAtOnce(t *testing.T) {
+// The Machine's conditions stay unchanged for the grace period, but status.plan reports the outage on the next reconcile.
+func TestPlanReportsAPoweredOffMachineImmediately(t *testing.T) {
 	l, p := grown(t)
 
 	name := l.machines()[0].Name
@@ -91,7 +91,7 @@ func TestOffIsToldAtOnce(t *testing.T) {
 	p.reconcile()
 
 	if plan := l.controlPlane().Status.Plan; plan.Reason != controlplanev1.PlanMachineUnhealthyReason {
-		t.Errorf("the plan says %s: %s", plan.Reason, plan.Message)
+		t.Errorf("the plan reports %s: %s", plan.Reason, plan.Message)
 	}
 
 	if machine := l.machines()[0]; !conditions.IsTrue(&machine, controlplanev1.MachineTalosHealthyCondition) {

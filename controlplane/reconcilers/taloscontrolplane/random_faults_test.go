@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// happen is what may come between two things that the control plane does.
+// happen may inject a random fault between two API requests of the manager.
 func (l *life) happen(p *process, what string, done bool) {
 	if !done {
 		l.steps++
@@ -38,7 +38,7 @@ func (l *life) happen(p *process, what string, done bool) {
 	l.once()
 }
 
-// draw has something happen, or nothing.
+// draw picks a random fault, or none, and injects it.
 func (l *life) draw(p *process, what string, done bool) {
 	switch l.rng.IntN(30) {
 	case 0, 1, 2:
@@ -65,7 +65,7 @@ func (l *life) draw(p *process, what string, done bool) {
 	}
 }
 
-// anyNode is a machine that there is, or nil.
+// anyNode returns an existing node, or nil.
 func (l *life) anyNode() *talossim.Node {
 	if len(l.nodes) == 0 {
 		return nil
@@ -81,7 +81,7 @@ func (l *life) anyNode() *talossim.Node {
 	return l.nodes[names[l.rng.IntN(len(names))]]
 }
 
-// reach takes a node out of reach, or brings it back.
+// reach makes a node unreachable, or reachable again.
 func (l *life) reach() {
 	if node := l.anyNode(); node != nil {
 		faults := node.Faults()
@@ -91,8 +91,7 @@ func (l *life) reach() {
 	}
 }
 
-// trap has a node lose power with the next Bootstrap, before it does anything or before anybody hears of it, or has it answer that it is not
-// ready.
+// trap makes the next Bootstrap call fail: the node loses power before acting or before responding, or responds that it is not ready.
 func (l *life) trap() {
 	node := l.anyNode()
 	if node == nil {
@@ -111,7 +110,7 @@ func (l *life) trap() {
 	}
 }
 
-// another has a second manager reconcile in the middle of what the first one does.
+// another runs a second manager's reconcile in the middle of the first manager's.
 func (l *life) another(p *process) {
 	if p.store != l.store {
 		return
@@ -128,7 +127,7 @@ func (l *life) another(p *process) {
 	l.processes[at].reconcile()
 }
 
-// backUp keeps what there is.
+// backUp saves the management cluster's objects for a later restore.
 func (l *life) backUp() {
 	var err error
 
@@ -136,8 +135,8 @@ func (l *life) backUp() {
 	l.must(err)
 }
 
-// elsewhere restores everything in another management cluster: what is there now, or a backup that has the same Machines. The managers of the
-// old one end, or end when they have done what they are doing.
+// elsewhere restores everything in another management cluster, from the current state or from a backup with the same Machines. The old
+// managers stop immediately or after their current reconcile.
 func (l *life) elsewhere(p *process) {
 	now, err := l.store.objects(l.ctx)
 	l.must(err)
@@ -176,7 +175,7 @@ func machineNames(objects []client.Object) []string {
 	return names
 }
 
-// userDeletes is kubectl delete machine.
+// userDeletes simulates kubectl delete machine.
 func (l *life) userDeletes() {
 	machines := l.machines()
 	if len(machines) == 0 {
@@ -188,9 +187,9 @@ func (l *life) userDeletes() {
 	l.must(client.IgnoreNotFound(l.store.Delete(l.ctx, machine)))
 }
 
-// calm ends what people and networks can end.
+// calm ends all faults that an operator or a recovering network could end.
 func (l *life) calm() {
-	l.say("everything is mended that can be")
+	l.say("all recoverable faults end")
 
 	l.storm = false
 
@@ -199,7 +198,7 @@ func (l *life) calm() {
 		l.must(node.PowerOn(l.ctx))
 	}
 
-	// One manager is left, as with leader election.
+	// Keep only one manager, as with leader election.
 	for _, p := range l.processes[min(1, len(l.processes)):] {
 		p.kill()
 	}

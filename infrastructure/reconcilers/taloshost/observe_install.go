@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloshost
+
+import (
+	"cmp"
+	"context"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/schematic"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// observeInstall reads what the first config of a claimed host depends on.
+func (s *scope) observeInstall(ctx context.Context) (err error) {
+	due := s.Record.Phase == infrastructurev1.HostClaimed && s.Claimant.HasBootstrapData && s.Claimant.Machine == hosts.Present
+	if !due || s.Record.Adopted || s.config != nil {
+		return nil
+	}
+
+	if s.config, err = s.bootstrapData(ctx); err != nil {
+		return err
+	}
+
+	clusterConfig, err := talos.ClusterConfig(ctx, s.Client, s.cluster)
+	if err != nil {
+		return err
+	}
+
+	s.Install = hosts.Install{Cluster: s.cluster, Config: talos.DescribeConfig(s.config), SchematicProblem: nodeops.CheckSchematics(clusterConfig).Message}
+
+	if clusterConfig != nil {
+		s.Install.Schematics = schematic.IDs(&clusterConfig.Spec.Talos)
+
+		for _, use := range schematic.ToRegister(&clusterConfig.Spec.Talos) {
+			s.Install.ToRegister = append(s.Install.ToRegister, schematic.ID(use.Schematic))
+		}
+	}
+
+	if s.Install.SameAddress, err = s.sameAddress(ctx); err != nil {
+		return err
+	}
+
+	s.Install.SameHostname, err = s.sameHostname(ctx)
+
+	return err
+}
+
+// sameAddress returns the first other host of the namespace whose address is a static one of the config.
+func (s *scope) sameAddress(ctx context.Context) (first string, _ error) {
+	for _, address := range s.Install.Config.Addresses {
+		sharing, err := index.Hosts(ctx, s.Client, s.host.Namespace, index.Address, address)
+		if err != nil {
+			return "", err
+		}
+
+		for _, other := range sharing {
+			if other.UID != s.host.UID && other.Spec.Address == address {
+				first = min(cmp.Or(first, other.Name), other.Name)
+			}
+		}
+	}
+
+	return first, nil
+}
+
+// sameHostname returns the first other host that a Machine of the Cluster holds with the config's hostname.
+func (s *scope) sameHostname(ctx context.Context) (first string, _ error) {
+	if s.Install.Config.Hostname == "" {
+		return "", nil
+	}
+
+	named, err := index.Hosts(ctx, s.Client, s.host.Namespace, index.Hostname, s.Install.Config.Hostname)
+
+	for _, other := range named {
+		record, _ := hosts.RecordOf(other) // the index has only valid ones
+		inCluster := record.Holder() != "" && record.Claim.ClusterName == s.Record.Claim.ClusterName
+
+		if inCluster && other.UID != s.host.UID {
+			first = min(cmp.Or(first, other.Name), other.Name)
+		}
+	}
+
+	return first, err
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts
+
+import (
+	"slices"
+	"strings"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+)
+
+// Install is what decides whether a host can work with its first config.
+type Install struct {
+	Cluster *clusterv1.Cluster
+	Config  Config
+
+	// SameHostname names another host of the Cluster whose record has the config's hostname, or is empty.
+	SameHostname string
+
+	// SameAddress names another host whose address the config would give to this one, or is empty.
+	SameAddress string
+
+	// SchematicProblem is why the Image Factory may not serve the installer yet, or empty.
+	SchematicProblem string
+
+	// Schematics are the IDs of all that the Cluster specifies, and ToRegister of those that Ichor registers.
+	Schematics, ToRegister []string
+}
+
+// Config holds the settings of a machine config that depend on the host.
+type Config struct {
+	// Hostname is empty unless it is static.
+	Hostname string
+
+	// Addresses are the static ones. SelectsNodeIP is true if the config names the subnets of the kubelet's address.
+	Addresses     []string
+	SelectsNodeIP bool
+
+	Installer string
+
+	// NodeIDKey is true if a volume is encrypted with a key from the system UUID.
+	NodeIDKey bool
+}
+
+// doomed returns why the host would be erased and then not work, if it would.
+func (s Snapshot) doomed() Status {
+	install := &s.Install
+	if install.Cluster == nil {
+		return Status{}
+	}
+
+	unsuitable := func(problem string, args ...any) Status {
+		return s.status(infrastructurev1.ConfigUnsuitableReason, problem+", then delete Machine %s", append(args, s.Record.Claim.MachineName)...)
+	}
+
+	subnet, inSubnet := SubnetContaining(install.Cluster, s.Spec.Address)
+	installed := s.Node.InContainer() || slices.ContainsFunc(s.Node.Disks, func(d infrastructurev1.HostDisk) bool { return d.Use == infrastructurev1.DiskSystem })
+
+	switch {
+	case inSubnet:
+		return unsuitable("has address %s in the %s subnet %s, which Talos gives neither to etcd nor to the kubelet; change %s of the Cluster",
+			s.Spec.Address, subnet.Kind, subnet.Prefix, subnet.Field())
+	case !s.hasServiceFamily():
+		return unsuitable("has no address in the IP family of a service subnet, so its kubelet would get no node IP; " +
+			"change spec.clusterNetwork of the Cluster")
+	case install.Config.NodeIDKey && IsPlaceholderUUID(s.Node.SystemUUID):
+		return unsuitable("has the placeholder UUID %q, from which Talos derives no nodeID key; encrypt its volumes with another key", s.Node.SystemUUID)
+	case install.SameHostname != "":
+		return unsuitable("would get hostname %s, which TalosHost %s has too; give each its own", install.Config.Hostname, install.SameHostname)
+	case install.SameAddress != "":
+		return unsuitable("would get the address of TalosHost %s as a static one; correct its patch", install.SameAddress)
+	case installed:
+		return Status{}
+	case s.Record.Schematic != "" && !slices.Contains(install.Schematics, s.Record.Schematic):
+		return unsuitable("would install schematic %.8s, which the TalosClusterConfig no longer has; check the new one", s.Record.Schematic)
+	case install.awaitedSchematic() != "":
+		return s.status(infrastructurev1.WaitingForSchematicReason, "is waiting for its installer: %s", install.SchematicProblem)
+	default:
+		return Status{}
+	}
+}
+
+// awaitedSchematic returns the ID of the config's schematic while that may be unregistered. Correcting it does not change the config.
+func (i Install) awaitedSchematic() string {
+	for _, id := range i.ToRegister {
+		if i.SchematicProblem != "" && strings.Contains(i.Config.Installer, id) {
+			return id
+		}
+	}
+
+	return ""
+}
+
+// hasServiceFamily counts the addresses of all links, because a host that Ichor reaches by IPv6 may also have IPv4.
+func (s Snapshot) hasServiceFamily() bool {
+	if s.Install.Config.SelectsNodeIP {
+		return true
+	}
+
+	addresses := append([]string{s.Spec.Address, s.Spec.AddressInMaintenance()}, s.Install.Config.Addresses...)
+
+	for _, link := range s.Node.Links {
+		for _, address := range link.Addresses {
+			ip, _, _ := strings.Cut(address, "/")
+			addresses = append(addresses, ip)
+		}
+	}
+
+	return slices.ContainsFunc(addresses, func(address string) bool { return HasServiceFamily(s.Install.Cluster, address) })
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rollout_test
+
+import (
+	"strings"
+	"testing"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/rollout"
+)
+
+func adopting() rollout.Snapshot {
+	s := settled(3)
+	s.ControlPlane.Spec.Origin = controlplanev1.OriginAdopted
+
+	return s
+}
+
+func TestAdoptionWaitsUntilEveryEtcdMemberHasAMachine(t *testing.T) {
+	t.Parallel()
+
+	for want, change := range map[string]func(*rollout.Snapshot){
+		"it has no Machine":    func(s *rollout.Snapshot) { uninitialized(s); s.Machines = nil },
+		"has no Machine;":      func(s *rollout.Snapshot) { s.Machines = s.Machines[:2] },
+		"has not responded":    func(s *rollout.Snapshot) { s.Machines[1].Etcd = etcd.View{Problem: "no route"} },
+		"has no Node yet":      func(s *rollout.Snapshot) { s.Machines[1].NodeName = "" },
+		"does not own":         func(s *rollout.Snapshot) { s.Machines[1].Ours = false },
+		"is being deleted":     func(s *rollout.Snapshot) { leaving(s, 1, stages[atHook]) },
+		"spec.replicas is 5":   func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = new(int32(5)) },
+		"spec.replicas is 1":   func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = nil },
+		"the bundle is absent": func(s *rollout.Snapshot) { s.ControlPlane.SecretsProblem = "the bundle is absent" },
+		"does not match": func(s *rollout.Snapshot) {
+			s.Machines[1].Differences = []rollout.Difference{{Field: "talosConfigSpec.install.disk", Message: "another disk"}}
+		},
+	} {
+		s := adopting()
+		change(&s)
+
+		d := rollout.Plan(s)
+		if d.Action != (rollout.Wait{}) || d.Reason != controlplanev1.PlanAdoptionIncompleteReason || !strings.Contains(d.Message, want) || rollout.Begins(s) {
+			t.Errorf("want a wait because %q, got %+v", want, d)
+		}
+	}
+}
+
+func TestACompleteAdoptionIsRecordedOnce(t *testing.T) {
+	t.Parallel()
+
+	s := adopting()
+	if d := rollout.Plan(s); d.Action != (rollout.RecordAdoption{}) {
+		t.Errorf("got %+v", d)
+	}
+
+	s.ControlPlane.Adopted, s.ControlPlane.Spec.Replicas = true, new(int32(5))
+	if d := rollout.Plan(s); d.Reason != controlplanev1.PlanScalingUpReason {
+		t.Errorf("after the record: got %+v", d)
+	}
+}
+
+func TestNoMachineIsCreatedWhileOneHasAnotherOwner(t *testing.T) {
+	t.Parallel()
+
+	s := settled(3)
+	s.Machines[2].Ours = false
+
+	if d := rollout.Plan(s); d.Reason != controlplanev1.PlanAdoptionIncompleteReason || !strings.Contains(d.Message, s.Machines[2].Name) {
+		t.Errorf("got %+v", d)
+	}
+}
