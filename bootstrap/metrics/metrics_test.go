@@ -33,8 +33,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Names and labels are as Prometheus' conventions have them, and no label names a single machine.
-func TestTable(t *testing.T) {
+// Metric and label names follow Prometheus conventions, and no label identifies a single machine.
+func TestMetricsFollowPrometheusConventions(t *testing.T) {
 	suffixes := map[metrics.Type]string{metrics.Counter: "_total", metrics.Histogram: "_seconds"}
 
 	for _, metric := range metrics.Table() {
@@ -62,8 +62,8 @@ func TestTable(t *testing.T) {
 
 const namespace = "tenant"
 
-// What is counted is what the cache has, in each state of a cluster's secrets.
-func TestInventory(t *testing.T) {
+// The inventory metrics are computed from the cache and cover every state of a cluster's secrets.
+func TestInventoryMetricsCountCachedObjects(t *testing.T) {
 	bundle, crippled := newBundle(t), newBundle(t)
 	crippled.TrustdInfo.Token = ""
 
@@ -71,8 +71,8 @@ func TestInventory(t *testing.T) {
 		objects []client.Object
 		want    []string
 	}{
-		"nothing there": {},
-		"nobody has looked at it": {
+		"no objects": {},
+		"not yet reconciled": {
 			objects: []client.Object{config("w-1")},
 			want: []string{
 				`object_conditions{Ready,TalosConfig,NotYetReported,Unknown} 1`,
@@ -113,7 +113,7 @@ func TestInventory(t *testing.T) {
 				`secrets_bundle_state{c,tenant,Missing} 1`,
 			},
 		},
-		"an authority that differs": {
+		"mismatched CA": {
 			objects: []client.Object{
 				config("w-1", condition("Ready", "True", "Ready")), cluster(true),
 				secret("c-talos", secrets.BundleKey, encoded(t, bundle)), secret("c-ca", "tls.crt", []byte("another")),
@@ -127,7 +127,7 @@ func TestInventory(t *testing.T) {
 				`secrets_bundle_state{c,tenant,Mismatch} 1`,
 			},
 		},
-		"bundle without a part": {
+		"incomplete bundle": {
 			objects: []client.Object{
 				config("w-1", condition("Ready", "True", "Ready")), cluster(true), secret("c-talos", secrets.BundleKey, encoded(t, crippled)),
 			},
@@ -140,7 +140,7 @@ func TestInventory(t *testing.T) {
 				`secrets_bundle_state{c,tenant,Invalid} 1`,
 			},
 		},
-		"bundle that is none": {
+		"invalid bundle": {
 			objects: []client.Object{config("w-1", condition("Ready", "True", "Ready")), cluster(true), secret("c-talos", secrets.BundleKey, []byte("nonsense"))},
 			want: []string{
 				`object_conditions{Ready,TalosConfig,Ready,True} 1`,
@@ -170,7 +170,7 @@ func TestInventory(t *testing.T) {
 			g := NewWithT(t)
 			inventory := inventoryOf(test.objects...)
 
-			// Twice: what the first time remembers says the same.
+			// The second scrape uses memoized results and must report the same values.
 			for range 2 {
 				g.Expect(collected(t, inventory)).To(Equal(test.want))
 			}
@@ -178,8 +178,8 @@ func TestInventory(t *testing.T) {
 	}
 }
 
-// The inventory is in the manager's registry while it runs, and a second manager in the process does not disturb it.
-func TestInventoryRuns(t *testing.T) {
+// A second manager in the same process must not break the registration of the metrics.
+func TestInventoryMetricsAreRegisteredWhileTheManagerRuns(t *testing.T) {
 	g := NewWithT(t)
 
 	inventory := func() *metrics.Inventory { return inventoryOf(config("w-1")) }
@@ -220,7 +220,7 @@ func machineWithData() *clusterv1.Machine {
 	return machine
 }
 
-// collected are the samples, sorted, as name{values of labels, by the labels' names} value.
+// collected returns the sorted samples as name{label values, ordered by label name} value.
 func collected(t *testing.T, collector prometheus.Collector) []string {
 	t.Helper()
 
@@ -281,10 +281,10 @@ func secret(name, key string, value []byte) *corev1.Secret {
 	}
 }
 
-// authorityLife is what machinery gives certificate authorities.
+// authorityLife is the validity period of the CAs that Talos generates.
 const authorityLife = 10 * 365 * 24 * time.Hour
 
-// madeAt is when the bundle was made.
+// madeAt is the creation time of the secrets bundle.
 var madeAt = time.Date(2026, time.May, 4, 3, 2, 1, 0, time.UTC)
 
 func newBundle(t *testing.T) *secrets.Bundle {

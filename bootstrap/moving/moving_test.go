@@ -24,7 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// world has a Secret "s", and counts the writes that a Labeller makes.
+// world is a test environment with one Secret, "s". It counts the writes that add the clusterctl move label.
 type world struct {
 	*WithT
 	t        *testing.T
@@ -62,8 +62,8 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// says labels and checks the condition and how often something was written in all.
-func (w *world) says(writes int, status metav1.ConditionStatus, reason string, paused ...string) {
+// expectMovable runs the Labeller, then checks the condition that reports movability and the total number of writes.
+func (w *world) expectMovable(writes int, status metav1.ConditionStatus, reason string, paused ...string) {
 	w.t.Helper()
 
 	got, err := w.labeller.Label(w.t.Context(), "ns", paused, secretKey, machineconfig.ObjectKey{Kind: machineconfig.KindConfigMap, Name: "none"})
@@ -86,7 +86,7 @@ func (w *world) labels() map[string]string {
 	return secret.Labels
 }
 
-// restore does what an operator does that keeps its own labels.
+// restore resets the Secret's labels, like an operator that enforces its own.
 func (w *world) restore() {
 	w.t.Helper()
 
@@ -97,38 +97,38 @@ func (w *world) restore() {
 	w.Expect(w.client.Update(w.t.Context(), secret)).To(Succeed())
 }
 
-// The label is written once, and nothing else is changed. With whoever takes it away nobody fights.
-func TestLabelIsWrittenOnce(t *testing.T) {
+// Adding the clusterctl move label changes nothing else, and is not repeated if another controller removes the label.
+func TestMoveLabelIsWrittenOnce(t *testing.T) {
 	w := newWorld(t)
-	w.says(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
+	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 	w.Expect(w.labels()).To(Equal(map[string]string{"team": "a", label: ""}))
-	w.says(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
+	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 
 	for range 3 {
 		w.restore()
 		w.clock.SetTime(w.clock.Now().Add(24 * time.Hour))
-		w.says(1, metav1.ConditionFalse, bootstrapv1.MoveLabelRemovedReason)
+		w.expectMovable(1, metav1.ConditionFalse, bootstrapv1.MoveLabelRemovedReason)
 	}
 
-	// The user has set it where it belongs.
+	// The user has added the label to the Secret's own manifest.
 	secret := &corev1.Secret{}
 	w.Expect(w.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "s"}, secret)).To(Succeed())
 	secret.Labels[label] = "yes"
 	w.Expect(w.client.Update(t.Context(), secret)).To(Succeed())
-	w.says(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
+	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 	w.Expect(w.labels()).To(HaveKeyWithValue(label, "yes"))
 }
 
-// Nothing is written of what may be on its way to another management cluster.
-func TestLabelWaitsForThePause(t *testing.T) {
+// Objects of a paused Cluster may be moving to another management cluster.
+func TestMoveLabelIsNotWrittenWhilePaused(t *testing.T) {
 	w := newWorld(t)
-	w.says(0, metav1.ConditionFalse, bootstrapv1.MovePausedReason, "c")
+	w.expectMovable(0, metav1.ConditionFalse, bootstrapv1.MovePausedReason, "c")
 	w.Expect(w.labels()).NotTo(HaveKey(label))
-	w.says(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
+	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 }
 
-// Without the right, or against a webhook, the manager does without, and tries again after a while. The words of a refusal may quote a Secret.
-func TestLabelRefused(t *testing.T) {
+// If RBAC or a webhook rejects the label, the manager continues without it and retries later. The rejection message may quote a Secret.
+func TestRejectedMoveLabelIsRetriedLater(t *testing.T) {
 	for answer, refusal := range map[string]error{
 		"Forbidden": apierrors.NewForbidden(corev1.Resource("secrets"), "s", errors.New("its value is hunter2")),
 		"code 400":  &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 400, Message: "its value is hunter2"}},
@@ -138,7 +138,7 @@ func TestLabelRefused(t *testing.T) {
 			w.refusal = refusal
 
 			for range 3 {
-				w.says(1, metav1.ConditionFalse, bootstrapv1.MoveLabelRefusedReason)
+				w.expectMovable(1, metav1.ConditionFalse, bootstrapv1.MoveLabelRefusedReason)
 			}
 
 			got, err := w.labeller.Label(t.Context(), "ns", nil, secretKey)
@@ -147,13 +147,13 @@ func TestLabelRefused(t *testing.T) {
 
 			w.refusal = nil
 			w.clock.SetTime(w.clock.Now().Add(refusalPause))
-			w.says(2, metav1.ConditionTrue, bootstrapv1.MovableReason)
+			w.expectMovable(2, metav1.ConditionTrue, bootstrapv1.MovableReason)
 		})
 	}
 }
 
-// An API server that does not answer is tried again, and a version that is not the newest is no fault.
-func TestLabelFails(t *testing.T) {
+// An unresponsive API server causes a retry. A conflict is not an error.
+func TestLabelWriteIsRetriedOnTransientErrors(t *testing.T) {
 	w := newWorld(t)
 	w.refusal = apierrors.NewInternalError(errors.New("failed calling webhook: its value is hunter2"))
 
@@ -161,15 +161,15 @@ func TestLabelFails(t *testing.T) {
 	w.Expect(err).To(MatchError(And(ContainSubstring("Secret s: set the label"), Not(ContainSubstring("hunter2")))))
 
 	w.refusal = apierrors.NewConflict(corev1.Resource("secrets"), "s", errors.New("changed"))
-	w.says(2, metav1.ConditionTrue, bootstrapv1.MovableReason)
+	w.expectMovable(2, metav1.ConditionTrue, bootstrapv1.MovableReason)
 
 	w.refusal = nil
-	w.says(3, metav1.ConditionTrue, bootstrapv1.MovableReason)
+	w.expectMovable(3, metav1.ConditionTrue, bootstrapv1.MovableReason)
 	w.Expect(w.labels()).To(HaveKey(label))
 }
 
-// A write that goes on to fail is told where what it is for is told, with what else is lacking, and goes on to be tried. When it succeeds, that is over.
-func TestLabelGoesOnToFail(t *testing.T) {
+// A label write that keeps failing is reported in the condition, with any other missing labels, and retried. Success clears the message.
+func TestPersistentLabelFailureIsReported(t *testing.T) {
 	w := newWorld(t)
 	w.Expect(w.client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "ns", Name: "labelled", UID: "labelled", Labels: map[string]string{label: ""},
@@ -181,7 +181,7 @@ func TestLabelGoesOnToFail(t *testing.T) {
 	}
 
 	got, err := try()
-	w.Expect(got).To(BeNil(), "what was said stays")
+	w.Expect(got).To(BeNil(), "the earlier report is kept")
 	w.Expect(err).To(HaveOccurred())
 
 	for range 2 {
@@ -196,11 +196,10 @@ func TestLabelGoesOnToFail(t *testing.T) {
 	w.Expect(w.writes).To(Equal(3))
 
 	w.refusal = nil
-	w.says(4, metav1.ConditionTrue, bootstrapv1.MovableReason)
+	w.expectMovable(4, metav1.ConditionTrue, bootstrapv1.MovableReason)
 }
 
-// An object that refers to nothing that exists says nothing.
-func TestLabelOfNothing(t *testing.T) {
+func TestMoveLabelingReportsNothingWithoutReferencedObjects(t *testing.T) {
 	w := newWorld(t)
 
 	got, err := w.labeller.Label(t.Context(), "ns", nil, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: "none"})

@@ -19,8 +19,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// That the API server refuses the first status of an object can be told from the error.
-func TestRefusedStatus(t *testing.T) {
+func TestRejectedFirstStatusWriteReturnsARecognizableError(t *testing.T) {
 	g := NewWithT(t)
 
 	scheme := runtime.NewScheme()

@@ -18,9 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// A right that is lacking is told at once, with what mends it; what ends by itself when it has lasted. However often and in whatever way it
-// fails, what is said changes twice a minute at most.
-func TestFailing(t *testing.T) {
+// A missing RBAC permission is reported immediately, with the remedy. A transient error is reported only if it persists. The message
+// changes at most twice a minute, however the failures vary.
+func TestFailuresAreReportedWithoutFlapping(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 	denied := fmt.Errorf("registries: %w", &secrets.ReadError{Object: "Secret registry", Err: apierrors.NewForbidden(resource, "x", errors.New("hunter2"))})
 	down := apierrors.NewInternalError(errors.New("hunter2"))
@@ -35,15 +35,15 @@ func TestFailing(t *testing.T) {
 	}
 
 	tests := map[string][]try{
-		"a right":              {{0, denied, right}, {time.Second, denied, right}},
-		"a moment":             {{0, down, ""}, {time.Second, slow, ""}, {Patience - 2*time.Second, down, ""}},
-		"it lasts":             {{0, down, ""}, {Patience, slow, Unanswered}, {time.Second, down, Unanswered}},
-		"it ends in between":   {{0, down, ""}, {time.Second, nil, ""}, {Patience, down, ""}},
-		"one after the other":  {{0, denied, right}, {Patience, down, Unanswered}, {time.Second, denied, Unanswered}, {Patience, denied, right}},
-		"by turns, soon":       {{0, down, ""}, {time.Second, denied, right}, {time.Second, down, right}, {time.Second, denied, right}},
-		"changed by another":   {{0, apierrors.NewConflict(resource, "x", nil), ""}, {2 * Patience, apierrors.NewConflict(resource, "x", nil), ""}},
-		"the manager ends":     {{0, down, ""}, {Patience, fmt.Errorf("read: %w", context.Canceled), ""}},
-		"a request of no name": {{0, apierrors.NewForbidden(resource, "x", errors.New("hunter2")), strings.Replace(right, "read Secret registry", "send a required request", 1)}},
+		"missing permission":             {{0, denied, right}, {time.Second, denied, right}},
+		"brief failure":                  {{0, down, ""}, {time.Second, slow, ""}, {Patience - 2*time.Second, down, ""}},
+		"persistent failure":             {{0, down, ""}, {Patience, slow, Unanswered}, {time.Second, down, Unanswered}},
+		"recovery in between":            {{0, down, ""}, {time.Second, nil, ""}, {Patience, down, ""}},
+		"different failures in sequence": {{0, denied, right}, {Patience, down, Unanswered}, {time.Second, denied, Unanswered}, {Patience, denied, right}},
+		"quickly alternating failures":   {{0, down, ""}, {time.Second, denied, right}, {time.Second, down, right}, {time.Second, denied, right}},
+		"conflict":                       {{0, apierrors.NewConflict(resource, "x", nil), ""}, {2 * Patience, apierrors.NewConflict(resource, "x", nil), ""}},
+		"manager shutdown":               {{0, down, ""}, {Patience, fmt.Errorf("read: %w", context.Canceled), ""}},
+		"unnamed request":                {{0, apierrors.NewForbidden(resource, "x", errors.New("hunter2")), strings.Replace(right, "read Secret registry", "send a required request", 1)}},
 	}
 
 	for name, tries := range tests {

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
+	"github.com/maesh-dev/ichor/internal/controller/pause"
 )
 
 // conflictPause is the requeue delay after a write conflict.
@@ -37,16 +38,10 @@ type Object interface {
 // SetPaused sets the Paused condition from the object's annotation, without writing it, and reports whether it is paused.
 // Paused Clusters are ignored, because the object may target several.
 func SetPaused(object Object, kind string) bool {
-	if annotations.HasPaused(object) {
-		conditions.Set(object, Condition(clusterv1.PausedCondition, metav1.ConditionTrue, clusterv1.PausedReason,
-			fmt.Sprintf("%s has the %s annotation", kind, clusterv1.PausedAnnotation)))
+	paused := annotations.HasPaused(object)
+	pause.SetCondition(object, paused, fmt.Sprintf("%s has the %s annotation", kind, clusterv1.PausedAnnotation))
 
-		return true
-	}
-
-	conditions.Set(object, Condition(clusterv1.PausedCondition, metav1.ConditionFalse, clusterv1.NotPausedReason, ""))
-
-	return false
+	return paused
 }
 
 // Writer writes the status of objects of a kind.

@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 )
 
-// deferred has the versions that a next reconcile waits for.
+// deferred records the resource versions that the next reconcile waits for.
 type deferred struct {
 	consistency.Deferrer
 
@@ -32,8 +32,8 @@ func (d *deferred) DeferNextReconcileUntilCacheUpToDate(_ metav1.Object, _ capic
 	d.versions = append(d.versions, version)
 }
 
-// The next reconcile waits for the cache to have what was written. What the API server did not take, or nobody had to write, it waits not for.
-func TestWriteDefers(t *testing.T) {
+// The next reconcile does not wait for the cache if the status write was rejected or unnecessary.
+func TestNextReconcileWaitsForTheCacheAfterAWrite(t *testing.T) {
 	conflict := apierrors.NewConflict(schema.GroupResource{Resource: "talosconfigpatches"}, "p", nil)
 
 	for name, test := range map[string]struct {

@@ -12,7 +12,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-func TestNoCluster(t *testing.T) {
+func TestMissingClusterIsExplained(t *testing.T) {
 	named := func(names ...string) []clusterv1.Cluster {
 		var clusters []clusterv1.Cluster
 		for _, name := range names {
@@ -29,10 +29,10 @@ func TestNoCluster(t *testing.T) {
 		clusters []clusterv1.Cluster
 		want     string
 	}{
-		"a letter too many": {by("prodd"), named("prod", "test"), `spec.clusterName: Cluster "prodd" does not exist in namespace ns: did you mean "prod"?`},
-		"another name":      {by("lab"), named("prod", "test"), `spec.clusterName: Cluster "lab" does not exist in namespace ns; there are prod, test`},
-		"no Cluster":        {by("lab"), nil, `spec.clusterName: Cluster "lab" does not exist in namespace ns, which has no Clusters`},
-		"a selector":        {selector, named("prod"), "spec.clusterSelector selects none of the 1 Clusters in namespace ns"},
+		"misspelled name": {by("prodd"), named("prod", "test"), `spec.clusterName: Cluster "prodd" does not exist in namespace ns: did you mean "prod"?`},
+		"another name":    {by("lab"), named("prod", "test"), `spec.clusterName: Cluster "lab" does not exist in namespace ns; there are prod, test`},
+		"no Cluster":      {by("lab"), nil, `spec.clusterName: Cluster "lab" does not exist in namespace ns, which has no Clusters`},
+		"a selector":      {selector, named("prod"), "spec.clusterSelector selects none of the 1 Clusters in namespace ns"},
 	}
 
 	for name, test := range tests {

@@ -60,6 +60,13 @@ func NewOptions() *Options {
 
 // Run runs the manager with command-line arguments until ctx is done. Help goes to out.
 func Run(ctx context.Context, version string, args []string, out io.Writer) error {
+	return program().Run(ctx, version, args, out)
+}
+
+// Flags returns the manager's flags with their defaults.
+func Flags() (*pflag.FlagSet, error) { return program().Flags() }
+
+func program() launch.Program {
 	options := NewOptions()
 
 	return launch.Program{
@@ -70,7 +77,7 @@ func Run(ctx context.Context, version string, args []string, out io.Writer) erro
 		NewManager: func(ctx context.Context, config *rest.Config) (ctrl.Manager, error) {
 			return NewManager(ctx, config, options)
 		},
-	}.Run(ctx, version, args, out)
+	}
 }
 
 // NewManager returns a manager with all webhooks and reconcilers, ready to start. The change functions may modify the

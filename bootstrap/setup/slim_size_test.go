@@ -18,9 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
-// TestCachedBytes bounds what the cache keeps for each machine, which does not depend on the machine that the test runs on. All of it
-// times 10,000 is what makes a manager's memory grow.
-func TestCachedBytes(t *testing.T) {
+// The test bounds the cache size per machine, which does not depend on the hardware. At 10,000 machines the cache dominates the manager's
+// memory.
+func TestCachedObjectsStayWithinTheirSizeLimits(t *testing.T) {
 	slim := slimmer{launch.NewSlimmer()}
 
 	tests := map[string]struct {
@@ -68,7 +68,7 @@ func heap() uint64 {
 	return stats.HeapAlloc
 }
 
-// decoded is the object as it comes from the API server.
+// decoded returns the object as received from the API server.
 func decoded[T any](t *testing.T, object any) *T {
 	t.Helper()
 

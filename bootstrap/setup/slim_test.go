@@ -14,15 +14,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
-// Values stay in the cache for a cluster's own secrets only; of all others, the keys, and whether there is a value.
-func TestSlimSecret(t *testing.T) {
+// For Secrets that are not cluster-wide, the cache keeps only the keys and whether each has a value.
+func TestCacheKeepsValuesOnlyOfClusterSecrets(t *testing.T) {
 	tests := map[string]struct{ name, want string }{
-		"bundle":        {"c-talos", "secret"},
-		"authority":     {"c-ca", "secret"},
-		"talosconfig":   {"c-talosconfig", "secret"},
-		"machine":       {"c-md-0-x7f2k", "-"},
-		"kubeconfig":    {"c-kubeconfig", "-"},
-		"only a suffix": {"-talos", "-"},
+		"bundle":                {"c-talos", "secret"},
+		"authority":             {"c-ca", "secret"},
+		"talosconfig":           {"c-talosconfig", "secret"},
+		"machine":               {"c-md-0-x7f2k", "-"},
+		"kubeconfig":            {"c-kubeconfig", "-"},
+		"name is only a suffix": {"-talos", "-"},
 	}
 
 	for name, test := range tests {
@@ -54,8 +54,8 @@ func TestSlimSecret(t *testing.T) {
 	}
 }
 
-// Of a Machine's status nothing stays but whether it has joined, and everything that a config is made of does.
-func TestSlimMachine(t *testing.T) {
+// Of a Machine's status, the cache keeps only whether the Machine has joined.
+func TestCachedMachineKeepsAllRenderInputs(t *testing.T) {
 	g := NewWithT(t)
 
 	node := clusterv1.MachineNodeReference{Name: "node"}
@@ -81,8 +81,8 @@ func TestSlimMachine(t *testing.T) {
 	}))
 }
 
-// A TalosConfig loses nothing that anybody reads: its status is compared with what is to be written.
-func TestSlimTalosConfig(t *testing.T) {
+// The cache must keep a TalosConfig's status, because the reconciler compares it with the status to be written.
+func TestCachedTalosConfigKeepsAllUsedFields(t *testing.T) {
 	g := NewWithT(t)
 
 	config := &bootstrapv1.TalosConfig{

@@ -13,8 +13,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// Who changes an object that a move would fail at is told so, and not kept from it.
-func TestChangeOfClusterConfig(t *testing.T) {
+func TestUpdatingAnUnmovableClusterConfigOnlyWarns(t *testing.T) {
 	g := NewWithT(t)
 
 	object := &bootstrapv1.TalosClusterConfig{}

@@ -20,6 +20,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 )
 
 // The TalosConfig reconciler's RBAC markers cover this reconciler.
@@ -80,10 +81,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 // responsible reports whether the Cluster has a TalosConfig that this manager reconciles. The Secrets of other Talos
 // providers have the same names, and are theirs until a machine of the cluster has a TalosConfig.
 func (r *Reconciler) responsible(ctx context.Context, cluster *clusterv1.Cluster) (bool, error) {
-	labels := client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}
-	if r.WatchFilter != "" {
-		labels[clusterv1.WatchLabel] = r.WatchFilter
-	}
+	labels := watchfilter.Labels(r.WatchFilter)
+	labels[clusterv1.ClusterNameLabel] = cluster.Name
 
 	configs := &bootstrapv1.TalosConfigList{}
 

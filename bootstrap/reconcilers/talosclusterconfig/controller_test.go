@@ -33,8 +33,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 )
 
-// desk is a Reconciler on an API that is none, whose live reads may fail.
-type desk struct {
+// reconcilerFixture is a Reconciler with a fake client whose live reads can fail.
+type reconcilerFixture struct {
 	*WithT
 	t      *testing.T
 	client client.Client
@@ -44,10 +44,10 @@ type desk struct {
 	writes int
 }
 
-func newDesk(t *testing.T, objects ...client.Object) *desk {
+func newReconcilerFixture(t *testing.T, objects ...client.Object) *reconcilerFixture {
 	t.Helper()
 
-	d := &desk{WithT: NewWithT(t), t: t, clock: clocktesting.NewFakePassiveClock(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))}
+	d := &reconcilerFixture{WithT: NewWithT(t), t: t, clock: clocktesting.NewFakePassiveClock(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))}
 	scheme := runtime.NewScheme()
 
 	for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, clusterv1.AddToScheme, bootstrapv1.AddToScheme} {
@@ -83,14 +83,14 @@ func newDesk(t *testing.T, objects ...client.Object) *desk {
 	return d
 }
 
-// upToDate is the deferrer of a test whose client reads what was written.
+// upToDate is a no-op stub for waiting on the cache, for tests whose client sees its own writes.
 type upToDate struct{ consistency.Deferrer }
 
 func (upToDate) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {
 }
 
-// reconcile returns the object as it is then.
-func (d *desk) reconcile() (*bootstrapv1.TalosClusterConfig, error) {
+// reconcile runs one reconcile and returns the resulting object.
+func (d *reconcilerFixture) reconcile() (*bootstrapv1.TalosClusterConfig, error) {
 	d.t.Helper()
 
 	config := &bootstrapv1.TalosClusterConfig{}
@@ -105,21 +105,21 @@ func named(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID("uid-" + name)}
 }
 
-// An API server that does not answer is told when that has lasted, once, and what was said of it goes with it.
-func TestUnansweredReads(t *testing.T) {
+// An unresponsive API server is reported once, after the failure has persisted. The condition is cleared on recovery.
+func TestPersistentReadFailuresAreReportedOnce(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: named("config")}
 	config.Spec.ClusterName = "c"
 	config.Spec.Registries = []bootstrapv1.Registry{{
 		Host: "registry.example.com", Username: "ichor", AuthSecretRef: &corev1.LocalObjectReference{Name: "registry"},
 	}}
 
-	d := newDesk(t, config, &corev1.Secret{ObjectMeta: named("registry"), Data: map[string][]byte{"password": []byte("hunter2")}})
+	d := newReconcilerFixture(t, config, &corev1.Secret{ObjectMeta: named("registry"), Data: map[string][]byte{"password": []byte("hunter2")}})
 	d.fault = apierrors.NewInternalError(errors.New("hunter2"))
 
 	for range 10 {
 		now, err := d.reconcile()
 		d.Expect(err).To(MatchError(d.fault), "retrying")
-		d.Expect(now.Status.Conditions).To(BeEmpty(), "a moment is not told")
+		d.Expect(now.Status.Conditions).To(BeEmpty(), "a brief failure is not reported")
 	}
 
 	d.clock.SetTime(d.clock.Now().Add(reporting.Patience))
@@ -143,13 +143,14 @@ func TestUnansweredReads(t *testing.T) {
 	d.Expect(conditions.IsTrue(now, "RegistriesResolved")).To(BeTrue())
 }
 
-// What was allowed once and is refused now is said before a move fails at it, beside what it would leave behind.
-func TestNotCreatable(t *testing.T) {
+// An object that admission once accepted but now rejects would fail clusterctl move. Its status warns of that in advance, and lists the
+// objects that a move would leave behind.
+func TestObjectThatCannotBeRecreatedIsReported(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: named("config")}
 	config.Spec.ClusterSelector = &metav1.LabelSelector{}
 	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
 
-	d := newDesk(t, config)
+	d := newReconcilerFixture(t, config)
 	now, err := d.reconcile()
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(conditions.Get(now, "Movable")).To(And(HaveField("Status", metav1.ConditionFalse), HaveField("Reason", "CannotBeCreated"),

@@ -13,9 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 )
 
-// A report wakes its own object when it begins to say which Clusters there are, and never otherwise: a Cluster may have come in between, and one
-// that is not targeted wakes only who says so already.
-func TestOwnReport(t *testing.T) {
+// A status update requeues a TalosClusterConfig only when it first lists Clusters, because one may have been created in between. An
+// untargeted Cluster requeues only those that already list Clusters.
+func TestOwnStatusRequeuesOnlyWhenItFirstListsClusters(t *testing.T) {
 	with := func(version string, conditions ...metav1.Condition) *bootstrapv1.TalosClusterConfig {
 		config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "c", Generation: 1, ResourceVersion: version}}
 		config.Status.Conditions = conditions
@@ -31,11 +31,11 @@ func TestOwnReport(t *testing.T) {
 		want        bool
 	}{
 		"the first report":                    {with("1"), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "which has no Clusters")), true},
-		"its Cluster is gone":                 {with("1", of("Another", "")), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), true},
-		"there is another one":                {with("1", of(bootstrapv1.SecretsBundleNoClusterReason, "")), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), false},
-		"its Cluster has come":                {with("1", of(bootstrapv1.SecretsBundleNoClusterReason, "")), with("2", of("Another", "")), false},
+		"its Cluster is deleted":              {with("1", of("Another", "")), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), true},
+		"another Cluster exists":              {with("1", of(bootstrapv1.SecretsBundleNoClusterReason, "")), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), false},
+		"its Cluster is created":              {with("1", of(bootstrapv1.SecretsBundleNoClusterReason, "")), with("2", of("Another", "")), false},
 		"the first report, with its Clusters": {with("1"), with("2", of("Another", "")), false},
-		"the periodic look":                   {with("1", of("Another", "")), with("1", of("Another", "")), true},
+		"periodic resync":                     {with("1", of("Another", "")), with("1", of("Another", "")), true},
 	}
 
 	for name, test := range tests {

@@ -21,10 +21,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// ownSecrets are the names of the cluster's own Secrets.
+// ownSecrets are the names of the Secrets that Ichor creates once per cluster.
 var ownSecrets = []string{"c-talos", "c-ca", "c-etcd", "c-proxy", "c-sa", "c-talosconfig"}
 
-// opened reads the cluster's bundle.
+// opened reads and decodes the cluster's secrets bundle.
 func (w *world) opened() *secrets.Bundle {
 	w.t.Helper()
 
@@ -37,8 +37,8 @@ func (w *world) opened() *secrets.Bundle {
 	return bundle
 }
 
-// agree checks that the cluster's own Secrets are all there, agree with its bundle, and belong to the Cluster.
-func (w *world) agree() {
+// expectSecretsMatchBundle checks that all cluster-wide Secrets exist, match the bundle and are owned by the Cluster.
+func (w *world) expectSecretsMatchBundle() {
 	w.t.Helper()
 
 	bundle, owner := w.opened(), w.clusterOwner()
@@ -55,7 +55,7 @@ func (w *world) agree() {
 	}
 }
 
-// none checks that none of the Secrets has been written.
+// none checks that no cluster-wide Secret has been written.
 func (w *world) none(names ...string) {
 	w.t.Helper()
 
@@ -67,9 +67,9 @@ func (w *world) none(names ...string) {
 	}
 }
 
-// Two managers that both work, and many clusters at once: a bundle is minted for each by whoever comes first, once, whichever worker's
-// TalosConfig is first; all its Secrets and every machine's config are of that one.
-func TestTwoManagers(t *testing.T) {
+// Two active managers serve many clusters at once. Each cluster gets exactly one bundle, whichever TalosConfig is reconciled first, and all
+// its Secrets and machine configs derive from it.
+func TestConcurrentManagersCreateOneBundlePerCluster(t *testing.T) {
 	tier.OnlyLong(t)
 
 	seen := &requests{}
@@ -108,8 +108,8 @@ func TestTwoManagers(t *testing.T) {
 			w.Expect(secret.OwnerReferences).To(ConsistOf(ownerOf(w.config(name))))
 		}
 
-		w.agree()
-		// Of both managers together: the cluster's own Secrets and one for each machine, none of them made twice.
+		w.expectSecretsMatchBundle()
+		// Together, the managers create the cluster-wide Secrets and one per machine, each exactly once.
 		created := func() (n int) {
 			for _, request := range append(traffic.in(w.namespace), seen.in(w.namespace)...) {
 				if request == "POST secrets" {
@@ -120,13 +120,13 @@ func TestTwoManagers(t *testing.T) {
 			return n
 		}
 
-		// A Secret may be seen before the answer to the one who made it.
+		// Poll, because a Secret can be visible before its creator has received the response and counted it.
 		w.Eventually(created).Should(Equal(len(ownSecrets) + machines))
 		w.Consistently(created, "100ms").Should(Equal(len(ownSecrets) + machines))
 	}
 }
 
-// ofUser is a certificate authority that a user brings.
+// ofUser returns a certificate authority as a user would supply it.
 func ofUser(w *world, options ...x509.Option) map[string]string {
 	w.t.Helper()
 
@@ -138,9 +138,9 @@ func ofUser(w *world, options ...x509.Option) map[string]string {
 	return map[string]string{"tls.crt": string(made.CrtPEM), "tls.key": string(made.KeyPEM)}
 }
 
-// Certificate authorities that exist before the cluster's secrets are made are taken into them: a kubeconfig would be signed by an
-// authority that the cluster does not trust if the bundle had another one.
-func TestSuppliedAuthorities(t *testing.T) {
+// CAs that exist before the bundle is generated are imported. Otherwise the kubeconfig would be signed by a CA that the cluster does not
+// trust.
+func TestSuppliedCAsAreImportedIntoTheBundle(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -150,15 +150,15 @@ func TestSuppliedAuthorities(t *testing.T) {
 		labelled bool
 		taken    func(*secrets.Bundle) string
 	}{
-		"one without a label": {
+		"unlabeled CA": {
 			name: "c-ca", options: []x509.Option{x509.ECDSA(true)},
 			taken: func(b *secrets.Bundle) string { return string(b.Certs.K8s.Crt) + string(b.Certs.K8s.Key) },
 		},
-		"one with the label, of RSA": {
+		"labeled RSA CA": {
 			name: "c-ca", options: []x509.Option{x509.RSA(true)}, labelled: true,
 			taken: func(b *secrets.Bundle) string { return string(b.Certs.K8s.Crt) + string(b.Certs.K8s.Key) },
 		},
-		"of cert-manager's type, etcd's": {
+		"etcd CA of cert-manager's type": {
 			name: "c-etcd", options: []x509.Option{x509.ECDSA(true)}, kind: corev1.SecretTypeTLS,
 			taken: func(b *secrets.Bundle) string { return string(b.Certs.Etcd.Crt) + string(b.Certs.Etcd.Key) },
 		},
@@ -181,13 +181,13 @@ func TestSuppliedAuthorities(t *testing.T) {
 			w.ready("cp-1")
 
 			w.Expect(test.taken(w.opened())).To(Equal(theirs["tls.crt"] + theirs["tls.key"]))
-			w.agree()
+			w.expectSecretsMatchBundle()
 		})
 	}
 }
 
-// What a user supplies and cannot be used is named by Secret and key, and nothing is written.
-func TestRefusedSecrets(t *testing.T) {
+// The error for an unusable CA Secret names the Secret and the key, and no other Secret is written.
+func TestUnusableSuppliedSecretsAreRejected(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
@@ -195,7 +195,7 @@ func TestRefusedSecrets(t *testing.T) {
 		reason  string
 		message []types.GomegaMatcher
 	}{
-		"an authority whose key is kept elsewhere": {
+		"CA without its key": {
 			make: func(w *world) {
 				theirs := ofUser(w, x509.ECDSA(true))
 				delete(theirs, "tls.key")
@@ -204,7 +204,7 @@ func TestRefusedSecrets(t *testing.T) {
 			},
 			reason: "Invalid", message: contains("secret c-ca", `"tls.key" is missing`),
 		},
-		"an authority that has expired": {
+		"expired CA": {
 			make: func(w *world) {
 				w.secret("c-etcd", ofUser(w, x509.ECDSA(true), x509.NotBefore(time.Now().AddDate(-2, 0, 0)), x509.NotAfter(time.Now().AddDate(-1, 0, 0))))
 				w.create(clusterConfigYAML)
@@ -229,7 +229,7 @@ func TestRefusedSecrets(t *testing.T) {
 			},
 			reason: "Invalid", message: contains("spec.secretsRef", "secret mine", `key "bundle"`),
 		},
-		"a user's bundle and another authority": {
+		"user bundle with a mismatched CA": {
 			make: func(w *world) {
 				w.userBundle("mine")
 				w.secret("c-ca", ofUser(w, x509.ECDSA(true)))
@@ -251,9 +251,8 @@ func TestRefusedSecrets(t *testing.T) {
 	}
 }
 
-// A bundle as other Talos providers leave it is taken over as it is: of a cluster born before Talos 1.3, which has an AES-CBC key alone,
-// and with an RSA key for service accounts.
-func TestTakenOverBundle(t *testing.T) {
+// The bundle comes from a cluster created before Talos 1.3: it has only an AES-CBC encryption key, and an RSA service account key.
+func TestBundleOfAnotherProviderIsAdoptedUnchanged(t *testing.T) {
 	const key = "Zm9ydHktdHdvLWJ5dGVzLW9mLWEta2V5LWZvci1hZXM="
 
 	w := newWorld(t)
@@ -274,7 +273,7 @@ func TestTakenOverBundle(t *testing.T) {
 	w.machine("cp-1", controlPlane, "")
 
 	w.Expect(string(w.ready("cp-1").Data["value"])).To(ContainSubstring(key))
-	w.agree()
+	w.expectSecretsMatchBundle()
 
 	secret := &corev1.Secret{}
 	w.get(secret, "c-talos")

@@ -18,7 +18,7 @@ import (
 
 const moveLabel = "clusterctl.cluster.x-k8s.io/move"
 
-// reports waits until a TalosClusterConfig has the condition, and has been looked at in its present generation.
+// reports waits until a TalosClusterConfig has the condition for its current generation.
 func (w *world) reports(name, conditionType, status, reason string, message ...types.GomegaMatcher) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
@@ -33,8 +33,7 @@ func (w *world) reports(name, conditionType, status, reason string, message ...t
 	}).Should(Succeed())
 }
 
-// A TalosClusterConfig says by itself what no machine could be rendered with, before there is a machine.
-func TestClusterConfigReport(t *testing.T) {
+func TestClusterConfigReportsErrorsBeforeAnyMachineExists(t *testing.T) {
 	w := newWorld(t)
 	w.cluster()
 	w.create(registryYAML)
@@ -50,7 +49,7 @@ func TestClusterConfigReport(t *testing.T) {
 	w.reports("c", "RegistriesResolved", "True", "Resolved")
 	w.reports("c", "Ready", "True", "Ready")
 
-	// A move takes the Secret along.
+	// The Secret is labeled for clusterctl move.
 	w.Eventually(func() map[string]string {
 		secret := &corev1.Secret{}
 		w.get(secret, "registry")
@@ -68,7 +67,7 @@ func TestClusterConfigReport(t *testing.T) {
 	w.ready("w-1")
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 
-	// The user's bundle is copied once. It may go afterwards, but not differ.
+	// The user's secrets bundle is copied once. Afterwards the source may be deleted, but must not differ from the copy.
 	w.change(config, "c", func() { config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"} })
 	w.reports("c", "Ready", "True", "Ready")
 	w.secret("mine", map[string]string{"bundle": "nonsense"})
@@ -83,8 +82,8 @@ func TestClusterConfigReport(t *testing.T) {
 	w.reports("c", "SecretsBundleAvailable", "False", "Mismatch", ContainSubstring("c-talos"))
 }
 
-// More than one for a Cluster is an error on all of them until one is left.
-func TestClusterConfigsForOneCluster(t *testing.T) {
+// Each TalosClusterConfig that targets the Cluster reports the conflict until only one remains.
+func TestMultipleClusterConfigsForOneClusterAreAnError(t *testing.T) {
 	w := newWorld(t)
 	w.cluster()
 	w.create(clusterConfigYAML)
@@ -106,6 +105,6 @@ func TestClusterConfigsForOneCluster(t *testing.T) {
 	w.change(second, "second", func() { metav1.SetMetaDataAnnotation(&second.ObjectMeta, "test.example.com/again", "1") })
 	w.delete(second, "second")
 	w.reports("c", "Ready", "True", "Ready")
-	// A request is noted when it has been answered, which may be after what it has written is seen.
+	// The test records a request when its response arrives, which can be after the write is visible.
 	w.Eventually(func() []string { return traffic.in(w.namespace)[before:] }).Should(ConsistOf("PATCH talosclusterconfigs/c/status"))
 }

@@ -20,23 +20,20 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// running is a world with a cluster of one machine that has its config.
+// running returns a test environment with a cluster whose single machine has its config.
 func running(t *testing.T) *world {
 	t.Helper()
 
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+	w := newCluster(t)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
-	w.agree()
+	w.expectSecretsMatchBundle()
 
 	return w
 }
 
-// told waits for an event about the Cluster that has all the texts in its note.
-func (w *world) told(reason string, texts ...string) {
+// awaitEvent waits for an event on the Cluster whose note contains all the strings.
+func (w *world) awaitEvent(reason string, texts ...string) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
 		list := &eventsv1.EventList{}
@@ -54,8 +51,8 @@ func (w *world) told(reason string, texts ...string) {
 	}).Should(Succeed())
 }
 
-// Whatever of a cluster's secrets a user deletes comes back from the bundle, although no machine waits for it.
-func TestDeletedSecretsComeBack(t *testing.T) {
+// A deleted cluster-wide Secret is restored even if no machine is waiting for it.
+func TestDeletedSecretsAreRestoredFromTheBundle(t *testing.T) {
 	w := running(t)
 
 	for _, name := range ownSecrets[1:] {
@@ -73,12 +70,12 @@ func TestDeletedSecretsComeBack(t *testing.T) {
 		}
 	}
 
-	w.agree()
+	w.expectSecretsMatchBundle()
 }
 
-// A kubeconfig that is signed by an authority which the cluster does not trust, because somebody put another one into <cluster>-ca, is
-// foreseen: the Cluster says it although no machine waits, and machines that come say it too.
-func TestChangedAuthority(t *testing.T) {
+// Replacing the CA in <cluster>-ca would yield a kubeconfig that the cluster does not trust. The Cluster reports it even if no machine is
+// waiting, and so do new machines.
+func TestReplacedCAIsReported(t *testing.T) {
 	w := running(t)
 
 	other, err := newBundle()
@@ -88,42 +85,36 @@ func TestChangedAuthority(t *testing.T) {
 	w.change(secret, "c-ca", func() {
 		secret.Data = map[string][]byte{"tls.crt": other.Certs.K8s.Crt, "tls.key": other.Certs.K8s.Key}
 	})
-	w.told("ClusterSecretsFault", "secret c-ca", `key "tls.crt"`, "certificate authority")
+	w.awaitEvent("ClusterSecretsFault", "secret c-ca", `key "tls.crt"`, "certificate authority")
 
 	w.machine("w-2", worker, "")
 	w.condition("w-2", bundleOK, "Mismatch", contains("secret c-ca", `key "tls.crt"`, "certificate authority")...)
 
 	w.delete(&corev1.Secret{}, "c-ca")
 	w.ready("w-2")
-	w.agree()
+	w.expectSecretsMatchBundle()
 }
 
-// Worker machines never mint a new PKI for a running cluster whose bundle is lost, and the loss is told before the next machine needs it.
+// Workers never generate a new PKI for a running cluster whose bundle is lost, and the loss is reported before the next machine needs it.
 //
-// contract: the authorities of an initialized cluster are never made anew; the condition says what is missing.
-func TestLostBundleIsTold(t *testing.T) {
+// contract: the CAs of an initialized cluster are never regenerated; the condition reports what is missing.
+func TestLostBundleIsReported(t *testing.T) {
 	w := running(t)
 	before := encode(w, w.opened())
 
-	w.Eventually(func() *string {
-		machine := &clusterv1.Machine{}
-		w.get(machine, "w-1")
-
-		return machine.Spec.Bootstrap.DataSecretName
-	}).Should(HaveValue(Equal("w-1")))
+	w.handedOver("w-1")
 
 	w.delete(&corev1.Secret{}, "c-talos")
-	w.told("ClusterSecretsFault", "secret c-talos does not exist", "restore the Secret from a backup")
+	w.awaitEvent("ClusterSecretsFault", "secret c-talos does not exist", "restore the Secret from a backup")
 	w.none("c-talos")
 
-	// Restored without label, owner and annotations.
+	// Restore the bundle without its label, owner and annotations.
 	w.secret("c-talos", map[string]string{secrets.BundleKey: before})
-	w.agree()
+	w.expectSecretsMatchBundle()
 }
 
-// A backup is restored without owner references, and clusterctl move follows them: the Cluster becomes the owner again, whatever
-// its UID is now.
-func TestRestoredSecretsAreOwned(t *testing.T) {
+// A restored backup has no owner references, and clusterctl move depends on them. The Cluster becomes the owner again, under its new UID.
+func TestRestoredSecretsGetTheirOwnerBack(t *testing.T) {
 	w := running(t)
 
 	owner := &clusterv1.Cluster{}
@@ -135,10 +126,10 @@ func TestRestoredSecretsAreOwned(t *testing.T) {
 	}
 
 	w.change(owner, "c", func() { owner.Spec.Paused = nil })
-	w.agree()
+	w.expectSecretsMatchBundle()
 }
 
-// A client key written at every reconcile would keep etcd, audit logs and GitOps tools busy: the talosconfig is written once.
+// Writing a new client key on every reconcile would keep etcd, audit logs and GitOps tools busy.
 func TestTalosconfigIsWrittenOnce(t *testing.T) {
 	w := running(t)
 
@@ -154,23 +145,23 @@ func TestTalosconfigIsWrittenOnce(t *testing.T) {
 	}
 
 	for range 3 {
-		// Each wakes the cluster's reconciler.
+		// Each change to the Cluster triggers a reconcile of its Secrets.
 		w.change(owner, "c", func() { owner.Spec.Paused = new(!ptr.Deref(owner.Spec.Paused, false)) })
 	}
 
 	w.change(owner, "c", func() { owner.Spec.Paused = nil })
 	w.reconcileAgain("w-1")
 
-	// The last thing that the reconciler does for this Cluster is to bring back what is deleted now.
+	// Restoring this Secret is the reconciler's last action for the Cluster, so it marks the end of a reconcile.
 	w.delete(&corev1.Secret{}, "c-sa")
-	w.agree()
+	w.expectSecretsMatchBundle()
 
 	after := &corev1.Secret{}
 	w.get(after, "c-talosconfig")
 	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
 }
 
-// talosconfig makes one with an endpoint, as a user or another tool would.
+// talosconfig builds a talosconfig with an endpoint, as a user or another tool would.
 func talosconfig(w *world, bundle *secrets.Bundle, begins time.Time, life time.Duration) []byte {
 	data, err := secrets.Talosconfig(bundle, "c", []string{"192.0.2.1"}, life, begins)
 	w.Expect(err).NotTo(HaveOccurred())
@@ -188,11 +179,11 @@ func parsed(w *world) *clientconfig.Config {
 	return config
 }
 
-// A certificate whose half-life comes is renewed by itself: nothing else happens to the cluster. What a user has added stays.
+// Renewing the talosconfig's certificate needs no watch event, and preserves what the user added to the file.
 func TestTalosconfigIsRenewedAtHalfLife(t *testing.T) {
 	w := running(t)
 
-	// Its certificate begins with the authority, which has just been made; half of its life is over in three seconds.
+	// The certificate starts with the newly created CA and reaches its half-life in three seconds.
 	authority, err := w.opened().Certs.OS.GetCert()
 	w.Expect(err).NotTo(HaveOccurred())
 
@@ -214,9 +205,9 @@ func TestTalosconfigIsRenewedAtHalfLife(t *testing.T) {
 	w.change(secret, "c-talosconfig", func() { secret.Data["talosconfig"] = data })
 
 	w.Eventually(func() string { return parsed(w).Contexts["c"].Crt }).ShouldNot(Equal(old.Contexts["c"].Crt))
-	// The times of a certificate are cut to seconds.
+	// Certificate times are truncated to seconds.
 	w.Expect(time.Now()).To(BeTemporally(">", half.Add(-time.Second)), "not before half of its life is over")
-	w.told("TalosconfigRenewed", "Secret c-talosconfig", "its client certificate is past half its lifetime")
+	w.awaitEvent("TalosconfigRenewed", "Secret c-talosconfig", "its client certificate is past half its lifetime")
 
 	now := parsed(w)
 	w.Expect(now.Context).To(Equal("other"))
@@ -227,8 +218,8 @@ func TestTalosconfigIsRenewedAtHalfLife(t *testing.T) {
 	w.Expect(now.Contexts["c"].CA).To(Equal(base64.StdEncoding.EncodeToString(w.opened().Certs.OS.Crt)))
 }
 
-// The annotation rotates once for each value, and once more when it has been removed and set again.
-func TestTalosconfigIsRotated(t *testing.T) {
+// The rotation annotation triggers one rotation per value, and another if it is removed and set again.
+func TestTalosconfigIsRotatedOnRequest(t *testing.T) {
 	w := running(t)
 	certificate := func() string { return parsed(w).Contexts["c"].Crt }
 
@@ -246,7 +237,7 @@ func TestTalosconfigIsRotated(t *testing.T) {
 	before := certificate()
 	w.rotate("")
 	w.Eventually(certificate).ShouldNot(Equal(before))
-	w.told("TalosconfigRenewed", secrets.RotateAnnotation)
+	w.awaitEvent("TalosconfigRenewed", secrets.RotateAnnotation)
 }
 
 func (w *world) rotate(value string) {
@@ -256,20 +247,19 @@ func (w *world) rotate(value string) {
 	w.change(secret, "c-talosconfig", func() { metav1.SetMetaDataAnnotation(&secret.ObjectMeta, secrets.RotateAnnotation, value) })
 }
 
-// stays checks that the reconciler has looked at the cluster's secrets once more and left the talosconfig alone.
+// stays checks that the reconciler has processed the cluster's secrets again and left the talosconfig unchanged.
 func (w *world) stays() {
 	w.t.Helper()
 
 	before, after := &corev1.Secret{}, &corev1.Secret{}
 	w.get(before, "c-talosconfig")
 	w.delete(&corev1.Secret{}, "c-proxy")
-	w.agree()
+	w.expectSecretsMatchBundle()
 	w.get(after, "c-talosconfig")
 	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
 }
 
-// A talosconfig Secret that exists without data breaks nothing: it is filled.
-func TestTalosconfigWithoutData(t *testing.T) {
+func TestEmptyTalosconfigSecretIsFilled(t *testing.T) {
 	w := newWorld(t)
 	w.create(`{apiVersion: v1, kind: Secret, metadata: {name: c-talosconfig}}`)
 	w.bundle()
@@ -277,7 +267,7 @@ func TestTalosconfigWithoutData(t *testing.T) {
 	w.create(clusterConfigYAML)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
-	w.agree()
+	w.expectSecretsMatchBundle()
 	w.Eventually(func() map[string][]byte {
 		secret := &corev1.Secret{}
 		w.get(secret, "c-talosconfig")
@@ -288,8 +278,8 @@ func TestTalosconfigWithoutData(t *testing.T) {
 	w.Expect(parsed(w).Contexts["c"].Endpoints).To(BeEmpty(), "no address is invented: a virtual one must never be an endpoint")
 }
 
-// A talosconfig that a user has written is not replaced unless the user asks, and keeps no machine from its config.
-func TestTalosconfigOfAUser(t *testing.T) {
+// A talosconfig that the user wrote is replaced only on request, and does not block rendering machine configs.
+func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.cluster()
@@ -302,8 +292,8 @@ func TestTalosconfigOfAUser(t *testing.T) {
 	w.create(clusterConfigYAML)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
-	w.told("ClusterSecretsFault", "secret c-talosconfig", `key "talosconfig"`, "certificate authority", secrets.RotateAnnotation)
-	w.agree()
+	w.awaitEvent("ClusterSecretsFault", "secret c-talosconfig", `key "talosconfig"`, "certificate authority", secrets.RotateAnnotation)
+	w.expectSecretsMatchBundle()
 
 	secret := &corev1.Secret{}
 	w.get(secret, "c-talosconfig")
@@ -316,8 +306,8 @@ func TestTalosconfigOfAUser(t *testing.T) {
 	w.Expect(parsed(w).Contexts["c"].Endpoints).To(Equal([]string{"192.0.2.1"}))
 }
 
-// Clusters of other Talos providers in the same management cluster keep what they have: their Secrets have the same names.
-func TestClustersOfOthersAreLeftAlone(t *testing.T) {
+// Other Talos providers in the same management cluster use the same Secret names.
+func TestClustersOfOtherProvidersAreLeftAlone(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.cluster()
@@ -325,7 +315,7 @@ func TestClustersOfOthersAreLeftAlone(t *testing.T) {
 	before := &corev1.Secret{}
 	w.get(before, "c-talos")
 
-	// Another cluster of the namespace is looked at later, and done.
+	// Once a cluster created later has been reconciled, the manager has seen the other provider's cluster too.
 	w.create(strings.ReplaceAll(clusterYAML, "name: c", "name: d"))
 	w.create(strings.ReplaceAll(clusterConfigYAML, "c}", "d}"))
 
@@ -353,8 +343,8 @@ spec:
   acceptedCAsSecretRef: {name: roots}
 `
 
-// Extra trust roots for a rotation are in the configs of the machines to come; one that is no certificate is named, not quoted.
-func TestAcceptedCAs(t *testing.T) {
+// Extra trust roots for a rotation appear in the configs of new machines. An invalid certificate is named but not quoted.
+func TestAcceptedCAsReachNewMachines(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.cluster()
@@ -372,7 +362,7 @@ func TestAcceptedCAs(t *testing.T) {
 		w.Expect(message).NotTo(ContainSubstring("hunter2"))
 	}
 
-	// A change is noticed, without a label on the user's Secret.
+	// The manager must notice the change although the user's Secret has no label.
 	secret := &corev1.Secret{}
 	w.change(secret, "roots", func() {
 		secret.Data["talos.crt"] = next.Certs.OS.Crt
@@ -386,7 +376,7 @@ func TestAcceptedCAs(t *testing.T) {
 	w.Expect(string(w.ready("cp-1").Data["value"])).To(And(ContainSubstring(encoded), ContainSubstring(line), ContainSubstring(aggregator)))
 	w.Expect(string(w.ready("w-1").Data["value"])).To(And(ContainSubstring(encoded), ContainSubstring(line), Not(ContainSubstring(aggregator))))
 
-	// Later machines get what is true then; the machines that run keep theirs.
+	// New machines get the current trusted CAs; existing machines keep theirs.
 	w.change(secret, "roots", func() { delete(secret.Data, "talos.crt") })
 	w.machine("w-2", worker, "")
 	w.Expect(string(w.ready("w-2").Data["value"])).NotTo(ContainSubstring(encoded))

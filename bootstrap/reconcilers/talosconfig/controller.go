@@ -12,7 +12,6 @@ import (
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/lru"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -23,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 )
 
 // RBAC permissions. Cached kinds do not need get.
@@ -89,7 +89,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 	}
 
 	// The data Secret is garbage collected.
-	if !config.DeletionTimestamp.IsZero() || !r.responsible(config) {
+	if !config.DeletionTimestamp.IsZero() || !watchfilter.Selects(r.WatchFilter, config) {
 		return ctrl.Result{}, nil
 	}
 
@@ -196,9 +196,4 @@ func (r *Reconciler) logOnce(ctx context.Context, config *bootstrapv1.TalosConfi
 	r.told.Add(config.UID, fault.Error())
 
 	return fault
-}
-
-// responsible applies the watch filter, which mapped events bypass.
-func (r *Reconciler) responsible(config *bootstrapv1.TalosConfig) bool {
-	return r.WatchFilter == "" || config.Labels[clusterv1.WatchLabel] == r.WatchFilter
 }

@@ -27,8 +27,8 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 )
 
-// What the API server says is told in the words that it has for a Secret without values.
-func TestNotCreated(t *testing.T) {
+// The condition's message comes from repeating the request without the Secret's values, because a response may quote them.
+func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 	const token = "abcdef.0123456789abcdef"
 
 	config := []byte("version: v1alpha1\nmachine:\n    token: " + token + "\n    hostname: a-long-machine-name\n")
@@ -39,7 +39,7 @@ func TestNotCreated(t *testing.T) {
 	always := func(err error) func(string) error { return func(string) error { return err } }
 
 	tests := map[string]struct {
-		// answer is what the API server says to a Secret with the value.
+		// answer is the API server's response to the request that includes the Secret's value.
 		answer func(value string) error
 		want   string
 	}{
@@ -67,7 +67,7 @@ func TestNotCreated(t *testing.T) {
 			},
 			`The API server rejected Secret a-long-machine-name: secrets "a-long-machine-name" is forbidden: not this: -`,
 		},
-		"a policy that quotes the middle of what is encoded, and minds the value": {
+		"policy that quotes part of the encoded value and depends on it": {
 			func(value string) error {
 				if len(value) < len(token) {
 					return nil
@@ -79,20 +79,20 @@ func TestNotCreated(t *testing.T) {
 			},
 			"The API server rejected Secret a-long-machine-name: Invalid" + withheld,
 		},
-		"a webhook that says no, and nothing else": {
+		"webhook denial without a message": {
 			always(&apierrors.StatusError{ErrStatus: metav1.Status{
 				Status: metav1.StatusFailure, Code: 400, Message: `admission webhook "team.example.com" denied the request: no team`,
 			}}),
 			`The API server rejected Secret a-long-machine-name: admission webhook "team.example.com" denied the request: no team`,
 		},
-		"no refusal":                  {always(apierrors.NewServiceUnavailable("later")), ""},
-		"no refusal, quotes a value":  {func(value string) error { return apierrors.NewInternalError(errors.New("webhook: " + value)) }, ""},
-		"no answer, quotes the value": {func(value string) error { return errors.New("dial: " + value) }, ""},
+		"not a rejection":                 {always(apierrors.NewServiceUnavailable("later")), ""},
+		"not a rejection, quotes a value": {func(value string) error { return apierrors.NewInternalError(errors.New("webhook: " + value)) }, ""},
+		"no response, quotes the value":   {func(value string) error { return errors.New("dial: " + value) }, ""},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			// The API server that refuses is made up: each answer in turn cannot be had of a real one.
+			// The API server is a fake, because a real one cannot be made to return each of these errors.
 			api := interceptor.NewClient(fake.NewClientBuilder().Build(), interceptor.Funcs{
 				Create: func(_ context.Context, _ client.WithWatch, object client.Object, options ...client.CreateOption) error {
 					asked, _ := object.(*corev1.Secret)
@@ -110,7 +110,7 @@ func TestNotCreated(t *testing.T) {
 			}
 
 			if got.bundle.status != metav1.ConditionTrue || got.rendered.status != metav1.ConditionTrue {
-				t.Errorf("got %+v, want what has been rendered to be said", got)
+				t.Errorf("got %+v, want the successful render to be reported", got)
 			}
 
 			if err == nil || errors.Is(err, reconcile.TerminalError(nil)) {
@@ -126,8 +126,8 @@ func TestNotCreated(t *testing.T) {
 	}
 }
 
-// Once a config has been tried to be made, nothing is said to be waited for any more. What is known better stays.
-func TestNotYet(t *testing.T) {
+// After an attempt to create the data Secret, conditions no longer report waiting. More specific conditions are kept.
+func TestWaitingConditionsAreClearedAfterAnAttempt(t *testing.T) {
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}}
 	down := fmt.Errorf("secret c-talos: create: %w", apierrors.NewInternalError(errors.New("failed calling webhook: hunter2")))
 	refused := outcome{dataSecret: bad("NotAvailable", "The API server rejected Secret w-1: no team")}
@@ -140,10 +140,10 @@ func TestNotYet(t *testing.T) {
 		err  error
 		want outcome
 	}{
-		"nothing was found out":           {outcome{}, down, outcome{dataSecret: yet}},
+		"nothing was observed":            {outcome{}, down, outcome{dataSecret: yet}},
 		"rendered, and cannot be written": {made, down, outcome{dataSecret: yet, bundle: made.bundle, rendered: made.rendered}},
 		"no connection":                   {outcome{}, errors.New("dial: hunter2"), outcome{dataSecret: yet}},
-		"another manager was faster":      {outcome{}, fmt.Errorf("own: %w", behind), outcome{}},
+		"another manager won the race":    {outcome{}, fmt.Errorf("own: %w", behind), outcome{}},
 		"refused":                         {refused, down, refused},
 		"paused in the meantime":          {outcome{}, nil, outcome{}},
 	}
@@ -158,8 +158,8 @@ func TestNotYet(t *testing.T) {
 	}
 }
 
-// The content of a pool's Secret that is not written is said to be behind, unless it is about to be looked at again anyway.
-func TestNotUpdated(t *testing.T) {
+// A MachinePool's data Secret that could not be written is reported as stale, unless another reconcile is imminent.
+func TestFailedPoolSecretUpdateIsReported(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "pool"}, Data: map[string][]byte{dataKey: []byte("x")}}
 	denied := &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 400, Message: "hunter2"}}
@@ -168,7 +168,7 @@ func TestNotUpdated(t *testing.T) {
 		answer error
 		want   string
 	}{
-		"a webhook that says no": {denied, "The API server rejected the update of Secret pool: code 400; the response text is omitted because it may quote the Secret"},
+		"webhook denial": {denied, "The API server rejected the update of Secret pool: code 400; the response text is omitted because it may quote the Secret"},
 		"a webhook that is down": {
 			apierrors.NewInternalError(errors.New("hunter2")),
 			"Failed to update Secret pool: the API server returned InternalError; retrying",
@@ -185,18 +185,18 @@ func TestNotUpdated(t *testing.T) {
 			}
 
 			if err == nil || strings.Contains(err.Error(), "hunter2") || errors.Is(err, reconcile.TerminalError(nil)) {
-				t.Errorf("got %v, want an error without the answer's words that is tried again", err)
+				t.Errorf("got %v, want a retryable error that does not quote the response", err)
 			}
 
 			if test.want != "" && got.dataSecretName != "pool" {
-				t.Errorf("got %+v, want the Secret that is there to be told", got)
+				t.Errorf("got %+v, want the existing Secret to be reported", got)
 			}
 		})
 	}
 }
 
-// A Secret that the TalosConfig is not let own is told of, unless the machine needs it no more.
-func TestNotClaimed(t *testing.T) {
+// A failure to take ownership of the data Secret is reported, unless the machine no longer needs it.
+func TestFailedSecretAdoptionIsReported(t *testing.T) {
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}, Data: map[string][]byte{dataKey: []byte("x")}}
 	denied := &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 400, Message: "code 400"}}
 	down := apierrors.NewInternalError(errors.New("down"))
@@ -210,9 +210,9 @@ func TestNotClaimed(t *testing.T) {
 			false, denied,
 			bad("NotAvailable", "The API server rejected the owner reference that protects Secret w-1 from garbage collection: code 400"),
 		},
-		"refused, and the machine runs": {true, denied, good("Available", "")},
-		"down":                          {false, down, verdict{}},
-		"down, and the machine runs":    {true, down, good("Available", "")},
+		"rejected while the machine runs":     {true, denied, good("Available", "")},
+		"down":                                {false, down, verdict{}},
+		"webhook down while the machine runs": {true, down, good("Available", "")},
 	}
 
 	for name, test := range tests {

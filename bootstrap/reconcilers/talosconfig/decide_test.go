@@ -16,8 +16,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// contract: the order of what is waited for, and whose a Secret of the name is.
-func TestDecide(t *testing.T) {
+// contract: the order of the preconditions, and the ownership of an existing Secret with the same name.
+func TestRenderPreconditionsAreCheckedInOrder(t *testing.T) {
 	secretOf := func(refs ...metav1.OwnerReference) *corev1.Secret {
 		return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
 			Name: "w1", OwnerReferences: refs, Labels: map[string]string{clusterv1.ClusterNameLabel: "c"},
@@ -48,14 +48,14 @@ func TestDecide(t *testing.T) {
 		change func(*observation)
 		want   string
 	}{
-		"everything is there":                        {func(*observation) {}, "render"},
+		"all preconditions met":                      {func(*observation) {}, "render"},
 		"no owner":                                   {func(o *observation) { o.owner = nil }, "wait WaitingForOwner"},
 		"no cluster":                                 {func(o *observation) { o.cluster = nil }, "wait WaitingForCluster"},
 		"no infrastructure":                          {func(o *observation) { o.cluster.Status.Initialization.InfrastructureProvisioned = nil }, "wait WaitingForClusterInfrastructureReady"},
 		"no endpoint":                                {func(o *observation) { o.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{} }, "wait WaitingForControlPlaneEndpoint"},
 		"endpoint without port":                      {func(o *observation) { o.cluster.Spec.ControlPlaneEndpoint.Port = 0 }, "wait WaitingForControlPlaneEndpoint"},
-		"cluster is going":                           {func(o *observation) { o.cluster.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)} }, "wait NotAvailable"},
-		"machine is going":                           {func(o *observation) { o.owner.object.SetDeletionTimestamp(&metav1.Time{Time: time.Unix(1, 0)}) }, "wait NotAvailable"},
+		"cluster is being deleted":                   {func(o *observation) { o.cluster.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)} }, "wait NotAvailable"},
+		"machine is being deleted":                   {func(o *observation) { o.owner.object.SetDeletionTimestamp(&metav1.Time{Time: time.Unix(1, 0)}) }, "wait NotAvailable"},
 		"own Secret":                                 {func(o *observation) { o.secret = own }, "keep"},
 		"own Secret, and the cluster is gone":        {func(o *observation) { o.secret, o.cluster = own, nil }, "keep"},
 		"own Secret, and the machine has joined":     {func(o *observation) { o.secret, o.owner.joined = own, true }, "keep"},
@@ -64,39 +64,39 @@ func TestDecide(t *testing.T) {
 		"pool's own Secret, and no endpoint": {func(o *observation) {
 			o.secret, o.owner, o.cluster.Spec.ControlPlaneEndpoint = own, poolOfTest(), clusterv1.APIEndpoint{}
 		}, "keep"},
-		"pool's own Secret, and the pool is going": {func(o *observation) {
+		"pool's own Secret, and the pool is being deleted": {func(o *observation) {
 			o.secret, o.owner = own, poolOfTest()
 			o.owner.object.SetDeletionTimestamp(&metav1.Time{Time: time.Unix(1, 0)})
 		}, "keep"},
-		"pool without Secret":                         {func(o *observation) { o.owner = poolOfTest() }, "render"},
-		"own Secret without its label":                {func(o *observation) { o.secret = unlabelled }, "claim"},
-		"Secret deleted before the machine joined":    {func(o *observation) { o.owner.dataSecretName = "w1" }, "render again"},
-		"Secret deleted before CAPI has seen it":      {func(o *observation) { o.config.Status.Initialization.DataSecretCreated = new(true) }, "render again"},
-		"Secret deleted after the machine joined":     {func(o *observation) { o.owner.dataSecretName, o.owner.joined = "w1", true }, "forgo: Secret w1 does not exist; the machine has joined and does not read it again"},
-		"the same, and a move has dropped the status": {func(o *observation) { o.owner.dataSecretName, o.owner.provisioned = "w1", true }, "wait NotAvailable"},
-		"the same, and the status is there": {func(o *observation) {
+		"pool without Secret":                                      {func(o *observation) { o.owner = poolOfTest() }, "render"},
+		"own Secret without its label":                             {func(o *observation) { o.secret = unlabelled }, "claim"},
+		"Secret deleted before the machine joined":                 {func(o *observation) { o.owner.dataSecretName = "w1" }, "render again"},
+		"Secret deleted before CAPI has seen it":                   {func(o *observation) { o.config.Status.Initialization.DataSecretCreated = new(true) }, "render again"},
+		"Secret deleted after the machine joined":                  {func(o *observation) { o.owner.dataSecretName, o.owner.joined = "w1", true }, "forgo: Secret w1 does not exist; the machine has joined and does not read it again"},
+		"Secret deleted after provisioning, status lost in a move": {func(o *observation) { o.owner.dataSecretName, o.owner.provisioned = "w1", true }, "wait NotAvailable"},
+		"Secret deleted after provisioning, status present": {func(o *observation) {
 			o.owner.dataSecretName, o.owner.provisioned, o.config.Status.Initialization.DataSecretCreated = "w1", true, new(true)
 		}, "render again"},
-		"bootstrap data of another name":               {func(o *observation) { o.owner.dataSecretName = "handmade" }, "adopt handmade"},
-		"Secret without owner, machine boots of it":    {func(o *observation) { o.secret, o.owner.dataSecretName = orphan, "w1" }, "claim"},
-		"the same, of a pool":                          {func(o *observation) { o.secret, o.owner = orphan, poolOfTest(); o.owner.dataSecretName = "w1" }, "claim"},
-		"Secret that a user wrote for the machine":     {func(o *observation) { o.secret, o.owner.dataSecretName = handmade, "w1" }, "adopt w1"},
-		"Secret that a user wrote for the pool":        {func(o *observation) { o.secret, o.owner = handmade, poolOfTest(); o.owner.dataSecretName = "w1" }, "adopt w1"},
-		"Secret of another provider's kind":            {func(o *observation) { o.secret, o.owner.dataSecretName = foreign, "w1" }, "refuse ForeignSecret"},
-		"name of a cluster's own Secret":               {func(o *observation) { o.config.Name = "c-ca" }, "refuse NameReserved"},
-		"name of another cluster's bundle":             {func(o *observation) { o.config.Name = "b-talos" }, "refuse NameReserved"},
-		"name of a kubeconfig":                         {func(o *observation) { o.config.Name = "b-kubeconfig" }, "refuse NameReserved"},
-		"such a name, and there is nothing to make":    {func(o *observation) { o.config.Name, o.owner.joined = "b-talos", true }, "forgo: Secret b-talos does not exist; the machine has joined and does not read it again"},
-		"Secret without owner, machine does not":       {func(o *observation) { o.secret = orphan }, "refuse ForeignSecret"},
-		"Secret of former self, machine boots of it":   {func(o *observation) { o.secret, o.owner.dataSecretName = former, "w1" }, "claim"},
-		"Secret of an earlier machine of the name":     {func(o *observation) { o.secret = former }, "refuse ForeignSecret"},
-		"own Secret, emptied":                          {func(o *observation) { o.secret = emptied }, "keep"},
-		"own Secret, emptied when the machine runs":    {func(o *observation) { o.secret, o.owner.joined = emptied, true }, "forgo: " + empty},
-		"the same of former self":                      {func(o *observation) { o.secret, o.owner.dataSecretName, o.owner.joined = formerEmptied, "w1", true }, "forgo: " + empty},
-		"former self's, when the machine runs":         {func(o *observation) { o.secret, o.owner.dataSecretName, o.owner.joined = former, "w1", true }, "claim"},
-		"another's, when the machine runs":             {func(o *observation) { o.secret, o.owner.dataSecretName, o.owner.joined = other, "w1", true }, "forgo: " + another},
-		"another's, which the machine never booted of": {func(o *observation) { o.secret, o.owner.joined = other, true }, "refuse ForeignSecret"},
-		"Secret of another TalosConfig":                {func(o *observation) { o.secret, o.owner.dataSecretName = other, "w1" }, "refuse ForeignSecret"},
+		"bootstrap data of another name":                   {func(o *observation) { o.owner.dataSecretName = "handmade" }, "adopt handmade"},
+		"unowned Secret that the machine boots from":       {func(o *observation) { o.secret, o.owner.dataSecretName = orphan, "w1" }, "claim"},
+		"unowned Secret that a pool boots from":            {func(o *observation) { o.secret, o.owner = orphan, poolOfTest(); o.owner.dataSecretName = "w1" }, "claim"},
+		"Secret that a user wrote for the machine":         {func(o *observation) { o.secret, o.owner.dataSecretName = handmade, "w1" }, "adopt w1"},
+		"Secret that a user wrote for the pool":            {func(o *observation) { o.secret, o.owner = handmade, poolOfTest(); o.owner.dataSecretName = "w1" }, "adopt w1"},
+		"Secret of another provider's kind":                {func(o *observation) { o.secret, o.owner.dataSecretName = foreign, "w1" }, "refuse ForeignSecret"},
+		"name of a cluster's own Secret":                   {func(o *observation) { o.config.Name = "c-ca" }, "refuse NameReserved"},
+		"name of another cluster's bundle":                 {func(o *observation) { o.config.Name = "b-talos" }, "refuse NameReserved"},
+		"name of a kubeconfig":                             {func(o *observation) { o.config.Name = "b-kubeconfig" }, "refuse NameReserved"},
+		"reserved name with nothing to create":             {func(o *observation) { o.config.Name, o.owner.joined = "b-talos", true }, "forgo: Secret b-talos does not exist; the machine has joined and does not read it again"},
+		"unowned Secret that the machine does not use":     {func(o *observation) { o.secret = orphan }, "refuse ForeignSecret"},
+		"predecessor's Secret that the machine boots from": {func(o *observation) { o.secret, o.owner.dataSecretName = former, "w1" }, "claim"},
+		"Secret of an earlier machine of the name":         {func(o *observation) { o.secret = former }, "refuse ForeignSecret"},
+		"own Secret, emptied":                              {func(o *observation) { o.secret = emptied }, "keep"},
+		"own Secret, emptied when the machine runs":        {func(o *observation) { o.secret, o.owner.joined = emptied, true }, "forgo: " + empty},
+		"predecessor's Secret, emptied":                    {func(o *observation) { o.secret, o.owner.dataSecretName, o.owner.joined = formerEmptied, "w1", true }, "forgo: " + empty},
+		"predecessor's Secret, machine running":            {func(o *observation) { o.secret, o.owner.dataSecretName, o.owner.joined = former, "w1", true }, "claim"},
+		"foreign Secret, machine running":                  {func(o *observation) { o.secret, o.owner.dataSecretName, o.owner.joined = other, "w1", true }, "forgo: " + another},
+		"foreign Secret that the machine never used":       {func(o *observation) { o.secret, o.owner.joined = other, true }, "refuse ForeignSecret"},
+		"Secret of another TalosConfig":                    {func(o *observation) { o.secret, o.owner.dataSecretName = other, "w1" }, "refuse ForeignSecret"},
 	}
 
 	for name, test := range tests {
@@ -111,7 +111,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// completeObservation is one in which everything is ready for a first render.
+// completeObservation returns an observation in which everything is ready for the first render.
 func completeObservation() observation {
 	return observation{
 		config: &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w1", UID: "uid-now"}},

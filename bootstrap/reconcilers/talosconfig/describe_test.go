@@ -16,8 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// What the annotations say goes into the status only as far as the CRD takes it.
-func TestDescriptionOf(t *testing.T) {
+func TestAnnotationsReachTheStatusOnlyWithinCRDLimits(t *testing.T) {
 	hash := strings.Repeat("0a", 32)
 	good := bootstrapv1.RenderedInput{Kind: "Machine", Name: "w-1", Generation: new(int64(1)), Layer: "Base"}
 
@@ -40,25 +39,25 @@ func TestDescriptionOf(t *testing.T) {
 		contract, hash, inputs string
 		want                   description
 	}{
-		"good":                    {"v1.14", hash, encode(good), description{"v1.14", hash, []bootstrapv1.RenderedInput{good}}},
-		"the longest":             {"v1.14", hash, encode(input(longest)), description{"v1.14", hash, []bootstrapv1.RenderedInput{input(longest)}}},
-		"nothing":                 {},
-		"contract that is none":   {contract: "latest"},
-		"contract that is long":   {contract: "v1.1400"},
-		"hash that is short":      {hash: hash[1:]},
-		"hash that is long":       {hash: hash + "0a"},
-		"hash that is no hash":    {hash: strings.Repeat("x", 64)},
-		"inputs that are no JSON": {inputs: "["},
-		"inputs of another sort":  {inputs: `{"kind": "Machine"}`},
-		"inputs that are null":    {inputs: "null"},
-		"one broken among the good": {
+		"good":                     {"v1.14", hash, encode(good), description{"v1.14", hash, []bootstrapv1.RenderedInput{good}}},
+		"maximum lengths":          {"v1.14", hash, encode(input(longest)), description{"v1.14", hash, []bootstrapv1.RenderedInput{input(longest)}}},
+		"nothing":                  {},
+		"invalid contract":         {contract: "latest"},
+		"contract that is long":    {contract: "v1.1400"},
+		"hash that is short":       {hash: hash[1:]},
+		"hash that is long":        {hash: hash + "0a"},
+		"invalid hash":             {hash: strings.Repeat("x", 64)},
+		"inputs are not JSON":      {inputs: "["},
+		"inputs of the wrong type": {inputs: `{"kind": "Machine"}`},
+		"inputs that are null":     {inputs: "null"},
+		"one invalid input among valid ones": {
 			inputs: encode(good, input(func(i *bootstrapv1.RenderedInput) { i.Kind = "" }), good),
 			want:   description{inputs: []bootstrapv1.RenderedInput{good, good}},
 		},
-		"of the Secret's own name": {
+		"input with the Secret's own name": {
 			inputs: encode(input(func(i *bootstrapv1.RenderedInput) { i.Name = "" })), want: description{inputs: []bootstrapv1.RenderedInput{good}},
 		},
-		"broken ones": {
+		"invalid inputs": {
 			inputs: encode(
 				input(func(i *bootstrapv1.RenderedInput) { i.Layer = "" }),
 				input(func(i *bootstrapv1.RenderedInput) { longest(i); i.Kind += "x" }),
@@ -68,7 +67,7 @@ func TestDescriptionOf(t *testing.T) {
 			),
 			want: description{inputs: []bootstrapv1.RenderedInput{}},
 		},
-		"too many": {
+		"too many inputs": {
 			inputs: encode(slices.Repeat([]bootstrapv1.RenderedInput{good}, maxInputs+1)...),
 			want:   description{inputs: slices.Repeat([]bootstrapv1.RenderedInput{good}, maxInputs)},
 		},
@@ -88,8 +87,9 @@ func TestDescriptionOf(t *testing.T) {
 	}
 }
 
-// Of two machines that are rendered from the same objects, the same is noted, which a cache keeps once; and each reads its own names there.
-func TestDescribeNamesOthersOnly(t *testing.T) {
+// The data Secrets of two machines rendered from the same objects get identical annotations, which the cache stores once. Each status still
+// shows the machine's own names.
+func TestDataSecretAnnotationsOmitTheMachinesOwnNames(t *testing.T) {
 	noted := map[string]bool{}
 
 	for _, name := range []string{"w-1", "w-2"} {
@@ -119,7 +119,7 @@ func TestDescribeNamesOthersOnly(t *testing.T) {
 	}
 
 	if len(noted) != 1 {
-		t.Errorf("the machines are told apart by what is noted: %v", noted)
+		t.Errorf("the annotations differ between machines: %v", noted)
 	}
 }
 

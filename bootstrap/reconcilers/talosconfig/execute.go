@@ -21,6 +21,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/metrics"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/prose"
@@ -157,7 +158,7 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 		return failed(in, err)
 	}
 
-	config, err := r.renderConfig(ctx, in)
+	config, err := r.renderConfig(ctx, observed, in)
 	if err != nil {
 		return failed(in, err)
 	}
@@ -191,10 +192,29 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 }
 
 // renderConfig renders the config of resolved inputs.
-func (r *Reconciler) renderConfig(ctx context.Context, in renderInputs) (machineconfig.Config, error) {
+func (r *Reconciler) renderConfig(ctx context.Context, observed inputs.Observed, in renderInputs) (machineconfig.Config, error) {
+	machines, err := r.Inputs.Machines(ctx, observed)
+	if err != nil {
+		return machineconfig.Config{}, err
+	}
+
+	in.render.FirstInstall, in.render.Machines = true, machines
+
 	began := r.Clock.Now()
 	config, err := machineconfig.Render(in.render)
 	metrics.RenderTook(r.Clock.Since(began))
+
+	// Settings that other nodes already run must keep working. Finding them reads every Machine, so it is done only after an error.
+	if machineconfig.ReasonOf(err) == machineconfig.ReasonValidationFailed {
+		var joinedErr error
+
+		in.render.Joined, joinedErr = r.Inputs.Joined(ctx, observed)
+		in.render.InUse, err = r.Inputs.InUse(ctx, observed)
+
+		if err = errors.Join(err, joinedErr); err == nil {
+			config, err = machineconfig.Render(in.render)
+		}
+	}
 
 	if err != nil {
 		return machineconfig.Config{}, err

@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// A render that fails by turns for want of a right and of an answer is not written of with each try.
-func TestExplainedFaultStays(t *testing.T) {
+// A render that alternates between RBAC errors and timeouts does not cause a status write on every attempt.
+func TestAlternatingErrorsDoNotRewriteTheStatus(t *testing.T) {
 	down := apierrors.NewInternalError(errors.New("hunter2"))
 	denied := apierrors.NewForbidden(schema.GroupResource{Resource: "secrets"}, "registry", errors.New("hunter2"))
 	clock := clocktesting.NewFakePassiveClock(time.Now())
@@ -45,7 +45,7 @@ func TestExplainedFaultStays(t *testing.T) {
 	} {
 		clock.SetTime(clock.Now().Add(try.after))
 
-		// As when the Secret could not be created: of the rest is known that it is well.
+		// Start from the state after a failure to create the Secret: all other steps have succeeded.
 		done := outcome{bundle: good(bootstrapv1.SecretsBundleAvailableReason, "")}
 
 		got := r.explain(seen, render{}, done, try.fault)
@@ -55,8 +55,7 @@ func TestExplainedFaultStays(t *testing.T) {
 	}
 }
 
-// A cache that is behind is waited for, and said to be when that lasts.
-func TestMomentaryFault(t *testing.T) {
+func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 	clock := clocktesting.NewFakePassiveClock(time.Now())
 	r := &Reconciler{failing: reporting.NewFailing(clock)}
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w-1", UID: "uid"}}
@@ -80,8 +79,8 @@ func TestMomentaryFault(t *testing.T) {
 	}
 }
 
-// What is said of a bundle's time ends by no event.
-func TestNoticeIsLookedAtAgain(t *testing.T) {
+// No watch event signals that a bundle's CAs have become valid, so the reconciler must requeue.
+func TestBundleThatIsNotYetValidIsRequeued(t *testing.T) {
 	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticeDelay} {
 		if got := noticed(outcome{bundle: good(bootstrapv1.SecretsBundleAvailableReason, message)}); got.RequeueAfter != want {
 			t.Errorf("%q: got %s", message, got.RequeueAfter)
@@ -93,9 +92,9 @@ func TestNoticeIsLookedAtAgain(t *testing.T) {
 	}
 }
 
-// Whatever step fails for nothing that a user has written, what waits for it says so, with what is to be done, and in words of its own; what
-// waits for nothing says nothing.
-func TestExplain(t *testing.T) {
+// When a step fails for a reason other than user input, the conditions that depend on it report the failure and the remedy, without quoting
+// the error. Other conditions are unchanged.
+func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 	down := apierrors.NewInternalError(errors.New("hunter2"))
 	denied := fmt.Errorf("resolve: %w", &secrets.ReadError{
 		Object: "Secret registry", Err: apierrors.NewForbidden(schema.GroupResource{Resource: "secrets"}, "registry", errors.New("hunter2")),
@@ -108,23 +107,23 @@ func TestExplain(t *testing.T) {
 		next  step
 		fault error
 
-		// has says that the TalosConfig has its Secret.
+		// has is true if the TalosConfig's data Secret exists.
 		has bool
 
-		// at once and after a while: the condition, and what its message has. Empty: nothing is said.
+		// Substrings of the condition's message, immediately and after a delay. Empty means that nothing is reported.
 		atOnce, later, condition string
 	}{
-		"a render without a right":                {render{}, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},
-		"a render without an answer":              {render{}, down, false, "see the controller logs for the error", "see the controller logs for the error", bootstrapv1.TalosConfigDataSecretAvailableCondition},
-		"a pool without a right":                  {refresh{secret}, denied, true, right, right, bootstrapv1.TalosConfigConfigRenderedCondition},
-		"a pool without an answer":                {refresh{secret}, down, true, "", reporting.Unanswered, bootstrapv1.TalosConfigConfigRenderedCondition},
-		"nothing is known, without a right":       {nil, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},
-		"nothing is known, without an answer":     {nil, down, false, "", reporting.Unanswered, bootstrapv1.TalosConfigDataSecretAvailableCondition},
-		"a restored machine, without an answer":   {claim{secret}, down, false, "", reporting.Unanswered, bootstrapv1.TalosConfigDataSecretAvailableCondition},
-		"a machine that has its Secret":           {keep{secret}, down, true, "", "", ""},
-		"a machine that has its Secret, no right": {keep{secret}, denied, true, "", "", ""},
-		"a render that somebody has been before":  {render{}, apierrors.NewConflict(schema.GroupResource{}, "w-1", nil), false, "", "", ""},
-		"nothing has failed":                      {render{}, nil, false, "", "", ""},
+		"render is forbidden":                    {render{}, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"render times out":                       {render{}, down, false, "see the controller logs for the error", "see the controller logs for the error", bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"pool is forbidden":                      {refresh{secret}, denied, true, right, right, bootstrapv1.TalosConfigConfigRenderedCondition},
+		"pool times out":                         {refresh{secret}, down, true, "", reporting.Unanswered, bootstrapv1.TalosConfigConfigRenderedCondition},
+		"nothing observed, forbidden":            {nil, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"nothing observed, timeout":              {nil, down, false, "", reporting.Unanswered, bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"restored machine, timeout":              {claim{secret}, down, false, "", reporting.Unanswered, bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"a machine that has its Secret":          {keep{secret}, down, true, "", "", ""},
+		"machine that has its Secret, forbidden": {keep{secret}, denied, true, "", "", ""},
+		"render loses a race":                    {render{}, apierrors.NewConflict(schema.GroupResource{}, "w-1", nil), false, "", "", ""},
+		"nothing has failed":                     {render{}, nil, false, "", "", ""},
 	}
 
 	for name, test := range tests {
@@ -138,18 +137,18 @@ func TestExplain(t *testing.T) {
 			}
 
 			for _, want := range []string{test.atOnce, test.later} {
-				said := r.explain(observation{config: config}, test.next, outcome{}, test.fault)
+				reported := r.explain(observation{config: config}, test.next, outcome{}, test.fault)
 
 				if want == "" {
-					if said != (outcome{}) {
-						t.Errorf("got %+v, want nothing", said)
+					if reported != (outcome{}) {
+						t.Errorf("got %+v, want nothing", reported)
 					}
 				} else {
 					got := map[string]verdict{
-						bootstrapv1.TalosConfigDataSecretAvailableCondition: said.dataSecret, bootstrapv1.TalosConfigConfigRenderedCondition: said.rendered,
+						bootstrapv1.TalosConfigDataSecretAvailableCondition: reported.dataSecret, bootstrapv1.TalosConfigConfigRenderedCondition: reported.rendered,
 					}[test.condition]
 					if diff := cmp.Diff(metav1.ConditionFalse, got.status); diff != "" || !strings.Contains(got.message, want) || strings.Contains(got.message, "hunter2") {
-						t.Errorf("got %+v, want %q; %s", said, want, diff)
+						t.Errorf("got %+v, want %q; %s", reported, want, diff)
 					}
 				}
 

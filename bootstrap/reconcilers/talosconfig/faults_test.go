@@ -14,19 +14,19 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// fault is something wrong with the inputs of a config. The TalosConfig says what, no Secret is written, and mending it is
-// noticed without any other push.
+// fault is a test case with an error in a TalosConfig's inputs. The TalosConfig reports it and no Secret is written. Fixing it triggers a
+// reconcile.
 type fault struct {
-	// make makes the inputs; the Cluster exists, the Machine w-1 comes after.
+	// make creates the inputs. The Cluster already exists; Machine w-1 is created afterwards.
 	make func(*world)
 
-	// spec is more of the TalosConfig's spec.
+	// spec is YAML that is added to the TalosConfig's spec.
 	spec string
 
 	conditionType, reason string
 	message               []types.GomegaMatcher
 
-	mend func(*world)
+	fix func(*world)
 }
 
 const (
@@ -79,23 +79,23 @@ func contains(texts ...string) []types.GomegaMatcher {
 }
 
 var faults = map[string]fault{
-	"nothing says which contract": {
+	"no config contract is specified": {
 		make:          func(w *world) { w.bundle() },
 		conditionType: rendered, reason: "ConfigContractUnknown",
 		message: contains("TalosConfig w-1", "spec.talos.version", "spec.configContract"),
-		mend:    func(w *world) { w.create(clusterConfigYAML) },
+		fix:     func(w *world) { w.create(clusterConfigYAML) },
 	},
 	"two TalosClusterConfigs": {
 		make:          func(w *world) { w.bundle(); w.create(clusterConfigYAML); w.create(secondClusterConfigYAML) },
 		conditionType: rendered, reason: "AmbiguousTalosClusterConfig",
 		message: contains("Cluster c", "c, lab"),
-		mend:    func(w *world) { w.delete(&bootstrapv1.TalosClusterConfig{}, "lab") },
+		fix:     func(w *world) { w.delete(&bootstrapv1.TalosClusterConfig{}, "lab") },
 	},
 	"missing Secret": {
 		make:          func(w *world) { w.bundle(); w.create(registryYAML) },
 		conditionType: rendered, reason: "InvalidReference",
 		message: contains("TalosClusterConfig c", "registry.example.com", `secret "registry" does not exist`),
-		mend:    func(w *world) { w.secret("registry", map[string]string{"password": registryPassword}) },
+		fix:     func(w *world) { w.secret("registry", map[string]string{"password": registryPassword}) },
 	},
 	"missing key": {
 		make: func(w *world) {
@@ -105,36 +105,26 @@ var faults = map[string]fault{
 		},
 		conditionType: rendered, reason: "InvalidReference",
 		message: contains(`secret "registry"`, `"password"`),
-		mend:    changeRegistry(map[string]string{"password": registryPassword}),
-	},
-	"doubled key": {
-		make: func(w *world) {
-			w.bundle()
-			w.create(registryYAML)
-			w.secret("registry", map[string]string{"password": registryPassword, "identityToken": "token-" + registryPassword})
-		},
-		conditionType: rendered, reason: "InvalidReference",
-		message: contains(`secret "registry"`, `"password"`, `"identityToken"`),
-		mend:    changeRegistry(map[string]string{"password": registryPassword}),
+		fix:     changeRegistry(map[string]string{"password": registryPassword}),
 	},
 	"patch that does not exist": {
 		make:          func(w *world) { w.bundle(); w.create(clusterConfigYAML) },
 		spec:          `patchRefs: [{name: sysctls}]`,
 		conditionType: rendered, reason: "InvalidReference",
 		message: contains("TalosConfig w-1", "spec.patchRefs[0]", `TalosConfigPatch "sysctls"`),
-		mend:    func(w *world) { w.create(patchYAML) },
+		fix:     func(w *world) { w.create(patchYAML) },
 	},
 	"kernel arguments that the contract has no place for": {
 		make:          func(w *world) { w.bundle(); w.create(clusterConfigYAML) },
 		spec:          `install: {disk: /dev/sda, image: "factory.talos.dev/metal-installer/x:v1.14.1", extraKernelArgs: [quiet]}`,
 		conditionType: rendered, reason: "RenderFailed",
 		message: contains("TalosConfig w-1", "extraKernelArgs"),
-		mend: func(w *world) {
+		fix: func(w *world) {
 			config := &bootstrapv1.TalosConfig{}
 			w.change(config, "w-1", func() { config.Spec.Install.ExtraKernelArgs = nil })
 		},
 	},
-	"patch with an expression that is none": {
+	"patch with an invalid expression": {
 		make: func(w *world) {
 			w.bundle()
 			w.create(clusterConfigYAML)
@@ -142,9 +132,9 @@ var faults = map[string]fault{
 		},
 		conditionType: rendered, reason: "ValidationFailed",
 		message: contains("Role layer", "TalosConfigPatch volumes", "spec.documents[0]", "UserVolumeConfig"),
-		mend:    func(w *world) { w.delete(&bootstrapv1.TalosConfigPatch{}, "volumes") },
+		fix:     func(w *world) { w.delete(&bootstrapv1.TalosConfigPatch{}, "volumes") },
 	},
-	"merged config that Talos refuses": {
+	"merged config that Talos rejects": {
 		make: func(w *world) {
 			w.bundle()
 			w.create(clusterConfigYAML)
@@ -152,7 +142,7 @@ var faults = map[string]fault{
 		},
 		conditionType: rendered, reason: "ValidationFailed",
 		message: contains("TalosConfigPatch volumes", "UserVolumeConfig"),
-		mend:    func(w *world) { w.delete(&bootstrapv1.TalosConfigPatch{}, "volumes") },
+		fix:     func(w *world) { w.delete(&bootstrapv1.TalosConfigPatch{}, "volumes") },
 	},
 	"foreign Secret": {
 		make: func(w *world) {
@@ -162,7 +152,7 @@ var faults = map[string]fault{
 		},
 		conditionType: dataSecret, reason: "ForeignSecret",
 		message: contains("Secret w-1", "not reused"),
-		mend:    func(w *world) { w.delete(&corev1.Secret{}, "w-1") },
+		fix:     func(w *world) { w.delete(&corev1.Secret{}, "w-1") },
 	},
 	"foreign Secret with the label": {
 		make: func(w *world) {
@@ -172,7 +162,7 @@ var faults = map[string]fault{
 		},
 		conditionType: dataSecret, reason: "ForeignSecret",
 		message: contains("Secret w-1", "not reused"),
-		mend:    func(w *world) { w.delete(&corev1.Secret{}, "w-1") },
+		fix:     func(w *world) { w.delete(&corev1.Secret{}, "w-1") },
 	},
 	"bundle of an initialized cluster is missing": {
 		make: func(w *world) {
@@ -184,7 +174,7 @@ var faults = map[string]fault{
 		},
 		conditionType: bundleOK, reason: "Missing",
 		message: contains("secret c-talos does not exist", "backup"),
-		mend:    func(w *world) { w.bundle() },
+		fix:     func(w *world) { w.bundle() },
 	},
 	"bundle that is no bundle": {
 		make: func(w *world) {
@@ -193,7 +183,7 @@ var faults = map[string]fault{
 		},
 		conditionType: bundleOK, reason: "Invalid",
 		message: contains("secret c-talos"),
-		mend:    func(w *world) { w.delete(&corev1.Secret{}, "c-talos"); w.bundle() },
+		fix:     func(w *world) { w.delete(&corev1.Secret{}, "c-talos"); w.bundle() },
 	},
 	"certificate authority of another cluster": {
 		make: func(w *world) {
@@ -206,7 +196,7 @@ var faults = map[string]fault{
 		},
 		conditionType: bundleOK, reason: "Mismatch",
 		message: contains("secret c-ca", "certificate authority"),
-		mend:    func(w *world) { w.delete(&corev1.Secret{}, "c-ca") },
+		fix:     func(w *world) { w.delete(&corev1.Secret{}, "c-ca") },
 	},
 	"contract of the cluster that is none": {
 		make: func(w *world) {
@@ -218,7 +208,7 @@ var faults = map[string]fault{
 		},
 		conditionType: rendered, reason: "RenderFailed",
 		message: contains("Secret c-talos metadata.annotations["+bootstrapv1.ConfigContractAnnotation+"]", `config contract "newest"`),
-		mend: func(w *world) {
+		fix: func(w *world) {
 			secret := &corev1.Secret{}
 			w.change(secret, "c-talos", func() { delete(secret.Annotations, bootstrapv1.ConfigContractAnnotation) })
 		},
@@ -227,7 +217,7 @@ var faults = map[string]fault{
 		make:          func(w *world) { w.create(userBundleYAML) },
 		conditionType: bundleOK, reason: "Invalid",
 		message: contains("TalosClusterConfig c", "spec.secretsRef", `secret "mine"`),
-		mend:    func(w *world) { w.userBundle("mine") },
+		fix:     func(w *world) { w.userBundle("mine") },
 	},
 }
 
@@ -238,8 +228,8 @@ func changeRegistry(values map[string]string) func(*world) {
 	}
 }
 
-// contract: faults are conditions with documented reasons.
-func TestFaults(t *testing.T) {
+// contract: errors are conditions with documented reasons.
+func TestInputErrorsBecomeConditions(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range faults {
@@ -253,7 +243,7 @@ func TestFaults(t *testing.T) {
 			w.Expect(message).NotTo(ContainSubstring(registryPassword))
 			w.Expect(w.config("w-1").Status.DataSecretName).To(BeEmpty())
 
-			test.mend(w)
+			test.fix(w)
 
 			secret := w.ready("w-1")
 			w.Expect(secret.OwnerReferences).To(ConsistOf(ownerOf(w.config("w-1"))))

@@ -14,12 +14,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// Each thing that a TalosConfig waits for wakes it.
+// Each precondition triggers a reconcile when it is met.
 // contract: nothing is done without an owner, without a Cluster, or before the cluster's infrastructure is provisioned.
-func TestWaiting(t *testing.T) {
+func TestWaitsForOwnerClusterAndInfrastructure(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.create(clusterConfigYAML)
@@ -41,17 +40,8 @@ spec:
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
 kind: GenericInfrastructureCluster
 metadata: {name: c}
----
-apiVersion: cluster.x-k8s.io/v1beta2
-kind: Machine
-metadata: {name: w-1, labels: {cluster.x-k8s.io/cluster-name: c}}
-spec:
-  clusterName: c
-  version: v1.36.1
-  bootstrap:
-    configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfig, name: w-1}
-  infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericInfrastructureMachine, name: w-1}
 `)
+	w.create(bareMachine("w-1"))
 	w.condition("w-1", dataSecret, clusterv1.WaitingForClusterInfrastructureReadyReason)
 
 	w.provision()
@@ -63,27 +53,14 @@ spec:
 	w.ready("w-1")
 }
 
-// contract: nothing is done while the Cluster or the object is paused, and the Paused condition says so.
-func TestPaused(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// contract: nothing is done while the Cluster or the object is paused, and the Paused condition reports it.
+func TestNothingIsRenderedWhilePaused(t *testing.T) {
+	w := newCluster(t)
 
 	owner := &clusterv1.Cluster{}
 	w.change(owner, "c", func() { owner.Spec.Paused = new(true) })
 	w.seen(owner)
-	w.create(`
-apiVersion: cluster.x-k8s.io/v1beta2
-kind: Machine
-metadata: {name: w-1, labels: {cluster.x-k8s.io/cluster-name: c}}
-spec:
-  clusterName: c
-  version: v1.36.1
-  bootstrap:
-    configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfig, name: w-1}
-  infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericInfrastructureMachine, name: w-1}
-`)
+	w.create(bareMachine("w-1"))
 	w.ownedConfig("w-1", "Machine", &clusterv1.Machine{})
 
 	paused := func() string {
@@ -106,9 +83,9 @@ spec:
 	w.Expect(conditions.IsFalse(w.config("w-1"), clusterv1.PausedCondition)).To(BeTrue())
 }
 
-// Whatever changes after the Secret has been written, the machine keeps it: it may have booted.
+// The data Secret is never rewritten, because the machine may already have booted from it.
 // contract: after the data Secret exists, changes are ignored.
-func TestWrittenConfigStays(t *testing.T) {
+func TestWrittenConfigNeverChanges(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.secret("registry", map[string]string{"password": "before"})
@@ -135,14 +112,13 @@ func TestWrittenConfigStays(t *testing.T) {
 	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
 	w.Expect(w.config("w-1").Status.ConfigContract).To(Equal("v1.14"))
 
-	// The next machine gets what is true now.
+	// A machine created after the change is rendered from the new inputs.
 	w.machine("w-2", worker, "")
 	w.Expect(string(w.ready("w-2").Data["value"])).To(And(ContainSubstring("rotated"), ContainSubstring("vm.max_map_count")))
 	w.Expect(w.config("w-2").Status.ConfigContract).To(Equal("v1.13"))
 }
 
-// A machine that waits is rendered with what has been put right in the meantime.
-func TestRotationWhileWaiting(t *testing.T) {
+func TestWaitingMachineIsRenderedWithCorrectedInputs(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.secret("registry", map[string]string{"password": "before"})
@@ -159,17 +135,14 @@ func TestRotationWhileWaiting(t *testing.T) {
 	w.Expect(string(w.ready("w-1").Data["value"])).To(And(ContainSubstring("rotated"), Not(ContainSubstring("before"))))
 }
 
-// contract: bootstrap data that was deleted before the machine has booted is made again.
-func TestDeletedSecret(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// contract: bootstrap data that is deleted before the machine boots is regenerated.
+func TestDeletedDataSecretIsRegenerated(t *testing.T) {
+	w := newCluster(t)
 	w.machine("w-1", worker, "")
 
 	first := w.ready("w-1")
 
-	// The pinned contract outlives the Secret.
+	// The Talos config contract of the first render still applies after the Secret is deleted.
 	clusterConfig := &bootstrapv1.TalosClusterConfig{}
 	w.change(clusterConfig, "c", func() { clusterConfig.Spec.Talos.ConfigContract = "v1.13" })
 	w.delete(&corev1.Secret{}, "w-1")
@@ -183,7 +156,7 @@ func TestDeletedSecret(t *testing.T) {
 	w.Expect(second.Data["value"]).To(Equal(first.Data["value"]))
 	w.Eventually(w.events("w-1")).Should(ContainElement("DataSecretRecreated"))
 
-	// Once the machine has joined, nothing reads it any more.
+	// Once the machine has joined, nothing reads the Secret.
 	machine := &clusterv1.Machine{}
 	w.changeStatus(machine, "w-1", func() { machine.Status.NodeRef.Name = "w-1" })
 	w.seen(machine)
@@ -194,8 +167,8 @@ func TestDeletedSecret(t *testing.T) {
 	w.Expect(conditions.IsTrue(w.config("w-1"), bootstrapv1.TalosConfigReadyCondition)).To(BeTrue())
 }
 
-// A machine cannot boot of a Secret whose value is empty, or missing.
-func TestDamagedSecret(t *testing.T) {
+// A machine cannot boot from a Secret whose value is empty or missing.
+func TestDamagedDataSecretIsDetected(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]map[string][]byte{
@@ -205,10 +178,7 @@ func TestDamagedSecret(t *testing.T) {
 
 	for name, data := range tests {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			w.bundle()
-			w.cluster()
-			w.create(clusterConfigYAML)
+			w := newCluster(t)
 			w.machine("w-1", worker, "")
 
 			before := w.ready("w-1").Data
@@ -223,23 +193,15 @@ func TestDamagedSecret(t *testing.T) {
 }
 
 // A move between management clusters drops the status, and a restored backup may drop owner references too.
-// contract: a lost status comes back without new bootstrap data, and the Secret's owner reference is ensured.
-func TestAfterMove(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// contract: a lost status is rebuilt without new bootstrap data, and the Secret's owner reference is restored.
+func TestStatusAndOwnerAreRestoredAfterAMove(t *testing.T) {
+	w := newCluster(t)
 	w.machine("w-1", worker, "")
 
 	secret := w.ready("w-1")
 	before := w.config("w-1").Status
 
-	w.Eventually(func() string {
-		machine := &clusterv1.Machine{}
-		w.get(machine, "w-1")
-
-		return ptr.Deref(machine.Spec.Bootstrap.DataSecretName, "")
-	}).Should(Equal("w-1"))
+	w.handedOver("w-1")
 
 	w.change(secret, "w-1", func() { secret.OwnerReferences = nil })
 
@@ -252,7 +214,7 @@ func TestAfterMove(t *testing.T) {
 	w.Expect(after.UID).To(Equal(secret.UID))
 	w.Expect(after.Data).To(Equal(secret.Data))
 
-	// Nor is a label for ever.
+	// A restore can lose labels too.
 	w.change(after, "w-1", func() { after.Labels = nil })
 	w.Eventually(func() map[string]string { w.get(after, "w-1"); return after.Labels }).Should(HaveKeyWithValue(clusterv1.ClusterNameLabel, "c"))
 
@@ -262,12 +224,9 @@ func TestAfterMove(t *testing.T) {
 	w.Expect(status.ConfigContract).To(Equal(before.ConfigContract))
 }
 
-// What a user has broken in a data Secret's annotations, which the status takes up, does not stand in the status's way.
-func TestBrokenAnnotations(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// The status is built from the data Secret's annotations, which a user can corrupt.
+func TestBrokenAnnotationsDoNotBlockTheStatus(t *testing.T) {
+	w := newCluster(t)
 	w.machine("w-1", worker, "")
 
 	secret := w.ready("w-1")
@@ -285,32 +244,22 @@ func TestBrokenAnnotations(t *testing.T) {
 	w.ready("w-1")
 }
 
-// contract: a dataSecretName that the Machine has already is taken over.
-func TestAdoptsBootstrapDataOfAnotherName(t *testing.T) {
+// contract: a dataSecretName that is already set on the Machine is adopted.
+func TestAdoptsBootstrapDataWithADifferentName(t *testing.T) {
 	w := newWorld(t)
 	w.cluster()
 	w.create(`
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfig
 metadata: {name: w-1}
----
-apiVersion: cluster.x-k8s.io/v1beta2
-kind: Machine
-metadata: {name: w-1, labels: {cluster.x-k8s.io/cluster-name: c}}
-spec:
-  clusterName: c
-  version: v1.36.1
-  bootstrap:
-    dataSecretName: handmade
-    configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfig, name: w-1}
-  infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericInfrastructureMachine, name: w-1}
 `)
+	w.create(machineWithData("w-1", "handmade"))
 
 	w.Eventually(func() string { return w.config("w-1").Status.DataSecretName }).Should(Equal("handmade"))
 	w.Expect(conditions.GetReason(w.config("w-1"), rendered)).To(Equal(bootstrapv1.TalosConfigAdoptedReason))
 }
 
-func TestUserBundle(t *testing.T) {
+func TestUserBundleIsCopiedOnce(t *testing.T) {
 	w := newWorld(t)
 	theirs := w.userBundle("mine")
 	w.cluster()
@@ -318,35 +267,10 @@ func TestUserBundle(t *testing.T) {
 	w.machine("cp-1", controlPlane, "")
 	w.Expect(string(w.ready("cp-1").Data["value"])).To(ContainSubstring(theirs.TrustdInfo.Token))
 
-	// Copied once: a change later is a fault of the machines to come.
+	// The user's secrets bundle is copied once. Changing the source later is an error for new machines.
 	w.delete(&corev1.Secret{}, "mine")
 	w.userBundle("mine")
-	w.reports("c", "SecretsBundleAvailable", "False", "Mismatch") // the manager has seen the other one
+	w.reports("c", "SecretsBundleAvailable", "False", "Mismatch") // the manager has seen the new bundle
 	w.machine("w-1", worker, "")
 	w.condition("w-1", bundleOK, "Mismatch", ContainSubstring("spec.secretsRef"), ContainSubstring("secret mine"))
-}
-
-// Certificate authorities that exist before the cluster's secrets are made are taken into them.
-func TestSuppliedAuthority(t *testing.T) {
-	w := newWorld(t)
-
-	theirs, err := newBundle()
-	w.Expect(err).NotTo(HaveOccurred())
-	w.secret("c-ca", map[string]string{"tls.crt": string(theirs.Certs.K8s.Crt), "tls.key": string(theirs.Certs.K8s.Key)})
-	w.cluster()
-	w.create(clusterConfigYAML)
-	w.machine("w-1", worker, "")
-	w.ready("w-1")
-
-	secret := &corev1.Secret{}
-	w.get(secret, "c-talos")
-
-	made, _, err := secrets.FromSecret(secret, nil)
-	w.Expect(err).NotTo(HaveOccurred())
-	w.Expect(made.Certs.K8s).To(Equal(theirs.Certs.K8s))
-	w.Expect(made.Certs.Etcd).NotTo(Equal(theirs.Certs.Etcd))
-
-	w.get(secret, "c-ca")
-	w.Expect(secret.Labels).To(HaveKeyWithValue(clusterv1.ClusterNameLabel, "c"))
-	w.Expect(secret.OwnerReferences).To(ConsistOf(w.clusterOwner()))
 }

@@ -7,16 +7,15 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// A bundle that is lost while machines carry its secrets is never made again, whatever the Cluster's status says.
-func TestLostBundle(t *testing.T) {
+// A lost secrets bundle is not regenerated while any machine uses its secrets, regardless of the Cluster's status.
+func TestLostBundleIsNeverRegenerated(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]func(*world){
-		"before the control plane answers": func(*world) {},
+		"before the control plane responds": func(*world) {},
 		"after a move, which drops the status": func(w *world) {
 			owner := &clusterv1.Cluster{}
 			w.changeStatus(owner, "c", func() { owner.Status.Initialization.ControlPlaneInitialized = new(true) })
@@ -26,19 +25,11 @@ func TestLostBundle(t *testing.T) {
 
 	for name, prepare := range tests {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			w.bundle()
-			w.cluster()
-			w.create(clusterConfigYAML)
+			w := newCluster(t)
 			w.machine("w-1", worker, "")
 			first := w.ready("w-1")
 
-			w.Eventually(func() string {
-				machine := &clusterv1.Machine{}
-				w.get(machine, "w-1")
-
-				return ptr.Deref(machine.Spec.Bootstrap.DataSecretName, "")
-			}).Should(Equal("w-1"))
+			w.handedOver("w-1")
 
 			prepare(w)
 			w.delete(&corev1.Secret{}, "c-talos")
@@ -48,7 +39,7 @@ func TestLostBundle(t *testing.T) {
 			w.reports("c", "SecretsBundleAvailable", "False", "Missing", ContainSubstring("Machine w-1 of Cluster c already has bootstrap data"))
 			w.reports("c", "Ready", "False", "NotReady", ContainSubstring("restore the Secret from a backup"))
 
-			// Nor does the machine that carries them get others, should its data be lost, too.
+			// The existing machine does not get new secrets either if its data Secret is lost too.
 			w.delete(&corev1.Secret{}, "w-1")
 			w.condition("w-1", bundleOK, "Missing", contains("Machine w-1")...)
 

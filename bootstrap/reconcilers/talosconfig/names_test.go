@@ -14,12 +14,9 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// A TalosConfig that came in although its data Secret would have the name of a cluster's own gets none, whichever cluster that is.
-func TestReservedNames(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// A TalosConfig that got past admission gets no data Secret if the name is reserved for a cluster-wide Secret of any cluster.
+func TestReservedSecretNamesAreRejected(t *testing.T) {
+	w := newCluster(t)
 
 	for _, name := range []string{"c-ca", "later-talos"} {
 		w.machine(name, worker, "")
@@ -28,12 +25,12 @@ func TestReservedNames(t *testing.T) {
 
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
-	w.agree()
+	w.expectSecretsMatchBundle()
 	w.none("later-talos")
 }
 
-// A machine's config in the place of a cluster's secrets is told as what it is, and nothing is made of it or put into it.
-func TestMachineInPlaceOfTheSecrets(t *testing.T) {
+// A machine config stored under the name of a cluster-wide Secret is reported, and is neither used nor modified.
+func TestMachineConfigInAClusterSecretIsReported(t *testing.T) {
 	t.Parallel()
 
 	for _, name := range []string{"c-talos", "c-etcd"} {
@@ -61,23 +58,23 @@ func TestMachineInPlaceOfTheSecrets(t *testing.T) {
 
 			w.delete(&corev1.Secret{}, name)
 			w.ready("w-1")
-			w.agree()
+			w.expectSecretsMatchBundle()
 		})
 	}
 }
 
-// What a user has written for a machine to boot of is not Ichor's to own or to write over, with the label or without it.
-func TestHandWrittenData(t *testing.T) {
+// Ichor neither owns nor overwrites a data Secret that a user wrote, with or without the cluster label.
+func TestUserWrittenBootstrapDataIsPreserved(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {
 		name, machine string
 		labels        map[string]string
 	}{
-		"of a machine":                 {name: "w-1", machine: "Machine"},
-		"of a machine, with the label": {name: "w-1", machine: "Machine", labels: map[string]string{clusterv1.ClusterNameLabel: "c"}},
-		"of a pool":                    {name: "pool", machine: "MachinePool"},
-		"of a pool, with the label":    {name: "pool", machine: "MachinePool", labels: map[string]string{clusterv1.ClusterNameLabel: "c"}},
+		"machine":          {name: "w-1", machine: "Machine"},
+		"machine, labeled": {name: "w-1", machine: "Machine", labels: map[string]string{clusterv1.ClusterNameLabel: "c"}},
+		"of a pool":        {name: "pool", machine: "MachinePool"},
+		"pool, labeled":    {name: "pool", machine: "MachinePool", labels: map[string]string{clusterv1.ClusterNameLabel: "c"}},
 	}
 
 	for name, test := range tests {
@@ -95,7 +92,7 @@ func TestHandWrittenData(t *testing.T) {
 			w.create(clusterConfigYAML)
 
 			if test.machine == "Machine" {
-				w.create(handMachineYAML)
+				w.create(machineWithData("w-1", "w-1"))
 				w.ownedConfig(test.name, test.machine, &clusterv1.Machine{})
 			} else {
 				w.create(poolYAML)
@@ -116,25 +113,9 @@ func TestHandWrittenData(t *testing.T) {
 	}
 }
 
-const handMachineYAML = `
-apiVersion: cluster.x-k8s.io/v1beta2
-kind: Machine
-metadata: {name: w-1, labels: {cluster.x-k8s.io/cluster-name: c}}
-spec:
-  clusterName: c
-  version: v1.36.1
-  bootstrap:
-    dataSecretName: w-1
-    configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfig, name: w-1}
-  infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericInfrastructureMachine, name: w-1}
-`
-
-// The cache selects Secrets by their label. One that has lost it is there all the same.
-func TestSecretWithoutLabel(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// The cache selects Secrets by label, so it misses a data Secret that has lost the label.
+func TestUnlabeledSecretIsStillFound(t *testing.T) {
+	w := newCluster(t)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
 
@@ -146,7 +127,7 @@ func TestSecretWithoutLabel(t *testing.T) {
 	w.Eventually(func() map[string]string { w.get(secret, "w-1"); return secret.Labels }).Should(HaveKeyWithValue(clusterv1.ClusterNameLabel, "c"))
 	w.Eventually(func() string { return conditions.GetReason(w.config("w-1"), dataSecret) }).Should(Equal("Available"))
 
-	// What is refused is refused without a render, and without a try to create it.
+	// The name conflict is detected without rendering the config or trying to create the Secret.
 	w.secret("w-2", map[string]string{"value": "somebody's"})
 	w.machine("w-2", worker, "")
 	w.condition("w-2", dataSecret, "ForeignSecret")

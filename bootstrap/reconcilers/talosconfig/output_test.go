@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// No secret value of this run, in the form it is stored in or decoded, is in a log, an event, or an object that is no Secret.
-func TestNoSecretInAnyOutput(t *testing.T) {
+// No secret value, encoded or decoded, appears in a log, an event or any object other than a Secret.
+func TestNoSecretAppearsInLogsEventsOrObjects(t *testing.T) {
 	w := newWorld(t)
 	w.cluster()
 	w.create(registryYAML)
@@ -47,14 +47,14 @@ func TestNoSecretInAnyOutput(t *testing.T) {
 		w.Expect(found(text, values)).To(BeEmpty(), where)
 	}
 
-	w.Expect(logs.String()).To(ContainSubstring("Response"), "the log has what the client says of its requests")
+	w.Expect(logs.String()).To(ContainSubstring("Response"), "the log includes the client's request logging")
 	w.Expect(logs.String()).NotTo(MatchRegexp(hexDump), "the log has a body, in a form that hides what is in it from the search")
 }
 
-// hexDump is how the Kubernetes client logs the bodies of requests and responses.
+// hexDump matches the format in which the Kubernetes client logs request and response bodies.
 const hexDump = `(?m)^\s*[0-9a-f]{8}  ([0-9a-f]{2} ){8}`
 
-// found returns where the values that are in the text are from.
+// found returns the origin of each secret value that occurs in the text.
 func found(text string, values map[string]string) []string {
 	var origins []string
 
@@ -67,8 +67,7 @@ func found(text string, values map[string]string) []string {
 	return origins
 }
 
-// The search finds a secret in each form in which a log may have it.
-func TestSearchFindsSecrets(t *testing.T) {
+func TestLeakSearchFindsSecretsInEveryLogFormat(t *testing.T) {
 	w := newWorld(t)
 	w.secret("registry", map[string]string{"password": "sesame-" + w.namespace})
 
@@ -76,7 +75,7 @@ func TestSearchFindsSecrets(t *testing.T) {
 	origin := ConsistOf(w.namespace + "/registry password")
 
 	for name, text := range map[string]string{
-		"as it is":     "the password sesame-" + w.namespace + " is wrong",
+		"verbatim":     "the password sesame-" + w.namespace + " is wrong",
 		"in an object": `{"data":{"password":"` + base64.StdEncoding.EncodeToString([]byte("sesame-"+w.namespace)) + `"}}`,
 	} {
 		w.Expect(found(text, values)).To(origin, name)
@@ -85,7 +84,7 @@ func TestSearchFindsSecrets(t *testing.T) {
 	w.Expect(hex.Dump([]byte("the body of a request with a Secret"))).To(MatchRegexp(hexDump))
 }
 
-// outputs are the texts that people without a right to read Secrets may see.
+// outputs returns everything that is visible without permission to read Secrets.
 func outputs(w *world) map[string]string {
 	texts := map[string]string{"the log": logs.String()}
 
@@ -106,11 +105,11 @@ func outputs(w *world) map[string]string {
 	return texts
 }
 
-// shortest is the length from which on a value is taken for a secret; a shorter one is in any text by chance.
+// shortest is the minimum length of a value that counts as a secret. Shorter values occur by chance.
 const shortest = 12
 
-// secretValues returns every secret value of the management cluster, with where it is from: those that users gave, and
-// those of bundles, each certificate's aside, which is public.
+// secretValues returns every secret value in the management cluster with its origin: user-supplied values and bundle contents, except
+// certificates, which are public.
 func secretValues(w *world) map[string]string {
 	values := map[string]string{}
 

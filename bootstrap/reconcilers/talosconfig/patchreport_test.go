@@ -18,8 +18,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// patchSays waits until a TalosConfigPatch has the condition, and has been looked at in its present generation.
-func (w *world) patchSays(name, conditionType, status, reason string, message ...types.GomegaMatcher) {
+// patchReports waits until a TalosConfigPatch has the condition for its current generation.
+func (w *world) patchReports(name, conditionType, status, reason string, message ...types.GomegaMatcher) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
 		patch := &bootstrapv1.TalosConfigPatch{}
@@ -32,7 +32,7 @@ func (w *world) patchSays(name, conditionType, status, reason string, message ..
 	}).Should(Succeed())
 }
 
-// counts waits for the numbers of machines.
+// counts waits for the machine counts in the patch's status.
 func (w *world) counts(name string, selected, applied int32) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
@@ -42,7 +42,7 @@ func (w *world) counts(name string, selected, applied int32) {
 	}).Should(Succeed())
 }
 
-// runs notes down which generation of the patch sysctls a machine's node runs.
+// runs records which generation of the patch "sysctls" is applied on a machine's node.
 func (w *world) runs(name string, generation int) {
 	w.t.Helper()
 
@@ -53,27 +53,23 @@ func (w *world) runs(name string, generation int) {
 	})
 }
 
-// A patch says on how many machines it is, what it does there, and what keeps it from it.
-func TestPatchReport(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+func TestPatchReportsItsMachinesEffectsAndBlockers(t *testing.T) {
+	w := newCluster(t)
 	w.create(patchYAML)
-	w.patchSays("sysctls", "Valid", "True", "Valid")
-	w.patchSays("sysctls", "Effective", "Unknown", "NoMachines")
+	w.patchReports("sysctls", "Valid", "True", "Valid")
+	w.patchReports("sysctls", "Effective", "Unknown", "NoMachines")
 	w.counts("sysctls", 0, 0)
 
-	// Two workers that differ by nothing but their names, and a control plane.
+	// Create two workers that differ only in name, and a control-plane machine.
 	w.machine("w-1", worker, `hostname: {source: MachineName}`)
 	w.machine("w-2", worker, `hostname: {source: MachineName}`)
 	w.machine("cp-1", controlPlane, "")
 	w.ready("w-1")
 	w.counts("sysctls", 3, 0)
-	w.patchSays("sysctls", "Ready", "True", "Ready")
-	w.patchSays("sysctls", "Effective", "True", "Effective")
+	w.patchReports("sysctls", "Ready", "True", "Ready")
+	w.patchReports("sysctls", "Effective", "True", "Effective")
 
-	// What a patch says a second time changes nothing.
+	// A patch that repeats a setting changes nothing.
 	w.create(`
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
@@ -87,27 +83,27 @@ spec:
     sysctlConfig: {params: {vm.max_map_count: "262144"}}
 `)
 	w.counts("again", 2, 0)
-	w.patchSays("again", "Effective", "False", "ChangesNothing", Equal("Changes nothing on Machine w-1 and 1 similar"))
-	w.patchSays("again", "Ready", "True", "Ready")
+	w.patchReports("again", "Effective", "False", "ChangesNothing", Equal("Changes nothing on Machine w-1 and 1 similar"))
+	w.patchReports("again", "Ready", "True", "Ready")
 
-	// A machine that has joined runs what it was given, as long as nothing else is known of it.
+	// Without a record of its running config, a joined machine is assumed to run its bootstrap config.
 	joined := &clusterv1.Machine{}
 	w.changeStatus(joined, "w-1", func() { joined.Status.NodeRef.Name = "w-1" })
 	w.counts("sysctls", 3, 1)
 	w.counts("again", 2, 0)
 
-	// What is noted down of its node goes before. One that runs the patch as it is now counts; one that runs another generation does not.
+	// The record of the config that a node runs takes precedence. Only a node that runs the patch's current generation counts.
 	for i, name := range []string{"w-1", "w-2"} {
 		w.runs(name, 2-i)
 		w.counts("sysctls", 3, int32(i))
 	}
 
-	// A change after which the patch leaves a machine out.
+	// After this change the patch no longer targets one machine.
 	machine := &clusterv1.Machine{}
 	w.change(machine, "w-2", func() { delete(machine.Labels, "role") })
 	w.counts("again", 1, 0)
 
-	// Nothing writes any more.
+	// Wait until the manager has stopped writing.
 	w.rests()
 
 	before := len(traffic.in(w.namespace))
@@ -117,12 +113,9 @@ spec:
 	w.Consistently(func() []string { return traffic.in(w.namespace)[before:] }, 3*settle).Should(BeEmpty())
 }
 
-// A fault names the machine, the layer, the patch, the document and the field; another's fault is told as that.
-func TestPatchFaults(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// A render error names the machine, layer, patch, document and field. An error caused by another object is attributed to that object.
+func TestPatchErrorsNameTheirSource(t *testing.T) {
+	w := newCluster(t)
 	w.create(patchYAML)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
@@ -139,16 +132,16 @@ spec:
       name: wg0
       privateKeySecretRef: {name: wireguard, key: private}
 `)
-	w.patchSays("tunnel", "Valid", "False", "Invalid",
+	w.patchReports("tunnel", "Valid", "False", "Invalid",
 		ContainSubstring("Machine w-1: Pool layer: TalosConfigPatch tunnel spec.documents[0]: WireguardConfig"), ContainSubstring(`secret "wireguard" does not exist`))
-	w.patchSays("tunnel", "Ready", "False", "NotReady")
-	w.patchSays("sysctls", "Valid", "False", "MachinesNotRendered", ContainSubstring("TalosConfigPatch tunnel"))
+	w.patchReports("tunnel", "Ready", "False", "NotReady")
+	w.patchReports("sysctls", "Valid", "False", "MachinesNotRendered", ContainSubstring("TalosConfigPatch tunnel"))
 
 	w.secret("wireguard", map[string]string{"private": "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="})
-	w.patchSays("tunnel", "Valid", "True", "Valid")
-	w.patchSays("sysctls", "Valid", "True", "Valid")
+	w.patchReports("tunnel", "Valid", "True", "Valid")
+	w.patchReports("sysctls", "Valid", "True", "Valid")
 
-	// A move takes along what it refers to.
+	// Referenced objects are labeled for clusterctl move.
 	w.Eventually(func() map[string]string {
 		secret := &corev1.Secret{}
 		w.get(secret, "wireguard")
@@ -157,24 +150,21 @@ spec:
 	}).Should(HaveKey(moveLabel))
 }
 
-// The allow annotation takes effect although it does not change the patch's generation.
+// The annotation that overrides a validation rule takes effect although it does not change the patch's generation.
 func TestAllowAnnotationUnblocksRendering(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+	w := newCluster(t)
 	w.create(`
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata: {name: etcd}
 spec: {layer: Cluster, clusterName: c, documents: [{kind: Config, config: {cluster: {etcd: {extraArgs: {brand-new: ["1"]}}}}}]}
 `)
-	w.patchSays("etcd", "Valid", "True", "Valid")
+	w.patchReports("etcd", "Valid", "True", "Valid")
 	w.machine("cp-1", controlPlane, "")
-	w.patchSays("etcd", "Valid", "False", bootstrapv1.TalosConfigPatchInvalidReason, ContainSubstring("[rule: etcd-config]"))
+	w.patchReports("etcd", "Valid", "False", bootstrapv1.TalosConfigPatchInvalidReason, ContainSubstring("[rule: etcd-config]"))
 
 	patch := &bootstrapv1.TalosConfigPatch{}
 	w.change(patch, "etcd", func() { metav1.SetMetaDataAnnotation(&patch.ObjectMeta, bootstrapv1.AllowAnnotation, "etcd-config") })
 	w.ready("cp-1")
-	w.patchSays("etcd", "Valid", "True", "Valid")
+	w.patchReports("etcd", "Valid", "True", "Valid")
 }

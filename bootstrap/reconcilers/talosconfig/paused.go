@@ -6,7 +6,6 @@ import (
 	"context"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -14,6 +13,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/pausing"
+	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -23,7 +23,7 @@ import (
 func (r *Reconciler) ensurePaused(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosConfig) (bool, error) {
 	paused := annotations.HasPaused(config) || cluster != nil && annotations.IsPaused(cluster, config)
 	if !paused && !conditions.IsTrue(config, clusterv1.PausedCondition) {
-		conditions.Set(config, metav1.Condition{Type: clusterv1.PausedCondition, Status: metav1.ConditionFalse, Reason: clusterv1.NotPausedReason})
+		pause.SetCondition(config, false, "")
 
 		return false, nil
 	}

@@ -44,9 +44,10 @@ func (w *world) pool() *corev1.Secret {
 	return w.ready("pool")
 }
 
-// One Secret serves every instance that a MachinePool will ever get, so each change of what goes into it gets there, and nothing else.
+// One Secret serves all future instances of a MachinePool, so it is updated when an input changes, and only then.
+// contract: a MachinePool can own a TalosConfig too.
 // contract: a change of any input of a MachinePool is written into its Secret in place.
-func TestPoolFollowsItsInputs(t *testing.T) {
+func TestMachinePoolSecretIsUpdatedWhenItsInputsChange(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.secret("registry", map[string]string{"password": "before-the-rotation"})
@@ -55,6 +56,8 @@ func TestPoolFollowsItsInputs(t *testing.T) {
 
 	first := w.pool()
 	w.Expect(string(first.Data["value"])).To(And(ContainSubstring("node.cluster.x-k8s.io/pool: spot"), ContainSubstring("before-the-rotation")))
+	w.Expect(w.config("pool").Status.Inputs).To(ContainElement(And(
+		HaveField("Kind", "MachinePool"), HaveField("Name", "pool"), HaveField("Layer", "Base"), HaveField("Generation", HaveValue(BeNumerically(">", 0))))))
 
 	secret := &corev1.Secret{}
 	becomes := func(what string) {
@@ -83,7 +86,7 @@ func TestPoolFollowsItsInputs(t *testing.T) {
 	w.change(owner, "pool", func() { owner.Spec.Template.Spec.Version = "v1.36.2" })
 	becomes("v1.36.2")
 
-	// The patch goes, and so does what it has set.
+	// Deleting the patch removes its settings.
 	w.delete(&bootstrapv1.TalosConfigPatch{}, "sysctls")
 	w.Eventually(func() string {
 		w.get(secret, "pool")
@@ -91,10 +94,10 @@ func TestPoolFollowsItsInputs(t *testing.T) {
 		return string(secret.Data["value"])
 	}).ShouldNot(ContainSubstring("vm.max_map_count"))
 
-	// A format is pinned for life: what runs is not changed by what new machines get.
+	// The MachinePool keeps its Talos config contract: changing the cluster's default affects only new machines.
 	w.change(clusterConfig, "c", func() { clusterConfig.Spec.Talos.ConfigContract = "v1.13" })
 
-	// A change that makes no other config writes nothing, and reads nothing twice.
+	// A change that yields the same config causes no write, and no object is read twice.
 	w.change(owner, "pool", func() { owner.Spec.Replicas = new(int32(3)) })
 	w.reconcileAgain("pool")
 	w.Expect(w.ready("pool").Data).To(Equal(secret.Data))
@@ -106,7 +109,7 @@ func TestPoolFollowsItsInputs(t *testing.T) {
 	w.Expect(traffic.in(w.namespace)[before:]).To(BeEmpty())
 	w.Expect(w.config("pool").Status.ConfigContract).To(Equal("v1.14"))
 
-	// Asked for, the format is another for the next instances, and stays so; one that their Talos cannot read is none.
+	// An explicitly requested contract applies to new instances and stays pinned. One that their Talos version cannot read is rejected.
 	config := &bootstrapv1.TalosConfig{}
 	w.change(config, "pool", func() { config.Spec.ConfigContract = "v1.13" })
 	w.Eventually(func() string { return w.config("pool").Status.ConfigContract }).Should(Equal("v1.13"))
@@ -125,7 +128,7 @@ func TestPoolFollowsItsInputs(t *testing.T) {
 	w.Expect(w.config("pool").Status.ConfigContract).To(Equal("v1.13"))
 }
 
-// What cannot be rendered is told; the instances that the pool gets meanwhile boot of what could.
+// A render error is reported on the MachinePool's TalosConfig. Meanwhile new instances boot from the last valid config.
 func TestPoolKeepsItsSecretWhenTheRenderFails(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
@@ -143,7 +146,7 @@ func TestPoolKeepsItsSecretWhenTheRenderFails(t *testing.T) {
 	w.Expect(config.Status.DataSecretName).To(Equal("pool"))
 	w.Expect(config.Status.RenderedHash).To(Equal(before.Annotations[bootstrapv1.RenderedHashAnnotation]))
 
-	// The fault is remembered too.
+	// The render error is memoized, so another reconcile reads nothing again.
 	w.reconcileAgain("pool")
 	w.rests()
 
@@ -159,13 +162,10 @@ func TestPoolKeepsItsSecretWhenTheRenderFails(t *testing.T) {
 	w.Expect(w.ready("pool").ResourceVersion).To(Equal(before.ResourceVersion), "the same config is not written again")
 }
 
-// Instances share the config, so it must not name one of them.
-// contract: what a MachinePool boots from is valid for any instance.
-func TestPoolHasNoNameOfItsOwn(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// Instances share the config, so it must not name any of them.
+// contract: the bootstrap data of a MachinePool is valid for every instance.
+func TestPoolConfigHasNoInstanceSpecificName(t *testing.T) {
+	w := newCluster(t)
 
 	before := w.pool()
 
@@ -178,12 +178,8 @@ func TestPoolHasNoNameOfItsOwn(t *testing.T) {
 	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
 }
 
-// A Secret that a user has damaged comes back, with its hash.
-func TestPoolSecretIsMended(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+func TestDamagedPoolSecretIsRestoredWithItsHash(t *testing.T) {
+	w := newCluster(t)
 
 	before := w.pool()
 	secret := &corev1.Secret{}
@@ -204,9 +200,9 @@ func TestPoolSecretIsMended(t *testing.T) {
 	w.Eventually(w.events("pool")).Should(ContainElement("DataSecretUpdated"))
 }
 
-// The Secret of a pool that an older Ichor has rendered into other bytes is left as it is until an input changes: a new version of Ichor alone
-// must not replace the instances of every pool. Neither does a move, after which every object has another UID and resource version.
-func TestPoolOfAnOlderIchor(t *testing.T) {
+// A pool Secret that an older Ichor rendered differently is kept until an input changes: upgrading Ichor must not replace the instances of
+// every pool. Neither must a move, which changes every UID and resource version.
+func TestPoolSecretSurvivesAnIchorUpgradeAndAMove(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.secret("registry", map[string]string{"password": "the-same-throughout"})
@@ -226,7 +222,7 @@ func TestPoolOfAnOlderIchor(t *testing.T) {
 		secret.Annotations[bootstrapv1.RenderedHashAnnotation] = hex.EncodeToString(hash[:])
 	})
 
-	// Another object with the same content.
+	// Recreate the Secret with the same content but a new UID.
 	w.delete(&corev1.Secret{}, "registry")
 	w.secret("registry", map[string]string{"password": "the-same-throughout"})
 	w.reconcileAgain("pool")
@@ -236,24 +232,21 @@ func TestPoolOfAnOlderIchor(t *testing.T) {
 	w.Expect(string(after.Data["value"])).To(Equal(older))
 	w.Expect(after.ResourceVersion).To(Equal(secret.ResourceVersion))
 
-	// A password that is another one is an input that has changed.
+	// A new registry password is a changed input, so the Secret is rewritten.
 	changeRegistry(map[string]string{"password": "another-one"})(w)
 	w.Eventually(func() string { w.get(after, "pool"); return string(after.Data["value"]) }).Should(ContainSubstring("another-one"))
 	w.Expect(after.Annotations[bootstrapv1.InputsFingerprintAnnotation]).To(And(MatchRegexp("^[0-9a-f]{64}$"), Not(Equal(fingerprint))))
 	w.Eventually(w.events("pool")).Should(ContainElement("DataSecretUpdated"))
 }
 
-// Two managers of different builds make different configs of the same inputs, and of fields that only one of them knows. Beside one that writes its
-// own whenever it finds another, each change of an input is written once here, and the Secret is not written by turns.
-func TestPoolBesideAnotherBuild(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// Managers of different builds can render different configs from the same inputs. Even if the other manager overwrites every config that
+// differs from its own, this one writes once per input change, so the two do not fight over the Secret.
+func TestManagersOfDifferentBuildsDoNotFightOverAPoolSecret(t *testing.T) {
+	w := newCluster(t)
 
 	secret := w.pool()
 
-	// other is what the other build writes.
+	// other is the config that a manager of another Ichor build writes.
 	other := func() {
 		value := "version: v1alpha1 # of another build, after " + secret.Annotations[bootstrapv1.RenderedHashAnnotation] + "\n"
 		hash := sha256.Sum256([]byte(value))
@@ -279,7 +272,7 @@ func TestPoolBesideAnotherBuild(t *testing.T) {
 		version := secret.ResourceVersion
 
 		w.Eventually(func() string { return w.config("pool").Status.RenderedHash }).Should(
-			Equal(secret.Annotations[bootstrapv1.RenderedHashAnnotation]), "the status says what is there")
+			Equal(secret.Annotations[bootstrapv1.RenderedHashAnnotation]), "the status describes the stored config")
 		w.reconcileAgain("pool")
 		w.reconcileAgain("pool")
 		w.Expect(w.ready("pool").ResourceVersion).To(Equal(version))
@@ -287,12 +280,9 @@ func TestPoolBesideAnotherBuild(t *testing.T) {
 	}
 }
 
-// What a pool's next instances need is told as long as it is at fault, also where the pool itself has not changed.
-func TestPoolTellsOfTheClustersSecrets(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// An error that affects a pool's future instances is reported while it lasts, even if the pool has not changed.
+func TestPoolReportsErrorsInClusterSecrets(t *testing.T) {
+	w := newCluster(t)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
 
@@ -314,9 +304,9 @@ func TestPoolTellsOfTheClustersSecrets(t *testing.T) {
 
 	w.delete(&corev1.Secret{}, "c-talos")
 	w.condition("pool", bundleOK, "Missing", contains("secret c-talos does not exist", "MachinePool pool")...)
-	w.Expect(conditions.IsTrue(w.config("pool"), dataSecret)).To(BeTrue(), "the Secret is there all the same")
+	w.Expect(conditions.IsTrue(w.config("pool"), dataSecret)).To(BeTrue(), "the Secret still exists")
 
-	// A machine that has its data says so too, and stays ready: it needs them no more.
+	// A machine that has its data reports the error too, but stays ready because it no longer needs the secrets.
 	w.reconcileAgain("w-1")
 	w.Eventually(func() string { return conditions.GetReason(w.config("w-1"), bundleOK) }).Should(Equal("Missing"))
 	w.Expect(conditions.IsTrue(w.config("w-1"), bootstrapv1.TalosConfigReadyCondition)).To(BeTrue())
@@ -327,12 +317,9 @@ func TestPoolTellsOfTheClustersSecrets(t *testing.T) {
 	w.Eventually(func() bool { return conditions.IsTrue(w.config("w-1"), bundleOK) }).Should(BeTrue())
 }
 
-// A Secret that nobody can change does not follow, which is told once; its deletion mends it.
-func TestImmutablePoolSecret(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// An immutable data Secret cannot be updated. The error is reported once, and deleting the Secret fixes it.
+func TestImmutablePoolSecretIsReported(t *testing.T) {
+	w := newCluster(t)
 	w.pool()
 
 	secret := &corev1.Secret{}

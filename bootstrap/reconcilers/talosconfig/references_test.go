@@ -27,12 +27,9 @@ spec:
 
 const wireguardKey = "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="
 
-// A machine waits for the Secret that a patch refers to, and then for its key, and says so each time.
-func TestReferencesOfPatches(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// The TalosConfig reports waiting first for the referenced Secret, and then for the key in it.
+func TestMachineWaitsForASecretReferencedByAPatch(t *testing.T) {
+	w := newCluster(t)
 	w.create(tunnelYAML)
 	w.machine("w-1", worker, "")
 
@@ -51,10 +48,10 @@ func TestReferencesOfPatches(t *testing.T) {
 	w.Expect(string(w.ready("w-1").Data["value"])).To(ContainSubstring("privateKey: " + wireguardKey + "\n"))
 	w.Expect(w.config("w-1").Status.Inputs).To(ContainElement(bootstrapv1.RenderedInput{Kind: "Secret", Name: "wireguard", Layer: "Cluster"}))
 
-	// What a machine has is not read again, and not rewritten. The report on the patch may have to wait for those on others.
+	// Existing bootstrap data is neither read again nor rewritten. The patch's status may lag behind that of others.
 	w.counts("tunnel", 1, 0)
-	w.patchSays("tunnel", "Ready", "True", "Ready")
-	w.patchSays("tunnel", "Movable", "True", "Movable")
+	w.patchReports("tunnel", "Ready", "True", "Ready")
+	w.patchReports("tunnel", "Movable", "True", "Movable")
 	w.rests()
 
 	before := len(traffic.in(w.namespace))
@@ -62,12 +59,8 @@ func TestReferencesOfPatches(t *testing.T) {
 	w.Expect(traffic.in(w.namespace)[before:]).To(BeEmpty())
 }
 
-// A machine waits for a ConfigMap too.
-func TestConfigMapsOfPatches(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+func TestMachineWaitsForAConfigMapReferencedByAPatch(t *testing.T) {
+	w := newCluster(t)
 	w.create(strings.NewReplacer(
 		"kind: WireguardConfig", "kind: EtcFileConfig",
 		"wireguardConfig: {name: wg0, privateKeySecretRef: {name: wireguard, key: private}, listenPort: 51820}",

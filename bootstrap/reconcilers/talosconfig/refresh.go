@@ -95,7 +95,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 	if !isRenderedFrom(secret, in.fingerprint) && isRendered(secret) && r.refreshed.has(seen.config.UID, current) {
 		ctrl.LoggerFrom(ctx).Info("Keeping the machine config that another manager rendered from the same inputs", "Secret", klog.KObj(secret))
 	} else if !isRenderedFrom(secret, in.fingerprint) {
-		config, err := r.renderConfig(ctx, in)
+		config, err := r.renderConfig(ctx, observed, in)
 		if err != nil {
 			return r.keepOld(seen, secret, current, in, err)
 		}

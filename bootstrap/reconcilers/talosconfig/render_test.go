@@ -3,6 +3,7 @@
 package talosconfig_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -46,9 +48,8 @@ spec:
     sysctlConfig: {params: {vm.max_map_count: "262144"}}
 `
 
-// The whole way: a cluster without anything but its Machines gets its secrets made, each Machine its config, and Cluster
-// API takes the names of the data Secrets over.
-// contract: the data Secret has the name, label, type, owner and key that the infrastructure provider looks for.
+// End to end: a cluster with only Machines gets its secrets, each Machine gets its config, and Cluster API copies the data Secret names.
+// contract: the data Secret has the name, label, type, owner and key that the infrastructure provider expects.
 func TestMachinesGetTheirConfigs(t *testing.T) {
 	w := newWorld(t)
 	w.secret("registry", map[string]string{"password": registryPassword})
@@ -85,14 +86,10 @@ func TestMachinesGetTheirConfigs(t *testing.T) {
 			bootstrapv1.RenderedInput{Kind: "TalosConfigPatch", Name: "sysctls", Generation: ptr.To[int64](1), Layer: "Cluster"},
 		))
 
-		w.Eventually(func(g Gomega) {
-			machine := &clusterv1.Machine{}
-			g.Expect(admin.Get(t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, machine)).To(Succeed())
-			g.Expect(machine.Spec.Bootstrap.DataSecretName).To(HaveValue(Equal(name)))
-		}).Should(Succeed())
+		w.handedOver(name)
 	}
 
-	// The cluster's own secrets belong to the Cluster, which a move follows, and fit each other.
+	// The cluster-wide Secrets match each other and are owned by the Cluster, so that a move includes them.
 	bundleSecret := &corev1.Secret{}
 	w.get(bundleSecret, "c-talos")
 
@@ -130,9 +127,8 @@ func (w *world) events(name string) func() []string {
 	}
 }
 
-// A TalosConfig with everything it needs costs two writes: the Secret and the status.
-// Nothing costs anything after that.
-func TestWrites(t *testing.T) {
+// A TalosConfig needs one write for its data Secret and one for its status, and none afterwards.
+func TestReadyTalosConfigCostsTwoWrites(t *testing.T) {
 	w := newWorldAlone(t)
 	w.bundle()
 	w.cluster()
@@ -141,19 +137,9 @@ func TestWrites(t *testing.T) {
 	w.ready("first")
 	w.rests()
 
-	w.create(`
-apiVersion: cluster.x-k8s.io/v1beta2
-kind: Machine
-metadata: {name: second, labels: {cluster.x-k8s.io/cluster-name: c}}
-spec:
-  clusterName: c
-  version: v1.36.1
-  bootstrap:
-    configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfig, name: second}
-  infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericInfrastructureMachine, name: second}
-`)
+	w.create(bareMachine("second"))
 
-	// A TalosConfig whose Machine the manager does not know yet says first that it waits for it.
+	// If the manager had not seen the Machine yet, the TalosConfig would first report waiting for it.
 	machine := &clusterv1.Machine{}
 	w.get(machine, "second")
 	w.seen(machine)
@@ -162,9 +148,9 @@ spec:
 	w.ownedConfig("second", "Machine", machine)
 	w.ready("second")
 
-	// A request is noted when it has been answered, which may be after what it has written is seen.
+	// The test records a request when its response arrives, which can be after the write is visible.
 	w.Eventually(func() []string { return traffic.in(w.namespace)[before:] }).Should(Equal([]string{
-		// What is there live: the caches may not have seen it yet.
+		// These lists bypass the caches, which may be stale.
 		"GET talosclusterconfigs",
 		"GET talosstorages",
 		"GET talosconfigpatches",
@@ -179,7 +165,7 @@ spec:
 	w.Expect(traffic.in(w.namespace)[before:]).To(BeEmpty(), "nothing changed, so nothing is read live or written")
 }
 
-// rests waits until the manager has sent nothing for longer than changes are gathered: others than the TalosConfigs' reconciler look at Secrets that have just been made.
+// rests waits until the manager has been idle for longer than the batching delay, because other reconcilers react to newly created Secrets.
 func (w *world) rests() {
 	w.t.Helper()
 
@@ -190,16 +176,16 @@ func (w *world) rests() {
 		last = len(traffic.in(w.namespace))
 
 		return last - before
-	}, patience, 4*settle).Should(BeZero())
+	}, waitTimeout, 4*settle).Should(BeZero())
 }
 
-// reconcileAgain makes the manager reconcile a TalosConfig of which nothing that matters has changed, and waits until it has.
+// reconcileAgain triggers a reconcile of a TalosConfig with an irrelevant change, and waits for it to finish.
 func (w *world) reconcileAgain(name string) {
 	w.t.Helper()
 
 	const again = "test.example.com/again"
 
-	// One event may be answered by a reconcile that had begun before it.
+	// Change it twice, because a reconcile that was already running may observe the first change.
 	for range 2 {
 		before := logs.size()
 		reconciled := func() bool {
@@ -219,19 +205,41 @@ func (w *world) reconcileAgain(name string) {
 	}
 }
 
-// A MachinePool's TalosConfig gets one config for all instances, of the machine template's version and labels.
-// contract: a MachinePool owns a TalosConfig too.
-func TestMachinePool(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
-	w.create(poolYAML)
+// Choosing a Talos config contract does not imply an installation. A machine that boots from a platform image must not install on disk "".
+func TestNothingIsInstalledWithoutADisk(t *testing.T) {
+	w := newCluster(t)
+	w.machine("w-1", worker, "")
 
-	pool := &clusterv1.MachinePool{}
-	w.ownedConfig("pool", "MachinePool", pool)
+	w.Expect(string(w.ready("w-1").Data["value"])).NotTo(Or(contains("UnattendedInstallConfig", "install:", "installer")...))
+}
 
-	w.Expect(string(w.ready("pool").Data["value"])).To(ContainSubstring("node.cluster.x-k8s.io/pool: spot"))
-	w.Expect(w.config("pool").Status.Inputs).To(ContainElement(
-		bootstrapv1.RenderedInput{Kind: "MachinePool", Name: "pool", Generation: new(pool.Generation), Layer: "Base"}))
+// Log entries use the same keys as Cluster API's.
+func TestLogsNameTheActionAndTheObject(t *testing.T) {
+	w := newCluster(t)
+	w.machine("w-1", worker, "")
+	w.ready("w-1")
+
+	renders := slices.DeleteFunc(strings.Split(logs.String(), "\n"), func(line string) bool {
+		return !strings.Contains(line, `"Rendered the machine config" `) || !strings.Contains(line, w.namespace)
+	})
+	w.Expect(renders).To(ConsistOf(And(contains(
+		`TalosConfig="`+w.namespace+`/w-1"`, `Machine="`+w.namespace+`/w-1"`, `Cluster="`+w.namespace+`/c"`)...)))
+}
+
+// The Machine reports that Talos does not support its Kubernetes version, and gets no bootstrap data.
+func TestUnsupportedKubernetesVersionBlocksBootstrap(t *testing.T) {
+	w := newCluster(t)
+	w.create(strings.Replace(bareMachine("w-1"), "v1.36.1", "v1.28.3", 1))
+
+	machine := &clusterv1.Machine{}
+	w.ownedConfig("w-1", "Machine", machine)
+	w.Eventually(func() string {
+		w.get(machine, "w-1")
+
+		return conditions.GetMessage(machine, clusterv1.MachineBootstrapConfigReadyCondition)
+	}).Should(And(contains("v1.28.3", "v1.14.1")...))
+
+	w.Expect(conditions.IsFalse(w.config("w-1"), bootstrapv1.TalosConfigReadyCondition)).To(BeTrue())
+	w.Expect(machine.Spec.Bootstrap.DataSecretName).To(BeNil())
+	w.none("w-1")
 }

@@ -21,12 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// A TalosClusterConfig sees what is wrong with any Secret of its cluster, and that it is mended.
-func TestClusterConfigSeesTheClustersSecrets(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+func TestClusterConfigReportsAndClearsSecretErrors(t *testing.T) {
+	w := newCluster(t)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
@@ -51,7 +47,7 @@ func TestClusterConfigSeesTheClustersSecrets(t *testing.T) {
 	w.delete(authority, "c-ca")
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 
-	// The config's own references are followed: another bundle, none, and roots that are missing.
+	// Changes to Secrets that the TalosClusterConfig references trigger a reconcile: a different bundle, no bundle, and missing CAs.
 	config := &bootstrapv1.TalosClusterConfig{}
 	w.secret("other", map[string]string{"bundle": encode(w, other)})
 	w.change(config, "c", func() { config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "other"} })
@@ -64,28 +60,20 @@ func TestClusterConfigSeesTheClustersSecrets(t *testing.T) {
 	w.reports("c", "Ready", "True", "Ready")
 }
 
-// The last machine that carries lost secrets goes, and with it what kept new ones from being made.
-func TestLostBundleIsMadeAgainWithoutCarriers(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// Deleting the last machine that uses the lost secrets bundle allows a new one to be generated.
+func TestLostBundleIsRegeneratedOnceUnused(t *testing.T) {
+	w := newCluster(t)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
 
-	w.Eventually(func() *string {
-		machine := &clusterv1.Machine{}
-		w.get(machine, "w-1")
-
-		return machine.Spec.Bootstrap.DataSecretName
-	}).Should(HaveValue(Equal("w-1")))
+	w.handedOver("w-1")
 
 	w.delete(&corev1.Secret{}, "c-talos")
 	w.machine("w-2", worker, "")
 	w.condition("w-2", bundleOK, "Missing", contains("Machine w-1")...)
 	w.reports("c", "SecretsBundleAvailable", "False", "Missing", ContainSubstring("Machine w-1 of Cluster c already has bootstrap data"))
 
-	// What is made of the bundle goes, too, or it would be taken into a new one.
+	// Delete the derived Secrets too, or they would be imported into the new bundle.
 	for _, name := range secrets.AuthorityNames("c") {
 		w.delete(&corev1.Secret{}, name)
 	}
@@ -95,8 +83,8 @@ func TestLostBundleIsMadeAgainWithoutCarriers(t *testing.T) {
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 }
 
-// Secrets of an earlier Cluster of the name are taken over as soon as a machine is there that carries them.
-func TestLeftoversAreTakenOverWithACarrier(t *testing.T) {
+// Secrets of an earlier Cluster with the same name are adopted as soon as a machine uses them.
+func TestLeftoverSecretsAreAdoptedOnceAMachineUsesThem(t *testing.T) {
 	w := newWorld(t)
 	w.cluster()
 	w.create(clusterConfigYAML)
@@ -106,14 +94,14 @@ func TestLeftoversAreTakenOverWithACarrier(t *testing.T) {
 
 	secret := &corev1.Secret{StringData: map[string]string{secrets.BundleKey: encode(w, bundle)}}
 	w.named(secret, "c-talos")
-	// Of a version that the garbage collector does not know it cannot tell whether the owner is gone.
+	// Use an unknown API version, so that the garbage collector cannot tell that the owner is gone.
 	secret.OwnerReferences = []metav1.OwnerReference{{APIVersion: "cluster.x-k8s.io/v1beta9", Kind: "Cluster", Name: "c", UID: "before"}}
 	w.Expect(admin.Create(t.Context(), secret)).To(Succeed())
 	w.machine("w-1", worker, "")
 	w.reports("c", "SecretsBundleAvailable", "False", "Mismatch", ContainSubstring("belongs to an earlier Cluster c"))
 	w.condition("w-1", bundleOK, "Mismatch", contains("earlier Cluster")...)
 
-	// As a restore brings it.
+	// Create the data Secret as a restore from backup would.
 	w.secret("restored", map[string]string{"value": "machine: {}"})
 	restored := &clusterv1.Machine{}
 	w.named(restored, "restored")
@@ -128,8 +116,7 @@ func TestLeftoversAreTakenOverWithACarrier(t *testing.T) {
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 }
 
-// Labels of Clusters and machines decide what is targeted, and are followed on both.
-func TestReportsFollowLabels(t *testing.T) {
+func TestTargetingFollowsClusterAndMachineLabels(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.cluster()
@@ -144,10 +131,10 @@ func TestReportsFollowLabels(t *testing.T) {
 	owner := &clusterv1.Cluster{}
 	w.change(owner, "c", func() { owner.Labels["site"] = "store" })
 	w.reports("c", "SecretsBundleAvailable", "False", "NoCluster", Equal("spec.clusterSelector selects none of the 1 Clusters in namespace "+w.namespace))
-	w.patchSays("sysctls", "Effective", "Unknown", "NoCluster", ContainSubstring("spec.clusterSelector selects none"))
+	w.patchReports("sysctls", "Effective", "Unknown", "NoCluster", ContainSubstring("spec.clusterSelector selects none"))
 	w.counts("sysctls", 0, 0)
 
-	// It is again, and then the machine is not.
+	// The Cluster is selected again, and then the machine is deselected.
 	w.change(owner, "c", func() { owner.Labels["site"] = "lab" })
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 	w.counts("sysctls", 1, 0)
@@ -155,26 +142,26 @@ func TestReportsFollowLabels(t *testing.T) {
 	machine := &clusterv1.Machine{}
 	w.change(machine, "w-1", func() { machine.Labels["role"] = "idle" })
 	w.counts("sysctls", 0, 0)
-	w.patchSays("sysctls", "Effective", "Unknown", "NoMachines", Equal("Cluster c has no machine that machineSelector selects"))
+	w.patchReports("sysctls", "Effective", "Unknown", "NoMachines", Equal("Cluster c has no machine that machineSelector selects"))
 
-	// A name that is nearly that of a Cluster, and one by reference only.
+	// Create a TalosClusterConfig with a misspelled Cluster name, and a patch that applies only by reference.
 	config, patch := &bootstrapv1.TalosClusterConfig{}, &bootstrapv1.TalosConfigPatch{}
 	w.change(config, "c", func() { config.Spec.ClusterSelector, config.Spec.ClusterName = nil, "cc" })
 	w.reports("c", "SecretsBundleAvailable", "False", "NoCluster", ContainSubstring(`Cluster "cc" does not exist`))
 	w.change(patch, "sysctls", func() {
 		patch.Spec.ClusterSelector, patch.Spec.MachineSelector = nil, nil
 	})
-	w.patchSays("sysctls", "Effective", "Unknown", "NoMachines", ContainSubstring("spec.patchRefs"))
+	w.patchReports("sysctls", "Effective", "Unknown", "NoMachines", ContainSubstring("spec.patchRefs"))
 }
 
-// An object that is paused says so for its newest generation, and follows when it is unpaused.
-func TestPausedReports(t *testing.T) {
+// A paused object reports the pause for its latest generation, and catches up when unpaused.
+func TestStatusUpdatesResumeWhenUnpaused(t *testing.T) {
 	w := newWorld(t)
 	w.cluster()
 	w.create(clusterConfigYAML)
 	w.create(patchYAML)
 	w.reports("c", "Paused", "False", "NotPaused")
-	w.patchSays("sysctls", "Paused", "False", "NotPaused")
+	w.patchReports("sysctls", "Paused", "False", "NotPaused")
 
 	config, patch := &bootstrapv1.TalosClusterConfig{}, &bootstrapv1.TalosConfigPatch{}
 	w.change(config, "c", func() {
@@ -186,56 +173,54 @@ func TestPausedReports(t *testing.T) {
 		patch.Spec.Priority = new(int32(5))
 	})
 	w.reports("c", "Paused", "True", "Paused", ContainSubstring("annotation"))
-	w.patchSays("sysctls", "Paused", "True", "Paused", ContainSubstring("annotation"))
+	w.patchReports("sysctls", "Paused", "True", "Paused", ContainSubstring("annotation"))
 
 	w.change(config, "c", func() { delete(config.Annotations, clusterv1.PausedAnnotation) })
 	w.change(patch, "sysctls", func() { delete(patch.Annotations, clusterv1.PausedAnnotation) })
 	w.reports("c", "Paused", "False", "NotPaused")
-	w.patchSays("sysctls", "Paused", "False", "NotPaused")
+	w.patchReports("sysctls", "Paused", "False", "NotPaused")
 }
 
-// The label that a move goes by is set once, not while the Cluster is paused, and not where the manager may not. Nobody fights over it.
-func TestMoveLabelOfReferences(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// The clusterctl move label is set once, but not while the Cluster is paused or without RBAC permission. The manager does not fight other
+// controllers over it.
+func TestReferencedObjectsAreLabeledForMove(t *testing.T) {
+	w := newCluster(t)
 
 	owner := &clusterv1.Cluster{}
 	w.change(owner, "c", func() { owner.Spec.Paused = new(true) })
 	w.seen(owner)
 	w.secret("wireguard", map[string]string{"private": wireguardKey})
 	w.create(tunnelYAML)
-	w.patchSays("tunnel", "Movable", "False", "ClusterPaused", ContainSubstring("Secret wireguard: has no label"))
+	w.patchReports("tunnel", "Movable", "False", "ClusterPaused", ContainSubstring("Secret wireguard: has no label"))
 
 	secret := &corev1.Secret{}
 	w.get(secret, "wireguard")
 	w.Expect(secret.Labels).NotTo(HaveKey(moveLabel))
 
 	w.change(owner, "c", func() { owner.Spec.Paused = nil })
-	w.patchSays("tunnel", "Movable", "True", "Movable")
+	w.patchReports("tunnel", "Movable", "True", "Movable")
 	w.get(secret, "wireguard")
 	w.Expect(secret.Labels).To(HaveKey(moveLabel))
 
-	// An operator that restores labels.
+	// Simulate an operator that resets the Secret's labels.
 	w.change(secret, "wireguard", func() { secret.Labels = nil })
-	w.patchSays("tunnel", "Movable", "False", "LabelRemoved", ContainSubstring("add it to the object's source manifest"))
+	w.patchReports("tunnel", "Movable", "False", "LabelRemoved", ContainSubstring("add it to the object's source manifest"))
 	w.Expect(labelWrites(w)).To(Equal(1))
 	w.change(secret, "wireguard", func() { secret.Labels = map[string]string{"again": "1"} })
-	w.patchSays("tunnel", "Ready", "True", "Ready")
+	w.patchReports("tunnel", "Ready", "True", "Ready")
 
-	// The rights of this installation leave ConfigMaps out.
+	// The manager's RBAC permissions in this installation exclude ConfigMaps.
 	w.create("{apiVersion: v1, kind: ConfigMap, metadata: {name: nfs}, data: {nfsmount.conf: 'nfsvers=4.1'}}")
 	w.create(strings.NewReplacer("name: tunnel", "name: nfs", "kind: WireguardConfig", "kind: EtcFileConfig",
 		"wireguardConfig: {name: wg0, privateKeySecretRef: {name: wireguard, key: private}, listenPort: 51820}",
 		"etcFileConfig: {name: nfsmount.conf, mode: 420, contentsFrom: {configMapKeyRef: {name: nfs, key: nfsmount.conf}}}",
 	).Replace(tunnelYAML))
-	w.patchSays("nfs", "Movable", "False", "LabelRefused", ContainSubstring("ConfigMap nfs: has no label"), ContainSubstring("Forbidden"))
-	w.patchSays("nfs", "Ready", "True", "Ready")
+	w.patchReports("nfs", "Movable", "False", "LabelRefused", ContainSubstring("ConfigMap nfs: has no label"), ContainSubstring("Forbidden"))
+	w.patchReports("nfs", "Ready", "True", "Ready")
 
 	config := &corev1.ConfigMap{}
 	w.change(config, "nfs", func() { config.Labels = map[string]string{moveLabel: ""} })
-	w.patchSays("nfs", "Movable", "True", "Movable")
+	w.patchReports("nfs", "Movable", "True", "Movable")
 	w.Expect(labelWrites(w)).To(Equal(1))
 }
 
@@ -249,32 +234,25 @@ func labelWrites(w *world) (writes int) {
 	return writes
 }
 
-// A machine whose contract changes is rendered anew for the report.
-func TestPatchFollowsTheContract(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+func TestPatchReportFollowsAChangedConfigContract(t *testing.T) {
+	w := newCluster(t)
 	w.create(patchYAML)
-	// Kernel arguments have a place in the older contract only.
+	// Only the older Talos config contract supports kernel arguments.
 	w.machine("w-1", worker, `configContract: v1.13
   install: {disk: /dev/sda, image: "factory.talos.dev/metal-installer/x:v1.14.1", extraKernelArgs: [quiet]}`)
 	w.ready("w-1")
 	w.counts("sysctls", 1, 0)
-	w.patchSays("sysctls", "Valid", "True", "Valid")
+	w.patchReports("sysctls", "Valid", "True", "Valid")
 
-	// The data Secret says which contract its machine has been given.
+	// The data Secret records the machine's contract.
 	data := &corev1.Secret{}
 	w.change(data, "w-1", func() { data.Annotations[bootstrapv1.ConfigContractAnnotation] = "v1.14" })
-	w.patchSays("sysctls", "Valid", "False", "MachinesNotRendered", ContainSubstring("config contract v1.14 does not support kernel arguments"))
+	w.patchReports("sysctls", "Valid", "False", "MachinesNotRendered", ContainSubstring("config contract v1.14 does not support kernel arguments"))
 }
 
-// Text of any script and lists as long as may be are reported, and a condition has room for what is said of them.
-func TestReportsOfUnusualText(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// Non-Latin text and lists of maximum length are reported within the size limit of a condition.
+func TestConditionsFitLongAndNonLatinMessages(t *testing.T) {
+	w := newCluster(t)
 	w.machine("w-1", worker, "")
 
 	patch := &bootstrapv1.TalosConfigPatch{}
@@ -289,9 +267,9 @@ func TestReportsOfUnusualText(t *testing.T) {
 		"spec: {layer: Cluster, clusterName: c, documents: [%s]}}",
 		patch.Name, strings.Repeat("k", 63), strings.Repeat("v", 63), strings.Join(documents, ",")))
 	w.counts(patch.Name, 1, 0)
-	w.patchSays(patch.Name, "Ready", "True", "Ready")
+	w.patchReports(patch.Name, "Ready", "True", "Ready")
 
-	// As many faults as there can be, each as long as it can be.
+	// Provoke the maximum number of errors, each of maximum length.
 	for i := range documents {
 		documents[i] = fmt.Sprintf("{kind: WireguardConfig, wireguardConfig: {name: wg%d, privateKeySecretRef: {name: %s, key: %s}}}",
 			i, strings.Repeat("s", 253), strings.Repeat("k", 253))
@@ -299,18 +277,17 @@ func TestReportsOfUnusualText(t *testing.T) {
 
 	w.create(fmt.Sprintf("{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: faults}, "+
 		"spec: {layer: Cluster, clusterName: c, documents: [%s]}}", strings.Join(documents, ",")))
-	w.patchSays("faults", "Valid", "False", "Invalid", ContainSubstring("does not exist"), ContainSubstring("more"))
+	w.patchReports("faults", "Valid", "False", "Invalid", ContainSubstring("does not exist"), ContainSubstring("more"))
 
-	// One that is deleted while it is reported on leaves nothing behind, and the others recover.
+	// A Machine that is deleted during a status update leaves nothing behind, and the other machines recover.
 	machine := &clusterv1.Machine{}
 	w.change(machine, "w-1", func() { metav1.SetMetaDataLabel(&machine.ObjectMeta, "a", "b") })
 	w.delete(&bootstrapv1.TalosConfigPatch{}, "faults")
-	w.patchSays(patch.Name, "Valid", "True", "Valid")
-	w.patchSays(patch.Name, "Effective", "True", "Effective")
+	w.patchReports(patch.Name, "Valid", "True", "Valid")
+	w.patchReports(patch.Name, "Effective", "True", "Effective")
 }
 
-// Two managers that report at once come to one result, and then write no more.
-func TestTwoManagersReport(t *testing.T) {
+func TestConcurrentManagersAgreeOnReportsAndStopWriting(t *testing.T) {
 	tier.OnlyLong(t)
 
 	second := &requests{}
@@ -328,13 +305,13 @@ func TestTwoManagersReport(t *testing.T) {
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
 	w.counts("tunnel", 1, 0)
-	w.patchSays("tunnel", "Ready", "True", "Ready")
-	w.patchSays("tunnel", "Movable", "True", "Movable")
+	w.patchReports("tunnel", "Ready", "True", "Ready")
+	w.patchReports("tunnel", "Movable", "True", "Movable")
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 
 	written := func() int { return len(traffic.in(w.namespace)) + len(second.in(w.namespace)) }
 
-	// Nothing is left to be said once it has been quiet for longer than changes are gathered.
+	// The statuses are final once writes have stopped for longer than the batching delay.
 	before := -1
 	w.Eventually(func() bool {
 		now := written()
@@ -342,7 +319,7 @@ func TestTwoManagersReport(t *testing.T) {
 		before = now
 
 		return same
-	}, patience, 4*settle).Should(BeTrue())
+	}, waitTimeout, 4*settle).Should(BeTrue())
 
 	patch := &bootstrapv1.TalosConfigPatch{}
 	w.get(patch, "tunnel")

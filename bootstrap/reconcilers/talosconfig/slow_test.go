@@ -13,10 +13,10 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// patchLag is by how much the manager hears later of changes of TalosConfigPatches, in nanoseconds.
+// patchLag delays the manager's watch of TalosConfigPatches, in nanoseconds.
 var patchLag atomic.Int64
 
-// lagging slows what a watch of TalosConfigPatches says.
+// lagging delays the events of a TalosConfigPatch watch.
 func lagging(request *http.Request, response *http.Response) {
 	if request.URL.Query().Get("watch") == "true" && strings.HasSuffix(request.URL.Path, "/talosconfigpatches") {
 		response.Body = lagged{response.Body, request.Context().Done()}
@@ -40,9 +40,8 @@ func (l lagged) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// A cache that hears late of what a report has written hides no change: the report after it would find its status of before, and that it has
-// nothing to write.
-func TestPatchReportOfASlowCache(t *testing.T) {
+// With a stale cache, the reconciler could see the patch's previous status and wrongly conclude that there is nothing to write.
+func TestStaleCacheDoesNotHideAPatchStatusChange(t *testing.T) {
 	w := newWorldAlone(t)
 	w.bundle()
 	w.cluster()

@@ -3,6 +3,7 @@
 package talosconfig
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -170,6 +171,11 @@ func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.Tal
 	if done.dataSecretName != "" {
 		status.DataSecretName = done.dataSecretName
 		status.Initialization.DataSecretCreated = new(true)
+	}
+
+	// Bootstrap data that Ichor has not rendered does not tell its contract.
+	if done.dataSecretName != "" && done.described == nil {
+		status.ConfigContract = cmp.Or(status.ConfigContract, config.Spec.ConfigContract)
 	}
 
 	if done.described != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-func TestFaultMessage(t *testing.T) {
+func TestErrorMessagesAreFormattedForConditions(t *testing.T) {
 	faults := func(texts ...string) []*machineconfig.Error {
 		all := make([]*machineconfig.Error, len(texts))
 		for i, text := range texts {
@@ -32,14 +32,14 @@ func TestFaultMessage(t *testing.T) {
 		faults []*machineconfig.Error
 		want   string
 	}{
-		"one":            {faults("b"), "b"},
-		"sorted":         {faults("b", "a"), "a; b"},
-		"said once":      {faults("b", "a", "b"), "a; b"},
-		"as many as fit": {faults("e", "d", "c", "b", "a"), "a; b; c; d; e"},
-		"capped":         {faults("g", "f", "e", "d", "c", "b", "a"), "a; b; c; d; e; and 2 more"},
-		"the longest":    {faults(strings.Repeat("x", 1024)), strings.Repeat("x", 1024)},
-		"shortened":      {faults(strings.Repeat("x", 1025)), strings.Repeat("x", 1021) + "..."},
-		"not in a rune":  {faults(strings.Repeat("x", 1020) + "äöü"), strings.Repeat("x", 1020) + "..."},
+		"one":                        {faults("b"), "b"},
+		"sorted":                     {faults("b", "a"), "a; b"},
+		"duplicates are listed once": {faults("b", "a", "b"), "a; b"},
+		"as many as fit":             {faults("e", "d", "c", "b", "a"), "a; b; c; d; e"},
+		"capped":                     {faults("g", "f", "e", "d", "c", "b", "a"), "a; b; c; d; e; and 2 more"},
+		"maximum length":             {faults(strings.Repeat("x", 1024)), strings.Repeat("x", 1024)},
+		"shortened":                  {faults(strings.Repeat("x", 1025)), strings.Repeat("x", 1021) + "..."},
+		"not cut inside a rune":      {faults(strings.Repeat("x", 1020) + "äöü"), strings.Repeat("x", 1020) + "..."},
 	}
 
 	for name, test := range tests {
@@ -51,8 +51,7 @@ func TestFaultMessage(t *testing.T) {
 	}
 }
 
-// A fault that only a user can mend is told apart from one that goes away by itself.
-func TestFailed(t *testing.T) {
+func TestUserErrorsAreDistinguishedFromTransientErrors(t *testing.T) {
 	tests := map[string]struct {
 		err          error
 		want         outcome
@@ -67,7 +66,7 @@ func TestFailed(t *testing.T) {
 			},
 			wantTerminal: true,
 		},
-		"bundle that the API server refuses": {
+		"bundle rejected by the API server": {
 			err: &clustersecrets.FaultError{Reason: "NotAvailable", Again: true, Err: errors.New("exceeded quota")},
 			want: outcome{
 				dataSecret: bad("NotAvailable", "See the condition SecretsBundleAvailable"),
@@ -83,7 +82,7 @@ func TestFailed(t *testing.T) {
 			want:         outcome{dataSecret: bad("NotAvailable", "See the condition ConfigRendered"), rendered: bad("InvalidReference", "a; b")},
 			wantTerminal: true,
 		},
-		"the API server": {err: errors.New("connection refused")},
+		"API server error": {err: errors.New("connection refused")},
 	}
 
 	for name, test := range tests {
@@ -104,8 +103,8 @@ func TestFailed(t *testing.T) {
 	}
 }
 
-// A condition that is false because another is says which, and adds nothing to Ready and no event.
-func TestConditionsThatFollow(t *testing.T) {
+// A condition that is false because of another one names that cause, adds nothing to Ready, and emits no event.
+func TestDependentConditionsNameTheirCause(t *testing.T) {
 	bundle := &clustersecrets.FaultError{Reason: "Missing", Err: errors.New("secret c-talos does not exist")}
 	render := &machineconfig.Error{Reason: machineconfig.ReasonRenderFailed, Err: errors.New("no")}
 	byBundle, _ := failed(renderInputs{}, bundle)
@@ -115,10 +114,10 @@ func TestConditionsThatFollow(t *testing.T) {
 		done outcome
 		want []string
 	}{
-		"the bundle":         {byBundle, []string{bootstrapv1.SecretsBundleAvailableCondition}},
-		"the render":         {byRender, []string{bootstrapv1.TalosConfigConfigRenderedCondition}},
-		"what is waited for": {waiting(wait{"WaitingForOwner", "Waiting"}), []string{bootstrapv1.TalosConfigDataSecretAvailableCondition}},
-		"a deleted machine":  {waiting(wait{"NotAvailable", "Machine w is being deleted"}), []string{bootstrapv1.TalosConfigDataSecretAvailableCondition}},
+		"caused by the bundle":     {byBundle, []string{bootstrapv1.SecretsBundleAvailableCondition}},
+		"caused by the render":     {byRender, []string{bootstrapv1.TalosConfigConfigRenderedCondition}},
+		"caused by a precondition": {waiting(wait{"WaitingForOwner", "Waiting"}), []string{bootstrapv1.TalosConfigDataSecretAvailableCondition}},
+		"a deleted machine":        {waiting(wait{"NotAvailable", "Machine w is being deleted"}), []string{bootstrapv1.TalosConfigDataSecretAvailableCondition}},
 	}
 
 	for name, test := range tests {
@@ -148,8 +147,8 @@ func TestConditionsThatFollow(t *testing.T) {
 	}
 }
 
-// The API server takes no event whose note has more than 1024 bytes, while a condition may have several long faults.
-func TestRecordFault(t *testing.T) {
+// The API server rejects an event note over 1024 bytes, but a condition can hold several long errors.
+func TestLongErrorIsTruncatedInTheEvent(t *testing.T) {
 	long := make([]*machineconfig.Error, maxFaults)
 	for i := range long {
 		long[i] = &machineconfig.Error{Err: errors.New(strings.Repeat(string(rune('a'+i))+"ä", 1024))}

@@ -28,10 +28,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// The manager under test runs as this user, with the rights of config/bootstrap/rbac and no more.
+// The manager under test runs as this user, with only the permissions in config/bootstrap/rbac.
 const managerUser = "system:serviceaccount:ichor-bootstrap-system:ichor-bootstrap-manager"
 
-// settle is how long the manager gathers changes before it reports on patches: a tenth of what it does in production.
+// settle is how long the manager batches changes before it updates the status of patches: a tenth of the production value.
 const settle = 500 * time.Millisecond
 
 // The management cluster of this package: a real API server with the real Cluster API core manager, and the manager of the
@@ -57,7 +57,7 @@ func run(m *testing.M) (code int, err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 
-	// Tests wait for the API server and the managers most of the time.
+	// Run many tests at once, because they mostly wait for the API server and the managers.
 	if err := harness.Parallel(12); err != nil {
 		return 1, err
 	}
@@ -66,12 +66,12 @@ func run(m *testing.M) (code int, err error) {
 	ctrl.SetLogger(logger)
 	klog.SetLogger(logger)
 
-	// The Kubernetes client asks this one whether to log its requests.
+	// The Kubernetes client uses this verbosity to decide whether to log requests.
 	if _, err := componentlogs.GlogSetter("7"); err != nil {
 		return 1, err
 	}
 
-	// Tests reconcile an object more than once a second.
+	// Disable the rate limit, because tests reconcile an object more than once a second.
 	if err := feature.MutableGates.Set("ReconcilerRateLimiting=false"); err != nil {
 		return 1, err
 	}
@@ -121,7 +121,7 @@ func run(m *testing.M) (code int, err error) {
 
 	code = m.Run()
 
-	// Controllers go on after a panic. It may be all that tells of a failure: a test that is over cannot be shown as one that has failed.
+	// Controllers recover from panics, so the log may be the only sign of one: a finished test can no longer be marked as failed.
 	if code != 0 {
 		for line := range strings.Lines(logs.String()) {
 			if strings.Contains(line, "[recovered]") {
@@ -131,7 +131,7 @@ func run(m *testing.M) (code int, err error) {
 	}
 
 	if strings.Contains(logs.String(), "is forbidden: User ") {
-		return 1, errors.New("the rights in config/bootstrap/rbac do not suffice: the log speaks of something that the user is forbidden")
+		return 1, errors.New("the log has a forbidden request: add the permission to config/bootstrap/rbac")
 	}
 
 	return code, nil
@@ -145,7 +145,7 @@ func bindManager(ctx context.Context) error {
 	})
 }
 
-// startManager starts a manager in this process and waits until it works. The function that it returns stops it.
+// startManager starts a manager in this process and waits until it is running. The returned function stops it.
 func startManager(ctx context.Context, counter *requests) (func() error, error) {
 	config, err := cluster.UserConfig(managerUser)
 	if err != nil {
@@ -154,7 +154,7 @@ func startManager(ctx context.Context, counter *requests) (func() error, error) 
 
 	config.Wrap(counter.wrap)
 
-	webhooks, err := cluster.NewWebhookServer("ichor-bootstrap-manager")
+	webhooks, err := cluster.NewWebhookServer()
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +162,7 @@ func startManager(ctx context.Context, counter *requests) (func() error, error) 
 	options := setup.NewOptions()
 	options.KubeAPIQPS = -1
 	options.Settle = settle
-	// An RSA key takes the race detector ten seconds. TestTakenOverBundle has one.
+	// Generating an RSA key takes ten seconds under the race detector. TestBundleOfAnotherProviderIsAdoptedUnchanged covers RSA.
 	options.Bundle = []secrets.Option{secrets.WithECDSAServiceAccountKey()}
 	options.HealthAddress = "0"
 	options.WebhookPort, options.WebhookCertDir = webhooks.Port, webhooks.CertDir
@@ -173,11 +173,11 @@ func startManager(ctx context.Context, counter *requests) (func() error, error) 
 	ctx, cancel := context.WithCancel(ctx)
 
 	mgr, err := setup.NewManager(ctx, config, options, func(o *ctrl.Options) {
-		// Several managers in one process have controllers of one name.
+		// Skip the check for unique controller names, because several managers run in this process.
 		o.Controller.SkipNameValidation = new(true)
-		// In production a worker has the seconds that its Pod is given. Here it may be in the middle of a render on a busy machine, and a manager that
-		// does not wait for it fails the package after the last test.
-		o.GracefulShutdownTimeout = new(patience)
+		// In production the Pod's grace period limits shutdown. Here a worker may be mid-render on a busy machine, and a shutdown timeout
+		// would fail the package after the last test.
+		o.GracefulShutdownTimeout = new(waitTimeout)
 	})
 	if err != nil {
 		cancel()
@@ -190,7 +190,7 @@ func startManager(ctx context.Context, counter *requests) (func() error, error) 
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(ctx) }()
 
-	synced, stopSync := context.WithTimeout(ctx, patience)
+	synced, stopSync := context.WithTimeout(ctx, waitTimeout)
 	defer stopSync()
 
 	if !mgr.GetCache().WaitForCacheSync(synced) {
@@ -206,7 +206,7 @@ func startManager(ctx context.Context, counter *requests) (func() error, error) 
 	}, nil
 }
 
-// buffer is what was logged.
+// buffer collects log output.
 type buffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -221,7 +221,7 @@ func (b *buffer) Write(p []byte) (int, error) {
 
 func (b *buffer) String() string { return b.since(0) }
 
-// since is what was logged after the first so many bytes.
+// since returns the log output after the given byte offset.
 func (b *buffer) since(size int) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -236,9 +236,8 @@ func (b *buffer) size() int {
 	return b.text.Len()
 }
 
-// requests are those of one manager: what it wrote, and what it read live.
+// requests records one manager's API writes and uncached reads.
 type requests struct {
-	// cache is what the manager sees without a request.
 	cache client.Reader
 
 	mu    sync.Mutex
@@ -246,21 +245,21 @@ type requests struct {
 	tried []string
 	hooks map[string]*hook
 
-	// instead stand between the manager and the API server for the requests in a namespace.
+	// instead holds the request interceptors, by namespace.
 	instead map[string]answer
 }
 
-// hook is something to do before a request. done is closed when that is over.
+// hook is a function that runs before a matching API request. done is closed when it has finished.
 type hook struct {
 	do    func()
 	begun bool
 	done  chan struct{}
 }
 
-// answer makes of the API server one that answers otherwise.
+// answer wraps the API server's handler to change its responses.
 type answer func(server http.RoundTripper) http.RoundTripper
 
-// intercept has the requests in a namespace answered otherwise from now on.
+// intercept changes the responses to all further requests in a namespace.
 func (r *requests) intercept(namespace string, by answer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -272,7 +271,7 @@ func (r *requests) intercept(namespace string, by answer) {
 	r.instead[namespace] = by
 }
 
-// server is who answers a request.
+// server returns the API server's handler for a request, wrapped by its namespace's interceptor.
 func (r *requests) server(request *http.Request, server http.RoundTripper) http.RoundTripper {
 	_, rest, _ := strings.Cut(request.URL.Path, "/namespaces/")
 	namespace, _, _ := strings.Cut(rest, "/")
@@ -287,8 +286,8 @@ func (r *requests) server(request *http.Request, server http.RoundTripper) http.
 	return server
 }
 
-// before has something done once, right before the next request, as "POST /api/v1/namespaces/NAMESPACE/secrets", is sent. The test that says so must
-// not end before that is over, or what fails in it then fails the package without a word: it defers the function that is returned, which waits.
+// before runs a function once, right before the next matching request, such as "POST /api/v1/namespaces/NAMESPACE/secrets". The test must
+// defer the returned function, which waits for it. Otherwise a failure after the test has ended fails the package without a message.
 func (r *requests) before(request string, do func()) (end func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -303,7 +302,7 @@ func (r *requests) before(request string, do func()) (end func()) {
 	return func() {
 		r.mu.Lock()
 		begun := h.begun
-		h.begun = true // it is not done any more
+		h.begun = true // prevents it from running later
 		r.mu.Unlock()
 
 		if begun {
@@ -312,7 +311,7 @@ func (r *requests) before(request string, do func()) (end func()) {
 	}
 }
 
-// due returns what is to be done before the request.
+// due returns the test hook that is registered to run before the request.
 func (r *requests) due(request string) func() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -335,7 +334,7 @@ func (r *requests) due(request string) func() {
 	}
 }
 
-// count counts the requests that were sent, refused ones included.
+// count counts the requests that were sent, including rejected ones.
 func (r *requests) count(request string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -362,7 +361,7 @@ func (r *requests) wrap(next http.RoundTripper) http.RoundTripper {
 			lagging(request, response)
 		}
 
-		// What the API server refused changed nothing: a patch of a version that the cache had not seen, a create that another won.
+		// A rejected request, such as a stale patch or a create that lost a race, changed nothing.
 		if err == nil && response.StatusCode < http.StatusBadRequest {
 			r.note(request)
 		}
@@ -371,7 +370,7 @@ func (r *requests) wrap(next http.RoundTripper) http.RoundTripper {
 	})
 }
 
-// note leaves out what does not count: lists and watches of caches, discovery, events.
+// note records a request, except cache lists and watches, discovery and events.
 func (r *requests) note(request *http.Request) {
 	path := request.URL.Path
 
@@ -386,7 +385,7 @@ func (r *requests) note(request *http.Request) {
 	r.seen = append(r.seen, request.Method+" "+path)
 }
 
-// in returns the requests in a namespace, in order, without what leads to it in the path.
+// in returns the requests in a namespace, in order, without the path prefix.
 func (r *requests) in(namespace string) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

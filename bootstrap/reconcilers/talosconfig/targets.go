@@ -9,9 +9,11 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/targeting"
 )
@@ -49,8 +51,12 @@ func (r *Reconciler) forPatch(ctx context.Context, object client.Object) ([]clie
 		return referring, err
 	}
 
-	selected, err := r.targeted(ctx, patch.Namespace, patch.Spec.ClusterTargeting, func(_ *bootstrapv1.TalosConfig, machine machineconfig.Machine) bool {
-		return (patch.Spec.Role == "" || patch.Spec.Role == machine.Role()) && selects(patch.Spec.MachineTargeting, machine)
+	selected, err := r.targeted(ctx, patch.Namespace, patch.Spec.ClusterTargeting, func(config *bootstrapv1.TalosConfig, machine machineconfig.Machine) bool {
+		// Another machine's patch can resolve a duplicate hostname.
+		rejected := conditions.GetReason(config, bootstrapv1.TalosConfigConfigRenderedCondition) == bootstrapv1.TalosConfigValidationFailedReason
+		applies := (patch.Spec.Role == "" || patch.Spec.Role == machine.Role()) && selects(patch.Spec.MachineTargeting, machine)
+
+		return applies || rejected && inputs.TouchesHostname(patch)
 	})
 
 	return append(referring, selected...), err

@@ -30,6 +30,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -116,13 +117,9 @@ func (r *Reconciler) enqueue(forObject mapFunc) handler.EventHandler {
 // configs returns this manager's TalosConfigs in a namespace, optionally for one cluster. They are not deep-copied, which
 // would be too expensive per event, and must not be modified.
 func (r *Reconciler) configs(ctx context.Context, namespace, cluster string) ([]bootstrapv1.TalosConfig, error) {
-	labels := client.MatchingLabels{}
+	labels := watchfilter.Labels(r.WatchFilter)
 	if cluster != "" {
 		labels[clusterv1.ClusterNameLabel] = cluster
-	}
-
-	if r.WatchFilter != "" {
-		labels[clusterv1.WatchLabel] = r.WatchFilter
 	}
 
 	list := &bootstrapv1.TalosConfigList{}

@@ -19,11 +19,11 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 )
 
-// Of a cluster "a" with a control-plane machine and two workers, one of them a GPU node, and a cluster "b" with a worker,
-// all wait but for the worker "a-done" and the
-// MachinePool "a-pool" of GPU nodes, which have their data Secrets.
+// watchedWorld has cluster "a" with a control-plane machine and two workers, one of them a GPU node, and cluster "b" with one worker. All
+// are waiting, except the worker "a-done" and the GPU MachinePool "a-pool", which have their data Secrets.
 func watchedWorld(t *testing.T) client.Client {
 	t.Helper()
 
@@ -104,7 +104,7 @@ func watchedWorld(t *testing.T) client.Client {
 	return builder.WithObjects(tunnel).Build()
 }
 
-func TestWatches(t *testing.T) {
+func TestWatchesEnqueueTheAffectedConfigs(t *testing.T) {
 	named := func(name string, labels ...string) metav1.ObjectMeta {
 		meta := metav1.ObjectMeta{Namespace: "ns", Name: name}
 		for _, cluster := range labels {
@@ -132,14 +132,14 @@ func TestWatches(t *testing.T) {
 		}}}, nil},
 		"Cluster": {r.forCluster, &clusterv1.Cluster{ObjectMeta: named("a")}, []string{"a-cp", "a-done", "a-gpu", "a-pool", "a-worker"}},
 
-		"carrier of a cluster without a bundle": {r.forCarrier, &clusterv1.Machine{
+		"bundle user in a cluster without a bundle": {r.forCarrier, &clusterv1.Machine{
 			ObjectMeta: named("m"), Spec: clusterv1.MachineSpec{ClusterName: "b"},
 		}, []string{"b-worker"}},
-		"carrier of no cluster": {r.forCarrier, &corev1.Secret{ObjectMeta: named("m", "b")}, nil},
+		"bundle user without a cluster": {r.forCarrier, &corev1.Secret{ObjectMeta: named("m", "b")}, nil},
 
 		"TalosClusterConfig by name":     {r.forClusterConfig, clusterConfigFor(bootstrapv1.ClusterTargeting{ClusterName: "b"}), []string{"b-worker"}},
 		"TalosClusterConfig by selector": {r.forClusterConfig, clusterConfigFor(lab), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
-		"TalosClusterConfig that cannot select": {
+		"TalosClusterConfig with an invalid selector": {
 			r.forClusterConfig, clusterConfigFor(bootstrapv1.ClusterTargeting{ClusterSelector: invalid}), []string{"a-cp", "a-gpu", "a-pool", "a-worker", "b-worker"},
 		},
 
@@ -147,26 +147,26 @@ func TestWatches(t *testing.T) {
 			ObjectMeta: named("s"), Spec: bootstrapv1.TalosStorageSpec{ClusterTargeting: lab, MachineTargeting: gpu},
 		}, []string{"a-gpu", "a-pool"}},
 
-		"patch of a cluster":    {r.forPatch, patchFor("p", lab, bootstrapv1.MachineTargeting{}, ""), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
-		"patch of a role":       {r.forPatch, patchFor("p", lab, bootstrapv1.MachineTargeting{}, bootstrapv1.MachineRoleControlPlane), []string{"a-cp"}},
-		"patch of a pool":       {r.forPatch, patchFor("p", lab, gpu, ""), []string{"a-gpu", "a-pool"}},
-		"patch by reference":    {r.forPatch, patchFor("by-reference", bootstrapv1.ClusterTargeting{}, bootstrapv1.MachineTargeting{}, ""), []string{"a-gpu", "a-pool"}},
-		"patch in both ways":    {r.forPatch, patchFor("by-reference", bootstrapv1.ClusterTargeting{ClusterName: "b"}, bootstrapv1.MachineTargeting{}, ""), []string{"a-gpu", "a-pool", "b-worker"}},
-		"patch without targets": {r.forPatch, patchFor("p", bootstrapv1.ClusterTargeting{}, bootstrapv1.MachineTargeting{}, ""), nil},
+		"patch of a cluster":                 {r.forPatch, patchFor("p", lab, bootstrapv1.MachineTargeting{}, ""), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
+		"patch of a role":                    {r.forPatch, patchFor("p", lab, bootstrapv1.MachineTargeting{}, bootstrapv1.MachineRoleControlPlane), []string{"a-cp"}},
+		"patch of a pool":                    {r.forPatch, patchFor("p", lab, gpu, ""), []string{"a-gpu", "a-pool"}},
+		"patch by reference":                 {r.forPatch, patchFor("by-reference", bootstrapv1.ClusterTargeting{}, bootstrapv1.MachineTargeting{}, ""), []string{"a-gpu", "a-pool"}},
+		"patch by selector and by reference": {r.forPatch, patchFor("by-reference", bootstrapv1.ClusterTargeting{ClusterName: "b"}, bootstrapv1.MachineTargeting{}, ""), []string{"a-gpu", "a-pool", "b-worker"}},
+		"patch without targets":              {r.forPatch, patchFor("p", bootstrapv1.ClusterTargeting{}, bootstrapv1.MachineTargeting{}, ""), nil},
 
-		"data Secret":                        {r.forLabelledSecret, &corev1.Secret{ObjectMeta: named("a-done", "a")}, []string{"a-done"}},
-		"bundle":                             {r.forLabelledSecret, &corev1.Secret{ObjectMeta: named("a-talos", "a")}, []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
-		"kubeconfig":                         {r.forLabelledSecret, &corev1.Secret{ObjectMeta: named("a-kubeconfig", "a")}, nil},
-		"bundle without label":               {r.forSecretMetadata, metadataOf(named("b-talos")), []string{"b-worker"}},
-		"bundle with label, as metadata":     {r.forSecretMetadata, metadataOf(named("b-talos", "b")), nil},
-		"registry credentials":               {r.forSecretMetadata, metadataOf(named("registry")), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
-		"registry credentials with label":    {r.forSecretMetadata, metadataOf(named("registry", "a")), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
-		"user's bundle":                      {r.forSecretMetadata, metadataOf(named("mine")), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
-		"Secret in the way of a TalosConfig": {r.forSecretMetadata, metadataOf(named("b-worker")), []string{"b-worker"}},
-		"any other Secret":                   {r.forSecretMetadata, metadataOf(named("unrelated")), nil},
-		"Secret of a patch":                  {r.forSecretMetadata, metadataOf(named("wireguard")), []string{"a-gpu", "a-pool"}},
-		"ConfigMap of the name":              {r.forConfigMapMetadata, metadataOf(named("wireguard")), nil},
-		"any other ConfigMap":                {r.forConfigMapMetadata, metadataOf(named("unrelated")), nil},
+		"data Secret":                             {r.forLabelledSecret, &corev1.Secret{ObjectMeta: named("a-done", "a")}, []string{"a-done"}},
+		"bundle":                                  {r.forLabelledSecret, &corev1.Secret{ObjectMeta: named("a-talos", "a")}, []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
+		"kubeconfig":                              {r.forLabelledSecret, &corev1.Secret{ObjectMeta: named("a-kubeconfig", "a")}, nil},
+		"bundle without label":                    {r.forSecretMetadata, metadataOf(named("b-talos")), []string{"b-worker"}},
+		"bundle with label, as metadata":          {r.forSecretMetadata, metadataOf(named("b-talos", "b")), nil},
+		"registry credentials":                    {r.forSecretMetadata, metadataOf(named("registry")), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
+		"registry credentials with label":         {r.forSecretMetadata, metadataOf(named("registry", "a")), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
+		"user's bundle":                           {r.forSecretMetadata, metadataOf(named("mine")), []string{"a-cp", "a-gpu", "a-pool", "a-worker"}},
+		"Secret that collides with a TalosConfig": {r.forSecretMetadata, metadataOf(named("b-worker")), []string{"b-worker"}},
+		"any other Secret":                        {r.forSecretMetadata, metadataOf(named("unrelated")), nil},
+		"Secret of a patch":                       {r.forSecretMetadata, metadataOf(named("wireguard")), []string{"a-gpu", "a-pool"}},
+		"ConfigMap with the referenced name":      {r.forConfigMapMetadata, metadataOf(named("wireguard")), nil},
+		"any other ConfigMap":                     {r.forConfigMapMetadata, metadataOf(named("unrelated")), nil},
 	}
 
 	for name, test := range tests {
@@ -188,9 +188,8 @@ func TestWatches(t *testing.T) {
 	}
 }
 
-// The label that divides the work between managers.
 // contract: --watch-filter selects by label.
-func TestWatchFilter(t *testing.T) {
+func TestWatchFilterSelectsByLabel(t *testing.T) {
 	g := NewWithT(t)
 	r := &Reconciler{Client: watchedWorld(t), WatchFilter: "mine"}
 
@@ -199,11 +198,11 @@ func TestWatchFilter(t *testing.T) {
 	g.Expect(keys).To(BeEmpty())
 
 	config := &bootstrapv1.TalosConfig{}
-	g.Expect(r.responsible(config)).To(BeFalse())
+	g.Expect(watchfilter.Selects(r.WatchFilter, config)).To(BeFalse())
 
 	config.Labels = map[string]string{clusterv1.WatchLabel: "mine"}
-	g.Expect(r.responsible(config)).To(BeTrue())
-	g.Expect((&Reconciler{}).responsible(config)).To(BeTrue())
+	g.Expect(watchfilter.Selects(r.WatchFilter, config)).To(BeTrue())
+	g.Expect(watchfilter.Selects("", config)).To(BeTrue())
 }
 
 func clusterConfigFor(target bootstrapv1.ClusterTargeting) *bootstrapv1.TalosClusterConfig {
@@ -223,8 +222,8 @@ func metadataOf(meta metav1.ObjectMeta) *metav1.PartialObjectMetadata {
 	return &metav1.PartialObjectMetadata{ObjectMeta: meta}
 }
 
-// An event of what targets clusters goes through the TalosConfigs of the namespace once, however many clusters it targets.
-func TestTargetedListsOnce(t *testing.T) {
+// An event on an object that targets clusters lists the namespace's TalosConfigs once, however many clusters it targets.
+func TestEventForManyClustersListsTalosConfigsOnce(t *testing.T) {
 	g := NewWithT(t)
 
 	base, ok := watchedWorld(t).(client.WithWatch)

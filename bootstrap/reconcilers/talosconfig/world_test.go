@@ -29,17 +29,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// patience bounds every wait for something that must happen.
-const patience = 2 * time.Minute
+// waitTimeout is the timeout for every expected event.
+const waitTimeout = 2 * time.Minute
 
-// world is one namespace of the management cluster. Its Cluster is named "c".
+// world is a test environment: one namespace of the management cluster, with a Cluster named "c".
 type world struct {
 	*WithT
 	t         *testing.T
 	namespace string
 }
 
-// newWorld has the test run beside others.
+// newWorld creates a test environment in a new namespace, and marks the test as parallel.
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	t.Parallel()
@@ -47,12 +47,24 @@ func newWorld(t *testing.T) *world {
 	return newWorldAlone(t)
 }
 
-// newWorldAlone is for a test that starts another manager, which would work for all tests, or that counts everything.
+// newCluster creates a test environment with a provisioned Cluster, its secrets bundle and its TalosClusterConfig.
+func newCluster(t *testing.T) *world {
+	t.Helper()
+
+	w := newWorld(t)
+	w.bundle()
+	w.cluster()
+	w.create(clusterConfigYAML)
+
+	return w
+}
+
+// newWorldAlone creates a test environment for a serial test: one that starts another manager, or that counts requests globally.
 func newWorldAlone(t *testing.T) *world {
 	t.Helper()
 
 	w := &world{WithT: NewWithT(t), t: t}
-	w.SetDefaultEventuallyTimeout(patience)
+	w.SetDefaultEventuallyTimeout(waitTimeout)
 	w.SetDefaultEventuallyPollingInterval(50 * time.Millisecond)
 
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "w-"}}
@@ -62,7 +74,7 @@ func newWorldAlone(t *testing.T) *world {
 	return w
 }
 
-// create creates the objects of a YAML text in the world's namespace.
+// create creates the objects of a YAML manifest in the test's namespace.
 func (w *world) create(text string) {
 	w.t.Helper()
 
@@ -79,7 +91,6 @@ func (w *world) create(text string) {
 	}
 }
 
-// delete deletes an object.
 func (w *world) delete(object client.Object, name string) {
 	w.t.Helper()
 	w.named(object, name)
@@ -98,7 +109,7 @@ func (w *world) named(object client.Object, name string) {
 	object.SetName(name)
 }
 
-// seen waits until the manager's cache has an object as the test has just written it. Without that, what the test writes next may be there first.
+// seen waits until the manager's cache has the object as the test just wrote it. Otherwise the test's next write may arrive first.
 func (w *world) seen(object client.Object) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
@@ -127,7 +138,7 @@ func (w *world) change(object client.Object, name string, change func()) {
 	}).Should(Succeed())
 }
 
-// changeStatus is change for the status.
+// changeStatus reads an object, changes its status and writes it.
 func (w *world) changeStatus(object client.Object, name string, change func()) {
 	w.t.Helper()
 	w.Eventually(func() error {
@@ -161,14 +172,14 @@ spec:
   infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericInfrastructureCluster, name: c}
 `
 
-// cluster creates the Cluster, whose infrastructure is there.
+// cluster creates the Cluster with provisioned infrastructure.
 func (w *world) cluster() {
 	w.t.Helper()
 	w.create(clusterYAML)
 	w.provision()
 }
 
-// provision plays the infrastructure provider, which says that the cluster's infrastructure is there.
+// provision marks the cluster's infrastructure as provisioned, as the infrastructure provider would.
 func (w *world) provision() {
 	w.t.Helper()
 
@@ -216,7 +227,7 @@ spec:
 
 var machineTemplate = template.Must(template.New("machine").Parse(machineYAML))
 
-// machine creates a Machine with its TalosConfig. The labels are those of a YAML flow mapping, the spec is more of the TalosConfig's.
+// machine creates a Machine with its TalosConfig. labels is the content of a YAML flow mapping; spec is added to the TalosConfig's spec.
 func (w *world) machine(name, labels, spec string) {
 	w.t.Helper()
 
@@ -225,8 +236,40 @@ func (w *world) machine(name, labels, spec string) {
 	w.create(text.String())
 }
 
-// ownedConfig creates a TalosConfig with what Cluster API would set later: the reference to its owner of the same name, and
-// the label. It reads the owner into the object.
+// bareMachine returns the manifest of a Machine without the objects that it references.
+func bareMachine(name string) string {
+	return fmt.Sprintf(`
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: Machine
+metadata: {name: %[1]s, labels: {cluster.x-k8s.io/cluster-name: c}}
+spec:
+  clusterName: c
+  version: v1.36.1
+  infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericInfrastructureMachine, name: %[1]s}
+  bootstrap:
+    configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfig, name: %[1]s}
+`, name)
+}
+
+// machineWithData is bareMachine for a Machine that already names its bootstrap data Secret.
+func machineWithData(name, secret string) string {
+	return bareMachine(name) + "    dataSecretName: " + secret + "\n"
+}
+
+// handedOver waits until Cluster API has copied the name of the data Secret to the Machine.
+func (w *world) handedOver(name string) {
+	w.t.Helper()
+
+	machine := &clusterv1.Machine{}
+	w.Eventually(func() *string {
+		w.get(machine, name)
+
+		return machine.Spec.Bootstrap.DataSecretName
+	}).Should(HaveValue(Equal(name)))
+}
+
+// ownedConfig creates a TalosConfig with the owner reference and label that Cluster API would set later. It reads the owner, which has the
+// same name, into the object.
 func (w *world) ownedConfig(name, kind string, owner client.Object) {
 	w.t.Helper()
 	w.get(owner, name)
@@ -240,13 +283,13 @@ func (w *world) ownedConfig(name, kind string, owner client.Object) {
 	w.Expect(admin.Create(w.t.Context(), config)).To(Succeed())
 }
 
-// Labels of the two sorts of machines.
+// Labels of the two machine roles.
 const (
 	worker       = `role: worker`
 	controlPlane = `cluster.x-k8s.io/control-plane: ""`
 )
 
-// sharedBundle is a bundle whose keys are made in a millisecond. Tests that are not about making one share it.
+// sharedBundle is a secrets bundle whose keys take a millisecond to generate. All tests that do not cover bundle generation share it.
 var sharedBundle = sync.OnceValues(newBundle)
 
 func newBundle() (*secrets.Bundle, error) {
@@ -282,7 +325,6 @@ func (w *world) secret(name string, values map[string]string) {
 	})).To(Succeed())
 }
 
-// config reads a TalosConfig.
 func (w *world) config(name string) *bootstrapv1.TalosConfig {
 	w.t.Helper()
 
@@ -339,14 +381,14 @@ func describe(config *bootstrapv1.TalosConfig) string {
 	return strings.Join(lines, "\n")
 }
 
-// owner is the reference to the TalosConfig that its data Secret must have.
+// ownerOf returns the owner reference that a TalosConfig's data Secret must have.
 func ownerOf(config *bootstrapv1.TalosConfig) metav1.OwnerReference {
 	return metav1.OwnerReference{
 		APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfig", Name: config.Name, UID: config.UID, Controller: new(true),
 	}
 }
 
-// clusterOwner is the reference to the Cluster that its secrets must have.
+// clusterOwner returns the owner reference that the Cluster's secrets must have.
 func (w *world) clusterOwner() metav1.OwnerReference {
 	w.t.Helper()
 
@@ -356,7 +398,7 @@ func (w *world) clusterOwner() metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: "Cluster", Name: owner.Name, UID: owner.UID}
 }
 
-// forCluster is a TalosConfig of a cluster without an owner, as it is before Cluster API has set one.
+// forCluster returns a TalosConfig that Cluster API has not yet given an owner.
 func forCluster(namespace, cluster string) *bootstrapv1.TalosConfig {
 	return &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{
 		Namespace: namespace, Name: cluster + "-1", Labels: map[string]string{clusterv1.ClusterNameLabel: cluster},

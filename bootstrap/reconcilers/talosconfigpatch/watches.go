@@ -26,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -134,17 +135,12 @@ func (r *Reconciler) all(ctx context.Context, object client.Object) ([]client.Ob
 	var keys []client.ObjectKey
 
 	for i := range patches.Items {
-		if r.responsible(&patches.Items[i]) {
+		if watchfilter.Selects(r.WatchFilter, &patches.Items[i]) {
 			keys = append(keys, client.ObjectKeyFromObject(&patches.Items[i]))
 		}
 	}
 
 	return keys, nil
-}
-
-// responsible reports whether this manager reports on the patch.
-func (r *Reconciler) responsible(patch *bootstrapv1.TalosConfigPatch) bool {
-	return r.WatchFilter == "" || patch.Labels[clusterv1.WatchLabel] == r.WatchFilter
 }
 
 // forReferenced names the patches of the namespace if anything there refers to the Secret or ConfigMap.

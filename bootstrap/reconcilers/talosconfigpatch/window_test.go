@@ -28,7 +28,7 @@ import (
 
 const settle = 5 * time.Second
 
-// world is a namespace of an API that is none, and a Reconciler with a clock that stands.
+// world is a test environment: a namespace on a fake client, with a Reconciler that has a fake clock.
 type world struct {
 	*WithT
 	t      *testing.T
@@ -61,7 +61,7 @@ func newWorld(t *testing.T, machines int, objects ...client.Object) *world {
 		machine.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{
 			APIGroup: bootstrapv1.GroupVersion.Group, Kind: "TalosConfig", Name: name,
 		}
-		// No two of them are alike.
+		// Give each Machine its own labels, so that each needs a separate render.
 		machine.Labels = map[string]string{"node.cluster.x-k8s.io/slot": name}
 		objects = append(objects, machine, &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID(name)}})
 	}
@@ -85,7 +85,7 @@ func sysctl(name, key string) *bootstrapv1.TalosConfigPatch {
 	return patch
 }
 
-// survey asks for the survey, as a reconcile of the patch does.
+// survey requests the result of rendering all machines in the namespace, as a reconcile of the patch does.
 func (w *world) survey(patch *bootstrapv1.TalosConfigPatch) (*survey, time.Duration) {
 	w.t.Helper()
 
@@ -95,8 +95,8 @@ func (w *world) survey(patch *bootstrapv1.TalosConfigPatch) (*survey, time.Durat
 	return got, wait
 }
 
-// All patches of a namespace share a survey, and however much changes, there is one in a while.
-func TestSurveysAreShared(t *testing.T) {
+// All patches in a namespace share one pass that renders its machines. The pass is rate limited, however much changes.
+func TestPatchesInANamespaceShareOneRenderPass(t *testing.T) {
 	a, b := sysctl("a", "kernel.a"), sysctl("b", "kernel.b")
 	w := newWorld(t, 2, a, b)
 
@@ -107,7 +107,7 @@ func TestSurveysAreShared(t *testing.T) {
 	w.Expect(second).To(BeIdenticalTo(first))
 	w.Expect(wait).To(BeZero())
 
-	// Many changes, each of which wakes both patches.
+	// Make many changes, each of which enqueues both patches.
 	for range 100 {
 		_, err := w.r.all(t.Context(), &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "w-0000"}})
 		w.Expect(err).NotTo(HaveOccurred())
@@ -129,15 +129,15 @@ func TestSurveysAreShared(t *testing.T) {
 	fourth, _ := w.survey(b)
 	w.Expect(fourth).To(BeIdenticalTo(third))
 
-	// What a watch has missed is found out in the end.
+	// The cached result expires, so that a change that a watch missed is eventually found.
 	w.clock.SetTime(w.clock.Now().Add(maxAge))
 
 	fifth, _ := w.survey(b)
 	w.Expect(fifth).NotTo(BeIdenticalTo(third))
 }
 
-// A patch that has changed itself does not wait for what changes around it.
-func TestOwnChangeIsSurveyedSoon(t *testing.T) {
+// Editing a patch updates its status at once. Only changes to related objects are batched.
+func TestChangedPatchIsEvaluatedWithoutTheBatchingDelay(t *testing.T) {
 	a := sysctl("a", "kernel.a")
 	w := newWorld(t, 1, a, sysctl("b", "kernel.b"))
 	first, _ := w.survey(a)
@@ -159,8 +159,8 @@ func TestOwnChangeIsSurveyedSoon(t *testing.T) {
 	w.Expect(second.patches["a"].parsed.Object().Generation).To(Equal(int64(2)))
 }
 
-// Of a namespace in which no two machines are alike, not all are rendered, and nobody says that all are well.
-func TestTooManyKindsOfMachines(t *testing.T) {
+// If every machine in a namespace differs, only some are rendered, and the patch's status does not claim that all are valid.
+func TestPatchStatusIsPartialWithTooManyDistinctMachines(t *testing.T) {
 	a := sysctl("a", "kernel.a")
 	w := newWorld(t, maxRendered+4, a)
 
@@ -182,8 +182,8 @@ func TestTooManyKindsOfMachines(t *testing.T) {
 	w.Expect(*a.Status.Machines.Selected).To(Equal(int32(maxRendered + 4)))
 }
 
-// Machines that do not render are why nothing can be told, and not that there are none.
-func TestFaultOnAllMachines(t *testing.T) {
+// If no machine renders, the patch's status reports the render errors, not a lack of machines.
+func TestRenderFailureOnAllMachinesIsReported(t *testing.T) {
 	broken := sysctl("broken", "kernel.a")
 	broken.Spec.Documents = []machineconfigv1alpha1.Document{{
 		Kind: machineconfigv1alpha1.KindWireguardConfig,
@@ -212,8 +212,8 @@ func TestFaultOnAllMachines(t *testing.T) {
 	w.Expect(effective.Message).To(Equal("7 of 7 machines fail to render; see the condition Valid"))
 }
 
-// A machine that is pinned to another contract is rendered for it: kernel arguments have a place in the older one only.
-func TestPinnedContractIsFollowed(t *testing.T) {
+// The patch sets kernel arguments, which only the older Talos config contract supports.
+func TestPatchStatusUsesEachMachinesPinnedContract(t *testing.T) {
 	a := sysctl("a", "kernel.a")
 	w := newWorld(t, 1, a)
 
@@ -240,8 +240,8 @@ func TestPinnedContractIsFollowed(t *testing.T) {
 	w.Expect(made.patches["a"].foreign.String()).To(ContainSubstring("config contract v1.14 does not support kernel arguments"))
 }
 
-// A machine runs what it was given once it has joined, unless something else is noted down of its node.
-func TestApplied(t *testing.T) {
+// A joined machine is assumed to run its bootstrap config, unless the record of its running config differs.
+func TestPatchCountsAsAppliedOnlyOnNodesThatRunIt(t *testing.T) {
 	a := sysctl("a", "kernel.a")
 	w := newWorld(t, 3, a)
 
@@ -255,7 +255,7 @@ func TestApplied(t *testing.T) {
 		return made.patches["a"].applied
 	}
 
-	// Two machines were given the patch as it is, one an older generation.
+	// Two machines were rendered with the patch's current generation, and one with another.
 	for i, generation := range []int64{1, 1, 7} {
 		config := &bootstrapv1.TalosConfig{}
 		w.Expect(w.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: fmt.Sprintf("w-%04d", i)}, config)).To(Succeed())
@@ -291,7 +291,7 @@ func TestApplied(t *testing.T) {
 	join("w-0002", `[{"kind":"TalosConfigPatch","name":"a","generation":1,"layer":"Cluster"}]`)
 	w.Expect(applied()).To(BeEquivalentTo(2))
 
-	// One whose TalosConfig has the patch's name may be noted without it.
+	// If the TalosConfig has the same name as the patch, the record of the running config may omit the name.
 	machine := &clusterv1.Machine{}
 	w.Expect(w.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "w-0000"}, machine)).To(Succeed())
 	machine.Spec.Bootstrap.ConfigRef.Name = "a"

@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// check checks as a report does, and sees to it that nothing was written.
-func (d *desk) check(config *bootstrapv1.TalosClusterConfig) (made bool, faults []*FaultError) {
+// check validates the cluster's Secrets as a status update does, and verifies that nothing was written.
+func (d *keeperFixture) check(config *bootstrapv1.TalosClusterConfig) (made bool, faults []*FaultError) {
 	d.t.Helper()
 
 	writes := d.writes
@@ -35,11 +35,11 @@ func (d *desk) check(config *bootstrapv1.TalosClusterConfig) (made bool, faults 
 	return made, faults
 }
 
-// settled is a desk with a cluster whose secrets are all there.
-func settled(t *testing.T, objects ...client.Object) *desk {
+// settled returns a fixture whose cluster has all its Secrets.
+func settled(t *testing.T, objects ...client.Object) *keeperFixture {
 	t.Helper()
 
-	d := newDesk(t, nil, objects...)
+	d := newKeeperFixture(t, nil, objects...)
 	d.bundle()
 
 	_, err := d.keep()
@@ -48,7 +48,7 @@ func settled(t *testing.T, objects ...client.Object) *desk {
 	return d
 }
 
-func (d *desk) change(name string, change func(*corev1.Secret)) {
+func (d *keeperFixture) change(name string, change func(*corev1.Secret)) {
 	d.t.Helper()
 
 	secret := d.secret(name)
@@ -56,8 +56,8 @@ func (d *desk) change(name string, change func(*corev1.Secret)) {
 	d.Expect(d.client.Update(d.t.Context(), secret)).To(Succeed())
 }
 
-// others are the authorities of another cluster, by name.
-func others(d *desk) map[string]*corev1.Secret {
+// others returns another cluster's CAs, by name.
+func others(d *keeperFixture) map[string]*corev1.Secret {
 	d.t.Helper()
 
 	other, err := secrets.New(machinerysecrets.NewFixedClock(birth), version.Newest(), secrets.WithECDSAServiceAccountKey())
@@ -74,8 +74,8 @@ func others(d *desk) map[string]*corev1.Secret {
 	return byName
 }
 
-// What keeps machines from being rendered is found for every Secret of a cluster that has a bundle, by a look that changes nothing.
-func TestCheckOfMadeSecrets(t *testing.T) {
+// The check covers every Secret of a cluster that has a secrets bundle, and writes nothing.
+func TestErrorsInExistingClusterSecretsAreFound(t *testing.T) {
 	for _, name := range secrets.AuthorityNames("c") {
 		t.Run(name, func(t *testing.T) {
 			d := settled(t)
@@ -88,9 +88,9 @@ func TestCheckOfMadeSecrets(t *testing.T) {
 			good := d.secret(name).Data
 
 			for what, data := range map[string]map[string][]byte{
-				"of another cluster": other.Data,
-				"without any key":    {},
-				"without a form":     {"tls.crt": []byte("crt"), "tls.key": []byte("key")},
+				"from another cluster": other.Data,
+				"without any key":      {},
+				"malformed":            {"tls.crt": []byte("crt"), "tls.key": []byte("key")},
 			} {
 				d.change(name, func(secret *corev1.Secret) { secret.Data = data })
 
@@ -103,7 +103,7 @@ func TestCheckOfMadeSecrets(t *testing.T) {
 			_, faults = d.check(nil)
 			d.Expect(faults).To(BeEmpty())
 
-			// Of an earlier cluster, which no machine of this one carries.
+			// The Secret belongs to an earlier Cluster with the same name, and no machine of the current one uses it.
 			d.change(name, earlier)
 			_, faults = d.check(nil)
 			d.Expect(faults).To(HaveLen(1))
@@ -126,7 +126,7 @@ func TestCheckOfMadeSecrets(t *testing.T) {
 		d.Expect(faults).To(HaveLen(2))
 	})
 
-	t.Run("a bundle with another contract than there is", func(t *testing.T) {
+	t.Run("bundle with an unknown contract", func(t *testing.T) {
 		d := settled(t)
 		d.change("c-talos", func(secret *corev1.Secret) { secret.Annotations[secrets.ConfigContractAnnotation] = "newest" })
 
@@ -137,8 +137,7 @@ func TestCheckOfMadeSecrets(t *testing.T) {
 	})
 }
 
-// Before the first machine it is found out whether a bundle can be made.
-func TestCheckOfSecretsToBeMade(t *testing.T) {
+func TestErrorsAreFoundBeforeTheSecretsBundleIsCreated(t *testing.T) {
 	ref := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
 	ref.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
 
@@ -149,17 +148,17 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 	own.Spec.SecretsRef.Name = "c-talos"
 
 	tests := map[string]struct {
-		prepare func(d *desk) []client.Object
+		prepare func(d *keeperFixture) []client.Object
 		config  *bootstrapv1.TalosClusterConfig
 		reason  string
 		texts   []string
 	}{
-		"nothing there": {},
-		"a good authority": {
-			prepare: func(d *desk) []client.Object { return []client.Object{others(d)["c-ca"]} },
+		"no Secrets": {},
+		"valid CA": {
+			prepare: func(d *keeperFixture) []client.Object { return []client.Object{others(d)["c-ca"]} },
 		},
-		"an authority without its key": {
-			prepare: func(d *desk) []client.Object {
+		"CA without its key": {
+			prepare: func(d *keeperFixture) []client.Object {
 				secret := others(d)["c-etcd"]
 				delete(secret.Data, "tls.key")
 
@@ -167,8 +166,8 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 			},
 			reason: bootstrapv1.SecretsBundleInvalidReason, texts: []string{"secret c-etcd", `key "tls.key" is missing`},
 		},
-		"an authority of an earlier cluster": {
-			prepare: func(d *desk) []client.Object {
+		"CA of an earlier cluster": {
+			prepare: func(d *keeperFixture) []client.Object {
 				secret := others(d)["c-proxy"]
 				earlier(secret)
 
@@ -176,18 +175,18 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 			},
 			reason: bootstrapv1.SecretsBundleMismatchReason, texts: []string{"secret c-proxy", "earlier Cluster c"},
 		},
-		"a machine that carries lost secrets": {
-			prepare: func(*desk) []client.Object { return []client.Object{machineWithData()} },
+		"machine that uses lost secrets": {
+			prepare: func(*keeperFixture) []client.Object { return []client.Object{machineWithData()} },
 			reason:  bootstrapv1.SecretsBundleMissingReason, texts: []string{"Machine w-1"},
 		},
 		"a bundle to copy that does not exist": {
 			config: ref, reason: bootstrapv1.SecretsBundleInvalidReason, texts: []string{`spec.secretsRef: secret "mine" does not exist`},
 		},
 		"a bundle to copy": {
-			prepare: func(d *desk) []client.Object { return []client.Object{bundleOf(d, "mine")} }, config: ref,
+			prepare: func(d *keeperFixture) []client.Object { return []client.Object{bundleOf(d, "mine")} }, config: ref,
 		},
 		"a bundle to copy for a cluster that runs": {
-			prepare: func(d *desk) []client.Object {
+			prepare: func(d *keeperFixture) []client.Object {
 				mine := bundleOf(d, "mine")
 
 				return []client.Object{machineWithData(), mine, madeOf(d, mine)["c-ca"], madeOf(d, mine)["c-talosconfig"]}
@@ -195,35 +194,35 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 			config: ref,
 		},
 		"a bundle to copy that is gone, for a cluster that runs": {
-			prepare: func(*desk) []client.Object { return []client.Object{machineWithData()} }, config: ref,
+			prepare: func(*keeperFixture) []client.Object { return []client.Object{machineWithData()} }, config: ref,
 			reason: bootstrapv1.SecretsBundleMissingReason,
 			texts:  []string{"Machine w-1", "restore the Secret from a backup, or create the missing Secret mine named in spec.secretsRef of TalosClusterConfig config"},
 		},
-		"a bundle to copy with another authority than a cluster that runs": {
-			prepare: func(d *desk) []client.Object {
+		"bundle to copy whose CA differs from the running cluster's": {
+			prepare: func(d *keeperFixture) []client.Object {
 				return []client.Object{machineWithData(), bundleOf(d, "mine"), others(d)["c-ca"]}
 			},
 			config: ref, reason: bootstrapv1.SecretsBundleMismatchReason, texts: []string{"spec.secretsRef: secret mine conflicts with the cluster's existing Secrets", "secret c-ca"},
 		},
-		"a bundle to copy with another authority of the Talos API than a cluster that runs": {
-			prepare: func(d *desk) []client.Object {
+		"bundle to copy whose Talos CA differs from the running cluster's": {
+			prepare: func(d *keeperFixture) []client.Object {
 				return []client.Object{machineWithData(), bundleOf(d, "mine"), madeOf(d, bundleOf(d, "lost"))["c-talosconfig"]}
 			},
 			config: ref, reason: bootstrapv1.SecretsBundleMismatchReason,
 			texts: []string{"secret mine is not the bundle of the running Cluster c", "secret c-talosconfig"},
 		},
 		"a bundle to copy that is the lost one": {
-			prepare: func(*desk) []client.Object { return []client.Object{machineWithData()} }, config: own,
+			prepare: func(*keeperFixture) []client.Object { return []client.Object{machineWithData()} }, config: own,
 			reason: bootstrapv1.SecretsBundleMissingReason, texts: []string{"secret c-talos does not exist", "Machine w-1"},
 		},
 		"a bundle to copy beside another Cluster's": {
-			prepare: func(d *desk) []client.Object {
+			prepare: func(d *keeperFixture) []client.Object {
 				return []client.Object{bundleOf(d, "mine"), clusterNamed("b", "uid-b"), bundleOf(d, "b-talos")}
 			},
 			config: ref,
 		},
 		"a bundle to copy beside one that is broken": {
-			prepare: func(d *desk) []client.Object {
+			prepare: func(d *keeperFixture) []client.Object {
 				theirs := bundleOf(d, "b-talos")
 				theirs.Data[secrets.BundleKey] = []byte("secrets: {}")
 
@@ -232,7 +231,7 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 			config: ref,
 		},
 		"a bundle to copy that another Cluster has copied": {
-			prepare: func(d *desk) []client.Object {
+			prepare: func(d *keeperFixture) []client.Object {
 				mine := bundleOf(d, "mine")
 				theirs := mine.DeepCopy()
 				theirs.Name = "b-talos"
@@ -243,19 +242,19 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 			texts: []string{"TalosClusterConfig config: spec.secretsRef: secret mine: holds the bundle of Cluster b", "its own bundle"},
 		},
 		"a bundle to copy that is another Cluster's own": {
-			prepare: func(d *desk) []client.Object {
+			prepare: func(d *keeperFixture) []client.Object {
 				return []client.Object{clusterNamed("b", "uid-b"), bundleOf(d, "b-talos"), clusterNamed("d", "uid-d")}
 			},
 			config: theirs, reason: bootstrapv1.SecretsBundleMismatchReason, texts: []string{"secret b-talos: holds the bundle of Cluster b"},
 		},
 		"a bundle to copy that was a deleted Cluster's": {
-			prepare: func(d *desk) []client.Object { return []client.Object{bundleOf(d, "b-talos")} }, config: theirs,
+			prepare: func(d *keeperFixture) []client.Object { return []client.Object{bundleOf(d, "b-talos")} }, config: theirs,
 		},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			d := newDesk(t, nil)
+			d := newKeeperFixture(t, nil)
 
 			if test.prepare != nil {
 				for _, object := range test.prepare(d) {
@@ -266,7 +265,7 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 			made, faults := d.check(test.config)
 			d.Expect(made).To(BeFalse())
 
-			// What is found before is what stops the first machine.
+			// Creating the bundle for the first machine must fail with the predicted error.
 			d.writes = 0
 			_, err := d.keeper.Make(t.Context(), clusterC(), test.config, version.Newest())
 
@@ -285,12 +284,11 @@ func TestCheckOfSecretsToBeMade(t *testing.T) {
 	}
 }
 
-// Of two Clusters that are to have the same bundle at the same time, one gets it.
-func TestMakeOfOneBundleForTwo(t *testing.T) {
+func TestOnlyOneOfTwoClustersGetsASharedBundle(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
 	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
 
-	d := newDesk(t, nil)
+	d := newKeeperFixture(t, nil)
 	clusters := []*clusterv1.Cluster{clusterNamed("a", "uid-a"), clusterNamed("b", "uid-b")}
 
 	for _, object := range []client.Object{clusters[0].DeepCopy(), clusters[1].DeepCopy(), bundleOf(d, "mine")} {
@@ -312,8 +310,8 @@ func TestMakeOfOneBundleForTwo(t *testing.T) {
 		Equal(d.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "b-talos"}, &corev1.Secret{}) == nil))
 }
 
-// bundleOf is a Secret of the name with a bundle of its own.
-func bundleOf(d *desk, name string) *corev1.Secret {
+// bundleOf returns a Secret with the given name and a new bundle.
+func bundleOf(d *keeperFixture, name string) *corev1.Secret {
 	d.t.Helper()
 
 	made, err := secrets.New(machinerysecrets.NewFixedClock(birth), version.Newest(), secrets.WithECDSAServiceAccountKey())
@@ -325,8 +323,8 @@ func bundleOf(d *desk, name string) *corev1.Secret {
 	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}, Data: map[string][]byte{secrets.BundleKey: data}}
 }
 
-// madeOf are the Secrets that are made of a bundle for cluster c, by name.
-func madeOf(d *desk, secret *corev1.Secret) map[string]*corev1.Secret {
+// madeOf returns the Secrets derived from a secrets bundle for cluster c, by name.
+func madeOf(d *keeperFixture, secret *corev1.Secret) map[string]*corev1.Secret {
 	d.t.Helper()
 
 	bundle, _, err := secrets.FromSecret(secret, machinerysecrets.NewFixedClock(birth))
@@ -347,8 +345,7 @@ func clusterNamed(name string, uid types.UID) *clusterv1.Cluster {
 	return &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: uid}}
 }
 
-// What carries a cluster's secrets is watched when it begins to and when it ends.
-func TestCarrierChanged(t *testing.T) {
+func TestWatchFiresWhenAnObjectStartsOrStopsUsingTheBundle(t *testing.T) {
 	fresh := &clusterv1.Machine{Spec: clusterv1.MachineSpec{ClusterName: "c"}}
 	carrying, _ := machineWithData().(*clusterv1.Machine)
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{clusterv1.ClusterNameLabel: "c"}}}
@@ -361,15 +358,15 @@ func TestCarrierChanged(t *testing.T) {
 	changed := CarrierChanged()
 
 	for name, test := range map[string]struct{ got, want bool }{
-		"a machine comes":                  {changed.Create(event.CreateEvent{Object: fresh}), false},
-		"a restored machine comes":         {changed.Create(event.CreateEvent{Object: carrying}), true},
-		"a machine gets its data":          {changed.Update(event.UpdateEvent{ObjectOld: fresh, ObjectNew: carrying}), true},
-		"a machine stays":                  {changed.Update(event.UpdateEvent{ObjectOld: carrying, ObjectNew: carrying}), false},
-		"a machine with data goes":         {changed.Delete(event.DeleteEvent{Object: carrying}), true},
-		"a machine without goes":           {changed.Delete(event.DeleteEvent{Object: fresh}), false},
-		"a TalosConfig goes":               {changed.Delete(event.DeleteEvent{Object: config}), true},
-		"a data Secret goes":               {changed.Delete(event.DeleteEvent{Object: data}), true},
-		"another Secret of a cluster goes": {changed.Delete(event.DeleteEvent{Object: user}), false},
+		"machine created":                {changed.Create(event.CreateEvent{Object: fresh}), false},
+		"restored machine created":       {changed.Create(event.CreateEvent{Object: carrying}), true},
+		"a machine gets its data":        {changed.Update(event.UpdateEvent{ObjectOld: fresh, ObjectNew: carrying}), true},
+		"machine unchanged":              {changed.Update(event.UpdateEvent{ObjectOld: carrying, ObjectNew: carrying}), false},
+		"machine with data deleted":      {changed.Delete(event.DeleteEvent{Object: carrying}), true},
+		"machine without data deleted":   {changed.Delete(event.DeleteEvent{Object: fresh}), false},
+		"TalosConfig deleted":            {changed.Delete(event.DeleteEvent{Object: config}), true},
+		"data Secret deleted":            {changed.Delete(event.DeleteEvent{Object: data}), true},
+		"another cluster Secret deleted": {changed.Delete(event.DeleteEvent{Object: user}), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			NewWithT(t).Expect(test.got).To(Equal(test.want))

@@ -32,8 +32,8 @@ import (
 
 var birth = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// desk is a Keeper on an API that is none: what is proved here does not depend on a real one, and one cannot be brought about there.
-type desk struct {
+// keeperFixture is a Keeper on a fake client. These tests do not need a real API server, and one case cannot be reproduced on one.
+type keeperFixture struct {
 	*WithT
 	t      *testing.T
 	client client.WithWatch
@@ -43,11 +43,11 @@ type desk struct {
 	writes int
 }
 
-func newDesk(t *testing.T, refuse func(client.Object) error, objects ...client.Object) *desk {
+func newKeeperFixture(t *testing.T, refuse func(client.Object) error, objects ...client.Object) *keeperFixture {
 	t.Helper()
 
 	scheme := runtime.NewScheme()
-	d := &desk{WithT: NewWithT(t), t: t, clock: clocktesting.NewFakePassiveClock(birth), events: events.NewFakeRecorder(100)}
+	d := &keeperFixture{WithT: NewWithT(t), t: t, clock: clocktesting.NewFakePassiveClock(birth), events: events.NewFakeRecorder(100)}
 
 	for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, clusterv1.AddToScheme, bootstrapv1.AddToScheme} {
 		d.Expect(add(scheme)).To(Succeed())
@@ -71,7 +71,7 @@ func newDesk(t *testing.T, refuse func(client.Object) error, objects ...client.O
 				return err
 			}
 
-			// As an API server does, and the fake client does not.
+			// An API server sets the UID, but the fake client does not.
 			object.SetUID(types.UID("uid-" + object.GetName()))
 
 			return c.Create(ctx, object, options...)
@@ -93,7 +93,7 @@ func clusterC() *clusterv1.Cluster {
 	return &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "c", UID: "uid-now"}}
 }
 
-func (d *desk) bundle(change ...func(*corev1.Secret)) *corev1.Secret {
+func (d *keeperFixture) bundle(change ...func(*corev1.Secret)) *corev1.Secret {
 	d.t.Helper()
 
 	contract := version.Newest()
@@ -115,7 +115,7 @@ func (d *desk) bundle(change ...func(*corev1.Secret)) *corev1.Secret {
 	return secret
 }
 
-func (d *desk) secret(name string) *corev1.Secret {
+func (d *keeperFixture) secret(name string) *corev1.Secret {
 	d.t.Helper()
 
 	secret := &corev1.Secret{}
@@ -124,14 +124,14 @@ func (d *desk) secret(name string) *corev1.Secret {
 	return secret
 }
 
-func (d *desk) keep() (time.Time, error) {
+func (d *keeperFixture) keep() (time.Time, error) {
 	d.t.Helper()
 
 	return d.keeper.Keep(d.t.Context(), clusterC())
 }
 
-// fault checks that the error is a fault of the reason with all texts.
-func (d *desk) fault(err error, reason string, texts ...string) {
+// fault checks that the error has the given condition reason and contains all the strings.
+func (d *keeperFixture) fault(err error, reason string, texts ...string) {
 	d.t.Helper()
 	d.Expect(ReasonOf(err)).To(Equal(reason), "%v", err)
 
@@ -140,7 +140,7 @@ func (d *desk) fault(err error, reason string, texts ...string) {
 	}
 }
 
-// earlier makes a Secret belong to a Cluster of the same name that was there before.
+// earlier makes a deleted Cluster with the same name the owner of the Secret.
 func earlier(secret *corev1.Secret) {
 	secret.OwnerReferences = []metav1.OwnerReference{{APIVersion: clusterv1.GroupVersion.String(), Kind: "Cluster", Name: "c", UID: "uid-before"}}
 }
@@ -152,11 +152,11 @@ func machineWithData() client.Object {
 	return machine
 }
 
-// A new cluster does not begin with the secrets of a deleted one of its name, which the garbage collector has not taken yet; a restored
-// cluster, whose machines carry them, keeps them.
-func TestLeftovers(t *testing.T) {
-	t.Run("of the bundle", func(t *testing.T) {
-		d := newDesk(t, nil)
+// A new cluster does not use the not yet collected secrets of a deleted one with the same name. A restored cluster, whose machines use
+// them, keeps them.
+func TestLeftoverSecretsAreAdoptedOnlyIfInUse(t *testing.T) {
+	t.Run("leftover bundle", func(t *testing.T) {
+		d := newKeeperFixture(t, nil)
 		d.bundle(earlier)
 
 		_, err := d.keep()
@@ -164,19 +164,19 @@ func TestLeftovers(t *testing.T) {
 		d.Expect(d.writes).To(BeZero())
 	})
 
-	t.Run("of an authority", func(t *testing.T) {
+	t.Run("leftover CA", func(t *testing.T) {
 		leftover := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "c-ca"}}
 		earlier(leftover)
 
-		d := newDesk(t, nil, leftover)
+		d := newKeeperFixture(t, nil, leftover)
 
 		_, err := d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
 		d.fault(err, bootstrapv1.SecretsBundleMismatchReason, "secret c-ca", "earlier Cluster c")
 		d.Expect(d.writes).To(BeZero())
 	})
 
-	t.Run("of a restored cluster", func(t *testing.T) {
-		d := newDesk(t, nil, machineWithData())
+	t.Run("restored cluster", func(t *testing.T) {
+		d := newKeeperFixture(t, nil, machineWithData())
 		d.bundle(earlier)
 
 		_, err := d.keep()
@@ -185,8 +185,7 @@ func TestLeftovers(t *testing.T) {
 	})
 }
 
-// The bundle is not made again when machines carry the secrets of one that is lost.
-func TestMakeRefusesTheLost(t *testing.T) {
+func TestLostBundleInUseIsNotRegenerated(t *testing.T) {
 	config, data := givenData()
 
 	tests := map[string]struct {
@@ -208,7 +207,7 @@ func TestMakeRefusesTheLost(t *testing.T) {
 				objects[i], _ = object.DeepCopyObject().(client.Object)
 			}
 
-			d := newDesk(t, nil, objects...)
+			d := newKeeperFixture(t, nil, objects...)
 			cluster := clusterC()
 
 			if test.cluster != nil {
@@ -233,17 +232,17 @@ func initialize(cluster *clusterv1.Cluster) {
 	cluster.Status.Initialization.ControlPlaneInitialized = new(true)
 }
 
-// Of two processes that make the bundle at once, the second takes the first's, and everything is made of that one.
-func TestMakeMeetsAnother(t *testing.T) {
-	var d *desk
+// When two processes create the bundle concurrently, the loser uses the winner's and derives everything from it.
+func TestConcurrentlyCreatedBundleIsUsed(t *testing.T) {
+	var d *keeperFixture
 
 	first := true
-	d = newDesk(t, func(object client.Object) error {
+	d = newKeeperFixture(t, func(object client.Object) error {
 		if object.GetName() != "c-talos" || !first {
 			return nil
 		}
 
-		// Another process has been faster by a moment.
+		// Simulate another process that creates the bundle first.
 		first = false
 		theirs := d.bundle()
 
@@ -261,10 +260,10 @@ func TestMakeMeetsAnother(t *testing.T) {
 	d.Expect(d.secret("c-ca").Data["tls.crt"]).To(Equal(bundle.Certs.K8s.Crt))
 }
 
-// Two workers that give a bundle of somebody else's what it lacks do not undo each other's part, nor stumble over it: the pin of the
-// cluster's contract is set once.
-func TestOwnMeetsAnother(t *testing.T) {
-	d := newDesk(t, nil)
+// Two workers that add missing metadata to an adopted bundle neither undo nor fail on each other's changes. The cluster's contract is
+// pinned once.
+func TestConcurrentAdoptionPinsTheContractOnce(t *testing.T) {
+	d := newKeeperFixture(t, nil)
 	d.bundle(func(secret *corev1.Secret) { secret.OwnerReferences, secret.Labels, secret.Annotations = nil, nil, nil })
 
 	stale := d.secret("c-talos")
@@ -275,7 +274,7 @@ func TestOwnMeetsAnother(t *testing.T) {
 	d.Expect(d.keeper.own(t.Context(), clusterC(), stale.DeepCopy(), "v1.13")).To(Succeed())
 	d.Expect(d.keeper.own(t.Context(), clusterC(), d.secret("c-talos"), "v1.14")).To(Succeed(), "who has seen the pin has chosen by it")
 
-	// Who has not seen it was about to render with another contract.
+	// The worker with the stale bundle was about to render with a different config contract.
 	err := d.keeper.own(t.Context(), clusterC(), stale.DeepCopy(), "v1.14")
 	d.Expect(apierrors.IsConflict(err)).To(BeTrue(), "%v", err)
 
@@ -289,16 +288,16 @@ func TestOwnMeetsAnother(t *testing.T) {
 	d.Expect(now.OwnerReferences).To(ConsistOf(referenceTo(clusterC())))
 	d.Expect(now.Labels).To(HaveKeyWithValue(clusterv1.ClusterNameLabel, "c"))
 
-	// One that is gone has nothing to be given.
+	// A deleted bundle needs no update.
 	d.Expect(d.client.Delete(t.Context(), now)).To(Succeed())
 	d.Expect(client.IgnoreNotFound(errors.Unwrap(d.keeper.own(t.Context(), clusterC(), stale, "")))).To(Succeed())
 }
 
-// What the API server does not take is told without what is in it, and tried again.
-func TestRefusals(t *testing.T) {
+// The error for a rejected Secret does not quote its content.
+func TestRejectedSecretIsReportedAndRetried(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 
-	d := newDesk(t, func(object client.Object) error {
+	d := newKeeperFixture(t, func(object client.Object) error {
 		return apierrors.NewForbidden(resource, object.GetName(), errors.New("exceeded quota: few"))
 	})
 
@@ -310,10 +309,10 @@ func TestRefusals(t *testing.T) {
 
 	var token string
 
-	d = newDesk(t, func(object client.Object) error {
+	d = newKeeperFixture(t, func(object client.Object) error {
 		secret, _ := object.(*corev1.Secret)
 
-		// It is asked again without what is in it.
+		// The rejected request is repeated without the Secret's content, to get a message that is safe to show.
 		if bytes.Equal(secret.Data[secrets.BundleKey], placeholder) {
 			return nil
 		}
@@ -331,18 +330,17 @@ func TestRefusals(t *testing.T) {
 	d.Expect(token).NotTo(BeEmpty())
 	d.Expect(err.Error()).NotTo(ContainSubstring(token))
 
-	d = newDesk(t, func(client.Object) error { return apierrors.NewServiceUnavailable("later") })
+	d = newKeeperFixture(t, func(client.Object) error { return apierrors.NewServiceUnavailable("later") })
 
 	_, err = d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
 	d.Expect(err).To(MatchError(ContainSubstring("later")))
 	d.Expect(ReasonOf(err)).To(BeEmpty())
 }
 
-// One Secret that differs leaves all others as they are: nothing is written beside it.
-func TestDisagreementWritesNothing(t *testing.T) {
+func TestConflictingSecretPreventsAllWrites(t *testing.T) {
 	for _, name := range secrets.AuthorityNames("c") {
 		t.Run(name, func(t *testing.T) {
-			d := newDesk(t, nil)
+			d := newKeeperFixture(t, nil)
 			d.bundle(func(secret *corev1.Secret) { secret.OwnerReferences, secret.Labels = nil, nil })
 
 			other, err := secrets.New(machinerysecrets.NewFixedClock(birth), version.Newest(), secrets.WithECDSAServiceAccountKey())
@@ -365,9 +363,8 @@ func TestDisagreementWritesNothing(t *testing.T) {
 	}
 }
 
-// A note that is too long for an event is cut.
-func TestRecordFault(t *testing.T) {
-	d := newDesk(t, nil)
+func TestLongErrorIsTruncatedInTheEvent(t *testing.T) {
+	d := newKeeperFixture(t, nil)
 	const longest = 1024
 
 	d.keeper.RecordFault(clusterC(), &FaultError{Err: errors.New(strings.Repeat("ä", longest))})

@@ -3,6 +3,7 @@
 package clustersecrets
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -128,6 +129,22 @@ func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster)
 
 	// Bundle requirements are the same for every contract.
 	return k.Make(ctx, cluster, config, version.Newest())
+}
+
+// ExplainLost is RefuseLost, and also names the Secret that a running cluster's TalosClusterConfig refers to.
+func (k *Keeper) ExplainLost(ctx context.Context, cluster *clusterv1.Cluster) error {
+	fault := k.RefuseLost(ctx, cluster)
+	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason {
+		return fault
+	}
+
+	config, err := k.clusterConfig(ctx, cluster)
+	if err != nil || userBundle(config) == "" {
+		return cmp.Or(err, fault)
+	}
+
+	return &FaultError{Reason: bootstrapv1.SecretsBundleMissingReason, Err: fmt.Errorf(
+		"%w, or provide it in Secret %s, which TalosClusterConfig %s names in spec.secretsRef", fault, userBundle(config), config.Name)}
 }
 
 // clusterConfig returns the cluster's cached TalosClusterConfig, or nil unless there is exactly one. Conflicts are reported

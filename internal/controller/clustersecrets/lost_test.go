@@ -12,13 +12,13 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// A cluster that runs, whose machines may all have their data, gets the bundle that the user names, and what is made of it. That of a new cluster is
-// made with its first machine.
-func TestKeepCopiesForARunningCluster(t *testing.T) {
+// A running cluster gets the user's secrets bundle and its derived Secrets even if all machines have bootstrap data. A new cluster gets
+// them with its first machine.
+func TestUserBundleIsCopiedForARunningCluster(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
 	config.Spec.ClusterName, config.Spec.SecretsRef = "c", &corev1.LocalObjectReference{Name: "mine"}
 
-	d := newDesk(t, nil, config)
+	d := newKeeperFixture(t, nil, config)
 	mine := bundleOf(d, "mine")
 	d.Expect(d.client.Create(t.Context(), mine)).To(Succeed())
 

@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// counted counts what is read live.
+// counted is a client that counts uncached reads.
 type counted struct {
 	client.Reader
 	reads map[string]int
@@ -30,15 +30,15 @@ func (c counted) Get(ctx context.Context, key client.ObjectKey, object client.Ob
 	return c.Reader.Get(ctx, key, object, options...)
 }
 
-// Among more Clusters than bundles are kept decoded, the one that has the bundle already is found, wherever it is; none of them is read live for
-// each try, and none takes the place of a bundle that is in use.
-func TestSharedAmongManyClusters(t *testing.T) {
+// With more Clusters than the decoded-bundle cache holds, the Cluster that already has the bundle is still found. The search neither
+// repeats live reads nor evicts bundles in use.
+func TestSharedBundleIsDetectedAmongManyClusters(t *testing.T) {
 	const clusters = maxOpenBundles + 44
 
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
 	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
 
-	d := newDesk(t, nil)
+	d := newKeeperFixture(t, nil)
 	live := counted{d.client, map[string]int{}}
 	d.keeper.live = live
 

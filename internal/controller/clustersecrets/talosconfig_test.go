@@ -19,10 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// A client key written at every reconcile would never let the Secret rest: over a year and some days, with a look each day, the certificate is renewed
-// twice, and when it is due is known from the start.
-func TestKeepOverTime(t *testing.T) {
-	d := newDesk(t, nil)
+// With one reconcile a day for just over a year, the client certificate is renewed twice, and the renewal time is known in advance.
+func TestTalosconfigIsRenewedTwiceAYear(t *testing.T) {
+	d := newKeeperFixture(t, nil)
 	d.bundle()
 
 	next, err := d.keep()
@@ -44,9 +43,9 @@ func TestKeepOverTime(t *testing.T) {
 	d.Expect(<-d.events.Events).To(And(HavePrefix("Normal TalosconfigRenewed"), ContainSubstring("Secret c-talosconfig")))
 }
 
-// Whatever the clock is set to, the talosconfig is one that is valid then, and is not written again and again.
-func TestKeepFollowsTheClock(t *testing.T) {
-	d := newDesk(t, nil)
+// At any clock setting, the talosconfig is valid and is not rewritten repeatedly.
+func TestTalosconfigStaysValidAfterClockJumps(t *testing.T) {
+	d := newKeeperFixture(t, nil)
 	d.bundle()
 
 	for _, at := range []time.Time{
@@ -77,9 +76,8 @@ func TestKeepFollowsTheClock(t *testing.T) {
 	}
 }
 
-// The authority in the bundle has been replaced by a rotation: the client certificate follows.
-func TestKeepFollowsTheAuthority(t *testing.T) {
-	d := newDesk(t, nil)
+func TestTalosconfigIsReissuedAfterCARotation(t *testing.T) {
+	d := newKeeperFixture(t, nil)
 	secret := d.bundle()
 
 	_, err := d.keep()
@@ -103,9 +101,8 @@ func TestKeepFollowsTheAuthority(t *testing.T) {
 	d.Expect(<-d.events.Events).To(ContainSubstring("certificate authority"))
 }
 
-// A Secret that must not be changed is not tried to be.
-func TestImmutableTalosconfig(t *testing.T) {
-	d := newDesk(t, nil)
+func TestImmutableTalosconfigIsNotUpdated(t *testing.T) {
+	d := newKeeperFixture(t, nil)
 	d.bundle()
 
 	_, err := d.keep()
@@ -122,9 +119,10 @@ func TestImmutableTalosconfig(t *testing.T) {
 	d.Expect(d.writes).To(BeZero())
 }
 
-// A manager whose clock is behind that of who made the bundle makes a talosconfig that begins with its authority, once, and says why nobody takes it.
-func TestKeepBeforeTheAuthority(t *testing.T) {
-	d := newDesk(t, nil)
+// If the manager's clock is behind that of the bundle's creator, the talosconfig is issued once, valid from the CA's start, and the manager
+// reports why it is not accepted yet.
+func TestTalosconfigIsIssuedOnceIfTheClockIsBehindTheCA(t *testing.T) {
+	d := newKeeperFixture(t, nil)
 	d.bundle()
 	d.clock.SetTime(birth.AddDate(0, 0, -1))
 
@@ -134,7 +132,7 @@ func TestKeepBeforeTheAuthority(t *testing.T) {
 		d.Expect(next).To(BeTemporally("~", birth.Add(talosconfigLife/2), 5*time.Minute))
 	}
 
-	d.Expect(d.writes).To(Equal(5), "nothing is made again")
+	d.Expect(d.writes).To(Equal(5), "nothing is regenerated")
 
 	notice, err := d.keeper.Notice(t.Context(), clusterC())
 	d.Expect(err).NotTo(HaveOccurred())
@@ -145,13 +143,13 @@ func TestKeepBeforeTheAuthority(t *testing.T) {
 	d.Expect(d.keeper.Notice(t.Context(), clusterC())).To(BeEmpty())
 }
 
-// The talosconfig has the endpoints that the TalosClusterConfig names from the start, and follows a change with the key that it has. What a user has written
-// into it stays.
-func TestTalosconfigHasTheEndpoints(t *testing.T) {
+// The talosconfig has the TalosClusterConfig's endpoints from the start, and follows changes without a new key. Endpoints that the user
+// wrote are kept.
+func TestTalosconfigFollowsTheConfiguredEndpoints(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
 	config.Spec.ClusterName, config.Spec.TalosAPI.Endpoints = "c", []string{"talos.example.com", "192.0.2.1:50001"}
 
-	d := newDesk(t, nil, config)
+	d := newKeeperFixture(t, nil, config)
 	d.bundle()
 
 	read := func() *clientconfig.Context {
@@ -201,7 +199,7 @@ func TestTalosconfigHasTheEndpoints(t *testing.T) {
 	say("talos.example.com")
 	kept(0, "192.0.2.9")
 
-	// Whoever wants those of the TalosClusterConfig again takes out their own.
+	// Removing the custom endpoints restores those of the TalosClusterConfig.
 	write()
 	kept(1, "talos.example.com")
 
@@ -211,7 +209,7 @@ func TestTalosconfigHasTheEndpoints(t *testing.T) {
 	write("192.0.2.9")
 	kept(0, "192.0.2.9")
 
-	// Somebody's own is not written to, whatever it lacks.
+	// A user-owned talosconfig is never modified, even if incomplete.
 	write()
 
 	secret := d.secret("c-talosconfig")

@@ -19,28 +19,28 @@ import (
 
 var podKind = capicontroller.StructuredObject(corev1.SchemeGroupVersion, "Pod")
 
-// Nothing is looked at before the caches have what was written for an object, and what was written for another makes no difference.
-func TestGuard(t *testing.T) {
+// An object is not reconciled until the caches reflect the writes of its last reconcile. Writes for other objects do not delay it.
+func TestReconcileWaitsUntilCachesReflectEarlierWrites(t *testing.T) {
 	node, other := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n"}}, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "other"}}
 	request := func(of client.Object) ctrl.Request {
 		return ctrl.Request{NamespacedName: client.ObjectKeyFromObject(of)}
 	}
 
 	tests := map[string]struct {
-		// written are versions of Pods, one after the other.
+		// written holds successive versions of Pods.
 		written []string
 		cache   string
 		fault   error
 		behind  bool
 	}{
-		"nothing written":               {nil, "5", nil, false},
-		"the cache has it":              {[]string{"10"}, "10", nil, false},
-		"the cache has more":            {[]string{"9"}, "10", nil, false},
-		"the cache is behind":           {[]string{"10"}, "9", nil, true},
-		"behind the newest of several":  {[]string{"9", "11", "10"}, "10", nil, true},
-		"the cache is not filled yet":   {[]string{"10"}, "", nil, true},
-		"versions that are no numbers":  {[]string{"a"}, "b", nil, false},
-		"the cache cannot be looked at": {[]string{"10"}, "10", errors.New("no kind"), false},
+		"nothing written":              {nil, "5", nil, false},
+		"cache has the write":          {[]string{"10"}, "10", nil, false},
+		"cache is ahead":               {[]string{"9"}, "10", nil, false},
+		"cache is stale":               {[]string{"10"}, "9", nil, true},
+		"cache lacks the newest write": {[]string{"9", "11", "10"}, "10", nil, true},
+		"the cache is not filled yet":  {[]string{"10"}, "", nil, true},
+		"non-numeric versions":         {[]string{"a"}, "b", nil, false},
+		"cache cannot be read":         {[]string{"10"}, "10", errors.New("no kind"), false},
 	}
 
 	for name, test := range tests {
@@ -100,8 +100,8 @@ func TestGuard(t *testing.T) {
 	}
 }
 
-// Cluster API's controller is told of writes, unless it waits for nothing.
-func TestDeferrer(t *testing.T) {
+// Writes are passed to Cluster API's controller, which waits for its cache, unless that feature is off.
+func TestWritesAreForwardedToClusterAPIOnlyWithRateLimiting(t *testing.T) {
 	g := newGuard(nil, nil)
 	built := newGuard(nil, nil)
 

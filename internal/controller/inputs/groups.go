@@ -44,7 +44,7 @@ func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*mach
 		return nil, nil, err
 	}
 
-	named := slices.ContainsFunc(settings.patches, touchesHostname)
+	named := slices.ContainsFunc(settings.patches, parsedTouchesHostname)
 	slices.SortFunc(subjects, func(a, b Subject) int { return cmp.Compare(a.Machine.Name, b.Machine.Name) })
 
 	var groups []Group
@@ -70,9 +70,11 @@ func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*mach
 	return groups, settings.patches, nil
 }
 
-// touchesHostname reports whether the patch sets or deletes a document that can hold the hostname.
-func touchesHostname(patch *machineconfig.Patch) bool {
-	spec := &patch.Object().Spec
+func parsedTouchesHostname(patch *machineconfig.Patch) bool { return TouchesHostname(patch.Object()) }
+
+// TouchesHostname reports whether the patch sets or deletes a document that can hold the hostname.
+func TouchesHostname(patch *bootstrapv1.TalosConfigPatch) bool {
+	spec := &patch.Spec
 	sets := func(kind string) bool {
 		return kind == string(machineconfigv1alpha1.KindHostnameConfig) || kind == string(machineconfigv1alpha1.KindConfig)
 	}

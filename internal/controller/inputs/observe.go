@@ -54,8 +54,9 @@ type Observed struct {
 	// Generations holds the generation of each potential input, except Secrets and ConfigMaps.
 	Generations map[machineconfig.ObjectKey]int64
 
-	storages []bootstrapv1.TalosStorage
-	patches  []*machineconfig.Patch
+	storages      []bootstrapv1.TalosStorage
+	patches       []*machineconfig.Patch
+	controlPlanes []machineconfig.Peer
 
 	// fault is an error that blocks rendering regardless of live reads.
 	fault error
@@ -68,7 +69,10 @@ func (r *Reader) Observe(ctx context.Context, subject Subject) (Observed, error)
 		return Observed{Subject: subject}, err
 	}
 
-	return all.of(subject), nil
+	seen := all.of(subject)
+	seen.controlPlanes, err = r.controlPlanes(ctx, subject)
+
+	return seen, err
 }
 
 // settings holds the potential config inputs in a namespace.
@@ -144,5 +148,6 @@ func (o Observed) input() machineconfig.Input {
 		ClusterConfig: o.ClusterConfig,
 		Storages:      o.storages,
 		Patches:       o.patches,
+		ControlPlanes: o.controlPlanes,
 	}
 }

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-func TestStripMetadata(t *testing.T) {
+func TestCacheStripsUnusedMetadata(t *testing.T) {
 	g := NewWithT(t)
 
 	stripped, err := NewSlimmer().Metadata("example.com/kept", "example.com/none")(&metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{

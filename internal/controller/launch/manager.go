@@ -128,11 +128,13 @@ func (m Manager) options(o *Options) (ctrl.Options, error) {
 		HealthProbeBindAddress:        o.HealthAddress,
 		Metrics:                       *diagnostics,
 		WebhookServer: webhook.NewServer(webhook.Options{
-			Port:     o.WebhookPort,
-			CertDir:  o.WebhookCertDir,
-			CertName: o.WebhookCertName,
-			KeyName:  o.WebhookKeyName,
-			TLSOpts:  tlsOptions,
+			Host:         o.WebhookHost,
+			ClientCAName: o.WebhookClientCAName,
+			Port:         o.WebhookPort,
+			CertDir:      o.WebhookCertDir,
+			CertName:     o.WebhookCertName,
+			KeyName:      o.WebhookKeyName,
+			TLSOpts:      tlsOptions,
 		}),
 		Cache: cache.Options{
 			DefaultFieldSelector: within(o.Namespace),

@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// A manager gives its lease up before its Pod is killed, also when a worker does not end.
-func TestEndsBeforeItIsKilled(t *testing.T) {
+// The manager releases its leader election lease in time even if a reconcile worker does not stop.
+func TestManagerReleasesItsLeaseBeforeItIsKilled(t *testing.T) {
 	g := NewWithT(t)
 
 	configured := NewOptions()

@@ -49,6 +49,12 @@ type Options struct {
 	WebhookCertDir                  string
 	WebhookCertName, WebhookKeyName string
 
+	// WebhookHost is the address that serves the webhooks. Empty: all.
+	WebhookHost string
+
+	// WebhookClientCAName is the file in WebhookCertDir with the CA whose clients are accepted. Empty: all clients.
+	WebhookClientCAName string
+
 	// KubeAPIQPS and KubeAPIBurst limit the requests to the API server.
 	KubeAPIQPS   float32
 	KubeAPIBurst int
@@ -86,9 +92,9 @@ func (o *Options) AddFlags(set *pflag.FlagSet, kinds string) {
 	logsv1.AddFlags(o.logs, set)
 
 	set.StringVar(&o.Namespace, "namespace", o.Namespace,
-		"Namespace that the manager watches. Empty: all namespaces.")
+		"Namespace to watch. If unset, the manager watches all namespaces.")
 	set.StringVar(&o.WatchFilter, "watch-filter", o.WatchFilter,
-		fmt.Sprintf("Value of the label %s on the %s that the manager reconciles. Empty: all %[2]s.", clusterv1.WatchLabel, kinds))
+		fmt.Sprintf("Reconcile only the %s whose %s label has this value. If unset, all are reconciled.", kinds, clusterv1.WatchLabel))
 	set.IntVar(&o.Concurrency, "concurrency", o.Concurrency,
 		fmt.Sprintf("Number of %s to reconcile concurrently.", kinds))
 	set.DurationVar(&o.SyncPeriod, "sync-period", o.SyncPeriod,
@@ -118,6 +124,9 @@ func (o *Options) AddFlags(set *pflag.FlagSet, kinds string) {
 		"Maximum burst of requests to the API server.")
 
 	flags.AddManagerOptions(set, &o.Diagnostics)
+	set.Lookup("diagnostics-address").Usage = "Bind address for metrics, profiles and the endpoint that changes the log level. " +
+		"Requests need HTTPS, authentication and authorization. With --insecure-diagnostics, only metrics are served, over plain HTTP."
+
 	feature.MutableGates.AddFlag(set)
 }
 
@@ -130,6 +139,10 @@ func (o *Options) addWebhookFlags(set *pflag.FlagSet) {
 		"Certificate file name in --webhook-cert-dir.")
 	set.StringVar(&o.WebhookKeyName, "webhook-key-name", o.WebhookKeyName,
 		"Key file name in --webhook-cert-dir.")
+	set.StringVar(&o.WebhookHost, "webhook-host", o.WebhookHost,
+		"Address that the webhook server listens on. If unset, it listens on all addresses.")
+	set.StringVar(&o.WebhookClientCAName, "webhook-client-ca-name", o.WebhookClientCAName,
+		"File name of a CA in --webhook-cert-dir. If it is set, clients need a certificate from that CA.")
 }
 
 // Validate reports invalid settings by flag name.

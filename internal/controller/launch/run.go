@@ -33,17 +33,33 @@ type Program struct {
 	NewManager func(ctx context.Context, config *rest.Config) (ctrl.Manager, error)
 }
 
-// Run runs the program with command-line arguments until ctx is done. Help goes to out.
-func (p Program) Run(ctx context.Context, version string, args []string, out io.Writer) error {
+// defaultVerbosity is the default of -v, as in Cluster API's own managers.
+const defaultVerbosity = "2"
+
+// Flags returns the program's flags with their defaults.
+func (p Program) Flags() (*pflag.FlagSet, error) {
 	set := pflag.NewFlagSet(p.Name, pflag.ContinueOnError)
-	set.SetOutput(out)
 	set.SetNormalizeFunc(cliflag.WordSepNormalizeFunc)
 	set.AddGoFlagSet(flag.CommandLine) // --kubeconfig
 	p.AddFlags(set)
 
-	if err := set.Set("v", "2"); err != nil {
-		return fmt.Errorf("default log level: %w", err)
+	if err := set.Set("v", defaultVerbosity); err != nil {
+		return nil, fmt.Errorf("default log level: %w", err)
 	}
+
+	set.Lookup("v").DefValue = defaultVerbosity
+
+	return set, nil
+}
+
+// Run runs the program with command-line arguments until ctx is done. Help goes to out.
+func (p Program) Run(ctx context.Context, version string, args []string, out io.Writer) error {
+	set, err := p.Flags()
+	if err != nil {
+		return err
+	}
+
+	set.SetOutput(out)
 
 	if err := set.Parse(args); err != nil {
 		if errors.Is(err, pflag.ErrHelp) {

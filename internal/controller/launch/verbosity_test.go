@@ -13,8 +13,7 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// The endpoint that sets the log level of a manager that runs has the limit of the flag.
-func TestVerbosityEndpoint(t *testing.T) {
+func TestLogLevelEndpointHasTheSameMaximumAsTheFlag(t *testing.T) {
 	g := NewWithT(t)
 
 	defer func() {

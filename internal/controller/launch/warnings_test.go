@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A warning about a Secret may quote it; all others reach the log.
-func TestWarningsAboutSecrets(t *testing.T) {
+// A warning about a Secret may quote its content. All other warnings are logged.
+func TestWarningsAboutSecretsAreNotLogged(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Warning", `299 - "said"`)
 	}))

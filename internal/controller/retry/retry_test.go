@@ -15,7 +15,7 @@ import (
 )
 
 // Failures are retried within the limit although the queue would wait an hour. Terminal errors are not retried.
-func TestRetry(t *testing.T) {
+func TestFailuresAreRetriedWithinTheMaximumDelay(t *testing.T) {
 	limiter := workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](time.Hour, time.Hour)
 	queues := map[string]func() queue{
 		"by priority": func() queue {
@@ -37,7 +37,7 @@ func TestRetry(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			// As controller-runtime does with an error.
+			// reconciled handles the error as controller-runtime does.
 			reconciled := func(name string, err error) {
 				t.Helper()
 
@@ -80,7 +80,7 @@ func TestRetry(t *testing.T) {
 	}
 }
 
-func TestRequeueAfterLowersTheLimit(t *testing.T) {
+func TestRequeueAfterShortensTheRetryDelay(t *testing.T) {
 	q := priorityqueue.New[reconcile.Request]("sooner")
 	defer q.ShutDown()
 	defer time.AfterFunc(10*time.Second, q.ShutDown).Stop()

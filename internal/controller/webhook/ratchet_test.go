@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func TestAt(t *testing.T) {
+func TestFieldPathsResolveToTheirValues(t *testing.T) {
 	var object map[string]any
 
 	NewWithT(t).Expect(yaml.Unmarshal([]byte(`
@@ -29,9 +29,9 @@ spec:
 		"an item by a key with dots": {"spec.registries[r:5000].host", "r:5000"},
 		"a key of a map":             {"spec.labels[a.b/c]", "d"},
 		"beyond the end":             {"spec.documents[2].kind", []any{map[string]any{"kind": "A"}, map[string]any{"kind": "B"}}},
-		"a field that is not there":  {"spec.registries[ghcr.io].tls.caSecretRef.name", map[string]any{}},
-		"below a text":               {"spec.documents[1].kind.x", "B"},
-		"an item that is not there":  {"spec.registries[quay.io].host", []any{map[string]any{"host": "r:5000"}, map[string]any{"host": "ghcr.io", "tls": map[string]any{}}}},
+		"missing field":              {"spec.registries[ghcr.io].tls.caSecretRef.name", map[string]any{}},
+		"below a string":             {"spec.documents[1].kind.x", "B"},
+		"missing item":               {"spec.registries[quay.io].host", []any{map[string]any{"host": "r:5000"}, map[string]any{"host": "ghcr.io", "tls": map[string]any{}}}},
 	}
 
 	for name, test := range tests {
@@ -41,7 +41,7 @@ spec:
 	}
 }
 
-func TestCaps(t *testing.T) {
+func TestNumberOfAdmissionWarningsIsCapped(t *testing.T) {
 	g := NewWithT(t)
 
 	many := make([]string, maxWarnings+3)
@@ -50,7 +50,7 @@ func TestCaps(t *testing.T) {
 	g.Expect(capWarnings(many[:maxWarnings])).To(HaveLen(maxWarnings))
 }
 
-func TestCountValues(t *testing.T) {
+func TestCountValuesIgnoresCommasInStrings(t *testing.T) {
 	for text, want := range map[string]int{
 		`{}`:                            1,
 		`{"a":1}`:                       1,

@@ -32,8 +32,8 @@ func givenData() (*bootstrapv1.TalosConfig, *corev1.Secret) {
 	return config, data
 }
 
-// A machine that was given secrets a moment ago is known to no cache yet.
-func TestMakeAsksBeyondTheCaches(t *testing.T) {
+// A machine that was rendered a moment ago uses the bundle, but is not in any cache yet.
+func TestMachinesUsingALostBundleAreFoundWithLiveReads(t *testing.T) {
 	config, data := givenData()
 
 	tests := map[string]struct {
@@ -46,7 +46,7 @@ func TestMakeAsksBeyondTheCaches(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			d, behind := newDesk(t, nil, test.live...), newDesk(t, nil, config.DeepCopy())
+			d, behind := newKeeperFixture(t, nil, test.live...), newKeeperFixture(t, nil, config.DeepCopy())
 			d.keeper.client = cachedClient{d.client, behind.client}
 
 			_, err := d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
@@ -63,9 +63,9 @@ func TestMakeAsksBeyondTheCaches(t *testing.T) {
 	}
 }
 
-// Another manager may make the bundle, and render the first machine with it, while this one looks for what carries the secrets of a lost one.
-func TestMakeMeetsAnotherAndItsMachine(t *testing.T) {
-	d := newDesk(t, nil)
+// Another manager may create the bundle and render the first machine while this one searches for users of a lost bundle.
+func TestConcurrentlyCreatedBundleIsNotReportedAsLost(t *testing.T) {
+	d := newKeeperFixture(t, nil)
 	config, data := givenData()
 
 	var theirs *corev1.Secret
@@ -108,9 +108,8 @@ func (c cachedClient) List(ctx context.Context, list client.ObjectList, options 
 	return c.cache.List(ctx, list, options...)
 }
 
-// Whatever a cache says that is behind, a config is written with the bundle that exists, and with no other; while the caches agree, nothing is
-// read.
-func TestStands(t *testing.T) {
+// Even with a stale cache, a config is written only with the bundle that currently exists. No live read is needed while the caches agree.
+func TestConfigIsWrittenOnlyWithTheCurrentBundle(t *testing.T) {
 	relabel := func(secret *corev1.Secret) { secret.Labels["other"] = "x" }
 	replace := func(secret *corev1.Secret) { secret.UID = "uid-of-another" }
 	restore := func(secret *corev1.Secret) { secret.Data[secrets.BundleKey] = []byte("restored") }
@@ -118,30 +117,30 @@ func TestStands(t *testing.T) {
 	type changes []func(*corev1.Secret)
 
 	tests := map[string]struct {
-		// metadata and live are what has become of the bundle; nil: it is gone.
+		// metadata and live are the bundle's state in the metadata cache and the API server. nil means deleted.
 		metadata, live changes
 		want           string
 		reads          int
 	}{
 		"nothing has changed":                     {metadata: changes{}, live: changes{}},
-		"it is gone":                              {want: "secret c-talos: was deleted or replaced", reads: 1},
-		"it is gone, and a cache is behind":       {metadata: changes{relabel}, want: "was deleted or replaced", reads: 1},
-		"it has been made, and a cache is behind": {live: changes{}, reads: 1},
-		"another was made":                        {metadata: changes{replace}, live: changes{replace}, want: "was deleted or replaced", reads: 1},
-		"another was there before":                {metadata: changes{replace}, live: changes{}, reads: 1},
-		"it has another label":                    {metadata: changes{relabel}, live: changes{relabel}, reads: 1},
-		"another was restored into it":            {metadata: changes{restore}, live: changes{restore}, want: "was deleted or replaced", reads: 1},
+		"bundle deleted":                          {want: "secret c-talos: was deleted or replaced", reads: 1},
+		"bundle deleted, stale cache":             {metadata: changes{relabel}, want: "was deleted or replaced", reads: 1},
+		"bundle created, stale cache":             {live: changes{}, reads: 1},
+		"bundle replaced":                         {metadata: changes{replace}, live: changes{replace}, want: "was deleted or replaced", reads: 1},
+		"stale cache has an older bundle":         {metadata: changes{replace}, live: changes{}, reads: 1},
+		"label changed":                           {metadata: changes{relabel}, live: changes{relabel}, reads: 1},
+		"another bundle restored into the Secret": {metadata: changes{restore}, live: changes{restore}, want: "was deleted or replaced", reads: 1},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			d := newDesk(t, nil)
+			d := newKeeperFixture(t, nil)
 			opened := d.bundle()
 
-			// become is an API, or the cache of one, in which the changes have been made.
+			// become applies the changes to a client or its cache, and returns it.
 			become := func(changes changes) client.WithWatch {
 				if changes == nil {
-					return newDesk(t, nil).client
+					return newKeeperFixture(t, nil).client
 				}
 
 				secret := opened.DeepCopy()
@@ -150,7 +149,7 @@ func TestStands(t *testing.T) {
 					change(secret)
 				}
 
-				return newDesk(t, nil, secret).client
+				return newKeeperFixture(t, nil, secret).client
 			}
 
 			reads := 0

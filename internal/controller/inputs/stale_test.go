@@ -39,7 +39,7 @@ func readerOf(t *testing.T, funcs interceptor.Funcs, objects ...client.Object) c
 	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithInterceptorFuncs(funcs).Build()
 }
 
-// at gives the lists of a reader a resource version, which the fake client's have none of.
+// at adds a resource version to a reader's lists, because the fake client sets none.
 func at(version string) interceptor.Funcs {
 	return interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
 		err := c.List(ctx, list, options...)
@@ -49,28 +49,28 @@ func at(version string) interceptor.Funcs {
 	}}
 }
 
-// A cache that does not know of an object, or knows it as it was, is behind; one that knows more than the list is not.
-func TestBehind(t *testing.T) {
+// A cache that lacks an object or has an older version is stale. One that is ahead of the API server's list is not.
+func TestStaleCacheIsDetected(t *testing.T) {
 	elsewhere := patch("elsewhere", "e", 1)
 	elsewhere.SetNamespace("other")
 
 	for name, test := range map[string]struct {
 		cached, live []client.Object
 
-		// version is that of the live list. The fake client begins with 999.
+		// version is the live list's resource version. The fake client starts at 999.
 		version, want string
 	}{
-		"nothing is there":          {nil, nil, "1000", ""},
-		"all is known":              {[]client.Object{patch("a", "a", 2)}, []client.Object{patch("a", "a", 2)}, "1000", ""},
-		"a patch is new":            {[]client.Object{patch("a", "a", 1)}, []client.Object{patch("a", "a", 1), patch("b", "b", 1)}, "1000", "TalosConfigPatch b"},
-		"a patch has changed":       {[]client.Object{patch("a", "a", 1)}, []client.Object{patch("a", "a", 2)}, "1000", "TalosConfigPatch a"},
-		"a patch was made anew":     {[]client.Object{patch("a", "a", 3)}, []client.Object{patch("a", "b", 1)}, "1000", "TalosConfigPatch a"},
-		"a patch is gone":           {[]client.Object{patch("a", "a", 1)}, nil, "1000", "TalosConfigPatch a"},
-		"a patch came since":        {[]client.Object{patch("a", "a", 1)}, nil, "998", ""},
-		"a patch has changed since": {[]client.Object{patch("a", "a", 2)}, []client.Object{patch("a", "a", 1)}, "998", ""},
-		"settings are new":          {nil, []client.Object{&bootstrapv1.TalosClusterConfig{ObjectMeta: metaOf("c", "c", 1)}}, "1000", "TalosClusterConfig c"},
-		"storage is new":            {nil, []client.Object{&bootstrapv1.TalosStorage{ObjectMeta: metaOf("s", "s", 1)}}, "1000", "TalosStorage s"},
-		"another namespace's":       {nil, []client.Object{elsewhere}, "1000", ""},
+		"no objects":                         {nil, nil, "1000", ""},
+		"cache is current":                   {[]client.Object{patch("a", "a", 2)}, []client.Object{patch("a", "a", 2)}, "1000", ""},
+		"a patch is new":                     {[]client.Object{patch("a", "a", 1)}, []client.Object{patch("a", "a", 1), patch("b", "b", 1)}, "1000", "TalosConfigPatch b"},
+		"a patch has changed":                {[]client.Object{patch("a", "a", 1)}, []client.Object{patch("a", "a", 2)}, "1000", "TalosConfigPatch a"},
+		"a patch was recreated":              {[]client.Object{patch("a", "a", 3)}, []client.Object{patch("a", "b", 1)}, "1000", "TalosConfigPatch a"},
+		"a patch is gone":                    {[]client.Object{patch("a", "a", 1)}, nil, "1000", "TalosConfigPatch a"},
+		"a patch was created after the list": {[]client.Object{patch("a", "a", 1)}, nil, "998", ""},
+		"a patch changed after the list":     {[]client.Object{patch("a", "a", 2)}, []client.Object{patch("a", "a", 1)}, "998", ""},
+		"settings are new":                   {nil, []client.Object{&bootstrapv1.TalosClusterConfig{ObjectMeta: metaOf("c", "c", 1)}}, "1000", "TalosClusterConfig c"},
+		"storage is new":                     {nil, []client.Object{&bootstrapv1.TalosStorage{ObjectMeta: metaOf("s", "s", 1)}}, "1000", "TalosStorage s"},
+		"another namespace's":                {nil, []client.Object{elsewhere}, "1000", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
@@ -83,8 +83,7 @@ func TestBehind(t *testing.T) {
 	}
 }
 
-// That the API server does not let the manager list says what it is that may not be read.
-func TestBehindDenied(t *testing.T) {
+func TestForbiddenListNamesTheKind(t *testing.T) {
 	denied := interceptor.Funcs{List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
 		return apierrors.NewForbidden(bootstrapv1.GroupVersion.WithResource("talosclusterconfigs").GroupResource(), "", errors.New("no"))
 	}}
@@ -93,8 +92,8 @@ func TestBehindDenied(t *testing.T) {
 	NewWithT(t).Expect(err).To(MatchError(ContainSubstring("TalosClusterConfigs: read")))
 }
 
-// However many ask at once, a look that has begun before one of them asked does not answer that one, and the next one answers all of them.
-func TestLooksAreShared(t *testing.T) {
+// An uncached read that started before a caller arrived does not serve that caller. The next read serves all waiting callers.
+func TestConcurrentCallersShareAFreshLiveRead(t *testing.T) {
 	const many = 50
 
 	var (
@@ -138,7 +137,7 @@ func TestLooksAreShared(t *testing.T) {
 		<-waiting
 	}
 
-	// Another namespace does not wait.
+	// A caller in another namespace does not wait.
 	got, err := looks.after("other", func() (string, error) { return "other", nil })
 	g.Expect(got, err).To(Equal("other"))
 
@@ -153,20 +152,19 @@ func TestLooksAreShared(t *testing.T) {
 	g.Expect(count.Load()).To(And(BeNumerically(">=", 1), BeNumerically("<", many)), "a few may ask a moment after the others")
 }
 
-// The end of somebody else's time is no answer for who has time left.
-func TestLooksOfThoseWhoseTimeIsOver(t *testing.T) {
+func TestOneCallersTimeoutDoesNotFailTheOthers(t *testing.T) {
 	for name, test := range map[string]struct {
 		err  error
 		want string
 	}{
-		"an answer":        {nil, "theirs"},
-		"a refusal":        {errors.New("no"), "theirs"},
-		"their time is up": {fmt.Errorf("list: %w", context.DeadlineExceeded), "ours"},
-		"they have ended":  {context.Canceled, "ours"},
+		"response":                    {nil, "theirs"},
+		"rejection":                   {errors.New("no"), "theirs"},
+		"other callers timed out":     {fmt.Errorf("list: %w", context.DeadlineExceeded), "ours"},
+		"other callers were canceled": {context.Canceled, "ours"},
 	} {
 		looks := newLooks()
 
-		// Another look begins after the call, and ends before its turn comes.
+		// Simulate another read that starts after this call, and ends before this call gets its turn.
 		last := looks.of("ns")
 		last.number, last.found, last.err = 7, "theirs", test.err
 

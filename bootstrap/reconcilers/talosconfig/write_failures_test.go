@@ -28,7 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// refusal is an answer of an API server that has done nothing.
+// refusal returns the error response of an API server that did not perform the request.
 func refusal(code int, reason metav1.StatusReason, message string, header http.Header) answer {
 	return func(http.RoundTripper) http.RoundTripper {
 		return roundTripper(func(request *http.Request) (*http.Response, error) {
@@ -54,7 +54,7 @@ func respond(request *http.Request, code int, reason metav1.StatusReason, messag
 	}, nil
 }
 
-// afterwards has the API server do what it is asked to, and gives another answer.
+// afterwards lets the API server perform the request, then replaces the response.
 func afterwards(instead answer) answer {
 	return func(server http.RoundTripper) http.RoundTripper {
 		return roundTripper(func(request *http.Request) (*http.Response, error) {
@@ -76,7 +76,7 @@ func cut(http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(*http.Request) (*http.Response, error) { return nil, errors.New("read: connection reset by peer") })
 }
 
-// nameIn is the name of the object that a request creates.
+// nameIn returns the name of the object that a request creates.
 func nameIn(request *http.Request) string {
 	body, err := request.GetBody()
 	if err != nil {
@@ -103,7 +103,7 @@ func nameIn(request *http.Request) string {
 
 var codecs = serializer.NewCodecFactory(setup.NewScheme())
 
-// firstOfEach has the first write of each sort for each object answered so. It returns which those were.
+// firstOfEach injects the given response into the first write of each verb to each object. It returns the affected requests.
 func (w *world) firstOfEach(instead answer) (given func() []string) {
 	var (
 		mu   sync.Mutex
@@ -152,25 +152,25 @@ func (w *world) firstOfEach(instead answer) (given func() []string) {
 	}
 }
 
-// Whatever the first of all writes of a sort is answered, and whether it was done or not: in the end a cluster has one set of secrets, each
-// machine one config that is made of them, and a pool what its inputs are.
-func TestAnswersToWrites(t *testing.T) {
+// The first write of each verb fails, with or without taking effect. In the end the cluster has one set of secrets, each machine has one
+// config rendered from them, and a MachinePool's config matches its inputs.
+func TestSecretsAndConfigsConvergeAfterFailedWrites(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
 
 	tests := map[string]answer{
-		"conflict":                 refusal(http.StatusConflict, metav1.StatusReasonConflict, "the object has been modified", nil),
-		"too many requests":        refusal(http.StatusTooManyRequests, metav1.StatusReasonTooManyRequests, "later", http.Header{"Retry-After": {"1"}}),
-		"internal error":           refusal(http.StatusInternalServerError, metav1.StatusReasonInternalError, "no", nil),
-		"unavailable":              refusal(http.StatusServiceUnavailable, metav1.StatusReasonServiceUnavailable, "no", nil),
-		"forbidden":                refusal(http.StatusForbidden, metav1.StatusReasonForbidden, "not now", nil),
-		"unauthorized":             refusal(http.StatusUnauthorized, metav1.StatusReasonUnauthorized, "who?", nil),
-		"cut off before":           cut,
-		"cut off after":            afterwards(cut),
-		"timeout after":            afterwards(refusal(http.StatusGatewayTimeout, metav1.StatusReasonTimeout, "too slow", nil)),
-		"internal error after":     afterwards(refusal(http.StatusInternalServerError, metav1.StatusReasonInternalError, "no", nil)),
-		"too many requests, after": afterwards(refusal(http.StatusTooManyRequests, metav1.StatusReasonTooManyRequests, "later", http.Header{"Retry-After": {"1"}})),
+		"conflict":                           refusal(http.StatusConflict, metav1.StatusReasonConflict, "the object has been modified", nil),
+		"too many requests":                  refusal(http.StatusTooManyRequests, metav1.StatusReasonTooManyRequests, "later", http.Header{"Retry-After": {"1"}}),
+		"internal error":                     refusal(http.StatusInternalServerError, metav1.StatusReasonInternalError, "no", nil),
+		"unavailable":                        refusal(http.StatusServiceUnavailable, metav1.StatusReasonServiceUnavailable, "no", nil),
+		"forbidden":                          refusal(http.StatusForbidden, metav1.StatusReasonForbidden, "not now", nil),
+		"unauthorized":                       refusal(http.StatusUnauthorized, metav1.StatusReasonUnauthorized, "who?", nil),
+		"connection lost before the write":   cut,
+		"connection lost after the write":    afterwards(cut),
+		"timeout after the write":            afterwards(refusal(http.StatusGatewayTimeout, metav1.StatusReasonTimeout, "too slow", nil)),
+		"internal error after the write":     afterwards(refusal(http.StatusInternalServerError, metav1.StatusReasonInternalError, "no", nil)),
+		"too many requests, after the write": afterwards(refusal(http.StatusTooManyRequests, metav1.StatusReasonTooManyRequests, "later", http.Header{"Retry-After": {"1"}})),
 	}
 
 	for name, instead := range tests {
@@ -202,7 +202,7 @@ func TestAnswersToWrites(t *testing.T) {
 				w.fits(machine)
 			}
 
-			w.agree()
+			w.expectSecretsMatchBundle()
 
 			for _, write := range []string{
 				"POST secrets/c-talos", "POST secrets/c-sa", "POST secrets/c-talosconfig", "POST secrets/w-1", "POST secrets/pool",
@@ -214,7 +214,8 @@ func TestAnswersToWrites(t *testing.T) {
 	}
 }
 
-// fits waits until the TalosConfig is ready, and checks that its Secret has a config of the cluster's secrets, and the status says which.
+// fits waits until the TalosConfig is ready, then checks that its config uses the cluster's secrets and that the status identifies that
+// config.
 func (w *world) fits(name string) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
@@ -226,12 +227,9 @@ func (w *world) fits(name string) {
 	}).Should(Succeed())
 }
 
-// What goes into a pool's config may change while it is rendered: the Secret has the change in the end, and the status says of which config.
-func TestPoolInputsChangeDuringARender(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// The MachinePool's data Secret eventually includes the changed input, and the status identifies the stored config.
+func TestPoolPicksUpInputsThatChangeDuringARender(t *testing.T) {
+	w := newCluster(t)
 	w.create(unreported(tunnelYAML))
 	w.secret("wireguard", map[string]string{"private": wireguardKey})
 	w.pool()

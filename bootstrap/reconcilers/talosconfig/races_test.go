@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// sent is a request for Secrets of the world, as the manager sends it.
+// sent returns the method and path with which the manager requests Secrets in the test's namespace.
 func (w *world) sent(method, name string) string {
 	request := method + " /api/v1/namespaces/" + w.namespace + "/secrets"
 	if name != "" {
@@ -29,8 +29,8 @@ func (w *world) sent(method, name string) string {
 	return request
 }
 
-// Of two managers that make a cluster's secrets at once, the first decides the format for all: the other one's first machine gets it, too.
-func TestContractOfTheBundleThatWasFirst(t *testing.T) {
+// When two managers create a cluster's secrets concurrently, the winner's config contract also applies to the loser's first machine.
+func TestFirstBundlePinsTheConfigContract(t *testing.T) {
 	w := newWorld(t)
 	w.cluster()
 	w.create(clusterConfigYAML)
@@ -38,7 +38,7 @@ func TestContractOfTheBundleThatWasFirst(t *testing.T) {
 	bundle, err := sharedBundle()
 	w.Expect(err).NotTo(HaveOccurred())
 
-	// The manager has chosen the contract of Talos 1.14, and finds this when it comes to write.
+	// The manager has chosen the Talos 1.14 config contract, but finds another manager's bundle when it tries to write its own.
 	defer traffic.before(w.sent("POST", ""), func() {
 		w.Expect(admin.Create(t.Context(), &corev1.Secret{
 			ObjectMeta: metav1.ObjectMeta{
@@ -51,16 +51,15 @@ func TestContractOfTheBundleThatWasFirst(t *testing.T) {
 	w.machine("w-1", worker, "")
 	w.Expect(w.ready("w-1").Annotations).To(HaveKeyWithValue(bootstrapv1.ConfigContractAnnotation, "v1.13"))
 	w.Expect(w.config("w-1").Status.ConfigContract).To(Equal("v1.13"))
-	w.agree()
+	w.expectSecretsMatchBundle()
 }
 
-// unreported pauses the object of a text, so that renders alone read what it refers to.
+// unreported pauses the object in a manifest, so that its own controller does not read the objects that it references.
 func unreported(text string) string {
 	return strings.Replace(text, "metadata: {", `metadata: {annotations: {cluster.x-k8s.io/paused: ""}, `, 1)
 }
 
-// A pause that comes while a config is rendered is heeded: nothing is written any more.
-func TestPauseDuringARender(t *testing.T) {
+func TestPauseDuringARenderPreventsTheWrite(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.cluster()
@@ -72,7 +71,7 @@ func TestPauseDuringARender(t *testing.T) {
 	defer traffic.before(w.sent("GET", "registry"), func() {
 		w.change(owner, "c", func() { owner.Spec.Paused = new(true) })
 
-		// Another TalosConfig of the cluster tells when the manager has seen the pause.
+		// Once another TalosConfig in the cluster reports the pause, the manager's cache has it.
 		w.machineOf("other")
 		w.Eventually(func() bool { return conditions.IsTrue(w.config("other"), clusterv1.PausedCondition) }).Should(BeTrue())
 	})()
@@ -85,9 +84,9 @@ func TestPauseDuringARender(t *testing.T) {
 	w.ready("w-1")
 }
 
-// A machine and its TalosConfig that are made anew under their names while a config is rendered for them get one of their own: nothing is left that
-// belongs to those that are gone.
-func TestMadeAnewDuringARender(t *testing.T) {
+// A Machine and TalosConfig that are recreated under the same names during a render get their own Secret. Nothing owned by the deleted
+// objects remains.
+func TestMachineRecreatedDuringARenderGetsItsOwnSecret(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.cluster()
@@ -107,7 +106,7 @@ func TestMadeAnewDuringARender(t *testing.T) {
 		w.machineOf("w-1")
 		second = w.config("w-1").UID
 
-		// Another TalosConfig of the cluster tells when the manager has seen the new one.
+		// Once another TalosConfig in the cluster is reconciled, the manager's cache has the recreated one.
 		w.machineOf("other")
 		w.ready("other")
 	})()
@@ -120,12 +119,9 @@ func TestMadeAnewDuringARender(t *testing.T) {
 	w.Expect(secret.OwnerReferences).To(ConsistOf(HaveField("UID", second)))
 }
 
-// What was there before a machine is in its config, though the manager's cache of patches has not seen it when the machine comes: it boots once.
-func TestPatchRightBeforeItsMachine(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// A machine boots only once, so its config must include a patch that was created before it, even if the cache has not seen the patch yet.
+func TestPatchCreatedRightBeforeItsMachineIsApplied(t *testing.T) {
+	w := newCluster(t)
 
 	asked := "GET /apis/bootstrap.ichor.maesh.dev/v1alpha1/namespaces/" + w.namespace + "/talosconfigpatches"
 	defer traffic.before(asked, func() { w.create(patchYAML) })()
@@ -134,7 +130,7 @@ func TestPatchRightBeforeItsMachine(t *testing.T) {
 	w.Expect(string(w.ready("w-1").Data["value"])).To(ContainSubstring("vm.max_map_count"))
 	w.Expect(w.config("w-1").Status.Inputs).To(ContainElement(HaveField("Name", "sysctls")))
 
-	// Many that come at once share the answer.
+	// Machines that are created together share one uncached list of the patches.
 	before := traffic.count(asked)
 
 	const many = 12
@@ -149,20 +145,19 @@ func TestPatchRightBeforeItsMachine(t *testing.T) {
 	w.Expect(traffic.count(asked) - before).To(BeNumerically("<=", many))
 }
 
-// A pool that is deleted while its config is rendered gets none.
-func TestPoolDeletedDuringARender(t *testing.T) {
+func TestPoolDeletedDuringARenderGetsNoSecret(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.cluster()
 	w.create(unreported(registryYAML))
 	w.secret("registry", map[string]string{"password": registryPassword})
-	// Cluster API lets go of a pool when its infrastructure is gone, of a kind that it can ask for.
+	// Cluster API finishes deleting a pool once its infrastructure is gone, which requires a kind that it can query.
 	w.create(strings.Replace(poolYAML, "kind: GenericInfrastructureMachinePool", "kind: GenericInfrastructureMachine", 1))
 
 	defer traffic.before(w.sent("GET", "registry"), func() {
 		w.delete(&clusterv1.MachinePool{}, "pool")
 
-		// Cluster API deletes it, too.
+		// Delete the TalosConfig, as Cluster API does along with the MachinePool.
 		config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "pool"}}
 		w.Expect(client.IgnoreNotFound(admin.Delete(t.Context(), config))).To(Succeed())
 		w.machineOf("other")
@@ -182,16 +177,16 @@ func TestPoolDeletedDuringARender(t *testing.T) {
 	}).Should(MatchError(ContainSubstring("not found")), "its finalizers end")
 }
 
-// machineOf creates a Machine whose TalosConfig is its own from the start.
+// machineOf creates a Machine that owns its TalosConfig from the start.
 func (w *world) machineOf(name string) {
 	w.t.Helper()
-	w.create(strings.NewReplacer("w-1", name, "    dataSecretName: "+name+"\n", "").Replace(strings.Replace(handMachineYAML, "    dataSecretName: w-1\n", "", 1)))
+	w.create(bareMachine(name))
 	w.ownedConfig(name, "Machine", &clusterv1.Machine{})
 }
 
-// Whichever of a cluster's first Secrets somebody deletes while the others are being made, all of them agree in the end, or it is said that the
-// bundle is lost: machines that carry one never get another.
-func TestSecretsDeletedDuringTheirCreation(t *testing.T) {
+// Whichever Secret is deleted while the others are being created, either all of them match in the end or the bundle is reported as lost.
+// Machines that use one bundle never get another.
+func TestSecretsDeletedDuringCreationConverge(t *testing.T) {
 	t.Parallel()
 
 	for _, name := range []string{"c-ca", "c-sa"} {
@@ -201,18 +196,18 @@ func TestSecretsDeletedDuringTheirCreation(t *testing.T) {
 			w.create(unreported(registryYAML))
 			w.secret("registry", map[string]string{"password": registryPassword})
 
-			// All of them exist when the config is about to be rendered.
+			// All cluster-wide Secrets exist by the time the render reads the registry Secret.
 			defer traffic.before(w.sent("GET", "registry"), func() { w.delete(&corev1.Secret{}, name) })()
 
 			w.machine("w-1", worker, "")
 			w.Expect(string(w.ready("w-1").Data["value"])).To(ContainSubstring(w.opened().TrustdInfo.Token))
-			w.agree()
+			w.expectSecretsMatchBundle()
 		})
 	}
 }
 
-// A bundle that is deleted while a machine is rendered with it, and made again for another machine, is not what the first one boots with.
-func TestBundleReplacedDuringARender(t *testing.T) {
+// If the bundle is deleted during a render and regenerated for another machine, the first machine does not boot with the old one.
+func TestBundleReplacedDuringARenderIsNotUsed(t *testing.T) {
 	w := newWorld(t)
 	w.cluster()
 	w.create(clusterConfigYAML)
@@ -228,7 +223,7 @@ func TestBundleReplacedDuringARender(t *testing.T) {
 			w.delete(&corev1.Secret{}, name)
 		}
 
-		// This tells when the manager has seen that the bundle is gone.
+		// Wait until the manager has seen the bundle's deletion.
 		w.reports("c", "SecretsBundleAvailable", "False", "NotCreated")
 
 		w.machine("w-2", worker, "")
@@ -241,15 +236,12 @@ func TestBundleReplacedDuringARender(t *testing.T) {
 	w.Expect(first).NotTo(BeEmpty())
 	w.Expect(w.opened().TrustdInfo.Token).NotTo(Equal(first))
 	w.Expect(data).To(ContainSubstring(w.opened().TrustdInfo.Token))
-	w.agree()
+	w.expectSecretsMatchBundle()
 }
 
-// A tool that waits for a change to be seen does not wait for the end of a pause.
-func TestPausedObjectsAreObserved(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// A tool that waits for a change to be observed should not have to wait for the pause to end.
+func TestPausedObjectsUpdateObservedGeneration(t *testing.T) {
+	w := newCluster(t)
 	w.create(patchYAML)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
@@ -274,8 +266,7 @@ func TestPausedObjectsAreObserved(t *testing.T) {
 	}).Should(Succeed())
 }
 
-// One fault is one error in the log, however often it is looked at.
-func TestFaultIsLoggedOnce(t *testing.T) {
+func TestErrorIsLoggedOnceAcrossReconciles(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.cluster()
@@ -309,8 +300,8 @@ spec:
   - {host: b.example.com, username: puller, authSecretRef: {name: registry}}
 `
 
-// A reconcile reads no object twice, and a user's bundle once for all machines.
-func TestLiveReads(t *testing.T) {
+// A reconcile reads no object twice, and a user's bundle is read once for all machines.
+func TestLiveReadsAreNotRepeated(t *testing.T) {
 	w := newWorld(t)
 	w.secret("registry", map[string]string{"password": registryPassword})
 	w.userBundle("mine")
@@ -331,7 +322,7 @@ func TestLiveReads(t *testing.T) {
 
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
-	w.rests() // the cluster's own Secrets follow
+	w.rests() // the cluster-wide Secrets follow
 
 	first := reads()
 	for _, name := range []string{"registry", "mine"} {

@@ -39,12 +39,9 @@ spec:
         - {path: /var/etc/large-%[1]d, op: create, permissions: 420, content: "%[2]s"}
 `
 
-// A config that no Secret can hold is a fault of the inputs: it is not tried again until one of them is smaller.
-func TestConfigTooLarge(t *testing.T) {
-	w := newWorld(t)
-	w.bundle()
-	w.cluster()
-	w.create(clusterConfigYAML)
+// A config that exceeds the Secret size limit is an input error. It is not retried until an input changes.
+func TestOversizedConfigIsAnInputError(t *testing.T) {
+	w := newCluster(t)
 
 	for i := range 4 {
 		w.create(fmt.Sprintf(largePatchYAML, i, strings.Repeat("x", corev1.MaxSecretSize/4)))
@@ -58,22 +55,19 @@ func TestConfigTooLarge(t *testing.T) {
 	w.ready("w-1")
 }
 
-// What an admission policy says of the Secret is shown, but for what it quotes of the config.
-func TestSecretRefused(t *testing.T) {
+// The condition shows the admission policy's message, except for any part that quotes the config.
+func TestSecretRejectedByAPolicyIsReported(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct{ message, want string }{
-		"words":             {`"give it a team, says the policy"`, "give it a team, says the policy"},
-		"words with config": {`"no good: " + string(object.data.value)`, "no good: "},
-		"a part of it":      {`"no good: " + (size(object.data.value) > 200 ? string(object.data.value).substring(100, 140) : "")`, "no good"},
+		"words":                             {`"give it a team, says the policy"`, "give it a team, says the policy"},
+		"message quotes the config":         {`"no good: " + string(object.data.value)`, "no good: "},
+		"message quotes part of the config": {`"no good: " + (size(object.data.value) > 200 ? string(object.data.value).substring(100, 140) : "")`, "no good"},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			w.bundle()
-			w.cluster()
-			w.create(clusterConfigYAML)
+			w := newCluster(t)
 
 			lift := w.policy(test.message)
 			w.machine("w-1", worker, "")
@@ -90,7 +84,8 @@ func TestSecretRefused(t *testing.T) {
 	}
 }
 
-// policy makes the API server refuse Secrets w-1 of the world with the message, a CEL expression. It returns what lifts it.
+// policy makes the API server reject Secret w-1 in the test namespace with the message, a CEL expression. It returns a function that
+// removes the policy.
 func (w *world) policy(message string) func() {
 	w.t.Helper()
 
@@ -119,7 +114,7 @@ func (w *world) policy(message string) func() {
 	w.Expect(admin.Create(w.t.Context(), policy)).To(Succeed())
 	w.Expect(admin.Create(w.t.Context(), binding)).To(Succeed())
 
-	// The API server needs a moment to take it up.
+	// The policy takes a moment to become effective.
 	w.Eventually(func() error {
 		return admin.Create(w.t.Context(), &corev1.Secret{
 			ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "w-1"}, Data: map[string][]byte{"value": []byte("x")},
@@ -133,9 +128,9 @@ func (w *world) policy(message string) func() {
 	}
 }
 
-// A webhook that says no without a code or a reason is shown as what it is, and so is one that does not answer: the wait that was over is not
-// said to go on.
-func TestSecretRefusedByWebhook(t *testing.T) {
+// The cases are a webhook that denies without a code or reason, and one that does not respond. The rejection replaces the earlier waiting
+// condition.
+func TestSecretRejectedByAWebhookIsReported(t *testing.T) {
 	t.Parallel()
 
 	for name, at := range map[string]struct{ secret, conditionType string }{
@@ -170,10 +165,10 @@ func TestSecretRefusedByWebhook(t *testing.T) {
 	}
 }
 
-// webhook is one that is asked about a Secret.
+// webhook is a test admission webhook for a Secret.
 type webhook struct{ code atomic.Int32 }
 
-// answer has the webhook fail with the code, or allow everything with that of success.
+// answer makes the webhook fail with the code. A success code allows everything.
 func (h *webhook) answer(code int32) { h.code.Store(code) }
 
 func (h *webhook) ServeHTTP(out http.ResponseWriter, request *http.Request) {
@@ -196,10 +191,10 @@ func (h *webhook) ServeHTTP(out http.ResponseWriter, request *http.Request) {
 	}
 
 	review.Request = nil
-	_ = json.NewEncoder(out).Encode(review) // who has gone reads no answer
+	_ = json.NewEncoder(out).Encode(review) // the client may have disconnected
 }
 
-// webhook has the API server ask a webhook about the Secret of the world, and waits until it does. It denies it.
+// webhook registers a webhook that denies the Secret, and waits until the API server calls it.
 func (w *world) webhook(secret string) *webhook {
 	w.t.Helper()
 
@@ -225,7 +220,7 @@ func (w *world) webhook(secret string) *webhook {
 	}
 
 	w.Expect(admin.Create(w.t.Context(), configuration)).To(Succeed())
-	w.t.Cleanup(func() { _ = admin.Delete(context.Background(), configuration) }) // ends with the API server
+	w.t.Cleanup(func() { _ = admin.Delete(context.Background(), configuration) }) // removed with the API server anyway
 
 	w.Eventually(func() error {
 		return admin.Create(w.t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: secret}}, client.DryRunAll)

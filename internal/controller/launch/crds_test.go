@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// While it waits for its definitions a manager answers no probe, and must not be ended for it: it is to tell itself what is missing.
-func TestStartupProbeWaitsForDefinitions(t *testing.T) {
+// A manager serves no probes while it waits for its CRDs. It must not be killed before it can report what is missing.
+func TestStartupProbeOutlastsTheWaitForCRDs(t *testing.T) {
 	for _, provider := range []string{"bootstrap", "controlplane"} {
 		t.Run(provider, func(t *testing.T) {
 			g := NewWithT(t)
@@ -43,8 +43,8 @@ func TestStartupProbeWaitsForDefinitions(t *testing.T) {
 	}
 }
 
-// Whoever may not ask what is served is not told to install it, and a manager that is ended while it waits waits no longer.
-func TestAwaitDefinitionsEnds(t *testing.T) {
+// A forbidden discovery request does not produce advice to install the CRDs, and a canceled context ends the wait.
+func TestWaitForCRDsEndsOnForbiddenOrCancel(t *testing.T) {
 	const groups = `{"kind": "APIGroupList", "apiVersion": "v1", "groups": [{"name": "other", "versions": [{"groupVersion": "other/v1", "version": "v1"}]}]}`
 
 	await := func(ctx context.Context, g Gomega, status int, answer string) error {

@@ -11,7 +11,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-func TestCarrierOf(t *testing.T) {
+func TestObjectsThatUseTheSecretsBundleAreIdentified(t *testing.T) {
 	machine := func(name, cluster string, change func(*clusterv1.Machine)) clusterv1.Machine {
 		made := clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: clusterv1.MachineSpec{ClusterName: cluster}}
 		change(&made)
@@ -42,7 +42,7 @@ func TestCarrierOf(t *testing.T) {
 		"another cluster's":    {machines: []clusterv1.Machine{machine("a", "d", withData), machine("b", "d", joined)}},
 		"data":                 {machines: []clusterv1.Machine{machine("a", "c", fresh), machine("b", "c", withData)}, want: "Machine b"},
 		"joined":               {machines: []clusterv1.Machine{machine("a", "c", joined)}, want: "Machine a"},
-		"always the same":      {machines: []clusterv1.Machine{machine("b", "c", joined), machine("a", "c", withData)}, want: "Machine a"},
+		"deterministic choice": {machines: []clusterv1.Machine{machine("b", "c", joined), machine("a", "c", withData)}, want: "Machine a"},
 		"pool with data":       {pools: []clusterv1.MachinePool{pool("p", func(p *clusterv1.MachinePool) { p.Spec.Template.Spec.Bootstrap.DataSecretName = new("data") })}, want: "MachinePool p"},
 		"pool with a node":     {pools: []clusterv1.MachinePool{pool("p", func(p *clusterv1.MachinePool) { p.Status.NodeRefs = []corev1.ObjectReference{{Name: "n"}} })}, want: "MachinePool p"},
 		"a machine and a pool": {machines: []clusterv1.Machine{machine("z", "c", joined)}, pools: []clusterv1.MachinePool{pool("p", func(p *clusterv1.MachinePool) { p.Status.NodeRefs = []corev1.ObjectReference{{Name: "n"}} })}, want: "Machine z"},

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// unreadable is a live reader that is not let read Secrets, and counts.
+// unreadable is a live reader that is forbidden to read Secrets. It counts the attempts.
 type unreadable struct {
 	client.Reader
 
@@ -37,9 +37,9 @@ func (u *unreadable) Get(ctx context.Context, key client.ObjectKey, object clien
 	return u.Reader.Get(ctx, key, object, options...)
 }
 
-// A Secret that cannot be read is told of the patches on the machines that need it, and of no other: what is known of the others, and of the other machines
-// of those patches, is reported all the same. It is asked for once, however many machines need it, and again soon.
-func TestUnreadSecretConcernsItsMachines(t *testing.T) {
+// Only patches on machines that need the Secret report it. Other patches and machines are reported as usual. The Secret is read once,
+// however many machines need it, and retried soon.
+func TestUnreadableSecretAffectsOnlyMachinesThatNeedIt(t *testing.T) {
 	tunnel, elsewhere, everywhere := sysctl("tunnel", ""), sysctl("elsewhere", "kernel.a"), sysctl("everywhere", "kernel.b")
 	tunnel.Spec.Documents = []machineconfigv1alpha1.Document{{
 		Kind: machineconfigv1alpha1.KindWireguardConfig,
@@ -93,7 +93,7 @@ func TestUnreadSecretConcernsItsMachines(t *testing.T) {
 	w.Expect(made.patches["everywhere"].selected).To(BeEquivalentTo(3))
 	w.Expect(made.patches["everywhere"].rendered).To(BeEquivalentTo(1))
 
-	// Nothing tells when it can be read again.
+	// No watch event signals that the Secret is readable again, so only the requeue finds out.
 	live.denied = false
 	again, _ := w.survey(elsewhere)
 	w.Expect(again).To(BeIdenticalTo(made))
@@ -106,8 +106,7 @@ func TestUnreadSecretConcernsItsMachines(t *testing.T) {
 	w.Expect(again.patches["everywhere"].rendered).To(BeEquivalentTo(3))
 }
 
-// What is wrong with a patch itself is told whatever else cannot be read.
-func TestFaultIsToldBesideWhatIsUnread(t *testing.T) {
+func TestPatchErrorIsReportedDespiteUnreadableInputs(t *testing.T) {
 	found := &findings{parsed: machineconfig.ParsePatch(sysctl("a", "kernel.a")), selected: 2, rendered: 1, failed: 1, groups: 1, unread: errors.New("down")}
 	found.own.Add("Machine w-1", "it is wrong")
 

@@ -26,9 +26,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Whether a bundle to copy is another Cluster's depends on that one's, which no version that is remembered tells of: it is looked at again, by
-// itself, as long as the bundle is not made.
-func TestSharedBundleIsLookedAtAgain(t *testing.T) {
+// A user's secrets bundle must not be in use by another Cluster. No watch covers that Cluster's bundle, so the check is requeued until the
+// bundle has been copied.
+func TestSharedBundleCheckIsRequeued(t *testing.T) {
 	g := NewWithT(t)
 	scheme := runtime.NewScheme()
 

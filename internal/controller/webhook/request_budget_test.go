@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
-// A large request waits, unread, until those before it have been answered; ordinary ones go on beside one that is large.
-func TestRoom(t *testing.T) {
+// A large request waits, unread, until earlier ones are answered. Ordinary requests proceed alongside a large one.
+func TestLargeRequestsWaitForTheRequestBudget(t *testing.T) {
 	g := NewWithT(t)
 	g.SetDefaultEventuallyTimeout(time.Minute)
 
@@ -61,7 +61,7 @@ func TestRoom(t *testing.T) {
 
 	go func() { last <- ask(queued, large, "") }()
 
-	// There is room for a byte, and nobody gets it any more once a request waits.
+	// One byte of the budget is free, but cannot be acquired once another request is queued.
 	g.Eventually(func() bool {
 		free := room.large.TryAcquire(1)
 		if free {
@@ -94,8 +94,8 @@ func TestRoom(t *testing.T) {
 	g.Expect(ask(t.Context(), 7<<20, "").Code).To(Equal(http.StatusOK), "what is larger than the room has it for itself")
 }
 
-// Who announces a large request and sends nothing keeps the room for no more than a moment; who has sent all is given time.
-func TestRoomIsNotKeptBySilence(t *testing.T) {
+// A client that announces a large request and sends nothing holds the budget only briefly. A fully sent request gets more time.
+func TestStalledClientDoesNotHoldTheRequestBudget(t *testing.T) {
 	const large = 1 << 20
 
 	for name, start := range map[string]func(*httptest.Server){
@@ -108,7 +108,7 @@ func TestRoomIsNotKeptBySilence(t *testing.T) {
 
 			room := NewRoom()
 			g.Expect(room.readTimeout).To(And(Equal(readTimeout), BeNumerically("<=", 2*time.Second)), "a fraction of what the API server waits")
-			room.readTimeout = time.Second // enough for a mebibyte also where much else goes on
+			room.readTimeout = time.Second // enough for a mebibyte, even on a busy host
 
 			failed, entered := make(chan error, 1), make(chan struct{}, 1)
 			server := httptest.NewUnstartedServer(room.within(http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
@@ -151,7 +151,7 @@ func TestRoomIsNotKeptBySilence(t *testing.T) {
 
 			g.Eventually(entered, time.Minute).Should(Receive())
 
-			for range 2 { // the second over the same connection
+			for range 2 { // the second reuses the connection
 				answer, err := server.Client().Post(server.URL, "", bytes.NewReader(make([]byte, large)))
 				g.Expect(err).NotTo(HaveOccurred())
 
@@ -166,8 +166,7 @@ func TestRoomIsNotKeptBySilence(t *testing.T) {
 	}
 }
 
-// What is too large may not become larger, and may become smaller step by step.
-func TestCheckSize(t *testing.T) {
+func TestOversizedObjectMayShrinkButNotGrow(t *testing.T) {
 	object := func(values, letters int) []byte {
 		if values == 0 {
 			return nil
@@ -182,7 +181,7 @@ func TestCheckSize(t *testing.T) {
 		before, after spec
 		want          string
 	}{
-		"at most":                       {spec{}, spec{maxValues, 0}, ""},
+		"at the limit":                  {spec{}, spec{maxValues, 0}, ""},
 		"too many":                      {spec{}, spec{maxValues + 1, 0}, "has 20001 values, at most 20000 are allowed"},
 		"too long":                      {spec{}, spec{1, maxSpec}, "has 1048580 bytes, at most 1048576 are allowed"},
 		"becomes too many":              {spec{maxValues, 0}, spec{maxValues + 1, 0}, "has 20001 values, at most 20000 are allowed"},

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talosconfig_test
+
+import (
+	"fmt"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+)
+
+const overcommitYAML = `
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata: {name: overcommit}
+spec:
+  layer: Cluster
+  clusterName: c
+  documents: [{kind: Config, config: {machine: {sysctls: {vm.overcommit_memory: "2"}}}}]
+`
+
+func TestNewMachineGetsAHarmfulPatchOnlyIfANodeRunsIt(t *testing.T) {
+	w := newWorld(t)
+	w.secret("registry", map[string]string{"password": registryPassword})
+	w.cluster()
+	w.create(registryYAML)
+	w.machine("cp-1", controlPlane, "")
+	w.ready("cp-1")
+
+	w.create(overcommitYAML)
+	w.machine("w-1", worker, "")
+	w.condition("w-1", bootstrapv1.TalosConfigConfigRenderedCondition, bootstrapv1.TalosConfigValidationFailedReason, ContainSubstring("[rule: kubelet-sysctl]"))
+
+	machine := &clusterv1.Machine{}
+	w.change(machine, "cp-1", func() {
+		machine.Annotations = map[string]string{bootstrapv1.RunningInputsAnnotation: `[{"kind":"TalosConfigPatch","name":"overcommit","generation":1}]`}
+	})
+	w.changeStatus(machine, "cp-1", func() { machine.Status.NodeRef.Name = "cp-1" })
+
+	w.machine("w-2", worker, "")
+	w.Expect(string(w.ready("w-2").Data["value"])).To(ContainSubstring("vm.overcommit_memory"))
+}
+
+func TestCopiedHostnameBlocksUntilEitherPatchIsFixed(t *testing.T) {
+	const hostname = `
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata: {name: %s}
+spec:
+  layer: Machine
+  clusterName: c
+  machineSelector: {matchExpressions: [{key: cluster.x-k8s.io/control-plane, operator: %s}]}
+  documents: [{kind: HostnameConfig, hostnameConfig: {hostname: copied}}]
+`
+
+	w := newWorld(t)
+	w.secret("registry", map[string]string{"password": registryPassword})
+	w.cluster()
+	w.create(registryYAML)
+	w.create(fmt.Sprintf(hostname, "first", "Exists"))
+	w.create(fmt.Sprintf(hostname, "second", "DoesNotExist"))
+	w.machine("cp-1", controlPlane, "")
+	w.ready("cp-1")
+
+	w.machine("w-1", worker, "")
+	w.condition("w-1", bootstrapv1.TalosConfigConfigRenderedCondition, bootstrapv1.TalosConfigValidationFailedReason, ContainSubstring("also the hostname of cp-1"))
+
+	w.delete(&bootstrapv1.TalosConfigPatch{}, "first")
+	w.ready("w-1")
+}
