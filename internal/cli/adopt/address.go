@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package adopt
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+)
+
+// findAddresses completes the nodes' addresses, and the way to them.
+func (model *Model) findAddresses() {
+	var controlPlanes []string
+
+	for _, m := range model.Members {
+		if m.Address = cmp.Or(m.Address, model.staticAddress(m)); m.ControlPlane && m.Address != "" {
+			controlPlanes = append(controlPlanes, m.Address)
+		}
+	}
+
+	// Ichor does not dial the control-plane endpoint unless it is listed.
+	if slices.Contains(controlPlanes, model.Endpoint.Host) {
+		model.ClusterConfig.Spec.TalosAPI.Endpoints = controlPlanes
+	}
+}
+
+// staticAddress returns the one static address of a config at which the node is likely reached, or "".
+func (model *Model) staticAddress(m *Member) string {
+	const siteBits = 16
+
+	candidates, _ := rules.OnlyStaticAddresses(m.provider.Documents())
+
+	// Storage networks and tunnels are usually elsewhere than the endpoint. The narrowest network around it decides.
+	if endpoint, err := netip.ParseAddr(model.Endpoint.Host); err == nil {
+		for bits := endpoint.BitLen(); bits >= siteBits; bits-- {
+			network := netip.PrefixFrom(endpoint, bits)
+
+			if i := slices.IndexFunc(candidates, network.Contains); i >= 0 {
+				return candidates[i].String()
+			}
+		}
+
+		return ""
+	}
+
+	if len(candidates) != 1 {
+		return ""
+	}
+
+	return candidates[0].String()
+}
+
+// placeholderAddress returns an address that no host has, and that differs for each number.
+func placeholderAddress(number int) string { return fmt.Sprintf("0.0.%d.%d", number/256, number%256) }

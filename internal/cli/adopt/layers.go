@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package adopt
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// The suffixes of the names of shared objects.
+const (
+	clusterSuffix      = "-cluster"
+	controlPlaneSuffix = "-control-plane"
+	workersSuffix      = "-workers"
+)
+
+var sharedNames = []string{clusterSuffix, controlPlaneSuffix, workersSuffix}
+
+// hostSpecific are the settings that one node alone does not pass on to new machines of its role.
+var hostSpecific = []string{
+	hostnameKind, legacyHostnameLocation, "Config/machine/network/interfaces", "Config/machine/install/disk", "Config/machine/install/diskSelector",
+	"Config/machine/disks", "Config/machine/certSANs", "Config/machine/nodeLabels", "Config/machine/nodeAnnotations", "Config/machine/nodeTaints",
+	"KubeNodeConfig/labels", "KubeNodeConfig/annotations", "KubeNodeConfig/taints", "UnattendedInstallConfig",
+	"LinkConfig", "LinkAliasConfig", "BondConfig", "BridgeConfig", "VLANConfig", "VRFConfig", "VethConfig", "DummyLinkConfig", "WireguardConfig",
+	"EthernetConfig", "DHCPv4Config", "DHCPv6Config", "Layer2VIPConfig", "HCloudVIPConfig", "BGPInstanceConfig", "PCIDriverRebindConfig",
+	"UserVolumeConfig", "RawVolumeConfig", "SwapVolumeConfig", "ExistingVolumeConfig", "LVMVolumeGroupConfig", "LVMLogicalVolumeConfig", "RAIDArrayConfig",
+}
+
+// forEveryRole are the settings of a cluster without workers that its future workers need too.
+var forEveryRole = []string{
+	"Config/machine/registries", "Config/machine/time", "Config/machine/env", "Config/machine/envFrom", "Config/machine/kubelet", "Config/machine/sysctls",
+	"Config/machine/kernel", "Config/machine/logging", "Config/machine/systemDiskEncryption", "Config/machine/network/nameservers",
+	"Config/machine/network/searchDomains", "Config/machine/network/extraHostEntries", "Config/machine/network/kubespan",
+	"Config/machine/features/kubePrism", "Config/machine/features/hostDNS", "Config/cluster/discovery", "Config/cluster/network/cni",
+	"Config/cluster/externalCloudProvider", "RegistryMirrorConfig", "RegistryAuthConfig", "RegistryTLSConfig", "TrustedRootsConfig", "TimeSyncConfig",
+	"ResolverConfig", "StaticHostConfig", "EnvironmentConfig", "SysctlConfig", "KernelModuleConfig", "KubeletConfig", "KubePrismConfig", "KubeSpanConfig",
+	"DiscoveryServiceConfig", "VolumeConfig",
+}
+
+// factor moves each setting to the widest layer whose nodes all have it.
+func (model *Model) factor() error {
+	controlPlanes, workers := withRole(model.Members, true), withRole(model.Members, false)
+
+	for _, m := range model.Members {
+		if m.NamedByTemplate {
+			m.settings = slices.DeleteFunc(m.settings, func(s setting) bool { return s.under(hostnameKind) })
+		}
+	}
+
+	everywhere := take(model.Members, func(s setting) bool { return len(workers) > 0 || s.under(forEveryRole...) })
+
+	errs := []error{
+		model.share(model.Name+clusterSuffix, everywhere, bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerCluster}),
+		model.share(model.Name+controlPlaneSuffix, model.takeOfGroup(controlPlanes), roleLayer(bootstrapv1.MachineRoleControlPlane)),
+		model.share(model.Name+workersSuffix, model.takeOfGroup(workers), roleLayer(bootstrapv1.MachineRoleWorker)),
+	}
+
+	pools := map[string][]*Member{}
+	for _, m := range workers {
+		pools[m.Pool] = append(pools[m.Pool], m)
+	}
+
+	delete(pools, "")
+
+	for _, pool := range slices.Sorted(maps.Keys(pools)) {
+		spec := selecting(bootstrapv1.PatchLayerPool, clusterv1.MachineDeploymentNameLabel, pool)
+		errs = append(errs, model.share(pool+"-pool", model.takeOfGroup(pools[pool]), spec))
+	}
+
+	for _, m := range model.Members {
+		model.noteOwnSettings(m)
+
+		var err error
+
+		m.Objects, err = model.patch(m.Name, m.settings, selecting(bootstrapv1.PatchLayerMachine, model.NodeLabel, m.Name))
+		errs = append(errs, err)
+	}
+
+	return errors.Join(errs...)
+}
+
+// noteOwnSettings names what the successor of a Machine, which is created unattended, will lack.
+func (model *Model) noteOwnSettings(m *Member) {
+	var locations []string
+
+	for _, each := range m.settings {
+		if !each.under(hostnameKind, legacyHostnameLocation) {
+			locations = append(locations, each.location)
+		}
+	}
+
+	if model.FromTemplates && len(locations) > 0 {
+		model.note("%s differs from the others in %s: these settings are in its own patch, and new Machines do not get them", m.Source, prose.Names(locations))
+	}
+}
+
+func roleLayer(role bootstrapv1.MachineRole) bootstrapv1.TalosConfigPatchSpec {
+	return bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerRole, Role: role}
+}
+
+func selecting(layer bootstrapv1.PatchLayer, label, value string) bootstrapv1.TalosConfigPatchSpec {
+	spec := bootstrapv1.TalosConfigPatchSpec{Layer: layer}
+	spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{label: value}}
+
+	return spec
+}
+
+func (model *Model) takeOfGroup(group []*Member) []setting {
+	return take(group, func(s setting) bool {
+		switch {
+		case len(group) > 1:
+			return true
+		case model.FromTemplates:
+			return !group[0].NamedByTemplate || !s.under(legacyHostnameLocation)
+		default:
+			return !s.under(hostSpecific...)
+		}
+	})
+}
+
+// take removes and returns the eligible settings that all of the nodes have.
+func take(group []*Member, eligible func(setting) bool) []setting {
+	if len(group) == 0 {
+		return nil
+	}
+
+	count := map[setting]int{}
+
+	for _, m := range group {
+		for _, s := range m.settings {
+			count[s]++
+		}
+	}
+
+	shared := func(s setting) bool { return count[s] == len(group) && eligible(s) }
+	taken := slices.DeleteFunc(slices.Clone(group[0].settings), func(s setting) bool { return !shared(s) })
+
+	for _, m := range group {
+		m.settings = slices.DeleteFunc(m.settings, shared)
+	}
+
+	return taken
+}
+
+func (model *Model) share(name string, settings []setting, spec bootstrapv1.TalosConfigPatchSpec) error {
+	objects, err := model.patch(name, settings, spec)
+	model.Shared = append(model.Shared, objects...)
+
+	return err
+}
+
+// patch returns a TalosConfigPatch with its ConfigMap, and adds its Secret to the model.
+func (model *Model) patch(name string, settings []setting, spec bootstrapv1.TalosConfigPatchSpec) ([]any, error) {
+	if len(settings) == 0 {
+		return nil, nil
+	}
+
+	values := model.Meta(name + "-values")
+	values.Labels = map[string]string{clusterctlv1.ClusterctlMoveLabel: ""}
+
+	content, err := join(settings, values.Name)
+	if err == nil {
+		err = recode(content.documents, &spec.Documents)
+	}
+
+	if err != nil {
+		return nil, fmt.Errorf("build TalosConfigPatch %s: %w", name, err)
+	}
+
+	spec.ClusterName, spec.Deletions = model.Name, content.deletions
+	patch := &bootstrapv1.TalosConfigPatch{TypeMeta: TypeOf(bootstrapv1.GroupVersion, "TalosConfigPatch"), ObjectMeta: model.Meta(name), Spec: spec}
+
+	if allowed := strings.Trim(fmt.Sprint(model.Allow), "[]"); allowed != "" {
+		patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: strings.ReplaceAll(allowed, " ", ",")}
+	}
+
+	if len(content.secrets) > 0 {
+		model.Secrets = append(model.Secrets,
+			&corev1.Secret{TypeMeta: TypeOf(corev1.SchemeGroupVersion, machineconfig.KindSecret), ObjectMeta: values, StringData: content.secrets})
+	}
+
+	if len(content.public) == 0 {
+		return []any{patch}, nil
+	}
+
+	return []any{patch, &corev1.ConfigMap{TypeMeta: TypeOf(corev1.SchemeGroupVersion, "ConfigMap"), ObjectMeta: values, Data: content.public}}, nil
+}
+
+// selector returns one for exactly the nodes, by role or pool if it can, so that it also covers their successors. It is nil for all nodes.
+func (model *Model) selector(nodes []*Member) *metav1.LabelSelector {
+	matching := func(key string, operator metav1.LabelSelectorOperator, values ...string) *metav1.LabelSelector {
+		return &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: key, Operator: operator, Values: values}}}
+	}
+
+	var names, pools []string
+
+	for _, m := range nodes {
+		names, pools = append(names, m.Name), append(pools, m.Pool)
+	}
+
+	slices.Sort(pools)
+
+	inPools := slices.DeleteFunc(slices.Clone(model.Members), func(m *Member) bool { return m.Pool == "" || !slices.Contains(pools, m.Pool) })
+
+	switch {
+	case len(nodes) == len(model.Members):
+		return nil
+	case slices.Equal(nodes, withRole(model.Members, true)):
+		return matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpExists)
+	case slices.Equal(nodes, withRole(model.Members, false)):
+		return matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpDoesNotExist)
+	case slices.Equal(nodes, inPools):
+		return matching(clusterv1.MachineDeploymentNameLabel, metav1.LabelSelectorOpIn, slices.Compact(pools)...)
+	default:
+		return matching(model.NodeLabel, metav1.LabelSelectorOpIn, names...)
+	}
+}

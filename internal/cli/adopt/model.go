@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package adopt
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/convert"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+)
+
+// Options are the choices of the user.
+type Options struct {
+	// Name and Namespace are those of the Cluster.
+	Name, Namespace string
+
+	// NodeLabel is the label whose value is a Machine's name, for patches that select one node.
+	NodeLabel string
+
+	// FromTemplates is true if the configs were rendered from templates. A setting of a pool's only node then belongs to the pool.
+	FromTemplates bool
+
+	// TalosVersion is that of the nodes that report none. It defaults to the tag of their installer image.
+	TalosVersion string
+
+	Allow []rules.ID
+}
+
+// Model holds the objects that render the configs of a cluster's nodes.
+type Model struct {
+	Options
+
+	// Members has the control plane first.
+	Members []*Member
+
+	Endpoint clusterv1.APIEndpoint
+	Network  clusterv1.ClusterNetwork
+
+	ClusterConfig *bootstrapv1.TalosClusterConfig
+
+	// Shared are the patches for several nodes, their ConfigMaps, and any TalosStorage.
+	Shared []any
+
+	// Bundle is the secrets bundle, and Secrets are what the patches refer to.
+	Bundle  *corev1.Secret
+	Secrets []any
+
+	Notes []string
+}
+
+// Analyze returns the model of a cluster, or everything that is wrong with its nodes.
+func Analyze(nodes []Node, options Options) (*Model, error) {
+	model := &Model{Options: options}
+
+	var errs []error
+
+	for _, node := range nodes {
+		member, err := load(node, options)
+		model.Members, errs = append(model.Members, member), append(errs, err)
+	}
+
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+
+	if err := checkCluster(model.Members); err != nil {
+		return nil, err
+	}
+
+	model.Members = slices.Concat(withRole(model.Members, true), withRole(model.Members, false))
+	model.nameMembers()
+
+	if err := model.reduce(); err != nil {
+		return nil, err
+	}
+
+	model.findAddresses()
+	model.findLonghorn()
+	model.ClusterConfig.Spec.Talos = model.talosSpec()
+
+	return model, model.factor()
+}
+
+var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+
+// maxNodeName leaves room in a label value for a number.
+const maxNodeName = 56
+
+func (model *Model) nameMembers() {
+	taken := map[string]bool{}
+
+	for _, m := range model.Members {
+		if m.Name != "" {
+			continue
+		}
+
+		file := strings.TrimSuffix(filepath.Base(m.Source), filepath.Ext(m.Source))
+		name := notInName.ReplaceAllString(strings.ToLower(cmp.Or(m.hostname(), file)), "-")
+		name = model.Name + "-" + strings.TrimPrefix(name, model.Name+"-")
+		name = strings.TrimRight(name[:min(len(name), maxNodeName)], "-")
+
+		m.Name = name
+		for i := 2; taken[m.Name] || slices.Contains(sharedNames, strings.TrimPrefix(m.Name, model.Name)); i++ {
+			m.Name = fmt.Sprintf("%s-%d", name, i)
+		}
+
+		taken[m.Name] = true
+	}
+}
+
+// reduce converts each config, and takes the cluster's own values from the first control-plane node. The proof finds nodes that disagree.
+func (model *Model) reduce() error {
+	if err := model.chooseContracts(); err != nil {
+		return err
+	}
+
+	var errs []error
+
+	for i, m := range model.Members {
+		result, err := m.convert(model.Options, m.Contract)
+		if err == nil {
+			m.Kubernetes = result.Whole.Kubernetes
+			m.settings, err = settingsOf(result)
+		}
+
+		if errs = append(errs, err); err == nil && i == 0 {
+			model.takeCluster(result)
+		}
+	}
+
+	return cmp.Or(errors.Join(errs...), model.checkKubernetes())
+}
+
+func (model *Model) takeCluster(result *convert.Result) {
+	model.Endpoint, model.Network = result.Cluster.Spec.ControlPlaneEndpoint, result.Cluster.Spec.ClusterNetwork
+	if model.Network.ServiceDomain == constants.DefaultDNSDomain {
+		model.Network.ServiceDomain = ""
+	}
+
+	model.Bundle = result.Whole.Bundle
+	model.Bundle.Name, model.Bundle.Namespace = model.Name+"-secrets-bundle", model.Namespace
+
+	config := &bootstrapv1.TalosClusterConfig{TypeMeta: TypeOf(bootstrapv1.GroupVersion, machineconfig.KindTalosClusterConfig), ObjectMeta: model.Meta(model.Name)}
+	config.Spec.ClusterName, config.Spec.SecretsRef = model.Name, &corev1.LocalObjectReference{Name: model.Bundle.Name}
+
+	if result.Cluster.Name != model.Name {
+		config.Spec.Identity.Name = result.Cluster.Name
+	}
+
+	if result.Whole.Endpoint != machineconfig.EndpointURL(model.Endpoint) {
+		config.Spec.Identity.Endpoint = result.Whole.Endpoint
+	}
+
+	model.ClusterConfig = config
+}
+
+func (model *Model) checkKubernetes() error {
+	first := model.Members[0]
+
+	for _, m := range withRole(model.Members, true) {
+		if m.Kubernetes.String() != first.Kubernetes.String() {
+			return m.errorf("has Kubernetes %s, and %s has %s: finish the upgrade of the control plane first", m.Kubernetes, first.Source, first.Kubernetes)
+		}
+	}
+
+	return nil
+}
+
+// Meta returns the metadata of an object in the cluster's namespace.
+func (model *Model) Meta(name string) metav1.ObjectMeta {
+	return metav1.ObjectMeta{Name: name, Namespace: model.Namespace}
+}
+
+// TypeOf returns the type of an object.
+func TypeOf(version schema.GroupVersion, kind string) metav1.TypeMeta {
+	return metav1.TypeMeta{APIVersion: version.String(), Kind: kind}
+}
+
+func (model *Model) note(format string, args ...any) {
+	model.Notes = append(model.Notes, fmt.Sprintf(format, args...))
+}

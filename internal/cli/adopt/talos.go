@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package adopt
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/schematic"
+)
+
+// system is what a node has installed.
+type system struct {
+	version, schematicID string
+	installer            bootstrapv1.InstallerSpec
+}
+
+func (m *Member) system() system {
+	s := system{version: m.talos.String(), schematicID: m.installer.SchematicID, installer: m.installer.Installer}
+
+	if reported := m.Reported; reported.Version != "" {
+		s.schematicID, s.installer.Platform, s.installer.SecureBoot = reported.SchematicID, reported.Platform, ""
+
+		if reported.SecureBoot {
+			s.installer.SecureBoot = bootstrapv1.Enabled
+		}
+	}
+
+	if s.schematicID == machineconfig.VanillaSchematic {
+		s.schematicID = ""
+	}
+
+	if m.Reported.InContainer() {
+		s.installer = bootstrapv1.InstallerSpec{}
+	}
+
+	return s
+}
+
+// talosSpec specifies the most common system for the cluster, and a pool for each other one.
+func (model *Model) talosSpec() bootstrapv1.TalosSpec {
+	var systems []system
+
+	groups := map[system][]*Member{}
+
+	for _, m := range model.Members {
+		each := m.system()
+		if groups[each] = append(groups[each], m); len(groups[each]) == 1 {
+			systems = append(systems, each)
+		}
+	}
+
+	slices.SortStableFunc(systems, func(a, b system) int { return len(groups[b]) - len(groups[a]) })
+
+	common := systems[0]
+	spec := bootstrapv1.TalosSpec{Version: common.version, Installer: common.installer, ConfigContract: model.Members[0].Contract.String()}
+	spec.SchematicID, spec.Schematic = groups[common][0].schematic(common.schematicID)
+
+	for i, each := range systems[1:] {
+		pool := bootstrapv1.TalosPool{Name: fmt.Sprint("pool-", i+1), MachineSelector: model.selector(groups[each])}
+
+		if each.version != common.version {
+			pool.Version = each.version
+			model.note("%s runs Talos %s, which pool %s of the TalosClusterConfig keeps: remove its version to upgrade these nodes with the others",
+				groups[each][0].Source, each.version, pool.Name)
+		}
+
+		if each.schematicID != common.schematicID {
+			pool.SchematicID, pool.Schematic = groups[each][0].schematic(cmp.Or(each.schematicID, machineconfig.VanillaSchematic))
+		}
+
+		if each.installer != common.installer {
+			pool.Installer = each.installer
+			pool.Installer.SecureBoot = cmp.Or(each.installer.SecureBoot, bootstrapv1.Disabled)
+		}
+
+		spec.Pools = append(spec.Pools, pool)
+	}
+
+	return spec
+}
+
+// schematic returns the content of the node's schematic if it has reported all of it, and otherwise the ID.
+func (m *Member) schematic(id string) (string, bootstrapv1.Schematic) {
+	if content, complete := schematic.Parse(id, m.Reported.SchematicYAML); complete && !content.IsZero() {
+		return "", content
+	}
+
+	return id, bootstrapv1.Schematic{}
+}
+
+// findLonghorn adds a TalosStorage for the nodes that are prepared for Longhorn, so that its volumes are protected.
+func (model *Model) findLonghorn() {
+	prepared := slices.DeleteFunc(slices.Clone(model.Members), func(m *Member) bool { return !slices.ContainsFunc(m.settings, preparesLonghorn) })
+
+	if len(prepared) == 0 {
+		if slices.ContainsFunc(model.Members, func(m *Member) bool { return slices.Contains(m.Reported.Extensions, "iscsi-tools") }) {
+			model.note("the nodes have iscsi-tools, but no config mentions Longhorn: if you run it, add a TalosStorage with volume.type Existing")
+		}
+
+		return
+	}
+
+	storage := &bootstrapv1.TalosStorage{TypeMeta: TypeOf(bootstrapv1.GroupVersion, machineconfig.KindTalosStorage), ObjectMeta: model.Meta(model.Name + "-longhorn")}
+	storage.Spec.ClusterName, storage.Spec.MachineSelector = model.Name, model.selector(prepared)
+	storage.Spec.Preset, storage.Spec.Volume.Type = bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StorageVolumeExisting
+
+	model.Shared = append(model.Shared, storage)
+}
+
+func preparesLonghorn(s setting) bool {
+	ofNode := s.under("Config/machine/kubelet", "Config/machine/disks", "Config/machine/nodeLabels", "Config/machine/nodeAnnotations", "KubeletConfig",
+		"KubeNodeConfig", "UserVolumeConfig", "RawVolumeConfig", "ExistingVolumeConfig")
+
+	return ofNode && strings.Contains(s.documents, "longhorn")
+}
+
+// Platform returns how the configs of some nodes are validated.
+func Platform(nodes []*Member) bootstrapv1.Platform {
+	switch {
+	case slices.ContainsFunc(nodes, func(m *Member) bool { return m.Reported.InContainer() }):
+		return bootstrapv1.PlatformContainer
+	case slices.ContainsFunc(nodes, func(m *Member) bool { return !m.installs() }):
+		return bootstrapv1.PlatformCloud
+	default:
+		return bootstrapv1.PlatformMetal
+	}
+}
+
+func (m *Member) installs() bool {
+	legacy := m.provider.RawV1Alpha1().MachineConfig.MachineInstall //nolint:staticcheck // Older configs have it.
+
+	return m.provider.UnattendedInstallConfig() != nil || legacy != nil && (legacy.InstallDisk != "" || legacy.InstallDiskSelector != nil)
+}
+
+// Install returns the install disk that all of the nodes have, so that new machines get Ichor's installer image. It is empty if they differ,
+// or if a patch pins the image.
+func Install(nodes []*Member) bootstrapv1.InstallSpec {
+	first := nodes[0].install()
+	differs := func(m *Member) bool {
+		own := m.install()
+
+		return m.installer.Version == "" || own.Disk != first.Disk || own.DiskSelector != first.DiskSelector
+	}
+
+	if Platform(nodes) != bootstrapv1.PlatformMetal || slices.ContainsFunc(nodes, differs) {
+		return bootstrapv1.InstallSpec{}
+	}
+
+	return first
+}
+
+func (m *Member) install() bootstrapv1.InstallSpec {
+	if document, ok := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](m.provider.Documents()); ok {
+		return bootstrapv1.InstallSpec{DiskSelector: document.ProvisioningSpec.DiskSelector.Match.String()}
+	}
+
+	return bootstrapv1.InstallSpec{Disk: m.provider.Machine().Install().Disk()}
+}

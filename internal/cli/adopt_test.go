@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/test/framework/talosctl"
+)
+
+// adoption holds the input folder of machine configs and the output paths of the adopt command.
+type adoption struct {
+	*WithT
+	*talosctl.Cluster
+
+	configs, folder, secrets string
+}
+
+func newAdoption(t *testing.T, minor int) *adoption {
+	t.Helper()
+
+	g, root := NewWithT(t), t.TempDir()
+
+	cluster, err := talosctl.New("lab", "https://198.18.0.250:6443", minor)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	cluster.Disk, cluster.Installer = "/dev/sda", fmt.Sprintf("ghcr.io/siderolabs/installer:v1.%d.1", max(minor, 12))
+
+	return &adoption{g, cluster, t.TempDir(), filepath.Join(root, "lab"), filepath.Join(root, "secrets.yaml")}
+}
+
+func (a *adoption) add(name string, patches ...string) {
+	config, err := a.Config(strings.HasPrefix(name, "cp"), patches...)
+	a.Expect(err).NotTo(HaveOccurred())
+	a.Expect(os.WriteFile(filepath.Join(a.configs, name+".yaml"), config, 0o600)).To(Succeed())
+}
+
+func (a *adoption) addCustomized(controlPlanes, workers int) {
+	for i := range controlPlanes + workers {
+		name := fmt.Sprint("cp", i+1)
+		if i >= controlPlanes {
+			name = fmt.Sprint("worker", i+1-controlPlanes)
+		}
+
+		a.add(name, a.Customized(name, i, i < controlPlanes)...)
+	}
+}
+
+func (a *adoption) adopt(flags ...string) (int, string) {
+	code, out, errOut := runCLI(append([]string{"adopt", "--name", "lab", "--output-dir", a.folder, "--secrets-file", a.secrets, "-f", a.configs}, flags...)...)
+
+	return code, out + errOut
+}
+
+// succeeds runs the adopt command, and checks that its output is valid with and without the secrets.
+func (a *adoption) succeeds(flags ...string) string {
+	code, output := a.adopt(flags...)
+	a.Expect(code).To(BeZero(), output)
+
+	for _, files := range [][]string{{"-f", a.folder}, {"-f", a.folder, "-f", a.secrets}} {
+		code, out, errOut := runCLI(append([]string{"validate"}, files...)...)
+		a.Expect(code).To(BeZero(), out+errOut)
+	}
+
+	return output
+}
+
+func (a *adoption) file(name string) string {
+	content, err := os.ReadFile(filepath.Join(a.folder, name))
+	a.Expect(err).NotTo(HaveOccurred())
+
+	return string(content)
+}
+
+func TestAdoptFactorsSettingsIntoLayers(t *testing.T) {
+	t.Parallel()
+
+	for _, minor := range []int{2, 8, 12, 13, 14} {
+		t.Run(fmt.Sprint("talosctl 1.", minor), func(t *testing.T) {
+			t.Parallel()
+
+			a := newAdoption(t, minor)
+			a.addCustomized(3, 5)
+			a.Expect(a.succeeds()).NotTo(ContainSubstring("INCOMPLETE"))
+
+			cluster, worker := a.file("cluster.yaml"), a.file("host-lab-worker2.yaml")
+
+			a.Expect(cluster).To(MatchRegexp(`(?s)name: lab-cluster\n.*registry.example.com.*layer: Cluster`))
+			a.Expect(cluster).To(MatchRegexp(`(?s)kind: TalosStorage.*DoesNotExist.*type: Existing.*name: lab-workers\n.*longhorn.*role: Worker`))
+			a.Expect(cluster).NotTo(Or(ContainSubstring("198.18.0.5"), ContainSubstring("hostname"), ContainSubstring("deletions")))
+			a.Expect(worker).To(And(ContainSubstring("address: 198.18.0.5\n"), ContainSubstring("hostname: worker2"), ContainSubstring("mode: Adopt")))
+			a.Expect(worker).NotTo(Or(ContainSubstring("registry"), ContainSubstring("luks2"), ContainSubstring("longhorn")))
+
+			secrets, err := os.ReadFile(a.secrets)
+			a.Expect(err).NotTo(HaveOccurred())
+			a.Expect(os.Stat(a.secrets)).To(HaveField("Mode()", os.FileMode(0o600)))
+
+			for _, secret := range []string{talosctl.RegistryPassword, talosctl.WireGuardKey(4), a.Bundle.Secrets.BootstrapToken} {
+				a.Expect(strings.Count(string(secrets), secret)).To(Equal(1))
+				a.Expect(cluster + worker).NotTo(ContainSubstring(secret))
+			}
+		})
+	}
+}
+
+func TestAdoptKeepsTheSettingsOfASingleNodeFromNewMachines(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 13)
+	a.addCustomized(1, 0)
+	a.succeeds()
+
+	a.Expect(a.file("host-lab-cp1.yaml")).To(And(ContainSubstring("BondConfig"), ContainSubstring("WireguardConfig"), ContainSubstring("/dev/sda")))
+	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)RegistryAuthConfig.*layer: Cluster`))
+}
+
+func TestAdoptKeepsTheIdentityOfACluster(t *testing.T) {
+	t.Parallel()
+
+	for _, minor := range []int{5, 14} {
+		a := newAdoption(t, minor)
+		a.Name, a.Endpoint = "Home_Lab", "https://k8s.example.com"
+		a.add("cp")
+		a.succeeds()
+
+		a.Expect(a.file("cluster.yaml")).To(And(ContainSubstring("endpoint: https://k8s.example.com\n    name: Home_Lab"), ContainSubstring("port: 443")))
+	}
+}
+
+func TestAdoptReadsConfigsOfSeveralGenerations(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 6)
+	a.add("cp")
+	a.Contract.Minor, a.Installer = 14, "factory.talos.dev/metal-installer/"+strings.Repeat("a", 64)+":v1.14.1"
+	a.add("worker")
+
+	a.Expect(a.succeeds()).To(ContainSubstring("runs Talos v1.14.1"))
+	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)pools:.*DoesNotExist.*schematicID: a{64}\s+version: v1.14.1`))
+	a.Expect(a.file("host-lab-worker.yaml")).To(ContainSubstring("configContract: v1.14"))
+}
+
+func TestAdoptGivesNewWorkersTheContractOfTheOthers(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 6)
+	a.add("cp")
+	a.Contract.Minor, a.Installer = 14, "ghcr.io/siderolabs/installer:v1.14.1"
+	a.add("worker1")
+	a.add("worker2")
+
+	a.Expect(a.succeeds()).NotTo(ContainSubstring("gets no config"))
+	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)kind: TalosConfigTemplate\nmetadata.*configContract: v1.14`))
+}
+
+func TestAdoptStillGivesNewWorkersAHostname(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 13)
+
+	for _, name := range []string{"cp", "worker"} {
+		config, err := a.Config(name == "cp")
+		a.Expect(err).NotTo(HaveOccurred())
+		a.Expect(os.WriteFile(filepath.Join(a.configs, name+".yaml"), []byte(strings.Replace(string(config), "auto: stable", "hostname: "+name, 1)), 0o600)).To(Succeed())
+	}
+
+	a.Expect(a.succeeds()).NotTo(ContainSubstring("gets no config"))
+	a.Expect(a.file("host-lab-worker.yaml")).To(ContainSubstring("hostname: worker"))
+	a.Expect(a.file("cluster.yaml")).NotTo(ContainSubstring("HostnameConfig"))
+}
+
+func TestAdoptSharesTheKubeletArgumentsThatAllNodesHave(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 13)
+
+	for _, name := range []string{"cp", "worker1", "worker2"} {
+		a.add(name, "machine: {kubelet: {extraArgs: {cloud-provider: external, node-labels: id="+name+"}}}")
+	}
+
+	a.succeeds()
+	a.Expect(a.file("cluster.yaml")).To(And(MatchRegexp(`(?s)cloud-provider.*layer: Cluster`), Not(ContainSubstring("id=worker"))))
+}
+
+func TestAdoptKeepsUnrecognizedCredentialsOutOfTheFolder(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 13)
+	a.add("cp", "{apiVersion: v1alpha1, kind: ExtensionServiceConfig, name: nut-client, "+
+		"configFiles: [{mountPath: /usr/local/etc/nut/upsmon.conf, content: MONITOR ups@host 1 user hunter2 secondary}]}")
+	a.add("worker", "machine: {kubelet: {credentialProviderConfig: {apiVersion: kubelet.config.k8s.io/v1, kind: CredentialProviderConfig, providers: [{"+
+		"name: ecr, apiVersion: credentialprovider.kubelet.k8s.io/v1, defaultCacheDuration: 12h, matchImages: [registry.example.com], "+
+		"env: [{name: AWS_SECRET_ACCESS_KEY, value: hunter3}]}]}}}")
+
+	code, output := a.adopt()
+	a.Expect(code).To(Equal(ExitFindings))
+	a.Expect(output).To(And(MatchRegexp("env/0/value.*--allow possible-secret"), Not(ContainSubstring("hunter"))))
+
+	a.succeeds("--allow", "possible-secret")
+	a.Expect(a.file("cluster.yaml") + a.file("host-lab-cp.yaml")).NotTo(ContainSubstring("hunter2"))
+	a.Expect(os.ReadFile(a.secrets)).To(ContainSubstring("hunter2"))
+}
+
+func TestAdoptNeedsAnAddressForEachNodeOfAFile(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 13)
+	a.add("cp")
+	a.add("worker")
+
+	a.Expect(a.succeeds("--address", "worker.yaml=192.0.2.21", "--address", "worker.yaml=192.0.2.22")).To(MatchRegexp("INCOMPLETE.*cp.yaml"))
+	a.Expect(a.file("host-lab-cp.yaml")).To(And(HavePrefix("# INCOMPLETE"), ContainSubstring("cluster.x-k8s.io/paused")))
+	a.Expect(a.file("host-lab-worker-2.yaml")).To(ContainSubstring("address: 192.0.2.22"))
+
+	code, out, errOut := runCLI("render", "--machine", "lab-cp", "-f", a.folder, "-f", a.secrets)
+	a.Expect(code).To(BeZero(), errOut)
+	a.Expect(out).To(ContainSubstring("type: controlplane"))
+}
+
+func TestAdoptNeedsConsentIfAConfigWouldChange(t *testing.T) {
+	t.Parallel()
+
+	const path = "Config:/cluster/clusterName"
+
+	a := newAdoption(t, 13)
+	a.add("cp")
+	a.Name = "renamed"
+	a.add("worker")
+
+	code, output := a.adopt()
+	a.Expect(code).To(Equal(ExitFindings))
+	a.Expect(output).To(MatchRegexp(path + " would be modified on .*worker.yaml.*--accept-change " + path))
+	a.Expect(a.secrets).NotTo(BeAnExistingFile())
+
+	a.Expect(a.succeeds("--accept-change", path)).To(ContainSubstring("once node operations are enabled"))
+}
+
+func TestAdoptRejectsBadInputBeforeItWritesAnything(t *testing.T) {
+	t.Parallel()
+
+	for name, tc := range map[string]struct {
+		prepare func(*adoption)
+		flags   []string
+		want    string
+	}{
+		"two clusters": {want: "worker.yaml: belongs to another cluster than .*cp.yaml", prepare: func(a *adoption) {
+			a.Bundle = newAdoption(t, 13).Bundle
+			a.add("worker")
+		}},
+		"another endpoint": {want: "endpoint would be modified on .*worker.yaml.*cannot make that change", prepare: func(a *adoption) {
+			a.Endpoint = "https://192.0.2.1:6443"
+			a.add("worker")
+		}, flags: []string{"--accept-change", "Config:/cluster/controlPlane/endpoint"}},
+		"an old Talos": {want: "worker.yaml: the installer image names no supported Talos version", prepare: func(a *adoption) {
+			a.Installer = "ghcr.io/siderolabs/installer:v1.9.5"
+			a.add("worker")
+		}},
+		"two control-plane nodes": {want: "needs an odd number", prepare: func(a *adoption) { a.add("cp2") }},
+		"type init":               {want: "cp.yaml: machine.type is init", prepare: func(a *adoption) { a.add("cp", "machine: {type: init}") }},
+		"a copied hostname": {want: "the same hostname a as", prepare: func(a *adoption) {
+			a.add("cp", a.Customized("a", 1, true)...)
+			a.add("worker", a.Customized("a", 2, false)...)
+		}},
+		"a talhelper file": {want: "talconfig.yaml.*machine config generator", prepare: func(a *adoption) {
+			a.Expect(os.WriteFile(filepath.Join(a.configs, "talconfig.yaml"), []byte("clusterName: lab\nnodes: []\n"), 0o600)).To(Succeed())
+		}},
+		"only a worker": {want: "none of the nodes is a control-plane node", prepare: func(a *adoption) {
+			a.add("worker")
+			a.Expect(os.Remove(filepath.Join(a.configs, "cp.yaml"))).To(Succeed())
+		}},
+		"an address for no file": {want: "--address names other.yaml", flags: []string{"--address", "other.yaml=192.0.2.1"}},
+		"files and nodes":        {want: "-f reads files instead of nodes", flags: []string{"--nodes", "192.0.2.1"}},
+		"secrets in the folder":  {want: "meant for Git", flags: []string{"--output-dir", "out", "--secrets-file", "out/secrets.yaml"}},
+	} {
+		a := newAdoption(t, 13)
+		a.add("cp")
+
+		if tc.prepare != nil {
+			tc.prepare(a)
+		}
+
+		code, output := a.adopt(tc.flags...)
+		a.Expect(output).To(MatchRegexp(tc.want), name)
+		a.Expect(output).NotTo(ContainSubstring(a.Bundle.Secrets.BootstrapToken), name)
+		a.Expect(code).NotTo(BeZero(), name)
+		a.Expect(os.ReadDir(filepath.Dir(a.folder))).To(BeEmpty(), name)
+	}
+}

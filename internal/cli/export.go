@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/cli/adopt"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/export"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// exportedTalosconfigTTL equals that of talosctl gen config.
+const exportedTalosconfigTTL = 365 * 24 * time.Hour
+
+type exportOptions struct {
+	genericiooptions.IOStreams
+
+	connection         connection
+	cluster, directory string
+	talos              bool
+}
+
+func newExportCommand(streams genericiooptions.IOStreams) *cobra.Command {
+	o := &exportOptions{IOStreams: streams}
+
+	command := &cobra.Command{
+		Use:   "export --cluster NAME --output-dir DIR",
+		Short: "Write a live Cluster into a folder for Git, or for talosctl",
+		Long: `Write the objects of a Cluster into a new folder, without status, generated objects and Secrets.
+
+With --talos, write what talosctl needs instead: the config that each node runs, the secrets bundle and a talosconfig.
+That folder holds the cluster's secrets.`,
+		Example: "  clusterctl ichor export --cluster lab --output-dir lab\n  clusterctl ichor export --cluster lab --output-dir lab-talos --talos",
+		Args:    cobra.NoArgs,
+		RunE:    func(command *cobra.Command, _ []string) error { return o.run(command.Context()) },
+	}
+
+	flags := command.Flags()
+	flags.StringVar(&o.cluster, "cluster", "", "name of the Cluster")
+	flags.StringVar(&o.directory, "output-dir", "", "folder to create (default NAME)")
+	flags.BoolVar(&o.talos, "talos", false, "write the nodes' configs, the secrets bundle and a talosconfig")
+	o.connection = addConnectionFlags(command)
+
+	return command
+}
+
+func (o *exportOptions) run(ctx context.Context) error {
+	o.directory = cmp.Or(o.directory, o.cluster)
+	if err := checkEmptyFolder(o.directory); err != nil {
+		return err
+	}
+
+	c, cluster, err := o.connection.cluster(ctx, o.cluster)
+	if err != nil {
+		return err
+	}
+
+	if o.talos {
+		return o.exportTalos(ctx, c, cluster)
+	}
+
+	result, err := export.Collect(ctx, c, cluster)
+	if err != nil {
+		return err
+	}
+
+	files := make([]adopt.File, len(result.Objects))
+
+	for i, object := range result.Objects {
+		files[i].Name = strings.ToLower(object.GetKind()) + "-" + object.GetName() + ".yaml"
+
+		if files[i].Content, err = adopt.Encode(object); err != nil {
+			return err
+		}
+	}
+
+	if err := writeFolder(o.directory, files); err != nil {
+		return err
+	}
+
+	_, err = fmt.Fprintf(o.Out, "Wrote %s to %s. Back up these Secrets separately, with any of your infrastructure provider: %s\n",
+		prose.Plural(len(files), "file"), o.directory, strings.Join(append(result.Secrets, secrets.BundleName(cluster.Name)), ", "))
+
+	return err
+}
+
+// exportTalos writes what it can read, because a user may need it most when a node is down.
+func (o *exportOptions) exportTalos(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) error {
+	pool := talos.NewPool(talos.Options{})
+	defer pool.Close()
+
+	nodes, err := analysis.ConnectNodes(ctx, c, pool, cluster)
+	if err != nil {
+		return err
+	}
+
+	files, err := talosCredentials(ctx, c, cluster, nodes)
+	if err != nil {
+		return err
+	}
+
+	var unread []error
+
+	for _, machine := range nodes.Machines() {
+		if node, err := nodes.Probe(ctx, machine); err != nil {
+			unread = append(unread, fmt.Errorf("the config of Machine %s is missing; render --show-secrets prints the desired one: %w", machine, err))
+		} else {
+			files = append(files, adopt.File{Name: filepath.Join("nodes", machine+".yaml"), Content: node.Active})
+		}
+	}
+
+	if err := os.MkdirAll(filepath.Join(o.directory, "nodes"), 0o700); err != nil {
+		return err
+	}
+
+	for _, file := range files {
+		if err := writePrivate(filepath.Join(o.directory, file.Name), file.Content); err != nil {
+			return err
+		}
+	}
+
+	if _, err := fmt.Fprintf(o.Out, "Wrote %s to %s. They hold the cluster's secrets.\n", prose.Plural(len(files), "file"), o.directory); err != nil || unread == nil {
+		return err
+	}
+
+	return &findingError{errors.Join(unread...)}
+}
+
+func talosCredentials(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, nodes *talos.Nodes) ([]adopt.File, error) {
+	bundle, err := analysis.ReadBundle(ctx, c, cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	var endpoints []string
+
+	for _, node := range nodes.Observe(ctx) {
+		if node.Host != "" {
+			endpoints = append(endpoints, node.Host)
+		}
+	}
+
+	slices.Sort(endpoints)
+
+	encoded, bundleErr := secrets.Encode(bundle)
+	talosconfig, err := secrets.Talosconfig(bundle, cluster.Name, endpoints, exportedTalosconfigTTL, time.Now())
+
+	return []adopt.File{{Name: "secrets.yaml", Content: encoded}, {Name: "talosconfig", Content: talosconfig}}, errors.Join(bundleErr, err)
+}

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package migrate
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/secrets"
+)
+
+// The keys of the journal's Secret.
+const (
+	planKey = "plan-v1.json.gz"
+
+	// begunKey counts the steps that may have taken effect. One more than there are means that all are done, and two more that the
+	// deletion of the old objects has begun.
+	begunKey = "begun"
+)
+
+const pollInterval = 250 * time.Millisecond
+
+// Journal is a migration in progress.
+type Journal struct {
+	Plan
+
+	// Report receives each step before it is taken.
+	Report func(message string)
+
+	client client.Client
+	secret *corev1.Secret
+	begun  int
+}
+
+// SecretName returns the name of the Secret that holds a Cluster's journal.
+func SecretName(cluster string) string { return cluster + "-ichor-migration" }
+
+// Begin stores a plan.
+func Begin(ctx context.Context, c client.Client, plan *Plan) (*Journal, error) {
+	var compressed bytes.Buffer
+
+	writer := gzip.NewWriter(&compressed)
+	if err := errors.Join(json.NewEncoder(writer).Encode(plan), writer.Close()); err != nil {
+		return nil, err
+	}
+
+	secret := &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: plan.Namespace, Name: SecretName(plan.Cluster)},
+		Data:       map[string][]byte{planKey: compressed.Bytes(), begunKey: []byte("0")},
+	}
+
+	if err := c.Create(ctx, secret); err != nil {
+		return nil, fmt.Errorf("create Secret %s: %w", secret.Name, secrets.WithoutWords(err))
+	}
+
+	return &Journal{Plan: *plan, client: c, secret: secret}, nil
+}
+
+// Open returns the journal of a Cluster, or nil if it has none.
+func Open(ctx context.Context, c client.Client, cluster client.ObjectKey) (*Journal, error) {
+	j := &Journal{client: c, secret: &corev1.Secret{}}
+
+	if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: SecretName(cluster.Name)}, j.secret); err != nil {
+		return nil, client.IgnoreNotFound(err)
+	}
+
+	reader, err := gzip.NewReader(bytes.NewReader(j.secret.Data[planKey]))
+	if err == nil {
+		err = json.NewDecoder(reader).Decode(&j.Plan)
+	}
+
+	if err == nil {
+		j.begun, err = strconv.Atoi(string(j.secret.Data[begunKey]))
+	}
+
+	if err != nil {
+		return nil, fmt.Errorf("secret %s is not a migration that this release can read: use the release that began it", j.secret.Name)
+	}
+
+	return j, nil
+}
+
+// Done reports whether Ichor has taken over.
+func (j *Journal) Done() bool { return j.begun > len(j.Steps) }
+
+func (j *Journal) finishing() bool { return j.begun > len(j.Steps)+1 }
+
+// record uses an optimistic lock, so that of two runs at once, one stops.
+func (j *Journal) record(ctx context.Context, begun int) error {
+	if begun == j.begun {
+		return nil
+	}
+
+	before := j.secret.DeepCopy()
+	j.secret.Data[begunKey], j.begun = []byte(strconv.Itoa(begun)), begun
+
+	if err := j.client.Patch(ctx, j.secret, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
+		return fmt.Errorf("record the progress in Secret %s, which another run may be using: %w", before.Name, secrets.WithoutWords(err))
+	}
+
+	return nil
+}
+
+// repeat takes a step until it has nothing to wait for.
+func (j *Journal) repeat(ctx context.Context, description string, step func(context.Context) (waiting string, _ error)) error {
+	j.Report(description)
+
+	var last string
+
+	err := wait.PollUntilContextCancel(ctx, pollInterval, true, func(ctx context.Context) (bool, error) {
+		waiting, err := step(ctx)
+		if err == nil {
+			last = waiting
+		}
+
+		return waiting == "", err
+	})
+
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil && last != "":
+		return fmt.Errorf("%s: %s", description, last)
+	default:
+		return fmt.Errorf("%s: %w", description, err)
+	}
+}
+
+// Apply takes the remaining steps.
+func (j *Journal) Apply(ctx context.Context) error {
+	if j.Done() {
+		return nil
+	}
+
+	for i := max(j.begun-1, 0); i < len(j.Steps); i++ {
+		step := &j.Steps[i]
+
+		if err := j.record(ctx, i+1); err != nil {
+			return err
+		}
+
+		if err := j.repeat(ctx, step.Description, func(ctx context.Context) (string, error) { return step.do(ctx, j.client, j.Namespace) }); err != nil {
+			return err
+		}
+	}
+
+	return j.record(ctx, len(j.Steps)+1)
+}
+
+// Rollback undoes the steps that were taken, and deletes the journal.
+func (j *Journal) Rollback(ctx context.Context) error {
+	if err := j.checkReversible(ctx); err != nil {
+		return err
+	}
+
+	for i := min(j.begun, len(j.Steps)) - 1; i >= 0; i-- {
+		step := &j.Steps[i]
+
+		if err := j.record(ctx, i+1); err != nil {
+			return err
+		}
+
+		if err := j.repeat(ctx, "undo: "+step.Description, func(ctx context.Context) (string, error) { return step.undo(ctx, j.client, j.Namespace) }); err != nil {
+			return err
+		}
+	}
+
+	return j.client.Delete(ctx, j.secret)
+}
+
+// checkReversible rejects a Cluster on which Ichor has done what the old providers would not know of.
+func (j *Journal) checkReversible(ctx context.Context) error {
+	if j.finishing() {
+		return unfit("the old objects of Cluster %s are being deleted, so there is no way back: run the command again with --finish", j.Cluster)
+	}
+
+	machines, controlPlane := &clusterv1.MachineList{}, &controlplanev1.TalosControlPlane{}
+
+	err := errors.Join(
+		j.client.List(ctx, machines, client.InNamespace(j.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: j.Cluster}),
+		client.IgnoreNotFound(j.client.Get(ctx, client.ObjectKey{Namespace: j.Namespace, Name: j.Old[0].Name}, controlPlane)))
+	if err != nil {
+		return err
+	}
+
+	for _, machine := range machines.Items {
+		if ref := machine.Spec.Bootstrap.ConfigRef; ref.Kind == "TalosConfig" && !isOld(ref) && !slices.Contains(j.Machines, machine.Name) {
+			return unfit("Ichor has created Machine %s, which the old providers cannot take over: finish the migration instead", machine.Name)
+		}
+	}
+
+	if controlPlane.NodeOperationsEnabled() {
+		return unfit("node operations are enabled on TalosControlPlane %s, so the nodes may no longer match the old objects: finish the migration instead",
+			controlPlane.Name)
+	}
+
+	return nil
+}
+
+// Finish deletes the old objects and the journal. It cannot be undone.
+func (j *Journal) Finish(ctx context.Context) error {
+	if !j.Done() {
+		return unfit("Ichor has not taken over Cluster %s yet: run the command with --apply first", j.Cluster)
+	}
+
+	if err := j.record(ctx, len(j.Steps)+2); err != nil {
+		return err
+	}
+
+	deployments := &clusterv1.MachineDeploymentList{}
+	if err := j.client.List(ctx, deployments, client.InNamespace(j.Namespace)); err != nil {
+		return err
+	}
+
+	for _, old := range j.Old {
+		// Another Cluster may share a template.
+		if slices.ContainsFunc(deployments.Items, func(d clusterv1.MachineDeployment) bool { return refersTo(&d, old) }) {
+			continue
+		}
+
+		if err := j.deleteOld(ctx, old); err != nil {
+			return err
+		}
+	}
+
+	return j.client.Delete(ctx, j.secret)
+}
+
+func refersTo(deployment *clusterv1.MachineDeployment, old Ref) bool {
+	ref := deployment.Spec.Template.Spec.Bootstrap.ConfigRef
+
+	return isOld(ref) && ref.Kind == old.Kind && ref.Name == old.Name
+}
+
+// deleteOld pauses the object again, in case a GitOps tool has removed the annotation.
+func (j *Journal) deleteOld(ctx context.Context, old Ref) error {
+	paused := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"true"}}}`, clusterv1.PausedAnnotation))
+
+	return j.repeat(ctx, "delete the old "+old.String(), func(ctx context.Context) (string, error) {
+		if err := j.client.Patch(ctx, old.in(j.Namespace), paused); err != nil {
+			return "", client.IgnoreNotFound(err)
+		}
+
+		return remove(ctx, j.client, old.in(j.Namespace))
+	})
+}

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/controllers/external"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/secrets"
+)
+
+// The API groups of the old providers. Their kinds have the same names as Ichor's.
+const (
+	oldBootstrapGroup    = "bootstrap.cluster.x-k8s.io"
+	oldControlPlaneGroup = "controlplane.cluster.x-k8s.io"
+)
+
+// source is a Cluster of the old providers.
+type source struct {
+	cluster      *clusterv1.Cluster
+	controlPlane *unstructured.Unstructured
+
+	// machines, sets and deployments are those that use the old bootstrap provider.
+	machines    []clusterv1.Machine
+	sets        []clusterv1.MachineSet
+	deployments []clusterv1.MachineDeployment
+
+	// configs holds the TalosConfigs by the name of their Machine, and templates the TalosConfigTemplates by their own.
+	configs, templates map[string]*unstructured.Unstructured
+
+	// secrets holds those of the Cluster by name.
+	secrets map[string]*corev1.Secret
+}
+
+func isOld(ref clusterv1.ContractVersionedObjectReference) bool {
+	return ref.APIGroup == oldBootstrapGroup && strings.HasPrefix(ref.Kind, "TalosConfig")
+}
+
+func readSource(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) (*source, error) {
+	if err := checkCluster(cluster); err != nil {
+		return nil, err
+	}
+
+	var (
+		machines    clusterv1.MachineList
+		sets        clusterv1.MachineSetList
+		deployments clusterv1.MachineDeploymentList
+		pools       clusterv1.MachinePoolList
+		own         corev1.SecretList
+	)
+
+	for _, list := range []client.ObjectList{&machines, &sets, &deployments, &pools, &own} {
+		if err := c.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
+			return nil, fmt.Errorf("list the objects of Cluster %s: %w", cluster.Name, err)
+		}
+	}
+
+	if len(pools.Items) > 0 {
+		return nil, unfit("Cluster %s has MachinePool %s, whose instances a new config would replace: move its workers to a MachineDeployment first",
+			cluster.Name, pools.Items[0].Name)
+	}
+
+	s := &source{
+		cluster:     cluster,
+		machines:    slices.DeleteFunc(machines.Items, func(m clusterv1.Machine) bool { return !isOld(m.Spec.Bootstrap.ConfigRef) }),
+		sets:        slices.DeleteFunc(sets.Items, func(m clusterv1.MachineSet) bool { return !isOld(m.Spec.Template.Spec.Bootstrap.ConfigRef) }),
+		deployments: slices.DeleteFunc(deployments.Items, func(m clusterv1.MachineDeployment) bool { return !isOld(m.Spec.Template.Spec.Bootstrap.ConfigRef) }),
+		secrets:     map[string]*corev1.Secret{},
+	}
+
+	for i := range own.Items {
+		s.secrets[own.Items[i].Name] = &own.Items[i]
+	}
+
+	if err := s.readOldObjects(ctx, c); err != nil {
+		return nil, err
+	}
+
+	return s, s.check()
+}
+
+func (s *source) readOldObjects(ctx context.Context, c client.Client) error {
+	var errs []error
+
+	get := func(ref clusterv1.ContractVersionedObjectReference) *unstructured.Unstructured {
+		object, err := external.GetObjectFromContractVersionedRef(ctx, c, ref, s.cluster.Namespace)
+		errs = append(errs, err)
+
+		return object
+	}
+
+	s.controlPlane = get(s.cluster.Spec.ControlPlaneRef)
+	s.configs, s.templates = map[string]*unstructured.Unstructured{}, map[string]*unstructured.Unstructured{}
+
+	for i := range s.machines {
+		s.configs[s.machines[i].Name] = get(s.machines[i].Spec.Bootstrap.ConfigRef)
+	}
+
+	for i := range s.deployments {
+		ref := s.deployments[i].Spec.Template.Spec.Bootstrap.ConfigRef
+		s.templates[ref.Name] = get(ref)
+	}
+
+	return errors.Join(errs...)
+}
+
+// UnfitError means that a Cluster cannot be migrated as it is.
+type UnfitError struct{ error }
+
+func unfit(format string, args ...any) error { return &UnfitError{fmt.Errorf(format, args...)} }
+
+func checkCluster(cluster *clusterv1.Cluster) error {
+	switch ref := cluster.Spec.ControlPlaneRef; {
+	case cluster.Spec.Topology.IsDefined():
+		return unfit("Cluster %s uses a ClusterClass, and Cluster API lets it neither change its control-plane provider nor leave the class: "+
+			"create a new cluster", cluster.Name)
+	case ref.APIGroup != oldControlPlaneGroup || ref.Kind != "TalosControlPlane":
+		return unfit("the control plane of Cluster %s is not a TalosControlPlane of %s, so there is nothing to migrate", cluster.Name, oldControlPlaneGroup)
+	case ptr.Deref(cluster.Spec.Paused, false) || !cluster.DeletionTimestamp.IsZero():
+		return unfit("Cluster %s is paused or being deleted: migrate it while it runs", cluster.Name)
+	default:
+		return nil
+	}
+}
+
+// check requires a settled cluster.
+func (s *source) check() error {
+	errs := []error{s.checkControlPlane()}
+
+	for i := range s.machines {
+		errs = append(errs, s.checkMachine(&s.machines[i]))
+	}
+
+	for i := range s.deployments {
+		switch deployment := &s.deployments[i]; {
+		case ptr.Deref(deployment.Spec.Replicas, 1) == 0:
+			errs = append(errs, unfit("MachineDeployment %s has no node to read its config from: scale it to 1, or delete it", deployment.Name))
+		case deploymentProblem(deployment) != "":
+			errs = append(errs, unfit("%s: wait for its rollout", deploymentProblem(deployment)))
+		}
+	}
+
+	for i := range s.sets {
+		if metav1.GetControllerOf(&s.sets[i]) == nil {
+			errs = append(errs, unfit("MachineSet %s belongs to no MachineDeployment: move its workers to one first", s.sets[i].Name))
+		}
+	}
+
+	return errors.Join(errs...)
+}
+
+func (s *source) checkControlPlane() error {
+	replicas, _, _ := unstructured.NestedInt64(s.controlPlane.Object, "spec", "replicas")
+	version, _, _ := unstructured.NestedString(s.controlPlane.Object, "spec", "version")
+
+	current := slices.DeleteFunc(slices.Clone(s.machines), func(m clusterv1.Machine) bool {
+		return !util.IsControlPlaneMachine(&m) || m.Spec.Version != version
+	})
+
+	switch all := s.controlPlaneMachines(); {
+	case len(current) != int(max(replicas, 1)) || len(current) != len(all):
+		return unfit("TalosControlPlane %s has %d Machines, of which %d have version %s, and wants %d: wait for its rollout",
+			s.controlPlane.GetName(), len(all), len(current), version, replicas)
+	case s.infrastructureTemplate().Name == "":
+		return unfit("TalosControlPlane %s names no infrastructure template", s.controlPlane.GetName())
+	default:
+		return nil
+	}
+}
+
+func (s *source) checkMachine(machine *clusterv1.Machine) error {
+	switch {
+	case !machine.DeletionTimestamp.IsZero() || !machine.Status.NodeRef.IsDefined():
+		return unfit("Machine %s is being deleted or has no Node: wait for it", machine.Name)
+	case restrictsJoin(s.configs[machine.Name].Object["spec"]):
+		return unfit("the TalosConfig of Machine %s sets restrictJoin, whose tokens only the old provider maintains: turn it off, and wait for the rollout",
+			machine.Name)
+	default:
+		return nil
+	}
+}
+
+// restrictsJoin searches a spec of the community fork for the setting.
+func restrictsJoin(value any) bool {
+	fields, _ := value.(map[string]any)
+
+	for key, inner := range fields {
+		if key == "restrictJoin" && inner != false || restrictsJoin(inner) {
+			return true
+		}
+	}
+
+	return false
+}
+
+// deploymentProblem returns why unpausing a MachineDeployment could replace Machines, or "".
+func deploymentProblem(deployment *clusterv1.MachineDeployment) string {
+	status, want := &deployment.Status, ptr.Deref(deployment.Spec.Replicas, 1)
+
+	if status.ObservedGeneration < deployment.Generation || ptr.Deref(status.UpToDateReplicas, 0) != want || ptr.Deref(status.Replicas, 0) != want {
+		return fmt.Sprintf("MachineDeployment %s does not have exactly %d Machines that are up to date", deployment.Name, want)
+	}
+
+	return ""
+}
+
+func (s *source) controlPlaneMachines() []clusterv1.Machine {
+	return slices.DeleteFunc(slices.Clone(s.machines), func(m clusterv1.Machine) bool { return !util.IsControlPlaneMachine(&m) })
+}
+
+// infrastructureTemplate reads the reference from any version of the old API.
+func (s *source) infrastructureTemplate() clusterv1.ContractVersionedObjectReference {
+	for _, path := range []string{"machineTemplate.spec.infrastructureRef", "machineTemplate.infrastructureRef", "infrastructureTemplate"} {
+		if ref, _, _ := unstructured.NestedStringMap(s.controlPlane.Object, strings.Split("spec."+path, ".")...); ref["name"] != "" {
+			group, _, _ := strings.Cut(ref["apiGroup"]+ref["apiVersion"], "/")
+
+			return clusterv1.ContractVersionedObjectReference{APIGroup: group, Kind: ref["kind"], Name: ref["name"]}
+		}
+	}
+
+	return clusterv1.ContractVersionedObjectReference{}
+}
+
+// bundleSecret is nil for generateType none.
+func (s *source) bundleSecret() *corev1.Secret { return s.secrets[secrets.BundleName(s.cluster.Name)] }
