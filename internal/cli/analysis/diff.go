@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// MachineDiff is what a change does to one machine.
+type MachineDiff struct {
+	Object manifest.Ref `json:"object"`
+
+	// Effect is the strongest effect of the changes, or Unchanged, NewMachinesOnly, Created, Deleted, Reset or Unknown.
+	Effect string `json:"effect"`
+	Reboot bool   `json:"reboot"`
+
+	// NewTemplate is true if the machine template changes, which can replace the Machine.
+	NewTemplate bool `json:"-"`
+
+	Current nodeops.System `json:"current,omitzero"`
+	Target  nodeops.System `json:"target,omitzero"`
+
+	Changes []FieldDiff `json:"changes,omitempty"`
+	Notes   []string    `json:"notes,omitempty"`
+}
+
+// FieldDiff is the change of one field or document.
+type FieldDiff struct {
+	Path   string            `json:"path"`
+	Type   configchange.Type `json:"type"`
+	Effect string            `json:"effect"`
+
+	// From and To have their secrets masked.
+	From any `json:"from,omitempty"`
+	To   any `json:"to,omitempty"`
+}
+
+// Effects in addition to those of package configchange.
+const (
+	EffectUnchanged = "Unchanged"
+	EffectCreated   = "Created"
+	EffectDeleted   = "Deleted"
+
+	// EffectReset is the effect of deleting a Machine on a TalosHost.
+	EffectReset = "Reset"
+
+	// EffectUnknown is the effect of a change that only touches what the input lacks.
+	EffectUnknown = "Unknown"
+
+	// EffectNewMachinesOnly is the effect of an installer image that no running node installs.
+	EffectNewMachinesOnly = "NewMachinesOnly"
+)
+
+// EffectImpossible is the effect of a change that Ichor rejects.
+var EffectImpossible = configchange.Impossible.String()
+
+// EffectOrder lists the effects that most need a review first.
+var EffectOrder = []string{
+	EffectImpossible, EffectReset, EffectDeleted, EffectUnknown, configchange.Reinstall.String(), configchange.Reboot.String(), configchange.Try.String(),
+	configchange.Restart.String(), configchange.Immediate.String(), EffectNewMachinesOnly, EffectCreated, EffectUnchanged,
+}
+
+// ChangeLines describes the Talos upgrade and each changed field.
+func (m MachineDiff) ChangeLines() []string {
+	var lines []string
+
+	if m.Current != m.Target {
+		lines = append(lines, fmt.Sprintf("Talos %s -> %s", m.Current, m.Target))
+	}
+
+	for _, change := range m.Changes {
+		lines = append(lines, fmt.Sprintf("%s %s (%s)", change.Type, prose.InLine(change.Path), change.Effect))
+
+		for i, value := range []any{change.From, change.To} {
+			if encoded, err := json.Marshal(value); value != nil && err == nil {
+				lines = append(lines, fmt.Sprintf("  %c %s", "-+"[i], prose.Shorten(string(encoded))))
+			}
+		}
+	}
+
+	return lines
+}
+
+// Lines describes the machine's effect, changes and notes.
+func (m MachineDiff) Lines() []string {
+	lines := []string{fmt.Sprintf("%s: %s", m.Object, m.Effect)}
+
+	for _, line := range m.ChangeLines() {
+		lines = append(lines, "  "+line)
+	}
+
+	for _, note := range m.Notes {
+		lines = append(lines, "  Note: "+note)
+	}
+
+	return lines
+}
+
+// Summary counts the machines that change and those that reboot.
+func Summary(machines []MachineDiff) string {
+	var changed, reboots int
+
+	for _, m := range machines {
+		if m.Effect != EffectUnchanged {
+			changed++
+		}
+
+		if m.Reboot {
+			reboots++
+		}
+	}
+
+	return fmt.Sprintf("%d of %d change, %d with a reboot", changed, len(machines), reboots)
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// diffSide is the desired state of a machine in one set of manifests.
+type diffSide struct {
+	input       machineconfig.Input
+	fingerprint string
+	talos       machineconfig.Talos
+	pinned      nodeops.PinnedInstaller
+
+	// renderErr is set if the config does not render. input then has only what determines the target version.
+	renderErr error
+
+	// config holds secrets, and masked does not.
+	config []byte
+	masked configchange.Config
+
+	result inventory.Result
+	notes  []string
+}
+
+func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffSide, error) {
+	rendered, err := renderer.Render(subject, false)
+	if err != nil {
+		return diffSide{input: machineconfig.Input{ClusterConfig: rendered.ClusterConfig, Machine: subject.Machine}, renderErr: err}, err
+	}
+
+	masked, maskErr := rendered.Masked()
+	fingerprint, fingerprintErr := machineconfig.Fingerprint(rendered.Input)
+	settings, settingsErr := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
+	side := diffSide{input: rendered.Input, fingerprint: fingerprint, talos: settings, config: rendered.Bytes, result: rendered}
+
+	for _, missing := range rendered.StandIns {
+		if missing.Ref.Kind != machineconfig.KindCluster {
+			side.notes = append(side.notes, fmt.Sprintf("%s %s %s", missing.Ref, missing.Field, missing.Message))
+		}
+	}
+
+	side.masked, err = configchange.Parse(masked)
+	side.pinned = nodeops.PinnedInstallerOf(side.masked, settings)
+
+	return side, errors.Join(maskErr, fingerprintErr, settingsErr, err)
+}
+
+// diffFrom reports what the controller would do to bring a node to this state. previous supplies the old values to print.
+func (s diffSide) diffFrom(object manifest.Ref, running nodeops.Subject, previous configchange.Config) MachineDiff {
+	running.Input, running.InputErr, running.Fingerprint = s.input, s.renderErr, s.fingerprint
+
+	forecast := nodeops.ForecastOf(running)
+	diff := MachineDiff{
+		Object: object, Effect: EffectUnchanged, Reboot: forecast.Reboot, Current: running.Node.System, Target: forecast.Target,
+		Notes: slices.Concat(s.notes, forecast.Changes.Notes()),
+	}
+
+	if forecast.Effect != configchange.None {
+		diff.Effect = forecast.Effect.String()
+	}
+
+	for _, problem := range forecast.Problems {
+		diff.Notes = append(diff.Notes, problem.Message)
+	}
+
+	// A rejected upgrade already names the image, if that is the cause.
+	if len(forecast.Problems) == 0 {
+		diff.Notes = append(diff.Notes, installerConflicts(s.pinned, s.talos)...)
+	}
+
+	for _, change := range forecast.Changes {
+		field := FieldDiff{change.String(), change.Type, change.Effect.String(), previous.Value(change), s.masked.Value(change)}
+
+		if s.neverInstalled(configchange.Changes{change}, running.Node, forecast) {
+			field.Effect = EffectNewMachinesOnly
+			diff.Notes = append(diff.Notes, s.whyNotInstalled())
+		}
+
+		diff.Changes = append(diff.Changes, field)
+	}
+
+	if forecast.Effect < configchange.Reinstall && s.neverInstalled(forecast.Changes, running.Node, forecast) {
+		diff.Effect = EffectNewMachinesOnly
+	}
+
+	return diff
+}
+
+// neverInstalled reports whether the changes only set an installer image that no operation runs on the node.
+func (s diffSide) neverInstalled(changes configchange.Changes, node nodeops.Node, forecast nodeops.Forecast) bool {
+	onlyImage := changes.Effect() != configchange.None && changes.OnlyInstallerImage()
+
+	// An upgrade keeps the node's platform and, unless another is specified, its schematic.
+	keepsSchematic := s.talos.SchematicID == "" && node.Schematic != "" && node.Schematic != machineconfig.VanillaSchematic
+	keepsPlatform := cmp.Or(s.talos.Installer.Platform, node.Platform) != node.Platform
+	upgradesToAnother := forecast.Effect == configchange.Reinstall && s.pinned.Image == "" && (keepsSchematic || keepsPlatform)
+
+	return onlyImage && (forecast.Effect < configchange.Reinstall || upgradesToAnother)
+}
+
+func (s diffSide) whyNotInstalled() string {
+	if s.pinned.Image == "" {
+		return "no running node installs this image: nodes keep their platform and Secure Boot state, and their schematic unless spec.talos specifies another; " +
+			"to remove all extensions, set schematicID to " + machineconfig.VanillaSchematic
+	}
+
+	return fmt.Sprintf("no running node installs image %s, because only spec.talos starts an upgrade; "+
+		"to upgrade the nodes, set the image's version and schematicID in spec.talos of the TalosClusterConfig", s.pinned.Image)
+}

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// fileComparison compares two sets of manifests.
+type fileComparison struct {
+	before, after fileSide
+}
+
+// fileSide is one set of manifests.
+type fileSide struct {
+	// findings are printed. checks are the findings of validate, which are printed only if the change introduces them.
+	*Findings
+	checks *Findings
+
+	renderer *inventory.Renderer
+}
+
+func newFileSide(found *Findings, subjects []*inventory.Subject, complete bool) fileSide {
+	side := fileSide{Findings: found, checks: &Findings{set: found.set}, renderer: inventory.NewRenderer(found.set)}
+	side.renderer.StandIns, side.renderer.Placeholders = true, true
+	side.checks.checkFiles(side.renderer, subjects, complete && found.Count(SeverityError) == 0)
+
+	return side
+}
+
+func (s fileSide) render(subject *inventory.Subject) (diffSide, error) {
+	rendered, err := renderSide(s.renderer, subject)
+	s.AddRender(subject, err)
+
+	if err == nil {
+		s.checks.AddWarnings(subject, rendered.result)
+		s.checks.checkHost(subject, rendered.result)
+	}
+
+	return rendered, err
+}
+
+// Side is the machines of one set of objects, and where to add the findings about them.
+type Side struct {
+	Findings *Findings
+	Subjects []*inventory.Subject
+}
+
+// CompareFiles compares two sets of objects, assuming that the nodes run the earlier one. complete is false if the sides have only some
+// of their machines.
+func CompareFiles(before, after Side, complete bool) []MachineDiff {
+	c := &fileComparison{before: newFileSide(before.Findings, before.Subjects, complete), after: newFileSide(after.Findings, after.Subjects, complete)}
+	c.before.renderer.Stored = true
+	c.after.renderer.Pair(c.before.renderer)
+
+	diffs := c.machines(before.Subjects, after.Subjects)
+	after.Findings.addIntroduced(c.before.checks, c.after.checks)
+
+	return diffs
+}
+
+// machines pairs the subjects by their owner too, because a Machine cannot move to another one.
+func (c *fileComparison) machines(earlier, subjects []*inventory.Subject) []MachineDiff {
+	diffs, remaining := []MachineDiff{}, slices.Clone(earlier)
+
+	for _, subject := range subjects {
+		i := slices.IndexFunc(remaining, func(other *inventory.Subject) bool {
+			return other.Ref == subject.Ref && other.Owner() == subject.Owner()
+		})
+		if i < 0 {
+			diffs = append(diffs, c.created(subject))
+
+			continue
+		}
+
+		if diff, ok := c.changed(remaining[i], subject, subjects); ok {
+			diffs = append(diffs, diff)
+		}
+
+		remaining = slices.Delete(remaining, i, i+1)
+	}
+
+	for _, old := range remaining {
+		if onHost(old) {
+			diffs = append(diffs, c.leftPool(old))
+		} else {
+			diffs = append(diffs, MachineDiff{Object: old.Ref, Effect: EffectDeleted})
+		}
+	}
+
+	return append(diffs, c.shrunkPools(earlier, subjects)...)
+}
+
+// changed returns false if the earlier config does not render. all are the machines of the new files.
+func (c *fileComparison) changed(old, subject *inventory.Subject, all []*inventory.Subject) (MachineDiff, bool) {
+	before, err := c.before.render(old)
+	if err != nil {
+		return MachineDiff{}, false
+	}
+
+	// Existing Machines keep their config contract.
+	subject.TalosConfig = subject.TalosConfig.DeepCopy()
+	subject.TalosConfig.Status.ConfigContract = before.input.Contract.String()
+	subject.Running = before.config
+
+	// A config that does not render is still compared, because the cause may be a Talos downgrade.
+	after, err := c.after.render(subject)
+
+	newTemplate := subject.Ref.Kind != machineconfig.KindMachine && templateChanged(old, subject)
+	if newTemplate {
+		after.notes = append(after.notes, "the machine template changes, which replaces the Machines unless in-place updates are enabled")
+	}
+
+	diff := after.diffFromFiles(subject.Ref, before)
+	diff.NewTemplate = newTemplate
+	diff.addKubernetesStep(old, subject, all)
+	c.noteReplacement(&diff, old, subject)
+
+	if err == nil && !slices.Equal(before.result.Unread, after.result.Unread) {
+		diff.Notes = append(diff.Notes, "the change touches an absent or encrypted Secret or ConfigMap, or a document that needs one, "+
+			"so it may have more effects: add the decrypted object to both sides to see them")
+
+		if diff.Effect == EffectUnchanged {
+			diff.Effect = EffectUnknown
+		}
+	}
+
+	return diff, true
+}
+
+// EffectCreated describes a machine that only the new files have.
+func (c *fileComparison) created(subject *inventory.Subject) MachineDiff {
+	diff := MachineDiff{Object: subject.Ref, Effect: EffectCreated}
+
+	if onHost(subject) {
+		diff.Notes = []string{fmt.Sprintf("%s can claim the host once it is available; the install erases its system disk", subject.Owner())}
+	}
+
+	if side, err := c.after.render(subject); err == nil {
+		diff.Notes = append(diff.Notes, installerConflicts(side.pinned, side.talos)...)
+	} else {
+		diff.Notes = append(diff.Notes, "failed to render the config; see the errors")
+	}
+
+	return diff
+}
+
+func templateChanged(before, after *inventory.Subject) bool {
+	return before.Machine.KubernetesVersion != after.Machine.KubernetesVersion || before.Template != after.Template ||
+		before.Infrastructure != after.Infrastructure || !equality.Semantic.DeepEqual(before.TalosConfig.Spec, after.TalosConfig.Spec)
+}
+
+// installed returns the image that a node runs if it was installed from this state. The version is empty if spec.talos has none.
+func (s diffSide) installed() nodeops.System {
+	system := nodeops.System{Version: s.talos.Version, Schematic: s.talos.SchematicID}
+	if s.pinned.Image == "" {
+		return system
+	}
+
+	system.Schematic = s.pinned.Installs.Schematic
+
+	if _, err := version.ParseTalos(s.pinned.Installs.Version); err == nil && system.Version != "" {
+		system.Version = s.pinned.Installs.Version
+	}
+
+	return system
+}
+
+// diffFromFiles assumes a node that runs exactly what the earlier files specify.
+func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDiff {
+	specified := before.installed()
+
+	// A conflict between the image and the version that both sides share gets a note, and is not attributed to the change.
+	if s.pinned == before.pinned && s.talos.Version == before.talos.Version {
+		specified.Version = before.talos.Version
+	}
+
+	node := nodeops.Node{
+		System: specified, Active: before.config,
+		Platform: cmp.Or(before.talos.Installer.Platform, "metal"), SecureBoot: before.talos.Installer.SecureBoot == bootstrapv1.Enabled,
+	}
+
+	node.Version = cmp.Or(specified.Version, before.input.Contract.Talos().String())
+
+	// Images that Sidero signs for Secure Boot always have a schematic.
+	if node.SecureBoot {
+		node.Schematic = cmp.Or(specified.Schematic, machineconfig.VanillaSchematic)
+	}
+
+	diff := s.diffFrom(object, nodeops.Subject{Node: node, KubeletVersion: before.input.Machine.KubernetesVersion}, before.masked)
+
+	// The output reports what the files specify, not what was assumed.
+	if diff.Target == diff.Current {
+		diff.Target = specified
+	}
+
+	diff.Current = specified
+
+	if slices.ContainsFunc(diff.Changes, func(change FieldDiff) bool { return change.Effect == configchange.Reinstall.String() }) {
+		diff.Notes = append(diff.Notes, "new kernel arguments are Impossible on a node that boots a UKI; put them in the schematic")
+	}
+
+	return diff
+}

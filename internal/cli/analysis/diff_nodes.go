@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/rollout"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// CompareWithNodes compares the desired config of each Machine with what its node runs. An unreachable node becomes a finding.
+func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventory.Subject, found *Findings) ([]MachineDiff, error) {
+	renderer := inventory.NewRenderer(found.set)
+
+	pool, clusters := talos.NewPool(talos.Options{}), map[string]*talos.Nodes{}
+	defer pool.Close()
+
+	diffs := []MachineDiff{}
+
+	for _, subject := range subjects {
+		machine := machineOf(found.set, subject)
+		if machine == nil {
+			continue
+		}
+
+		if clusters[subject.Cluster.Name] == nil {
+			nodes, err := ConnectNodes(ctx, c, pool, subject.Cluster)
+			if err != nil {
+				return nil, err
+			}
+
+			clusters[subject.Cluster.Name] = nodes
+		}
+
+		followControlPlane(found.set, machine, subject)
+
+		node, probeErr := clusters[subject.Cluster.Name].Probe(ctx, subject.Ref.Name)
+		state, stateErr := nodeops.StateOf(machine)
+		desired, renderErr := renderSide(renderer, subject)
+
+		if err := cmp.Or(probeErr, stateErr, renderErr); err != nil {
+			found.AddRender(subject, err)
+
+			continue
+		}
+
+		running := nodeops.Subject{Node: node, History: state.History, Annotations: machine.Annotations}
+		if info := machine.Status.NodeInfo; info != nil {
+			running.KubeletVersion = info.KubeletVersion
+		}
+
+		// Any value of a running node may be a secret, so none is printed.
+		diffs = append(diffs, desired.diffFrom(subject.Ref, running, configchange.Config{}))
+	}
+
+	return diffs, nil
+}
+
+// machineOf returns nil for a subject that stands for a template or a MachinePool.
+func machineOf(set *manifest.Set, subject *inventory.Subject) *clusterv1.Machine {
+	i := slices.IndexFunc(set.Machines, func(m *clusterv1.Machine) bool {
+		return subject.Ref == manifest.Ref{Kind: machineconfig.KindMachine, Namespace: m.Namespace, Name: m.Name}
+	})
+	if i < 0 {
+		return nil
+	}
+
+	return set.Machines[i]
+}
+
+// followControlPlane gives a Machine the spec that its control plane is about to apply in place.
+func followControlPlane(set *manifest.Set, machine *clusterv1.Machine, subject *inventory.Subject) {
+	for _, tcp := range set.TalosControlPlanes {
+		if metav1.IsControlledBy(machine, tcp) && rollout.UpdatesInPlace(&tcp.Spec, machine, subject.TalosConfig, time.Now()) {
+			subject.TalosConfig.Spec, subject.Machine.KubernetesVersion = tcp.Spec.TalosConfigSpec, tcp.Spec.Version
+		}
+	}
+}

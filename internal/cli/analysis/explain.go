@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+)
+
+// MachineRef identifies and describes a machine.
+type MachineRef struct {
+	// Name is the machine's name, or "<owner>-template" for a machine derived from a template.
+	Name string `json:"name"`
+
+	// Object is the Machine or MachinePool, or the object that would create the machine.
+	Object manifest.Ref `json:"object"`
+
+	// Cluster is the name of its Cluster.
+	Cluster string `json:"cluster"`
+
+	// Role is ControlPlane or Worker.
+	Role string `json:"role"`
+
+	// ConfigContract is the format of its config.
+	ConfigContract string `json:"configContract"`
+}
+
+// NewMachineRef describes a rendered machine.
+func NewMachineRef(subject *inventory.Subject, rendered inventory.Result) MachineRef {
+	return MachineRef{
+		Name: subject.Machine.Name, Object: subject.Ref, Cluster: subject.Cluster.Name,
+		Role: string(subject.Machine.Role()), ConfigContract: rendered.Contract.String(),
+	}
+}
+
+// String returns a one-line description of the machine.
+func (m MachineRef) String() string {
+	return fmt.Sprintf("%s (%s), cluster %s, %s, config contract %s", m.Name, m.Object, m.Cluster, m.Role, m.ConfigContract)
+}
+
+// ExplainedValue is a value of a config and where it comes from.
+type ExplainedValue struct {
+	// Document is the Talos document, for example "UserVolumeConfig/longhorn"; "Config" is the legacy document.
+	Document string `json:"document"`
+
+	// Path is the value's JSON Pointer within the document.
+	Path string `json:"path"`
+
+	// Value is the value as a string, or a mask for a secret.
+	Value string `json:"value"`
+
+	// Secret is true for a value that is masked unless --show-secrets is given.
+	Secret bool `json:"secret,omitempty"`
+
+	// SetBy is the source that last set the value.
+	SetBy Origin `json:"setBy"`
+
+	// Covered lists the overridden values, most recent first.
+	Covered []CoveredValue `json:"covered,omitempty"`
+}
+
+// CoveredValue is a value that a later layer overrode.
+type CoveredValue struct {
+	Value string `json:"value"`
+	SetBy Origin `json:"setBy"`
+}
+
+// Origin identifies the source of a value.
+type Origin struct {
+	Layer        machineconfig.Layer `json:"layer"`
+	manifest.Ref `json:",inline"`
+
+	// Path is the field within the object. It is omitted for the whole object.
+	Path string `json:"path,omitempty"`
+
+	// Location is the position in the input files. It is omitted if the object is not in them.
+	Location *manifest.Location `json:"location,omitempty"`
+}
+
+// String formats the origin, for example "Pool layer, TalosConfigPatch default/gpu spec.documents[0] (gpu.yaml:12)" or "Base
+// layer, Talos v1.14 defaults".
+func (o Origin) String() string {
+	if o.Kind == machineconfig.KindTalos {
+		return fmt.Sprintf("%s layer, %s %s %s", o.Layer, o.Kind, o.Name, o.Path)
+	}
+
+	text := fmt.Sprintf("%s layer, %s", o.Layer, o.Ref)
+	if o.Path != "" {
+		text += " " + o.Path
+	}
+
+	if o.Location != nil {
+		text += fmt.Sprintf(" (%s:%d)", o.Location.File, o.Location.Line)
+	}
+
+	return text
+}
+
+// Explain describes one value of a config that was rendered with its provenance. Secrets are masked unless showSecrets is set.
+func Explain(set *manifest.Set, subject *inventory.Subject, leaf machineconfig.Leaf, rendered *inventory.Result, showSecrets bool) ExplainedValue {
+	show := func(value merge.Value) string {
+		if showSecrets {
+			return value.Reveal()
+		}
+
+		return rendered.Steady(value.String())
+	}
+
+	value := ExplainedValue{
+		Document: leaf.Document, Path: leaf.Path, Value: show(leaf.Value), Secret: leaf.Secret, SetBy: originOf(set, subject, leaf.SetBy),
+	}
+
+	for _, covered := range leaf.Covered {
+		value.Covered = append(value.Covered, CoveredValue{Value: show(covered.Value), SetBy: originOf(set, subject, covered.Source)})
+	}
+
+	return value
+}
+
+func originOf(set *manifest.Set, subject *inventory.Subject, source machineconfig.Source) Origin {
+	ref, path := subject.Object(source)
+	origin := Origin{Layer: source.Layer, Ref: ref, Path: path}
+
+	if object := set.Object(ref); object != nil {
+		location := object.At(path)
+		origin.Location = &location
+	}
+
+	return origin
+}
+
+// Identifies reports whether the value is a document's apiVersion, kind or name.
+func (v ExplainedValue) Identifies() bool {
+	switch v.Path {
+	case "/apiVersion", "/kind":
+		return v.Document != merge.LegacyKind
+	case "/name":
+		return strings.HasSuffix(v.Document, "/"+v.Value)
+	default:
+		return false
+	}
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/clock"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/controllers/external"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// ConnectNodes reaches a Cluster's nodes as the manager does, with short-lived certificates from the secrets bundle.
+func ConnectNodes(ctx context.Context, c client.Reader, pool *talos.Pool, cluster *clusterv1.Cluster) (*talos.Nodes, error) {
+	bundle, err := ReadBundle(ctx, c, cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	machines := &clusterv1.MachineList{}
+	if err := c.List(ctx, machines, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
+		return nil, fmt.Errorf("list the Machines of Cluster %s: %w", cluster.Name, err)
+	}
+
+	known := make([]talos.Machine, len(machines.Items))
+
+	for i := range machines.Items {
+		if known[i] = talos.MachineOf(&machines.Items[i]); len(known[i].Addresses) == 0 {
+			known[i].Addresses = infrastructureAddresses(ctx, c, &machines.Items[i])
+		}
+	}
+
+	return pool.Connect(ctx, talos.Readers{Objects: c, Metadata: c, Live: c}, cluster, bundle, known)
+}
+
+// ReadBundle reads the secrets bundle of a Cluster.
+func ReadBundle(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*secrets.Bundle, error) {
+	secret := &corev1.Secret{}
+	if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.BundleName(cluster.Name)}, secret); err != nil {
+		return nil, fmt.Errorf("read the secrets bundle of Cluster %s: %w", cluster.Name, err)
+	}
+
+	bundle, _, err := secrets.FromSecret(secret, clock.RealClock{})
+
+	return bundle, err
+}
+
+// infrastructureAddresses is for providers such as Metal3, whose Machines get addresses only once the API server runs. If they cannot
+// be read, the node is reported as having no address.
+func infrastructureAddresses(ctx context.Context, c client.Reader, machine *clusterv1.Machine) clusterv1.MachineAddresses {
+	var addresses clusterv1.MachineAddresses
+
+	if object, err := external.GetObjectFromContractVersionedRef(ctx, c, machine.Spec.InfrastructureRef, machine.Namespace); err == nil {
+		_ = util.UnstructuredUnmarshalField(object, &addresses, "status", "addresses")
+	}
+
+	return addresses
+}

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package fleet
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/maesh-dev/ichor/internal/etcd"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+func TestEtcdMembersAreListedWithTheirMachines(t *testing.T) {
+	members := []etcd.Member{{ID: 1, Name: "node-a"}, {ID: 2, Name: "node-b"}, {ID: 3, Name: "node-c"}, {ID: 4, Name: "gone", Learner: true}}
+
+	got := etcdOf(map[string]talos.Node{
+		"a": {Etcd: etcd.View{Self: 1, Members: members, Leader: 1, Applied: 20}},
+		"b": {Etcd: etcd.View{Self: 2, Members: members[:2], Leader: 2, Applied: 10}},
+		"c": {Etcd: etcd.View{Problem: "unreachable"}},
+		"d": {Etcd: etcd.View{Problem: "its node has no etcd"}},
+	}, func(machine string) string { return "node-" + machine })
+
+	want := Etcd{Members: []EtcdMember{
+		{ID: 4, Name: "gone", Learner: true, Problem: "No Machine reports this member"},
+		{ID: 1, Name: "node-a", Machine: "a", Leader: true},
+		{ID: 2, Name: "node-b", Machine: "b"},
+		{ID: 3, Name: "node-c", Machine: "c", Problem: "unreachable"},
+		{Machine: "d", Problem: "its node has no etcd"},
+	}}
+
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}

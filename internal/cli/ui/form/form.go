@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package form
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
+)
+
+const (
+	// Root is the name of the outermost field.
+	Root = "f"
+
+	// longText is the length limit from which a string may have several lines.
+	longText = 8192
+)
+
+// Control is the way in which a field is entered.
+type Control string
+
+// The controls.
+const (
+	Text   Control = "text"
+	Lines  Control = "lines"
+	Number Control = "number"
+	Choice Control = "choice"
+
+	// YAML is an object without a schema, and Flag one without fields.
+	YAML Control = "yaml"
+	Flag Control = "flag"
+
+	Object Control = "object"
+	List   Control = "list"
+	Map    Control = "map"
+)
+
+// Field is an input or a group of them.
+type Field struct {
+	Name, Label, Help string
+	Control           Control
+	Required          bool
+
+	// Reference is the URL with which the description ends, if any.
+	Reference string
+
+	// Options are those of a Choice.
+	Options []string
+
+	// Fields are those of an Object. MayBeEmpty is set if it is valid without any.
+	Fields     []Field
+	MayBeEmpty bool
+
+	// Item is the template for the items of a List or the values of a Map. Its names contain Marker in place of the item's number.
+	Item   *Field
+	Marker string
+}
+
+// New returns the form for a schema. It omits the fields that the schema rejects whatever their value.
+func New(schema *apiextensions.JSONSchemaProps) Field { return fieldOf(schema, Root, "", 0) }
+
+func fieldOf(schema *apiextensions.JSONSchemaProps, name, label string, depth int) Field {
+	field := Field{Name: name, Label: label, Help: schema.Description, Control: controlOf(schema)}
+
+	if help, address, ok := strings.Cut(field.Help, "\nSee https://"); ok && !strings.ContainsAny(address, " \n") {
+		field.Help, field.Reference = help, "https://"+address
+	}
+
+	switch field.Control {
+	case Choice:
+		field.Options = optionsOf(schema)
+	case Object:
+		field.Fields, field.MayBeEmpty = fieldsOf(schema, name, depth), len(schema.Required) == 0
+	case List:
+		field.Marker = fmt.Sprintf("@%d@", depth)
+		field.Item = new(fieldOf(schema.Items.Schema, name+"/"+field.Marker, "item", depth+1))
+	case Map:
+		field.Marker = fmt.Sprintf("@%d@", depth)
+		field.Item = new(fieldOf(schema.AdditionalProperties.Schema, name+"/"+field.Marker+"/value", "value", depth+1))
+	default:
+	}
+
+	return field
+}
+
+// fieldsOf puts the name first, then the required fields, and single inputs before groups.
+func fieldsOf(schema *apiextensions.JSONSchemaProps, name string, depth int) []Field {
+	var fields []Field
+
+	for _, key := range slices.Sorted(maps.Keys(schema.Properties)) {
+		if property := schema.Properties[key]; !rejected(&property) {
+			field := fieldOf(&property, name+"/"+key, key, depth)
+			field.Required = slices.Contains(schema.Required, key)
+			fields = append(fields, field)
+		}
+	}
+
+	rank := func(field Field) int {
+		return slices.Index([]bool{field.Label == "name", field.Required, field.Item == nil && field.Control != Object, true}, true)
+	}
+
+	slices.SortStableFunc(fields, func(a, b Field) int { return cmp.Compare(rank(a), rank(b)) })
+
+	return fields
+}
+
+func rejected(schema *apiextensions.JSONSchemaProps) bool {
+	return strings.HasPrefix(schema.Description, "Rejected:") ||
+		slices.ContainsFunc(schema.XValidations, func(rule apiextensions.ValidationRule) bool { return rule.Rule == "false" })
+}
+
+func controlOf(schema *apiextensions.JSONSchemaProps) Control {
+	switch {
+	case len(schema.Enum) > 0, schema.Type == "boolean":
+		return Choice
+	case schema.Type == "integer":
+		return Number
+	case schema.Type == "array":
+		return List
+	case schema.Type == "object":
+		return objectControl(schema)
+	case schema.MaxLength != nil && *schema.MaxLength >= longText:
+		return Lines
+	default:
+		return Text
+	}
+}
+
+func objectControl(schema *apiextensions.JSONSchemaProps) Control {
+	switch {
+	case len(schema.Properties) > 0:
+		return Object
+	case schema.AdditionalProperties != nil && schema.AdditionalProperties.Schema != nil:
+		return Map
+	case schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields:
+		return YAML
+	default:
+		return Flag
+	}
+}
+
+func optionsOf(schema *apiextensions.JSONSchemaProps) []string {
+	if schema.Type == "boolean" {
+		return []string{"true", "false"}
+	}
+
+	var options []string
+
+	for _, value := range schema.Enum {
+		if option := fmt.Sprint(value); option != "" {
+			options = append(options, option)
+		}
+	}
+
+	return options
+}
