@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 )
 
-// plainCluster is a cluster with one worker that has nothing wrong with it.
+// plainCluster is a valid cluster with one worker.
 const plainCluster = `apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata: {name: edge}
@@ -37,18 +37,18 @@ metadata: {name: w-1}
 spec: {configContract: v1.14}
 `
 
-// object is a manifest of one of Ichor's kinds.
+// object returns the manifest of an object of one of Ichor's kinds.
 func object(kind, spec string) string {
 	return fmt.Sprintf("apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: %s\nmetadata: {name: bad}\nspec:\n  %s\n",
 		kind, strings.ReplaceAll(spec, "\n", "\n  "))
 }
 
-// patch is a TalosConfigPatch for the whole cluster.
+// patch returns the manifest of a TalosConfigPatch for the whole cluster.
 func patch(rest string) string {
 	return object("TalosConfigPatch", "layer: Cluster\nclusterName: edge\n"+rest)
 }
 
-// document is a patch of one document.
+// document returns the manifest of a TalosConfigPatch with one Talos document.
 func document(kind, field, content string) string {
 	return patch(fmt.Sprintf("documents:\n- kind: %s\n  %s: %s", kind, field, content))
 }
@@ -59,10 +59,10 @@ func clusterConfig(rest string) string {
 
 const registrySecret = "---\napiVersion: v1\nkind: Secret\nmetadata: {name: ghcr}\nstringData: "
 
-// badInputs are mistakes that people make. Each is added to the plain cluster, unless it changes that.
+// badInputs are common user mistakes. Each is appended to the manifests in plainCluster, or modifies them.
 var badInputs = map[string]struct {
 	add      string
-	old, new string // change the plain cluster
+	old, new string // a replacement in the plain cluster
 	command  []string
 	code     int
 }{
@@ -150,7 +150,7 @@ var badInputs = map[string]struct {
 	"machine: another cluster's namespace":     {old: "metadata: {name: edge}", new: "metadata: {name: edge, namespace: fleet}"},
 }
 
-func TestBadInput(t *testing.T) {
+func TestBadInputGetsAHelpfulError(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -200,7 +200,7 @@ func TestBadInput(t *testing.T) {
 	expectGolden(t, "bad-input.txt", b.String())
 }
 
-// badPatches are mistakes in the files of the command patch.
+// badPatches are mistakes in the input files of the patch command.
 var badPatches = map[string]struct {
 	base, patch string
 	code        int
@@ -227,7 +227,7 @@ var badPatches = map[string]struct {
 	"a secret with a wrong value": {patch: "machine:\n  ca: {crt: hunter2-hunter2}\n"},
 }
 
-func TestBadPatches(t *testing.T) {
+func TestPatchCommandExplainsBadInput(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 

@@ -12,8 +12,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// TestBinary builds the CLI and runs it.
-func TestBinary(t *testing.T) {
+func TestBuiltBinaryPrintsItsVersionAndFindings(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 

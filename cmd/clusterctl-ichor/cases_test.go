@@ -16,8 +16,8 @@ import (
 
 const caseFiles = "testdata/cases/"
 
-// TestRealWorldInput runs inputs of the kinds that Talos users write.
-func TestRealWorldInput(t *testing.T) {
+// The CLI runs on patches and configs of the kinds that Talos users write.
+func TestRealWorldInputsAreHandled(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -28,7 +28,7 @@ func TestRealWorldInput(t *testing.T) {
 	for _, tc := range []struct {
 		file, command string
 		code          int
-		// want and unwanted are patterns for the output; secret is expected in the secrets file and nowhere else.
+		// want and unwanted are patterns that the output must and must not match. secret must appear only in the secrets file.
 		want, unwanted, secret string
 	}{
 		{file: "json-documents-with-dashes", command: "validate --strict", code: 1, want: `:9: document 4.*parms`},
@@ -92,14 +92,14 @@ func readCase(t *testing.T, name string) string {
 	return string(data)
 }
 
-func TestRealWorldLargeManifest(t *testing.T) {
+func TestLargeRealWorldManifestIsHandled(t *testing.T) {
 	t.Parallel()
 
 	got := run(readCase(t, "large-inline-manifest")+strings.Repeat("        # a line of a long manifest\n", 50000), "convert", "--name", "x", "--contract", "v1.12", "-f", "-")
 	NewWithT(t).Expect(got.String()).To(MatchRegexp(`(?s)^exit status 1.*"large" is too large.*1 MiB.*extraManifests.*ClusterResourceSet`))
 }
 
-func TestRealWorldGitOpsFolder(t *testing.T) {
+func TestRealWorldGitOpsFolderIsHandled(t *testing.T) {
 	t.Parallel()
 	g, dir := NewWithT(t), t.TempDir()
 
@@ -118,7 +118,7 @@ func TestRealWorldGitOpsFolder(t *testing.T) {
 	g.Expect(strings.Count(got.errOut, "'kubectl kustomize "+dir+"' into this command with -f -")).To(Equal(2))
 }
 
-func TestRealWorldEncodings(t *testing.T) {
+func TestConvertReadsCommonTextEncodings(t *testing.T) {
 	t.Parallel()
 
 	const plain = "machine: {nodeAnnotations: {a: \"😀/\"}}\n---\nmachine: {sysctls: {a.b: c}}\n"
@@ -142,7 +142,7 @@ func TestRealWorldEncodings(t *testing.T) {
 	NewWithT(t).Expect(got.code).To(Equal(2), "a document without a separator must not be dropped")
 }
 
-func TestRealWorldClusterValues(t *testing.T) {
+func TestRealWorldClusterSettingsAreHandled(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 

@@ -20,7 +20,7 @@ import (
 	ichorversion "github.com/maesh-dev/ichor/internal/version"
 )
 
-func TestConvertSavedFiles(t *testing.T) {
+func TestConvertAcceptsSavedConfigs(t *testing.T) {
 	t.Parallel()
 
 	for name, flags := range map[string]string{
@@ -40,7 +40,7 @@ func TestConvertSavedFiles(t *testing.T) {
 	}
 }
 
-func TestConvertEditedFiles(t *testing.T) {
+func TestConvertExplainsProblemsInEditedConfigs(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct {
@@ -88,7 +88,7 @@ func TestConvertNamesConfigsWithoutASeparator(t *testing.T) {
 	NewWithT(t).Expect(got.errOut).To(MatchRegexp(`-:7: .*another config starts here`))
 }
 
-func TestConvertConfigsOfOldReleases(t *testing.T) {
+func TestConvertAcceptsConfigsOfOldReleases(t *testing.T) {
 	t.Parallel()
 
 	for minor := range 12 {
@@ -121,8 +121,8 @@ func TestConvertConfigsOfOldReleases(t *testing.T) {
 	}
 }
 
-// The settings in the notes must give the machine the image that was left out of the patch.
-func TestStockInstallerRoundTrip(t *testing.T) {
+// convert drops the installer image from the patch and suggests settings instead. Those must yield the same image.
+func TestStockInstallerImageSurvivesConvertAndRender(t *testing.T) {
 	t.Parallel()
 
 	settings := regexp.MustCompile(`set spec.talos of the TalosClusterConfig to \{(.*\})\};.*\n.*set it to (\{.*\})`)

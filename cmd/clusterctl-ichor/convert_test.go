@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 )
 
-// TestSecretsFile: credentials are in the file that was named, which only its owner can read, and nowhere else.
-func TestSecretsFile(t *testing.T) {
+// Only the owner of the secrets file can read it.
+func TestCredentialsGoOnlyToTheSecretsFile(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -51,8 +51,8 @@ type: Opaque
 	g.Expect(entries).To(HaveLen(1), "nothing half-written is left behind")
 }
 
-// TestSecretsFileIsKept: what is in the file already may be the only copy of it.
-func TestSecretsFileIsKept(t *testing.T) {
+// An existing secrets file may hold the only copy of its credentials.
+func TestExistingSecretsFileIsNotOverwritten(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -78,8 +78,8 @@ func TestSecretsFileIsKept(t *testing.T) {
 	g.Expect(info.Mode().Perm()).To(Equal(fs.FileMode(0o600)))
 }
 
-// TestOldFormIsTold: Talos takes the older form, which loses against the newer one whatever the layers are.
-func TestOldFormIsTold(t *testing.T) {
+// Talos accepts a setting in the legacy v1alpha1 document, but the newer document kind overrides it regardless of patch order.
+func TestConvertWarnsAboutTheLegacyForm(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -96,8 +96,8 @@ func TestOldFormIsTold(t *testing.T) {
 	g.Expect(older.errOut).NotTo(ContainSubstring("SysctlConfig"))
 }
 
-// TestNoRenderIsTold: only where another patch can bring what is missing.
-func TestNoRenderIsTold(t *testing.T) {
+// A patch is incomplete only if another patch could supply its missing fields. convert then does not suggest rendering it alone.
+func TestConvertSuggestsNoRenderForAnIncompletePatch(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -115,11 +115,11 @@ func TestNoRenderIsTold(t *testing.T) {
 	g.Expect(refused.errOut).NotTo(ContainSubstring(note))
 
 	alone := run(wrong, "convert", "-f", "-", "--name", "a", "--no-render")
-	g.Expect(alone.code).To(Equal(cli.ExitFindings), "admission refuses it")
+	g.Expect(alone.code).To(Equal(cli.ExitFindings), "admission rejects it")
 	g.Expect(alone.errOut).To(ContainSubstring("/hostname: not a hostname"))
 }
 
-// TestNothingIsWrittenOnFailure: neither output nor file.
+// If convert fails, it writes neither to standard output nor to a file.
 func TestNothingIsWrittenOnFailure(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -141,7 +141,6 @@ func TestNothingIsWrittenOnFailure(t *testing.T) {
 	g.Expect(file).NotTo(BeAnExistingFile())
 }
 
-// TestConvertedPatchValidates: what convert prints is what validate takes.
 func TestConvertedPatchValidates(t *testing.T) {
 	t.Parallel()
 
@@ -160,8 +159,8 @@ func TestConvertedPatchValidates(t *testing.T) {
 	}
 }
 
-// TestConvertStandardInput: the same as from a file, but for the name.
-func TestConvertStandardInput(t *testing.T) {
+// Converting standard input yields the same patch as converting a file, except for the name.
+func TestConvertReadsStandardInput(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 

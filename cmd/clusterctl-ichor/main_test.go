@@ -17,9 +17,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "regenerate the golden files")
 
-// clusterFiles are those of the fixture cluster.
+// clusterFiles are the fixture cluster's files.
 const clusterFiles = "testdata/cluster"
 
 // convertFiles are Talos documents to be converted.
@@ -37,13 +37,13 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// outcome is what a user sees of a command.
+// outcome is the exit code and output of a CLI command.
 type outcome struct {
 	code        int
 	out, errOut string
 }
 
-// run runs the program in this process.
+// run runs the CLI in this process.
 func run(stdin string, args ...string) outcome {
 	var out, errOut bytes.Buffer
 
@@ -53,7 +53,7 @@ func run(stdin string, args ...string) outcome {
 	return outcome{code, out.String(), errOut.String()}
 }
 
-// String is the outcome as a golden file has it.
+// String formats the outcome for a golden file.
 func (o outcome) String() string {
 	var b strings.Builder
 
@@ -87,7 +87,7 @@ func expectGolden(t *testing.T, name, got string) {
 	g.Expect(got).To(Equal(string(want)), "run the test with -update if the difference is meant")
 }
 
-// commands are the calls whose whole outcome is a golden file.
+// commands are the invocations whose complete outcome is compared with a golden file.
 var commands = map[string][]string{
 	"render-all":             {"render", "-f", clusterFiles},
 	"render-worker":          {"render", "-f", clusterFiles, "--machine", "w-1"},
@@ -174,7 +174,7 @@ var commands = map[string][]string{
 	"unknown-flag":    {"render", "--all"},
 }
 
-func TestCommands(t *testing.T) {
+func TestCommandsMatchGoldenFiles(t *testing.T) {
 	t.Parallel()
 
 	for name, args := range commands {
@@ -188,7 +188,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-func TestStandardInput(t *testing.T) {
+func TestCommandsReadStandardInput(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -210,7 +210,7 @@ func TestStandardInput(t *testing.T) {
 	g.Expect(rendered).To(Equal(run("", "render", "-f", clusterFiles)))
 }
 
-func TestVersion(t *testing.T) {
+func TestVersionPrintsComponentVersions(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -226,7 +226,7 @@ func TestVersion(t *testing.T) {
 	g.Expect(result.ClusterAPIContract).To(Equal("v1beta2"))
 }
 
-func TestCompletion(t *testing.T) {
+func TestCompletionSupportsEveryShell(t *testing.T) {
 	t.Parallel()
 
 	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
@@ -244,7 +244,7 @@ func TestCompletion(t *testing.T) {
 	NewWithT(t).Expect(formats.out).To(HavePrefix("text\nyaml\njson\n"))
 }
 
-func TestNameAsPlugin(t *testing.T) {
+func TestHelpUsesThePluginName(t *testing.T) {
 	t.Parallel()
 
 	for program, want := range map[string]string{

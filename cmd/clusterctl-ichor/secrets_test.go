@@ -24,7 +24,7 @@ func decodeJSON(text string, into any) error {
 	return decoder.Decode(into)
 }
 
-// public are the parts of a secrets bundle that are no secrets.
+// public lists the parts of a secrets bundle that are not secret.
 var public = []string{"crt", "id"}
 
 // secretValues collects every secret of the fixture cluster, in every form in which it could be printed.
@@ -63,7 +63,7 @@ func secretValues(t *testing.T) []string {
 	for _, value := range values {
 		forms = append(forms, value, base64.StdEncoding.EncodeToString([]byte(value)))
 
-		// A key may be printed in its PEM form, or with its lines apart.
+		// A key may be printed as PEM or line by line.
 		plain := value
 		if decoded, err := base64.StdEncoding.DecodeString(value); err == nil {
 			plain = string(decoded)
@@ -99,14 +99,14 @@ func leaves(key string, value any) []string {
 	}
 }
 
-func TestNoSecretIsShown(t *testing.T) {
+func TestNoCommandPrintsASecret(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
 	secrets := secretValues(t)
 	g.Expect(len(secrets)).To(BeNumerically(">", 25), "the fixture has less secrets than it should")
 
-	// Everything that works with the cluster, in every format, with -v, and what it says of mistakes near a secret.
+	// Run every command that reads the cluster, in every format and with -v, and provoke errors near secrets.
 	calls := map[string][]string{}
 	for name, args := range commands {
 		if args[0] == "patch" {
@@ -133,8 +133,8 @@ func TestNoSecretIsShown(t *testing.T) {
 	}
 }
 
-// TestSecretsAreShownWhenAsked proves that the search above could find something.
-func TestSecretsAreShownWhenAsked(t *testing.T) {
+// The commands print secrets on request, which also verifies that the search in TestNoCommandPrintsASecret can find them.
+func TestSecretsAreShownOnRequest(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -149,8 +149,8 @@ func TestSecretsAreShownWhenAsked(t *testing.T) {
 	g.Expect(explained.out).To(ContainSubstring("correct-horse-battery-staple"))
 }
 
-// TestSecretsInBrokenInput looks at what is said of files that are broken in or beside a secret.
-func TestSecretsInBrokenInput(t *testing.T) {
+// The input files have errors in or next to a secret value.
+func TestErrorsInBrokenInputShowNoSecret(t *testing.T) {
 	t.Parallel()
 
 	const secret = "hunter2-hunter2"
@@ -165,7 +165,7 @@ func TestSecretsInBrokenInput(t *testing.T) {
 		"a password in the wrong place": clusterConfig("registries: [{host: ghcr.io, password: " + secret + "}]"),
 		"a token in a patch":            patch("documents: [{kind: Config, config: {machine: {token: " + secret + "}}}]"),
 		"a key in a patch":              patch("documents: [{kind: Config, config: {cluster: {ca: {key: " + secret + "}}}}]"),
-		"a bundle that is none":         "apiVersion: v1\nkind: Secret\nmetadata: {name: edge-talos}\nstringData: {bundle: 'certs: {os: {key: " + secret + "}}'}\n",
+		"an invalid bundle":             "apiVersion: v1\nkind: Secret\nmetadata: {name: edge-talos}\nstringData: {bundle: 'certs: {os: {key: " + secret + "}}'}\n",
 		"a bundle with a wrong field":   "apiVersion: v1\nkind: Secret\nmetadata: {name: edge-talos}\nstringData: {bundle: 'certz: {" + secret + ": {key: " + secret + "}}'}\n",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -181,8 +181,8 @@ func TestSecretsInBrokenInput(t *testing.T) {
 	}
 }
 
-// TestEveryLeafIsExplained compares explain with the config that render shows.
-func TestEveryLeafIsExplained(t *testing.T) {
+// The output of explain is compared with the config that render prints.
+func TestExplainCoversEveryRenderedValue(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -234,7 +234,7 @@ func TestEveryLeafIsExplained(t *testing.T) {
 	}
 }
 
-// pointers lists the JSON Pointers of all leaves.
+// pointers lists the JSON Pointers of all scalar values in a document.
 func pointers(at string, value any) []string {
 	escape := strings.NewReplacer("~", "~0", "/", "~1")
 
@@ -258,8 +258,8 @@ func pointers(at string, value any) []string {
 	return all
 }
 
-// TestReferencesInFiles has a patch whose key is in a Secret of the files, and then in none.
-func TestReferencesInFiles(t *testing.T) {
+// A patch references a Secret key that is first present among the input files, and then missing.
+func TestReferencesAreResolvedFromFiles(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -284,7 +284,7 @@ func TestReferencesInFiles(t *testing.T) {
 
 	validated := run(files, "validate", "-f", "-")
 	g.Expect(validated.code).To(BeZero(), validated.out)
-	g.Expect(validated.out).To(ContainSubstring(`spec.documents[0]: refers to Secret "wg", which is not in the input: the document is not checked`))
+	g.Expect(validated.out).To(ContainSubstring(`spec.documents[0]: refers to Secret "wg", which is not in the input: its values are not checked`))
 
 	other := run(files+strings.Replace(secret, "private", "public", 1), "validate", "-f", "-")
 	g.Expect(other.code).NotTo(BeZero())

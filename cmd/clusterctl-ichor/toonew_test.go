@@ -11,9 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 )
 
-// TestTooNewForTheMachine checks that a kind, a field and a value that the machine's Talos does not know are refused by every command
-// that renders, and that each says which Talos it takes.
-func TestTooNewForTheMachine(t *testing.T) {
+// Every command that renders rejects a kind, field or value that the machine's Talos does not support, and names the required version.
+func TestSettingsTooNewForTheMachineAreRejected(t *testing.T) {
 	t.Parallel()
 
 	const volume = "{name: data, provisioning: {diskSelector: {match: '!system_disk'}, maxSize: 5GiB}"
@@ -41,7 +40,7 @@ func TestTooNewForTheMachine(t *testing.T) {
 				t.Parallel()
 				g := NewWithT(t)
 
-				// Talos 1.12 goes with an older Kubernetes than the fixture's.
+				// Talos 1.12 needs an older Kubernetes than the fixture's.
 				cluster := strings.NewReplacer("configContract: v1.14", "configContract: "+tc.contract, "version: v1.36.1", "version: v1.35.1").Replace(plainCluster)
 
 				got := run(cluster+"---\n"+tc.add, command, "-f", "-")
@@ -49,7 +48,7 @@ func TestTooNewForTheMachine(t *testing.T) {
 				g.Expect(got.out + got.errOut).To(ContainSubstring(tc.want))
 
 				newer := strings.Replace(cluster, "configContract: "+tc.contract, "configContract: v1.14", 1)
-				if name != "argument given twice" { // in the newest format it has another place
+				if name != "argument given twice" { // the newest contract has it in another document
 					g.Expect(run(newer+"---\n"+tc.add, command, "-f", "-").code).To(BeZero(), "the newest Talos takes it")
 				}
 			})

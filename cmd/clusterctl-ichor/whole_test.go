@@ -22,7 +22,7 @@ import (
 	ichorversion "github.com/maesh-dev/ichor/internal/version"
 )
 
-// userChanges returns Talos patches that set, append, replace and delete.
+// userChanges returns Talos patches that set, append, replace and delete values.
 func userChanges(contract ichorversion.Contract, role machine.Type) []string {
 	const head = "apiVersion: v1alpha1\nkind: "
 
@@ -78,7 +78,7 @@ func generatedConfig(g Gomega, bundle *secrets.Bundle, contract ichorversion.Con
 	text, err := provider.EncodeString()
 	g.Expect(err).NotTo(HaveOccurred())
 
-	// An edit that no patch can express by appending.
+	// Change a list item, which no patch can express by appending.
 	return strings.ReplaceAll(text, "- kube-system", "- platform")
 }
 
@@ -92,7 +92,7 @@ func canonicalDocuments(g Gomega, text string) string {
 	return strings.Join(slices.Sorted(strings.SplitSeq(strings.TrimSpace(encoded), "\n---\n")), "\n---\n")
 }
 
-// wholeCluster has what the notes of convert ask for.
+// wholeCluster returns the manifests that convert tells the user to create for a complete machine config.
 const wholeCluster = `---
 {apiVersion: cluster.x-k8s.io/v1beta2, kind: Cluster, metadata: {name: demo}, spec: {controlPlaneEndpoint: {host: api.example.com, port: 6443},
   clusterNetwork: {serviceDomain: demo.local, pods: {cidrBlocks: [10.32.0.0/16]}}}}
@@ -106,7 +106,7 @@ const wholeCluster = `---
 {apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfig, metadata: {name: m}, spec: {patchRefs: [{name: %s}]}}
 `
 
-func TestWholeConfigRoundTrip(t *testing.T) {
+func TestWholeConfigSurvivesARoundTrip(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range ichorversion.Supported() {
@@ -138,8 +138,8 @@ func TestWholeConfigRoundTrip(t *testing.T) {
 	}
 }
 
-// Trust roots cannot go into the patch or the bundle, and must not be dropped silently.
-func TestWholeConfigWithAdditionalCAs(t *testing.T) {
+// Additional trusted CAs fit neither into the patch nor into the secrets bundle, and must not be dropped silently.
+func TestAdditionalCAsInAWholeConfigAreNotDropped(t *testing.T) {
 	t.Parallel()
 
 	got := run("", "convert", "-f", "../../internal/machineconfig/testdata/golden/v1.14/worker-all-settings.yaml")

@@ -18,6 +18,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
@@ -312,18 +313,18 @@ func (o *convertOptions) read() ([]convert.Document, error) {
 
 // tellFaults prints the conversion errors.
 func (o *convertOptions) tellFaults(faults []convert.Fault) error {
-	found := &findings{set: &manifest.Set{}}
+	found := analysis.NewFindings(&manifest.Set{})
 
 	for _, fault := range faults {
-		found.add(placed(fault.Place, fault.Message), "")
+		found.Add(placed(fault.Place, fault.Message), "")
 	}
 
-	return found.tellAll(&o.inputOptions)
+	return o.tellAll(found)
 }
 
 // placed returns an error finding at an input location.
-func placed(place convert.Place, message string) Finding {
-	finding := Finding{Severity: SeverityError, Document: place.Document, Field: place.Pointer, Message: message}
+func placed(place convert.Place, message string) analysis.Finding {
+	finding := analysis.Finding{Severity: analysis.SeverityError, Document: place.Document, Field: place.Pointer, Message: message}
 	if place.File != "" {
 		finding.Location = &manifest.Location{File: place.File, Document: place.Index, Line: place.Line}
 	}
@@ -333,12 +334,12 @@ func placed(place convert.Place, message string) Finding {
 
 // check validates the patch as admission and rendering would.
 func (o *convertOptions) check(result *convert.Result, contract version.Contract) error {
-	found := &findings{set: &manifest.Set{}}
+	found := analysis.NewFindings(&manifest.Set{})
 
 	for _, warning := range result.Warnings {
 		finding := placed(warning.Place, warning.Message)
-		finding.Severity = SeverityWarning
-		found.add(finding, "")
+		finding.Severity = analysis.SeverityWarning
+		found.Add(finding, "")
 	}
 
 	if err := o.admit(result, found); err != nil {
@@ -346,7 +347,7 @@ func (o *convertOptions) check(result *convert.Result, contract version.Contract
 	}
 
 	switch {
-	case found.count(SeverityError) > 0:
+	case found.Count(analysis.SeverityError) > 0:
 	case o.noRender:
 		checkAlone(result, found)
 	default:
@@ -354,23 +355,23 @@ func (o *convertOptions) check(result *convert.Result, contract version.Contract
 			return err
 		}
 
-		if found.count(SeverityError) == 0 {
+		if found.Count(analysis.SeverityError) == 0 {
 			defer o.tellOldForms(result, contract)
 		} else if advice, ok := o.otherFlags(result, contract); ok {
 			defer o.printNote(advice)
-		} else if slices.ContainsFunc(found.all, lacksSomething) {
+		} else if slices.ContainsFunc(found.All(), lacksSomething) {
 			defer o.tell("note", "a patch that depends on other patches or objects cannot be rendered alone: use --no-render")
 		}
 	}
 
-	return found.tellAll(&o.inputOptions)
+	return o.tellAll(found)
 }
 
 // lacking matches Talos validation errors about missing fields.
 var lacking = regexp.MustCompile(`\b(?:is|are) required\b|\bmust (?:always )?be (?:set|specified|provided)\b|\bcannot be empty\b`)
 
 // lacksSomething reports whether another patch could resolve the error by completing the document.
-func lacksSomething(finding *Finding) bool {
+func lacksSomething(finding *analysis.Finding) bool {
 	return finding.Reason == machineconfig.ReasonValidationFailed && lacking.MatchString(finding.Message)
 }
 
@@ -383,7 +384,7 @@ func (o *convertOptions) tellOldForms(result *convert.Result, contract version.C
 }
 
 // admit checks the patch as the API server does.
-func (o *convertOptions) admit(result *convert.Result, found *findings) error {
+func (o *convertOptions) admit(result *convert.Result, found *analysis.Findings) error {
 	if result.Empty() {
 		return nil
 	}
@@ -416,7 +417,7 @@ func (o *convertOptions) admit(result *convert.Result, found *findings) error {
 			message = strings.TrimPrefix(cmp.Or(each.Field, "the patch")+": ", ": ") + message
 		}
 
-		found.add(placed(place, message), "")
+		found.Add(placed(place, message), "")
 	}
 
 	return nil

@@ -15,6 +15,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -26,7 +27,7 @@ import (
 const trialCluster = "trial"
 
 // renderAlone renders new machines with the patch and nothing else: one of the given type, or one of each if that is empty.
-func renderAlone(result *convert.Result, contract version.Contract, onlyType string, found *findings) error {
+func renderAlone(result *convert.Result, contract version.Contract, onlyType string, found *analysis.Findings) error {
 	kubernetes, err := version.NewestKubernetes(contract.Talos())
 	if err != nil {
 		return err
@@ -57,6 +58,9 @@ func renderAlone(result *convert.Result, contract version.Contract, onlyType str
 	renderer := inventory.NewRenderer(set)
 
 	for _, subject := range subjects {
+		// The trial machines are alternatives, not members of one cluster.
+		subject.Machines = nil
+
 		rendered, err := renderer.Render(subject, true)
 		if err != nil {
 			addTrial(result, found, subject, err)
@@ -65,14 +69,14 @@ func renderAlone(result *convert.Result, contract version.Contract, onlyType str
 		}
 
 		for _, warning := range rendered.Warnings {
-			found.add(ofWarning(result, warning), subject.Machine.Name)
+			found.Add(ofWarning(result, warning), subject.Machine.Name)
 		}
 
 		for _, source := range rendered.Provenance.Ineffective {
 			if place, ok := result.Find(source.Path); ok && source.Kind == machineconfig.KindTalosConfigPatch {
 				finding := placed(place, fmt.Sprintf("changes nothing in the config of a new machine (config contract %s)", contract))
-				finding.Severity = SeverityWarning
-				found.add(finding, subject.Machine.Name)
+				finding.Severity = analysis.SeverityWarning
+				found.Add(finding, subject.Machine.Name)
 			}
 		}
 	}
@@ -88,9 +92,9 @@ func (o *convertOptions) otherFlags(result *convert.Result, failed version.Contr
 	}
 
 	renders := func(contract version.Contract, machineType string) bool {
-		found := &findings{set: &manifest.Set{}}
+		found := analysis.NewFindings(&manifest.Set{})
 
-		return renderAlone(result, contract, machineType, found) == nil && found.count(SeverityError) == 0
+		return renderAlone(result, contract, machineType, found) == nil && found.Count(analysis.SeverityError) == 0
 	}
 
 	for _, contract := range slices.Backward(older) {
@@ -119,19 +123,19 @@ func (o *convertOptions) otherFlags(result *convert.Result, failed version.Contr
 }
 
 // checkAlone validates the patch without rendering it.
-func checkAlone(result *convert.Result, found *findings) {
+func checkAlone(result *convert.Result, found *analysis.Findings) {
 	patch := machineconfig.ParsePatch(result.Patch)
 	reported := patch.UnfilledVariables() // result.Warnings has these, with line numbers
 
 	warnings, err := patch.Review()
 	for _, warning := range warnings {
 		if !slices.Contains(reported, warning) {
-			found.add(ofWarning(result, warning), "")
+			found.Add(ofWarning(result, warning), "")
 		}
 	}
 
 	for _, each := range machineconfig.Errors(err) {
-		found.add(ofRender(result, each), "")
+		found.Add(ofRender(result, each), "")
 	}
 }
 
@@ -233,20 +237,20 @@ func trialMachine(machineType string, kubernetes version.Kubernetes) *clusterv1.
 }
 
 // addTrial adds render errors, mapped to their input locations.
-func addTrial(result *convert.Result, found *findings, subject *inventory.Subject, err error) {
+func addTrial(result *convert.Result, found *analysis.Findings, subject *inventory.Subject, err error) {
 	faults := machineconfig.Errors(err)
 	if len(faults) == 0 {
-		found.add(Finding{Severity: SeverityError, Message: err.Error()}, subject.Machine.Name)
+		found.Add(analysis.Finding{Severity: analysis.SeverityError, Message: err.Error()}, subject.Machine.Name)
 	}
 
 	for _, fault := range faults {
-		found.add(ofRender(result, fault), subject.Machine.Name)
+		found.Add(ofRender(result, fault), subject.Machine.Name)
 	}
 }
 
 // ofRender converts a render error to a finding at its input location.
-func ofRender(result *convert.Result, fault *machineconfig.Error) Finding {
-	finding := Finding{Severity: SeverityError, Document: fault.Document, Field: fault.Field, Reason: fault.Reason, Message: fault.Err.Error()}
+func ofRender(result *convert.Result, fault *machineconfig.Error) analysis.Finding {
+	finding := analysis.Finding{Severity: analysis.SeverityError, Document: fault.Document, Field: fault.Field, Reason: fault.Reason, Message: fault.Err.Error()}
 
 	// The other sources are objects of the trial, which the user has never seen.
 	switch fault.Source.Kind {
@@ -264,9 +268,9 @@ func ofRender(result *convert.Result, fault *machineconfig.Error) Finding {
 }
 
 // ofWarning converts a warning to a finding. If it concerns a field of the input, the field's location replaces the name of the patch.
-func ofWarning(result *convert.Result, warning string) Finding {
+func ofWarning(result *convert.Result, warning string) analysis.Finding {
 	source := machineconfig.Source{Layer: machineconfig.Layer(result.Patch.Spec.Layer), Kind: machineconfig.KindTalosConfigPatch, Name: result.Patch.Name}
-	finding := Finding{Message: warning}
+	finding := analysis.Finding{Message: warning}
 
 	for path, place := range result.Fields() {
 		source.Path = path
@@ -279,7 +283,7 @@ func ofWarning(result *convert.Result, warning string) Finding {
 		}
 	}
 
-	finding.Severity = SeverityWarning
+	finding.Severity = analysis.SeverityWarning
 
 	return finding
 }

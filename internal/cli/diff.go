@@ -5,7 +5,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,52 +13,15 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/configchange"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // diffResult is the output of the diff command.
 type diffResult struct {
-	Machines []machineDiff `json:"machines"`
+	Machines []analysis.MachineDiff `json:"machines"`
 }
-
-type machineDiff struct {
-	Object manifest.Ref `json:"object"`
-
-	// Effect is the strongest effect of the changes, or Unchanged, NewMachinesOnly, Created or Deleted.
-	Effect string `json:"effect"`
-	Reboot bool   `json:"reboot"`
-
-	Current nodeops.System `json:"current,omitzero"`
-	Target  nodeops.System `json:"target,omitzero"`
-
-	Changes []fieldDiff `json:"changes,omitempty"`
-	Notes   []string    `json:"notes,omitempty"`
-}
-
-type fieldDiff struct {
-	Path   string            `json:"path"`
-	Type   configchange.Type `json:"type"`
-	Effect string            `json:"effect"`
-
-	// From and To have their secrets masked.
-	From any `json:"from,omitempty"`
-	To   any `json:"to,omitempty"`
-}
-
-// Effects in addition to those of package configchange.
-const (
-	unchanged = "Unchanged"
-	created   = "Created"
-	deleted   = "Deleted"
-
-	// newMachinesOnly is the effect of a pinned installer image that no running node installs.
-	newMachinesOnly = "NewMachinesOnly"
-)
-
-var impossible = configchange.Impossible.String()
 
 type diffOptions struct {
 	renderOptions
@@ -137,7 +99,7 @@ func (o *diffOptions) run(ctx context.Context) error {
 
 // compare prints its findings. If some are errors, it returns errFindings with the machines that it could compare,
 // which are nil if the input is invalid.
-func (o *diffOptions) compare(ctx context.Context) ([]machineDiff, error) {
+func (o *diffOptions) compare(ctx context.Context) ([]analysis.MachineDiff, error) {
 	found, subjects, err := o.selectMachines(ctx)
 	if err != nil {
 		return nil, err
@@ -146,7 +108,7 @@ func (o *diffOptions) compare(ctx context.Context) ([]machineDiff, error) {
 	if len(o.from) > 0 {
 		machines, err := o.compareWithFiles(ctx, subjects, found)
 
-		return machines, cmp.Or(err, found.tellAll(&o.inputOptions))
+		return machines, cmp.Or(err, o.tellAll(found))
 	}
 
 	c, _, err := o.connection.connect()
@@ -154,16 +116,16 @@ func (o *diffOptions) compare(ctx context.Context) ([]machineDiff, error) {
 		return nil, err
 	}
 
-	machines, err := compareWithNodes(ctx, c, subjects, found)
+	machines, err := analysis.CompareWithNodes(ctx, c, subjects, found)
 
-	return machines, cmp.Or(err, found.tellAll(&o.inputOptions))
+	return machines, cmp.Or(err, o.tellAll(found))
 }
 
 func (o *diffOptions) checkPossible(result diffResult) error {
 	var rejected []string
 
 	for _, m := range result.Machines {
-		if m.Effect == impossible {
+		if m.Effect == analysis.EffectImpossible {
 			rejected = append(rejected, m.Object.String())
 		}
 	}
@@ -179,55 +141,24 @@ func (r diffResult) text(out io.Writer) error {
 	var lines []string
 
 	for _, m := range r.Machines {
-		lines = append(lines, fmt.Sprintf("%s: %s", m.Object, m.Effect))
-
-		for _, line := range m.changeLines() {
-			lines = append(lines, "  "+line)
-		}
-
-		for _, note := range m.Notes {
-			lines = append(lines, "  Note: "+note)
-		}
+		lines = append(lines, m.Lines()...)
 	}
 
-	_, err := fmt.Fprintf(out, "%s\n\n%s\n", prose.Printable(strings.Join(lines, "\n")), r.summary())
+	_, err := fmt.Fprintf(out, "%s\n\n%s\n", prose.Printable(strings.Join(lines, "\n")), analysis.Summary(r.Machines))
 
 	return err
 }
 
-func (r diffResult) summary() string {
-	var changed, reboots int
+func (o *diffOptions) compareWithFiles(ctx context.Context, subjects []*inventory.Subject, found *analysis.Findings) ([]analysis.MachineDiff, error) {
+	base := o.renderOptions
+	base.files = o.from
 
-	for _, m := range r.Machines {
-		if m.Effect != unchanged {
-			changed++
-		}
-
-		if m.Reboot {
-			reboots++
-		}
+	baseFound, earlier, err := base.selectMachines(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("--from: %w", err)
 	}
 
-	return fmt.Sprintf("%d of %d change, %d with a reboot", changed, len(r.Machines), reboots)
-}
+	diffs := analysis.CompareFiles(analysis.Side{Findings: baseFound, Subjects: earlier}, analysis.Side{Findings: found, Subjects: subjects}, o.machine == "")
 
-// changeLines describes the Talos upgrade and each changed field.
-func (m machineDiff) changeLines() []string {
-	var lines []string
-
-	if m.Current != m.Target {
-		lines = append(lines, fmt.Sprintf("Talos %s -> %s", m.Current, m.Target))
-	}
-
-	for _, change := range m.Changes {
-		lines = append(lines, fmt.Sprintf("%s %s (%s)", change.Type, prose.InLine(change.Path), change.Effect))
-
-		for i, value := range []any{change.From, change.To} {
-			if encoded, err := json.Marshal(value); value != nil && err == nil {
-				lines = append(lines, fmt.Sprintf("  %c %s", "-+"[i], prose.Shorten(string(encoded))))
-			}
-		}
-	}
-
-	return lines
+	return diffs, o.tellAll(baseFound)
 }

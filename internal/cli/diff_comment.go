@@ -9,7 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // Size limits in bytes. GitHub accepts 65,536 characters, which leaves a pipeline room for its own text. The parts are small enough that the
@@ -21,12 +22,6 @@ const (
 	maxNotesSize    = 6_000
 	maxChangesSize  = 16_000
 )
-
-// effectOrder lists the effects that most need a review first, so that the size limit cuts them last.
-var effectOrder = []string{
-	impossible, deleted, configchange.Reinstall.String(), configchange.Reboot.String(), configchange.Try.String(),
-	configchange.Restart.String(), configchange.Immediate.String(), newMachinesOnly, created, unchanged,
-}
 
 // diffComment is the result of diff as a pull request comment.
 type diffComment struct {
@@ -51,7 +46,7 @@ func (c diffComment) write(out io.Writer) error {
 		section := "\n\n" + group.markdown()
 
 		if len(comment)+len(section) > maxCommentSize {
-			comment += fmt.Sprintf("\n\nThe size limit of a comment leaves out %s. Run diff with text output to see all changes.", plural(len(groups)-i, "more group"))
+			comment += fmt.Sprintf("\n\nThe size limit of a comment leaves out %s. Run diff with text output to see all changes.", prose.Plural(len(groups)-i, "more group"))
 
 			break
 		}
@@ -73,17 +68,40 @@ func (c diffComment) overview() string {
 	}
 
 	if len(c.result.Machines) > 0 {
-		blocks = append(blocks, "**"+c.result.summary()+"**", effectTable(c.result.Machines))
+		blocks = append(blocks, "**"+analysis.Summary(c.result.Machines)+"**", effectTable(c.result.Machines))
 	}
 
 	if c.messages != "" {
-		blocks = append(blocks, "#### Messages", codeList(strings.Split(strings.TrimSpace(c.messages), "\n"), maxMessagesSize))
+		blocks = append(blocks, "#### Messages", codeList(bySeverity(c.messages), maxMessagesSize))
 	}
 
 	return strings.Join(blocks, "\n\n")
 }
 
-func effectTable(machines []machineDiff) string {
+// bySeverity returns the lines of the messages with errors first and notes last, so that the size limit cuts the least important.
+func bySeverity(messages string) []string {
+	var errors, warnings, notes []string
+
+	group := &notes
+
+	// A line without a prefix continues the previous message.
+	for line := range strings.SplitSeq(strings.TrimSpace(messages), "\n") {
+		switch prefix, _, _ := strings.Cut(line, ": "); analysis.Severity(prefix) {
+		case analysis.SeverityError:
+			group = &errors
+		case analysis.SeverityWarning:
+			group = &warnings
+		case "note":
+			group = &notes
+		}
+
+		*group = append(*group, line)
+	}
+
+	return slices.Concat(errors, warnings, notes)
+}
+
+func effectTable(machines []analysis.MachineDiff) string {
 	counts := map[string]int{}
 	for _, m := range machines {
 		counts[m.Effect]++
@@ -91,7 +109,7 @@ func effectTable(machines []machineDiff) string {
 
 	rows := []string{"| Effect | Machine configs |", "|---|--:|"}
 
-	for _, effect := range effectOrder {
+	for _, effect := range analysis.EffectOrder {
 		if counts[effect] > 0 {
 			rows = append(rows, fmt.Sprintf("| %s | %d |", effect, counts[effect]))
 		}
@@ -101,17 +119,17 @@ func effectTable(machines []machineDiff) string {
 }
 
 // groupMachines returns the groups in effectOrder. It omits unchanged machines without notes.
-func groupMachines(machines []machineDiff) []*diffGroup {
+func groupMachines(machines []analysis.MachineDiff) []*diffGroup {
 	var groups []*diffGroup
 
 	byContent := map[string]*diffGroup{}
 
 	for _, m := range machines {
-		if m.Effect == unchanged && len(m.Notes) == 0 {
+		if m.Effect == analysis.EffectUnchanged && len(m.Notes) == 0 {
 			continue
 		}
 
-		changes := m.changeLines()
+		changes := m.ChangeLines()
 		key := fmt.Sprintf("%s %q %q", m.Effect, changes, m.Notes)
 
 		if byContent[key] == nil {
@@ -123,14 +141,14 @@ func groupMachines(machines []machineDiff) []*diffGroup {
 	}
 
 	slices.SortStableFunc(groups, func(a, b *diffGroup) int {
-		return cmp.Compare(slices.Index(effectOrder, a.effect), slices.Index(effectOrder, b.effect))
+		return cmp.Compare(slices.Index(analysis.EffectOrder, a.effect), slices.Index(analysis.EffectOrder, b.effect))
 	})
 
 	return groups
 }
 
 func (g *diffGroup) markdown() string {
-	blocks := []string{fmt.Sprintf("#### %s: %s", g.effect, plural(len(g.names), "machine config")), codeList(g.names, maxNamesSize)}
+	blocks := []string{fmt.Sprintf("#### %s: %s", g.effect, prose.Plural(len(g.names), "machine config")), codeList(g.names, maxNamesSize)}
 
 	if len(g.changes) > 0 {
 		blocks = append(blocks, codeBlock(g.changes, maxChangesSize))

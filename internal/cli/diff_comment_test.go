@@ -13,6 +13,7 @@ import (
 
 	. "github.com/onsi/gomega"
 
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
@@ -25,7 +26,7 @@ var markupFragments = []string{
 	"\x00", "\xff", "\u2028", "\u202e", "é", strings.Repeat("long", 200),
 }
 
-// commentLine matches everything that a comment may have outside of code.
+// commentLine matches every line that a pull request comment may have outside of code spans and blocks.
 var commentLine = regexp.MustCompile(`^(|### Machine config changes|#### Messages|#### [A-Za-z]+: \d+ machine configs?|Notes:|- and \d+ more` +
 	`|\*\*\d+ of \d+ change, \d+ with a reboot\*\*|\*\*The comparison is incomplete\.\*\* Fix the errors below\.` +
 	`|\| Effect \| Machine configs \||\|---\|--:\||\| [A-Za-z]+ \| \d+ \||The size limit of a comment [a-zA-Z0-9 .]+)$`)
@@ -74,17 +75,17 @@ func expectOnlyCode(t *testing.T, comment string) {
 	}
 }
 
-// commentWith returns a comment in which every string from the input comes from text.
+// commentWith returns a pull request comment in which every user-controlled string is text.
 func commentWith(t *testing.T, machines int, text func() string) string {
 	t.Helper()
 
 	comment := diffComment{messages: text(), incomplete: true}
 
 	for i := range machines {
-		comment.result.Machines = append(comment.result.Machines, machineDiff{
-			Object: manifest.Ref{Kind: "Machine", Namespace: text(), Name: text()}, Effect: effectOrder[i%len(effectOrder)],
+		comment.result.Machines = append(comment.result.Machines, analysis.MachineDiff{
+			Object: manifest.Ref{Kind: "Machine", Namespace: text(), Name: text()}, Effect: analysis.EffectOrder[i%len(analysis.EffectOrder)],
 			Target: nodeops.System{Version: text()}, Notes: []string{text(), text()},
-			Changes: []fieldDiff{{Path: text(), From: text(), To: map[string]any{text(): text()}}},
+			Changes: []analysis.FieldDiff{{Path: text(), From: text(), To: map[string]any{text(): text()}}},
 		})
 	}
 
@@ -95,7 +96,7 @@ func commentWith(t *testing.T, machines int, text func() string) string {
 	return out.String()
 }
 
-func TestCommentKeepsInputAsText(t *testing.T) {
+func TestMarkdownDiffEscapesUserInput(t *testing.T) {
 	for seed := range uint64(200) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
@@ -124,19 +125,19 @@ func FuzzDiffComment(f *testing.F) {
 	})
 }
 
-func TestCommentForLargeFleet(t *testing.T) {
+func TestMarkdownDiffOfALargeClusterFitsIntoAComment(t *testing.T) {
 	var (
 		comment diffComment
 		out     strings.Builder
 	)
 
 	for i := range 5000 {
-		own := machineDiff{Object: manifest.Ref{Name: fmt.Sprint("host-", i)}, Effect: "Immediate", Changes: []fieldDiff{{Path: "hostname", To: i}}}
-		alike := machineDiff{Object: manifest.Ref{Name: fmt.Sprint("worker-", i)}, Effect: "Reboot", Reboot: true, Changes: []fieldDiff{{Path: "udev"}}}
+		own := analysis.MachineDiff{Object: manifest.Ref{Name: fmt.Sprint("host-", i)}, Effect: "Immediate", Changes: []analysis.FieldDiff{{Path: "hostname", To: i}}}
+		alike := analysis.MachineDiff{Object: manifest.Ref{Name: fmt.Sprint("worker-", i)}, Effect: "Reboot", Reboot: true, Changes: []analysis.FieldDiff{{Path: "udev"}}}
 		comment.result.Machines = append(comment.result.Machines, own, alike)
 	}
 
-	comment.result.Machines = append(comment.result.Machines, machineDiff{Effect: impossible, Notes: []string{"the remedy"}})
+	comment.result.Machines = append(comment.result.Machines, analysis.MachineDiff{Effect: analysis.EffectImpossible, Notes: []string{"the remedy"}})
 
 	g := NewWithT(t)
 	g.Expect(comment.write(&out)).To(Succeed())
@@ -144,7 +145,7 @@ func TestCommentForLargeFleet(t *testing.T) {
 	g.Expect(out.String()).To(MatchRegexp(`(?s)\| Immediate \| 5000 \|.*the remedy.*Reboot: 5000 machine configs.*- and 49\d\d more.*leaves out \d+ more groups`))
 }
 
-func TestCommentOfFiles(t *testing.T) {
+func TestMarkdownDiffReportsChangesAndErrorsInFiles(t *testing.T) {
 	const demo = "../../examples/demo"
 
 	g, head := NewWithT(t), t.TempDir()

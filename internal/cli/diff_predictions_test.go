@@ -63,7 +63,7 @@ func TestSkippedSubdirectoryIsReported(t *testing.T) {
 	g.Expect(errOut).To(BeEmpty())
 }
 
-func TestDiffVersionSteps(t *testing.T) {
+func TestDiffPredictsWhichVersionChangesAreAllowed(t *testing.T) {
 	const (
 		plain, pinned = "subdirectory/before/cluster.yaml", "pinned-installer/before.yaml"
 		workers       = "      version: v1.35.2"
@@ -153,7 +153,7 @@ func TestImpossibleChangeFailsOnlyOnRequest(t *testing.T) {
 	}
 }
 
-func TestValidateVersions(t *testing.T) {
+func TestValidateReportsInconsistentVersionsAndImages(t *testing.T) {
 	const runningMachine = `apiVersion: cluster.x-k8s.io/v1beta2
 kind: Machine
 metadata: {name: w1}

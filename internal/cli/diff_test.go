@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 )
 
-func TestDiffEffects(t *testing.T) {
+func TestDiffPredictsTheEffectOfEachConfigChange(t *testing.T) {
 	for name, want := range map[string]string{
 		"only-key-replaced": `(?s)keys \(Impossible\).*add the new key in another slot, wait for the reboot, then remove the old key.* 0 with a reboot`,
 		"trusted-root":      `(?s)TrustedRootsConfig/registry-ca \(Reboot\).*2 of 2 change, 2 with a reboot`,
@@ -34,7 +34,7 @@ func TestDiffEffects(t *testing.T) {
 	}
 }
 
-func TestDiffBetweenFiles(t *testing.T) {
+func TestDiffComparesTwoSetsOfManifestFiles(t *testing.T) {
 	const base = "../../examples/demo"
 
 	tests := map[string]struct{ from, to, extra, want string }{

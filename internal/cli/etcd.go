@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/snapshot"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -50,7 +51,7 @@ With that value, it deletes the Machines first. If the command is interrupted, r
 	})
 	restore.Flags().StringVar(&options.confirm, "confirm", "", "delete all control-plane Machines; run the command without it to get the value")
 	restore.Flags().BoolVar(&options.skipCACheck, "skip-ca-check", false, "accept a snapshot in which the Cluster's Kubernetes CA is not found")
-	restore.Flags().BoolVar(&options.acceptVolumeLoss, "accept-volume-loss", false, "proceed although Longhorn volumes are stored only on control-plane nodes")
+	restore.Flags().BoolVar(&options.acceptVolumeLoss, "accept-volume-loss", false, "proceed although Longhorn volumes would be lost, or the snapshot's replicas are unknown")
 
 	command.AddCommand(restore, etcdSubcommand(streams, (*etcdCommand).snapshot, &cobra.Command{
 		Use: "snapshot FILE", Short: "Save a verified etcd snapshot to a new file",
@@ -101,7 +102,7 @@ func (e *etcdCommand) snapshot(ctx context.Context, file string) error {
 		return usagef("%s already exists; choose another file", file)
 	}
 
-	nodes, err := connectNodes(ctx, e.client, e.pool, e.cluster)
+	nodes, err := analysis.ConnectNodes(ctx, e.client, e.pool, e.cluster)
 	if err != nil {
 		return err
 	}

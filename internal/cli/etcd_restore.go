@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/snapshot"
@@ -106,6 +107,10 @@ func (r *restoration) begin(ctx context.Context) error {
 		}
 	case r.apiServerResponds(ctx):
 		return fmt.Errorf("etcd of Cluster %s is alive: its API server responds, although it has no control-plane Machines. Nothing was changed", r.cluster.Name)
+	case r.progress() != r.checksum:
+		if err := r.checkVolumes(ctx); err != nil {
+			return err
+		}
 	}
 
 	if err := r.protectWorkers(ctx); err != nil {
@@ -146,7 +151,7 @@ func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 		return false, nil
 	}
 
-	nodes, err := connectNodes(ctx, r.client, r.pool, r.cluster)
+	nodes, err := analysis.ConnectNodes(ctx, r.client, r.pool, r.cluster)
 	if err != nil {
 		return false, err
 	}

@@ -12,9 +12,10 @@ import (
 	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/longhorn"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/snapshot"
-	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 	"github.com/maesh-dev/ichor/internal/workload"
 )
@@ -25,7 +26,7 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 		return fmt.Errorf("unpause Cluster %s and TalosControlPlane %s first", r.cluster.Name, r.tcp.Name)
 	}
 
-	bundle, err := readBundle(ctx, r.client, r.cluster)
+	bundle, err := analysis.ReadBundle(ctx, r.client, r.cluster)
 	if err != nil {
 		return err
 	}
@@ -42,19 +43,43 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 		return err
 	}
 
-	return r.checkVolumesSurvive(workload.ReadStorage(ctx, r.client, client.ObjectKeyFromObject(r.cluster)), machines)
+	return r.checkVolumes(ctx)
 }
 
-// checkVolumesSurvive finds nothing if Longhorn cannot be read, as without quorum. The confirmation warns of that case.
-func (r *restoration) checkVolumesSurvive(state *storage.State, machines []clusterv1.Machine) error {
-	var nodes []string
-	for i := range machines {
-		nodes = append(nodes, machines[i].Status.NodeRef.Name)
+// checkVolumes evaluates the replicas that the snapshot lists, because Longhorn treats all others as orphans after the restore.
+func (r *restoration) checkVolumes(ctx context.Context) error {
+	if r.acceptVolumeLoss {
+		return nil
 	}
 
-	if lost := state.LostWith(nodes); len(lost) > 0 && !r.acceptVolumeLoss {
-		return fmt.Errorf("the restore would destroy all data of the Longhorn volumes that only control-plane nodes store: %s; "+
-			"back them up or move their replicas to workers, or pass --accept-volume-loss", prose.Names(lost))
+	stored, err := snapshot.Values(r.file.Name(), longhorn.IsVolumeKey)
+	if err != nil {
+		return fmt.Errorf("%s: %w; use another snapshot", r.file.Name(), err)
+	}
+
+	restored, err := longhorn.StoredState(stored)
+	if err != nil {
+		return fmt.Errorf("the Longhorn replicas in %s are unknown: %w; back up the volumes, and pass --accept-volume-loss", r.file.Name(), err)
+	}
+
+	workers, err := r.workers(ctx)
+	if err != nil {
+		return err
+	}
+
+	var remaining []string
+
+	for i := range workers {
+		if worker := &workers[i]; worker.Status.NodeRef.IsDefined() && worker.DeletionTimestamp.IsZero() {
+			remaining = append(remaining, worker.Status.NodeRef.Name)
+		}
+	}
+
+	current := workload.ReadStorage(ctx, r.client, client.ObjectKeyFromObject(r.cluster))
+
+	if lost := restored.LostByRestore(remaining, current); len(lost) > 0 {
+		return fmt.Errorf("the restore would lose the Longhorn volumes of which the snapshot lists no replica that is still on a worker: %s; "+
+			"moving replicas now does not help, so use a later snapshot, or back up the volumes and pass --accept-volume-loss", prose.Names(lost))
 	}
 
 	return nil
@@ -92,7 +117,7 @@ func (r *restoration) checkOwnSnapshot(ca []byte) error {
 // checkTalosAPI verifies that this host could upload the snapshot. That is possible only while the cluster is up: otherwise all nodes
 // may be off.
 func (r *restoration) checkTalosAPI(ctx context.Context, machines []clusterv1.Machine) error {
-	nodes, err := connectNodes(ctx, r.client, r.pool, r.cluster)
+	nodes, err := analysis.ConnectNodes(ctx, r.client, r.pool, r.cluster)
 	if err != nil || !r.apiServerResponds(ctx) {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,11 +22,11 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
-	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/test/framework/etcdfile"
 )
 
-// restoreTest is a Cluster with one control-plane Machine and without controllers.
+// restoreTest is a fixture for the etcd restore command: a Cluster with one control-plane Machine, and no controllers.
 type restoreTest struct {
 	*WithT
 
@@ -42,18 +41,28 @@ type restoreTest struct {
 func newRestoreTest(t *testing.T, bundle *secrets.Bundle) *restoreTest {
 	t.Helper()
 
-	r := &restoreTest{WithT: NewWithT(t), t: t, ca: bundle.Certs.K8s.Crt, file: filepath.Join(t.TempDir(), "snapshot")}
+	r := &restoreTest{WithT: NewWithT(t), t: t, ca: bundle.Certs.K8s.Crt}
 	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "team", Name: "cp", Annotations: map[string]string{controlplanev1.BootstrapAnnotation: `{"machine":"old","done":true}`},
 	}}
 
 	r.client, r.cluster = newManagementCluster(r, bundle, tcp, newControlPlaneMachine("old"))
-	r.write(r.ca)
+	r.write(r.ca, nil)
 
 	return r
 }
 
-func (r *restoreTest) write(content []byte) {
+// write saves an etcd snapshot that contains a CA and other keys.
+func (r *restoreTest) write(ca []byte, values map[string]string) {
+	history := []etcdfile.Change{{Key: "/registry/configmaps/default/kube-root-ca.crt", Value: string(ca)}}
+	for key, value := range values {
+		history = append(history, etcdfile.Change{Key: key, Value: value})
+	}
+
+	r.file = etcdfile.Write(r.t, history...)
+}
+
+func (r *restoreTest) writeBytes(content []byte) {
 	sum := sha256.Sum256(content)
 	r.Expect(os.WriteFile(r.file, slices.Concat(content, sum[:]), 0o600)).To(Succeed())
 }
@@ -78,7 +87,7 @@ func (r *restoreTest) machines() []clusterv1.Machine {
 	return list.Items
 }
 
-// run interrupts the command at its first wait.
+// run runs the etcd restore command, and interrupts it at its first wait.
 func (r *restoreTest) run() error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -110,11 +119,12 @@ func TestRestoreChangesNothingUnlessItCanSucceed(t *testing.T) {
 		want   string
 	}{
 		"no confirmation":             {func(r *restoreTest) { r.options.confirm = "" }, "--confirm=c-"},
-		"confirmed for another file":  {func(r *restoreTest) { r.write(append([]byte("x"), r.ca...)) }, "--confirm=c-"},
+		"confirmed for another file":  {func(r *restoreTest) { r.write(append([]byte("x"), r.ca...), nil) }, "--confirm=c-"},
 		"a missing file":              {func(r *restoreTest) { r.file += ".missing" }, "no such file"},
 		"a truncated file":            {func(r *restoreTest) { r.Expect(os.Truncate(r.file, 100)).To(Succeed()) }, "truncated or corrupt"},
-		"another cluster's snapshot":  {func(r *restoreTest) { r.write([]byte("other")) }, "from another cluster"},
-		"the CA check can be skipped": {func(r *restoreTest) { r.write([]byte("other")); r.options.skipCACheck = true }, "--confirm=c-"},
+		"another cluster's snapshot":  {func(r *restoreTest) { r.write([]byte("other"), nil) }, "from another cluster"},
+		"the CA check can be skipped": {func(r *restoreTest) { r.write([]byte("other"), nil); r.options.skipCACheck = true }, "--confirm=c-"},
+		"a file that is no database":  {func(r *restoreTest) { r.writeBytes(r.ca) }, "open the etcd database"},
 		"a paused Cluster":            {func(r *restoreTest) { r.cluster.Spec.Paused = new(true) }, "unpause"},
 		"confirmed before an earlier restore": {func(r *restoreTest) {
 			r.edit(func(tcp *controlplanev1.TalosControlPlane) {
@@ -145,7 +155,7 @@ func TestRestoreChangesNothingUnlessItCanSucceed(t *testing.T) {
 	}
 }
 
-func TestRestoreResumes(t *testing.T) {
+func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 	const foreignHook = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/other"
 
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
@@ -184,7 +194,7 @@ func TestRestoreResumes(t *testing.T) {
 	r.Expect(r.machines()).To(ConsistOf(HaveField("Name", "new")))
 }
 
-func TestRestoreHoldsUntilTheOldAPIServerStops(t *testing.T) {
+func TestEtcdRestoreWaitsUntilTheOldAPIServerStops(t *testing.T) {
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
 	r.reportHold()
 	r.confirm()
@@ -239,16 +249,53 @@ func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
 	r.Expect(skipped).To(Equal(map[string]string{"idle": skippedForRestore, "operating": skippedForRestore, "pinned": "by the user"}))
 }
 
-func TestRestoreNeedsConsentToDestroyAVolume(t *testing.T) {
-	volume, replica := storage.Volume{Metadata: storage.Metadata{Name: "data"}}, storage.Replica{}
-	replica.Spec.VolumeName, replica.Spec.NodeID, replica.Spec.HealthyAt = "data", "node", "earlier"
-	state := storage.NewState(&storage.Objects{Volumes: []storage.Volume{volume}, Replicas: []storage.Replica{replica}})
+// The workload cluster's API is unreachable in all cases, as it is when etcd has no quorum.
+func TestRestoreNeedsConsentToLoseAVolume(t *testing.T) {
+	const (
+		volumeKey  = "/registry/longhorn.io/volumes/longhorn-system/data"
+		replicaKey = "/registry/longhorn.io/replicas/longhorn-system/data-r"
+		volume     = `{"apiVersion": "longhorn.io/v1beta2", "metadata": {"name": "data"}}`
+	)
 
-	machines := []clusterv1.Machine{{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: "node"}}}}
-	g, r := NewWithT(t), &restoration{}
+	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
+	replicaOn := func(node string) string {
+		return `{"apiVersion": "longhorn.io/v1beta2", "metadata": {"name": "data-r"},
+			"spec": {"volumeName": "data", "nodeID": "` + node + `", "active": true, "healthyAt": "earlier"}}`
+	}
 
-	g.Expect(r.checkVolumesSurvive(state, machines)).To(MatchError(ContainSubstring("store: data; back them up")))
+	for name, test := range map[string]struct {
+		replica    string
+		noMachines bool
+		want       string
+	}{
+		"on a worker":                    {replica: replicaOn("worker"), want: "--confirm="},
+		"on the control plane":           {replica: replicaOn("old"), want: "still on a worker: data;"},
+		"on a worker that was deleted":   {replica: replicaOn("gone"), want: "still on a worker: data;"},
+		"the control plane is lost":      {replica: replicaOn("old"), noMachines: true, want: "still on a worker: data;"},
+		"encrypted":                      {replica: "k8s:enc:secretbox:v1:key2:abc", want: "are unknown: " + replicaKey + " is encrypted"},
+		"in another version of Longhorn": {replica: `{"apiVersion": "longhorn.io/v1beta1"}`, want: "are unknown: " + replicaKey + " has API version"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRestoreTest(t, bundle)
+			r.write(r.ca, map[string]string{volumeKey: volume, replicaKey: test.replica})
 
-	r.acceptVolumeLoss = true
-	g.Expect(r.checkVolumesSurvive(state, machines)).To(Succeed())
+			worker := newControlPlaneMachine("worker")
+			worker.Status.NodeRef.Name = "worker"
+			delete(worker.Labels, clusterv1.MachineControlPlaneLabel)
+			r.Expect(r.client.Create(t.Context(), worker)).To(Succeed())
+
+			next := "--confirm="
+			if test.noMachines {
+				next = "has not finished"
+
+				r.Expect(r.client.Delete(t.Context(), newControlPlaneMachine("old"))).To(Succeed())
+			}
+
+			r.Expect(r.run()).To(MatchError(ContainSubstring(test.want)))
+			r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
+
+			r.options.acceptVolumeLoss = true
+			r.Expect(r.run()).To(MatchError(ContainSubstring(next)))
+		})
+	}
 }

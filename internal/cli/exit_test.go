@@ -17,6 +17,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -31,7 +32,7 @@ func closedPort() string {
 	return server.Listener.Addr().String()
 }
 
-func TestExitCodesOfUnreachableAPIServer(t *testing.T) {
+func TestUnreachableAPIServerYieldsTheExpectedExitCodes(t *testing.T) {
 	const kubeconfig = `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c}}],
 clusters: [{name: c, cluster: {server: "http://%s"}}]}`
 
@@ -51,7 +52,7 @@ clusters: [{name: c, cluster: {server: "http://%s"}}]}`
 	}
 }
 
-func TestExitCodeOfUnreachableMirror(t *testing.T) {
+func TestUnreachableRegistryMirrorYieldsTheExpectedExitCode(t *testing.T) {
 	g := NewWithT(t)
 	manifests, _, _ := strings.Cut(mirroredCluster, `  - {host: "%[1]s"`)
 
@@ -62,7 +63,7 @@ func TestExitCodeOfUnreachableMirror(t *testing.T) {
 	g.Expect(out.String()).To(ContainSubstring("cannot be queried"))
 }
 
-func TestExitCodesOfUnreachableNode(t *testing.T) {
+func TestUnreachableTalosNodeYieldsTheExpectedExitCodes(t *testing.T) {
 	g := NewWithT(t)
 
 	poweredOff, err := talossim.ForTest(t, talossim.Options{}).NewNode(talossim.NodeOptions{Name: "cp"})
@@ -76,12 +77,12 @@ func TestExitCodesOfUnreachableNode(t *testing.T) {
 	machine.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: poweredOff.Address()}}
 	c, cluster := newManagementCluster(g, newSimulatedCluster(g).Bundle(), machine)
 
-	found := &findings{set: &manifest.Set{Machines: []*clusterv1.Machine{machine}}}
+	found := analysis.NewFindings(&manifest.Set{Machines: []*clusterv1.Machine{machine}})
 	subject := &inventory.Subject{Ref: manifest.Ref{Kind: "Machine", Namespace: "team", Name: "cp"}, Cluster: cluster, TalosConfig: &bootstrapv1.TalosConfig{}}
 	streams, _, _, messages := genericiooptions.NewTestIOStreams()
 
-	g.Expect(compareWithNodes(t.Context(), c, []*inventory.Subject{subject}, found)).To(BeEmpty())
-	g.Expect(exitCode(found.tellAll(&inputOptions{IOStreams: streams}))).To(Equal(ExitFindings))
+	g.Expect(analysis.CompareWithNodes(t.Context(), c, []*inventory.Subject{subject}, found)).To(BeEmpty())
+	g.Expect(exitCode((&inputOptions{IOStreams: streams}).tellAll(found))).To(Equal(ExitFindings))
 	g.Expect(messages.String()).To(ContainSubstring(poweredOff.Address()))
 
 	etcd := &etcdCommand{client: c, pool: talos.NewPool(talos.Options{}), cluster: cluster, out: io.Discard}

@@ -12,77 +12,18 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
-	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/text/suggest"
 )
 
 // ExplainResult is the output of the explain command.
 type ExplainResult struct {
-	Machine MachineRef `json:"machine"`
+	Machine analysis.MachineRef `json:"machine"`
 
 	// Values of the config, in the order of its documents.
-	Values []ExplainedValue `json:"values"`
-}
-
-// ExplainedValue is a value of a config and where it comes from.
-type ExplainedValue struct {
-	// Document is the Talos document, for example "UserVolumeConfig/longhorn"; "Config" is the legacy document.
-	Document string `json:"document"`
-
-	// Path is the value's JSON Pointer within the document.
-	Path string `json:"path"`
-
-	// Value is the value as a string, or a mask for a secret.
-	Value string `json:"value"`
-
-	// Secret is true for a value that is masked unless --show-secrets is given.
-	Secret bool `json:"secret,omitempty"`
-
-	// SetBy is the source that last set the value.
-	SetBy Origin `json:"setBy"`
-
-	// Covered lists the overridden values, most recent first.
-	Covered []CoveredValue `json:"covered,omitempty"`
-}
-
-// CoveredValue is a value that a later layer overrode.
-type CoveredValue struct {
-	Value string `json:"value"`
-	SetBy Origin `json:"setBy"`
-}
-
-// Origin identifies the source of a value.
-type Origin struct {
-	Layer        machineconfig.Layer `json:"layer"`
-	manifest.Ref `json:",inline"`
-
-	// Path is the field within the object. It is omitted for the whole object.
-	Path string `json:"path,omitempty"`
-
-	// Location is the position in the input files. It is omitted if the object is not in them.
-	Location *manifest.Location `json:"location,omitempty"`
-}
-
-// String formats the origin, for example "Pool layer, TalosConfigPatch default/gpu spec.documents[0] (gpu.yaml:12)" or "Base
-// layer, Talos v1.14 defaults".
-func (o Origin) String() string {
-	if o.Kind == machineconfig.KindTalos {
-		return fmt.Sprintf("%s layer, %s %s %s", o.Layer, o.Kind, o.Name, o.Path)
-	}
-
-	text := fmt.Sprintf("%s layer, %s", o.Layer, o.Ref)
-	if o.Path != "" {
-		text += " " + o.Path
-	}
-
-	if o.Location != nil {
-		text += fmt.Sprintf(" (%s:%d)", o.Location.File, o.Location.Line)
-	}
-
-	return text
+	Values []analysis.ExplainedValue `json:"values"`
 }
 
 type explainOptions struct {
@@ -163,11 +104,11 @@ func (o *explainOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	found := &findings{set: set}
-	found.addProblems()
+	found := analysis.NewFindings(set)
+	found.AddProblems()
 
 	if set.Failed() {
-		return found.tellAll(&o.inputOptions)
+		return o.tellAll(found)
 	}
 
 	subject, err := o.subject(set, o.machine)
@@ -177,9 +118,9 @@ func (o *explainOptions) run(ctx context.Context) error {
 
 	rendered, err := inventory.NewRenderer(set).Render(subject, true)
 	if err != nil {
-		found.addRender(subject, err)
+		found.AddRender(subject, err)
 
-		return found.tellAll(&o.inputOptions)
+		return o.tellAll(found)
 	}
 
 	newThrowaways(&o.inputOptions).tell(subject, rendered)
@@ -189,11 +130,11 @@ func (o *explainOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	result := ExplainResult{Machine: machineRef(subject, rendered), Values: []ExplainedValue{}}
+	result := ExplainResult{Machine: analysis.NewMachineRef(subject, rendered), Values: []analysis.ExplainedValue{}}
 
 	for _, leaf := range rendered.Provenance.Leaves {
 		if where.covers(leaf) {
-			result.Values = append(result.Values, o.explained(set, subject, leaf, &rendered))
+			result.Values = append(result.Values, analysis.Explain(set, subject, leaf, &rendered, o.showSecrets))
 		}
 	}
 
@@ -210,8 +151,8 @@ func (p place) instead(leaves []machineconfig.Leaf) string {
 	var paths []string
 
 	for _, leaf := range leaves {
-		value := ExplainedValue{Document: leaf.Document, Path: leaf.Path, Value: leaf.Value.String()}
-		if p.document != "" && p.pointer != "" && (place{document: p.document}).covers(leaf) && !value.identifies() {
+		value := analysis.ExplainedValue{Document: leaf.Document, Path: leaf.Path, Value: leaf.Value.String()}
+		if p.document != "" && p.pointer != "" && (place{document: p.document}).covers(leaf) && !value.Identifies() {
 			paths = append(paths, leaf.Document+":"+leaf.Path)
 		}
 	}
@@ -255,38 +196,6 @@ func documentNames(leaves []machineconfig.Leaf) []string {
 	return names
 }
 
-func (o *explainOptions) explained(set *manifest.Set, subject *inventory.Subject, leaf machineconfig.Leaf, rendered *inventory.Result) ExplainedValue {
-	show := func(value merge.Value) string {
-		if o.showSecrets {
-			return value.Reveal()
-		}
-
-		return rendered.Steady(value.String())
-	}
-
-	value := ExplainedValue{
-		Document: leaf.Document, Path: leaf.Path, Value: show(leaf.Value), Secret: leaf.Secret, SetBy: originOf(set, subject, leaf.SetBy),
-	}
-
-	for _, covered := range leaf.Covered {
-		value.Covered = append(value.Covered, CoveredValue{Value: show(covered.Value), SetBy: originOf(set, subject, covered.Source)})
-	}
-
-	return value
-}
-
-func originOf(set *manifest.Set, subject *inventory.Subject, source machineconfig.Source) Origin {
-	ref, path := subject.Object(source)
-	origin := Origin{Layer: source.Layer, Ref: ref, Path: path}
-
-	if object := set.Object(ref); object != nil {
-		location := object.At(path)
-		origin.Location = &location
-	}
-
-	return origin
-}
-
 func (r ExplainResult) text(out io.Writer) error {
 	var b strings.Builder
 
@@ -295,7 +204,7 @@ func (r ExplainResult) text(out io.Writer) error {
 	document := ""
 
 	for _, value := range r.Values {
-		if len(r.Values) > 1 && value.identifies() {
+		if len(r.Values) > 1 && value.Identifies() {
 			continue
 		}
 
@@ -314,18 +223,6 @@ func (r ExplainResult) text(out io.Writer) error {
 	_, err := io.WriteString(out, b.String())
 
 	return err
-}
-
-// identifies reports whether the value is a document's apiVersion, kind or name.
-func (v ExplainedValue) identifies() bool {
-	switch v.Path {
-	case "/apiVersion", "/kind":
-		return v.Document != merge.LegacyKind
-	case "/name":
-		return strings.HasSuffix(v.Document, "/"+v.Value)
-	default:
-		return false
-	}
 }
 
 // oneLine keeps a value of several lines from breaking the layout.

@@ -15,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/images"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/schematic"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // ImagesResult is the output of the images command.
@@ -74,7 +76,7 @@ func (o *imagesOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	list, checker, renderer := images.NewList(), &images.Checker{}, inventory.NewRenderer(found.set)
+	list, checker, renderer := images.NewList(), &images.Checker{}, inventory.NewRenderer(found.Set())
 	renderer.StandIns = true
 
 	for _, subject := range subjects {
@@ -84,7 +86,7 @@ func (o *imagesOptions) run(ctx context.Context) error {
 		}
 
 		if err != nil {
-			found.addRender(subject, err)
+			found.AddRender(subject, err)
 		}
 
 		for _, skipped := range rendered.StandIns {
@@ -98,7 +100,7 @@ func (o *imagesOptions) run(ctx context.Context) error {
 		}
 	}
 
-	if err := found.tellAll(&o.inputOptions); err != nil {
+	if err := o.tellAll(found); err != nil {
 		return err
 	}
 
@@ -110,6 +112,12 @@ func (o *imagesOptions) add(list images.List, checker *images.Checker, subject *
 	own := images.List{Images: sets.New[string](), Warnings: list.Warnings}
 	if err := own.Add(rendered.Bytes, rendered.ClusterConfig, subject.Machine.Labels); err != nil {
 		return err
+	}
+
+	if config := rendered.ClusterConfig; config != nil {
+		for option, warning := range schematic.QuotedOptions(&config.Spec.Talos) {
+			list.Warnings.Insert(fmt.Sprintf("TalosClusterConfig %s/%s: %s: %s", config.Namespace, config.Name, option, warning))
+		}
 	}
 
 	list.Images.Insert(own.Images.UnsortedList()...)
@@ -139,7 +147,7 @@ func (o *imagesOptions) print(result ImagesResult) error {
 			lines = append(lines, each.Image+": "+each.Problem)
 		}
 
-		lines = append(lines, fmt.Sprintf("%s checked, %d unavailable", plural(len(result.Images), "image"), len(result.Unavailable)))
+		lines = append(lines, fmt.Sprintf("%s checked, %d unavailable", prose.Plural(len(result.Images), "image"), len(result.Unavailable)))
 	}
 
 	err := o.output.write(o.Out, result, func(out io.Writer) error {

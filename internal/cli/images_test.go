@@ -37,7 +37,7 @@ spec:
 
 const mirrorSecret = "---\n{apiVersion: v1, kind: Secret, metadata: {name: mirror}, stringData: {password: %q, ca.crt: %q}}\n"
 
-// startMirror serves the kubelet's image to the holder of a token, which it issues for one password.
+// startMirror starts a registry mirror that serves the kubelet image. It requires a token, which it issues for one password.
 func startMirror(t *testing.T) *httptest.Server {
 	t.Helper()
 
@@ -61,7 +61,7 @@ func startMirror(t *testing.T) *httptest.Server {
 	return server
 }
 
-func TestImagesCheck(t *testing.T) {
+func TestImagesCheckReportsImagesThatAMirrorLacks(t *testing.T) {
 	g, mirror := NewWithT(t), startMirror(t)
 	host, ca := mirror.Listener.Addr().String(), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: mirror.Certificate().Raw})
 
@@ -82,4 +82,20 @@ func TestImagesCheck(t *testing.T) {
 		ContainSubstring("check the credentials of host "+host), Not(ContainSubstring("stale-password"))))
 
 	g.Expect(check("", ExitUsage)).To(ContainSubstring("--check needs the registry credentials"))
+}
+
+func TestImagesCheckTrustsTheConfiguredRootCAs(t *testing.T) {
+	const roots = "---\n{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: roots}, spec: {layer: Cluster, clusterName: c, " +
+		"documents: [{kind: TrustedRootsConfig, trustedRootsConfig: {name: mirror, certificates: %q}}]}}\n"
+
+	g, mirror := NewWithT(t), startMirror(t)
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: mirror.Certificate().Raw})
+	cluster := strings.Replace(fmt.Sprintf(mirroredCluster, mirror.Listener.Addr()), ", tls: {caSecretRef: {name: mirror}}", "", 1) +
+		fmt.Sprintf(mirrorSecret, "right-password", "")
+
+	_, out, _ := runCLI("images", "--check", "-f", tempFile(t, cluster))
+	g.Expect(out).To(MatchRegexp("kubelet.*certificate"))
+
+	_, out, _ = runCLI("images", "--check", "-f", tempFile(t, cluster+fmt.Sprintf(roots, ca)))
+	g.Expect(out).To(And(ContainSubstring("3 images checked, 2 unavailable"), Not(ContainSubstring("kubelet"))))
 }

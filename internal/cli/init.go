@@ -26,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/talos"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // maxClusterNameLength leaves room for the suffixes of the names of hosts and Machines.
@@ -95,24 +96,41 @@ func (o *initOptions) validateNames() error {
 	var known bool
 
 	o.Encryption, known = keySources[o.encrypt]
-	entries, _ := os.ReadDir(o.directory) // Any other problem shows when the folder is written.
+
+	if err := checkNewCluster(o.Name, o.Namespace); err != nil {
+		return err
+	}
 
 	switch {
-	case len(validation.IsDNS1123Label(o.Name)) > 0 || len(o.Name) > maxClusterNameLength:
-		return usagef("the cluster name is %q: use at most %d lowercase letters, digits and hyphens", o.Name, maxClusterNameLength)
-	case len(validation.IsDNS1123Label(o.Namespace)) > 0:
-		return usagef("--namespace is %q: use lowercase letters, digits and hyphens", o.Namespace)
 	case !known:
 		return usagef("--encrypt is %q: must be node-id or tpm", o.encrypt)
 	case o.Endpoint != "" && !rules.IsHost(o.Endpoint):
 		return usagef("--endpoint is %q: must be an address or a DNS name, without a port", o.Endpoint)
 	case slices.ContainsFunc(o.Extensions, func(name string) bool { return !strings.Contains(name, "/") }):
 		return usagef("--extension needs full names, such as siderolabs/iscsi-tools")
-	case len(entries) > 0:
-		return usagef("folder %s is not empty: remove it, or choose another with --output-dir", o.directory)
+	default:
+		return checkEmptyFolder(o.directory)
+	}
+}
+
+func checkNewCluster(name, namespace string) error {
+	switch {
+	case len(validation.IsDNS1123Label(name)) > 0 || len(name) > maxClusterNameLength:
+		return usagef("the cluster name is %q: use at most %d lowercase letters, digits and hyphens", name, maxClusterNameLength)
+	case len(validation.IsDNS1123Label(namespace)) > 0:
+		return usagef("--namespace is %q: use lowercase letters, digits and hyphens", namespace)
 	default:
 		return nil
 	}
+}
+
+func checkEmptyFolder(directory string) error {
+	// Any other problem shows when the folder is written.
+	if entries, _ := os.ReadDir(directory); len(entries) > 0 {
+		return usagef("folder %s is not empty: remove it, or choose another with --output-dir", directory)
+	}
+
+	return nil
 }
 
 func (o *initOptions) validateAddresses() (err error) {
@@ -181,11 +199,17 @@ func (o *initOptions) run(ctx context.Context) error {
 		return err
 	}
 
+	if warning := scaffold.Warning(found); warning != "" {
+		if _, err := fmt.Fprintln(o.ErrOut, "Warning:", warning); err != nil {
+			return err
+		}
+	}
+
 	if printers.IsTerminal(o.In) {
 		o.Ask = asker(bufio.NewReader(o.In), o.ErrOut)
 	}
 
-	files, err := scaffold.Files(o.Options, found)
+	files, erased, err := scaffold.Files(o.Options, found)
 	if err != nil {
 		return err
 	}
@@ -200,10 +224,13 @@ func (o *initOptions) run(ctx context.Context) error {
 		}
 	}
 
-	_, err = fmt.Fprintf(o.Out, "Wrote %s to %s. Review them, then install Talos on the hosts with:\n\n  kubectl apply -f %[2]s\n",
-		plural(len(files), "file"), o.directory)
+	if _, err := fmt.Fprintf(o.Out, "Wrote %s to %s. Review them, then install Talos on the hosts with:\n\n"+
+		"  clusterctl-ichor up %[2]s\n\nWith a management cluster of your own, run 'kubectl apply -f %[2]s' instead.\n\n",
+		prose.Plural(len(files), "file"), o.directory); err != nil {
+		return err
+	}
 
-	return err
+	return printErased(o.Out, erased)
 }
 
 // inspect queries all hosts at once, and fails unless each is in maintenance mode.
@@ -225,7 +252,8 @@ func (o *initOptions) inspect(ctx context.Context) ([]scaffold.Host, error) {
 
 	for _, host := range found {
 		if host.Mode == hosts.Foreign {
-			errs = append(errs, fmt.Errorf("host %s already has a config: correct the address, or reset the machine to maintenance mode", host.Address))
+			errs = append(errs, fmt.Errorf("host %s already has a config: correct the address, reset the machine to maintenance mode, or use adopt for a running cluster",
+				host.Address))
 		} else if host.Mode != hosts.Maintenance {
 			errs = append(errs, fmt.Errorf("host %s: %s", host.Address, host.Problem))
 		}

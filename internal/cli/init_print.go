@@ -15,10 +15,11 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/scaffold"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 var diskUses = map[infrastructurev1.DiskUse]string{
-	"":                              "empty",
+	"":                              "no partition or known file system",
 	infrastructurev1.DiskSystem:     "has Talos installed",
 	infrastructurev1.DiskBootMedium: "boot medium",
 	infrastructurev1.DiskData:       "HAS DATA",
@@ -32,8 +33,7 @@ func printHosts(out io.Writer, found []scaffold.Host) error {
 		fmt.Fprintf(&text, "%s: Talos %s on %s\n", host.Address, host.Version, host.Platform)
 
 		for _, disk := range host.Disks {
-			fmt.Fprintf(&text, "  disk\t%s\t%s\t%s\t%s\t%s\n", disk.Path, humanize.Bytes(uint64(disk.SizeBytes)), cmp.Or(disk.Transport, "-"),
-				cmp.Or(strings.TrimSpace(disk.Model+" "+disk.Serial), "-"), diskUses[disk.Use])
+			fmt.Fprintf(&text, "  disk\t%s\n", describeDisk(host, disk))
 		}
 
 		for _, link := range host.Links {
@@ -43,8 +43,45 @@ func printHosts(out io.Writer, found []scaffold.Host) error {
 		text.WriteString("\n")
 	}
 
+	return printAligned(out, text.String())
+}
+
+// printErased lists the disks that applying the manifests erases.
+func printErased(out io.Writer, erased []scaffold.Erasure) error {
+	if len(erased) == 0 {
+		return printAligned(out, "That erases no disk.\n")
+	}
+
+	var text strings.Builder
+
+	text.WriteString("That ERASES these disks:\n\n")
+
+	for _, each := range erased {
+		fmt.Fprintf(&text, "  %s\tfor %s\t%s\n", each.Host.Address, each.Purpose, describeDisk(each.Host, each.Disk))
+	}
+
+	return printAligned(out, text.String())
+}
+
+// describeDisk returns the columns of a disk, separated by tabs.
+func describeDisk(host scaffold.Host, disk infrastructurev1.HostDisk) string {
+	details, content := host.DiskDetails[disk.Path], diskUses[disk.Use]
+
+	switch {
+	case len(details.Partitions) > 0:
+		content += " (" + prose.Names(details.Partitions) + ")"
+	case disk.Use == infrastructurev1.DiskData:
+		content += " (" + details.Format + ")"
+	}
+
+	return strings.Join([]string{
+		disk.Path, humanize.Bytes(uint64(disk.SizeBytes)), cmp.Or(disk.Transport, "-"), cmp.Or(strings.TrimSpace(disk.Model+" "+disk.Serial), "-"), content,
+	}, "\t")
+}
+
+func printAligned(out io.Writer, text string) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	if _, err := io.WriteString(table, text.String()); err != nil {
+	if _, err := io.WriteString(table, text); err != nil {
 		return err
 	}
 

@@ -14,6 +14,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/maesh-dev/ichor/internal/cli/scaffold"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 func TestInitRejectsFlagsBeforeContactingHosts(t *testing.T) {
@@ -41,10 +42,37 @@ func TestInitRejectsFlagsBeforeContactingHosts(t *testing.T) {
 	}
 }
 
-func TestQuestionIsRepeatedUntilAnswered(t *testing.T) {
+func TestInteractivePromptIsRepeatedUntilAnswered(t *testing.T) {
 	g, question := NewWithT(t), scaffold.Question{Subject: "the disk", Choices: []string{"/dev/sda", "/dev/sdb"}}
 	ask := asker(bufio.NewReader(strings.NewReader("\nsdb\n/dev/sdb\n")), io.Discard)
 
 	g.Expect(ask(question)).To(Equal("/dev/sdb"))
 	g.Expect(ask(question)).Error().To(MatchError(io.EOF))
+}
+
+func TestInitDoesNotPickADiskThatOnlyTheKernelCanRead(t *testing.T) {
+	g := NewWithT(t)
+
+	node, err := talossim.ForTest(t, talossim.Options{}).Start(t.Context(), talossim.NodeOptions{
+		Name: "host", Blank: true, Metal: true, Image: "ghcr.io/siderolabs/installer:v1.13.9",
+		Disks: []talossim.Disk{
+			{Name: "sda", Size: 40 << 30, Transport: "sata", Serial: "S1"},
+			{Name: "sdb", Size: 80 << 30, Transport: "sata", BusPath: "/pci0000:00/0000:00:1f.2/ata2", MBR: true},
+		},
+	}, nil)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	folder, address := t.TempDir(), node.Address()
+	run := func(flags ...string) string {
+		streams, _, out, messages := genericiooptions.NewTestIOStreams()
+		args := []string{"clusterctl-ichor", "init", "lab", "--control-plane", address, "--output-dir", folder, "--longhorn", "--install-disk", address + "=/dev/sda"}
+		Main(append(args, flags...), "test", streams)
+
+		return out.String() + messages.String()
+	}
+
+	g.Expect(run()).To(And(MatchRegexp(`/dev/sdb .* HAS DATA \(sdb1\)`), ContainSubstring("choose the Longhorn disk")))
+	g.Expect(run("--longhorn-disk", address+"=/dev/sdb")).
+		To(MatchRegexp(`ERASES these disks:\n\n.* for Talos +/dev/sda .*\n.* for Longhorn +/dev/sdb .* HAS DATA \(sdb1\)\n$`))
+	g.Expect(os.ReadFile(filepath.Join(folder, "host-lab-cp-1.yaml"))).To(ContainSubstring(`disk.bus_path == "/pci0000:00/0000:00:1f.2/ata2"`))
 }

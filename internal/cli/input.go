@@ -17,6 +17,7 @@ import (
 	controlplanecrd "github.com/maesh-dev/ichor/config/controlplane/crd"
 	infrastructurecrd "github.com/maesh-dev/ichor/config/infrastructure/crd"
 	"github.com/maesh-dev/ichor/internal/cli/admission"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 )
@@ -109,14 +110,23 @@ func (o *inputOptions) load(ctx context.Context) (*manifest.Set, error) {
 		return nil, err
 	}
 
-	for _, object := range set.Ignored {
-		o.note("%s: %s %s does not affect machine configs and is ignored", object.Location, object.GVK.GroupVersion(), object.Ref)
-	}
+	o.noteIgnored(set)
 
 	return set, nil
 }
 
+func (o *inputOptions) noteIgnored(set *manifest.Set) {
+	for _, object := range set.Ignored {
+		o.note("%s: %s %s does not affect machine configs and is ignored", object.Location, object.GVK.GroupVersion(), object.Ref)
+	}
+}
+
 func (o *inputOptions) printNote(message string) { o.tell("note", message) }
+
+// notes returns where an analysis prints its remarks.
+func (o *inputOptions) notes() analysis.Notes {
+	return analysis.Notes{Important: o.printNote, Verbose: func(message string) { o.note("%s", message) }}
+}
 
 // note prints a message if -v is set.
 func (o *inputOptions) note(format string, args ...any) {
@@ -130,25 +140,13 @@ func (o *inputOptions) tell(severity, message string) {
 	_, _ = fmt.Fprintf(o.ErrOut, "%s: %s\n", severity, message)
 }
 
-// subjects returns the machines in the input and adds their unresolved references to findings.
-func (o *inputOptions) subjects(set *manifest.Set, findings *findings) []*inventory.Subject {
-	subjects, others, err := inventory.Subjects(set)
-	findings.addMissing(err)
-
-	for _, other := range others {
-		o.note("%s has no configRef to an Ichor kind and is ignored", other)
-	}
-
-	return subjects
-}
-
 // subject returns the named machine. It reports unresolved references only if the machine is not found, because they may be
 // the cause.
 func (o *inputOptions) subject(set *manifest.Set, name string) (*inventory.Subject, error) {
-	missing := &findings{set: set}
+	missing := analysis.NewFindings(set)
 
-	subject, err := choose(o.subjects(set, missing), name)
-	if err != nil && missing.tellAll(o) != nil {
+	subject, err := choose(missing.Subjects(o.notes().Verbose), name)
+	if err != nil && o.tellAll(missing) != nil {
 		return nil, errFindings
 	}
 
@@ -169,6 +167,15 @@ func choose(subjects []*inventory.Subject, name string) (*inventory.Subject, err
 		}
 	}
 
+	if len(chosen) == 0 {
+		for _, each := range subjects {
+			if each.MatchesHost(name) {
+				subject = each
+				chosen = append(chosen, each.Ref.String())
+			}
+		}
+	}
+
 	switch {
 	case len(chosen) == 1:
 		return subject, nil
@@ -179,4 +186,21 @@ func choose(subjects []*inventory.Subject, name string) (*inventory.Subject, err
 	default:
 		return nil, usagef("--machine %q is not in the input; available: %s", name, strings.Join(known, ", "))
 	}
+}
+
+// tellAll writes the findings to the error stream, errors last, and returns errFindings when there are errors.
+func (o *inputOptions) tellAll(found *analysis.Findings) error {
+	for _, severity := range []analysis.Severity{analysis.SeverityWarning, analysis.SeverityError} {
+		for _, each := range found.All() {
+			if each.Severity == severity {
+				o.tell(string(severity), each.String())
+			}
+		}
+	}
+
+	if found.Count(analysis.SeverityError) > 0 {
+		return errFindings
+	}
+
+	return nil
 }

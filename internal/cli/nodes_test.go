@@ -19,6 +19,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/version"
@@ -54,7 +55,7 @@ func newControlPlaneMachine(name string) *clusterv1.Machine {
 	}}
 }
 
-// During a rotation, a node has a certificate from the old CA, and accepts clients of the new one.
+// During a CA rotation, a node has a certificate from the old CA, and accepts clients of the new one.
 func TestConnectNodesTrustsAcceptedCAs(t *testing.T) {
 	g := NewWithT(t)
 	old, current := newSimulatedCluster(g), newSimulatedCluster(g)
@@ -78,7 +79,7 @@ func TestConnectNodesTrustsAcceptedCAs(t *testing.T) {
 	t.Cleanup(pool.Close)
 
 	probe := func() error {
-		nodes, err := connectNodes(t.Context(), c, pool, cluster)
+		nodes, err := analysis.ConnectNodes(t.Context(), c, pool, cluster)
 		g.Expect(err).NotTo(HaveOccurred())
 
 		_, err = nodes.Probe(t.Context(), "cp")

@@ -17,26 +17,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/disruption"
-	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
-
-// clusterPlan is the output of the plan command.
-type clusterPlan struct {
-	Cluster   string `json:"cluster"`
-	Namespace string `json:"namespace"`
-	Paused    bool   `json:"paused"`
-
-	nodeops.Plan
-
-	// ControlPlane is the TalosControlPlane's status.plan, which also covers scaling, rollouts and remediation.
-	ControlPlane nodeops.Blocker `json:"controlPlane"`
-}
 
 func newPlanCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	var (
@@ -68,7 +54,7 @@ which the nodes will go. The plan is read from the management cluster.`,
 			return err
 		}
 
-		var last *clusterPlan
+		var last *analysis.ClusterPlan
 
 		return wait.PollUntilContextCancel(command.Context(), time.Second, true, func(ctx context.Context) (bool, error) {
 			switch plan, err := readPlan(ctx, c, namespace, name); {
@@ -81,7 +67,7 @@ which the nodes will go. The plan is read from the management cluster.`,
 			default:
 				last = plan
 
-				return !watch, output.write(streams.Out, plan, plan.writeTable)
+				return !watch, output.write(streams.Out, plan, func(out io.Writer) error { return writePlan(out, plan) })
 			}
 		})
 	}
@@ -115,29 +101,20 @@ func findControlPlane(ctx context.Context, c client.Reader, namespace, name stri
 	return &clusters[0], tcp, nil
 }
 
-func readPlan(ctx context.Context, c client.Reader, namespace, name string) (*clusterPlan, error) {
+func readPlan(ctx context.Context, c client.Reader, namespace, name string) (*analysis.ClusterPlan, error) {
 	cluster, tcp, err := findControlPlane(ctx, c, namespace, name)
 	if err != nil {
 		return nil, err
 	}
 
-	plan, err := disruption.ReadPlan(ctx, c, cluster)
-
-	return &clusterPlan{
-		Cluster: cluster.Name, Namespace: namespace, Paused: annotations.IsPaused(cluster, tcp), Plan: plan,
-		ControlPlane: nodeops.Blocker{Reason: tcp.Status.Plan.Reason, Message: tcp.Status.Plan.Message},
-	}, err
+	return analysis.ReadPlan(ctx, c, cluster, tcp)
 }
 
-func (p *clusterPlan) writeTable(out io.Writer) error {
-	text := fmt.Sprintf("Cluster %s/%s: %d of %d nodes are up to date\n%s\n", p.Namespace, p.Cluster, p.UpToDate, p.Total,
-		prose.InLine(cmp.Or(p.Message, "The nodes have not been assessed yet")))
+func writePlan(out io.Writer, p *analysis.ClusterPlan) error {
+	text := fmt.Sprintf("Cluster %s/%s: %d of %d nodes are up to date\n%s\n", p.Namespace, p.Cluster, p.UpToDate, p.Total, prose.InLine(p.Headline()))
 
-	switch own := p.ControlPlane; {
-	case p.Paused:
-		text += "The Cluster is paused. This is the last plan before the pause; unpause it to continue\n"
-	case own.Blocks() && own.Reason != p.Reason && own.Reason != controlplanev1.PlanUpToDateReason:
-		text += "Control plane: " + prose.InLine(own.Message) + "\n"
+	if remark := p.Remark(); remark != "" {
+		text += prose.InLine(remark) + "\n"
 	}
 
 	lines := []string{text, "MACHINE\tNODE\tCURRENT\tTARGET\tOPERATION\tSTEP\tBLOCKER"}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
@@ -21,27 +22,9 @@ type RenderResult struct {
 	Machines []RenderedMachine `json:"machines"`
 }
 
-// MachineRef identifies and describes a machine.
-type MachineRef struct {
-	// Name is the machine's name, or "<owner>-template" for a machine derived from a template.
-	Name string `json:"name"`
-
-	// Object is the Machine or MachinePool, or the object that would create the machine.
-	Object manifest.Ref `json:"object"`
-
-	// Cluster is the name of its Cluster.
-	Cluster string `json:"cluster"`
-
-	// Role is ControlPlane or Worker.
-	Role string `json:"role"`
-
-	// ConfigContract is the format of its config.
-	ConfigContract string `json:"configContract"`
-}
-
 // RenderedMachine is the config of one machine.
 type RenderedMachine struct {
-	MachineRef `json:",inline"`
+	analysis.MachineRef `json:",inline"`
 
 	// ThrowawayBundle is true if the secrets bundle was generated only for this output.
 	ThrowawayBundle bool `json:"throwawayBundle,omitempty"`
@@ -119,17 +102,17 @@ func (o *renderOptions) validate(command *cobra.Command, args []string) error {
 }
 
 // selectMachines loads the input and returns the machines to render.
-func (o *renderOptions) selectMachines(ctx context.Context) (*findings, []*inventory.Subject, error) {
+func (o *renderOptions) selectMachines(ctx context.Context) (*analysis.Findings, []*inventory.Subject, error) {
 	set, err := o.load(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	found := &findings{set: set}
-	found.addProblems()
+	found := analysis.NewFindings(set)
+	found.AddProblems()
 
 	if set.Failed() {
-		return nil, nil, found.tellAll(&o.inputOptions)
+		return nil, nil, o.tellAll(found)
 	}
 
 	subjects, err := o.chosen(set, found)
@@ -144,26 +127,26 @@ func (o *renderOptions) run(ctx context.Context) error {
 	}
 
 	result := RenderResult{Machines: []RenderedMachine{}}
-	renderer := inventory.NewRenderer(found.set)
+	renderer := inventory.NewRenderer(found.Set())
 	throwaways := newThrowaways(&o.inputOptions)
 
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, false)
 		if err != nil {
-			found.addRender(subject, err)
+			found.AddRender(subject, err)
 
 			continue
 		}
 
 		throwaways.tell(subject, rendered)
 
-		machine, err := o.machineOf(found.set, subject, rendered)
+		machine, err := o.machineOf(found.Set(), subject, rendered)
 		if err != nil {
 			return err
 		}
 
 		result.Machines = append(result.Machines, machine)
-		found.addWarnings(subject, rendered)
+		found.AddWarnings(subject, rendered)
 	}
 
 	if len(result.Machines) > 0 {
@@ -172,19 +155,19 @@ func (o *renderOptions) run(ctx context.Context) error {
 		}
 	}
 
-	return found.tellAll(&o.inputOptions)
+	return o.tellAll(found)
 }
 
 // chosen returns the named machine, or all machines if none was named.
-func (o *renderOptions) chosen(set *manifest.Set, found *findings) ([]*inventory.Subject, error) {
+func (o *renderOptions) chosen(set *manifest.Set, found *analysis.Findings) ([]*inventory.Subject, error) {
 	if o.machine != "" {
 		subject, err := o.subject(set, o.machine)
 
 		return []*inventory.Subject{subject}, err
 	}
 
-	subjects := o.subjects(set, found)
-	if len(subjects) == 0 && found.count(SeverityError) == 0 {
+	subjects := found.Subjects(o.notes().Verbose)
+	if len(subjects) == 0 && found.Count(analysis.SeverityError) == 0 {
 		return nil, usagef("the input has no machine that Ichor manages: add a Machine, MachinePool, MachineDeployment or MachineSet, or a TalosControlPlane and the Cluster that has it in spec.controlPlaneRef")
 	}
 
@@ -193,7 +176,7 @@ func (o *renderOptions) chosen(set *manifest.Set, found *findings) ([]*inventory
 
 func (o *renderOptions) machineOf(set *manifest.Set, subject *inventory.Subject, rendered inventory.Result) (RenderedMachine, error) {
 	machine := RenderedMachine{
-		MachineRef:      machineRef(subject, rendered),
+		MachineRef:      analysis.NewMachineRef(subject, rendered),
 		ThrowawayBundle: rendered.ThrowawayBundle,
 		SecretsMasked:   !o.showSecrets,
 		Warnings:        rendered.Warnings,
@@ -230,18 +213,6 @@ func (o *renderOptions) machineOf(set *manifest.Set, subject *inventory.Subject,
 	return machine, nil
 }
 
-func machineRef(subject *inventory.Subject, rendered inventory.Result) MachineRef {
-	return MachineRef{
-		Name: subject.Machine.Name, Object: subject.Ref, Cluster: subject.Cluster.Name,
-		Role: string(subject.Machine.Role()), ConfigContract: rendered.Contract.String(),
-	}
-}
-
-// String returns a one-line description of the machine.
-func (m MachineRef) String() string {
-	return fmt.Sprintf("%s (%s), cluster %s, %s, config contract %s", m.Name, m.Object, m.Cluster, m.Role, m.ConfigContract)
-}
-
 // text writes the configs as one stream of YAML documents, each machine's after a comment.
 func (r RenderResult) text(out io.Writer) error {
 	for i, machine := range r.Machines {
@@ -257,12 +228,6 @@ func (r RenderResult) text(out io.Writer) error {
 	}
 
 	return nil
-}
-
-func (fs *findings) addWarnings(subject *inventory.Subject, rendered inventory.Result) {
-	for _, warning := range rendered.Warnings {
-		fs.add(Finding{Severity: SeverityWarning, Message: warning}, subject.Machine.Name)
-	}
 }
 
 // throwaways reports once per cluster that a throwaway secrets bundle was used.

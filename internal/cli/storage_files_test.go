@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 )
 
-func TestStorageCheckFiles(t *testing.T) {
+func TestStorageCheckReadsDumpsAndSupportBundles(t *testing.T) {
 	const (
 		bundle = "dump/testdata/support-bundle"
 		nodes  = bundle + "/yamls/cluster/v1/nodes.yaml"

@@ -77,7 +77,7 @@ func editDisk(node string, edit func(*lh.DiskSpec)) func(*model.State) {
 	}
 }
 
-func TestStorageCheckVerdicts(t *testing.T) {
+func TestStorageCheckReportsWhetherANodeCanBeDisrupted(t *testing.T) {
 	type state = model.State
 
 	down := func(node string) func(*state) {
@@ -204,14 +204,14 @@ func TestStorageCheckVerdicts(t *testing.T) {
 	}
 }
 
-func TestStorageCheckJSON(t *testing.T) {
+func TestStorageCheckPrintsItsResultAsJSON(t *testing.T) {
 	g := NewWithT(t)
 	_, stdout, _ := storageCheck(storageDump(g, volumeOn("a", "b"), nil), "--for reboot -o json")
 	g.Expect(stdout).To(MatchJSON(`{"node":"a","operation":"reboot","verdict":"ok","reasons":[],"eviction":"NotNeeded","warnings":[],
 		"volumes":[{"name":"data","namespace":"default","pvc":"pg","verdict":"ok","reason":"","detail":""}]}`))
 }
 
-func TestStorageCheckInput(t *testing.T) {
+func TestStorageCheckAcceptsOrExplainsEachInputFormat(t *testing.T) {
 	g := NewWithT(t)
 	dump := storageDump(g, volumeOn("a"), nil)
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(dump, "\n", "\r\n"))

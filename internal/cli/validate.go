@@ -6,32 +6,14 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/maesh-dev/ichor/internal/cli/inventory"
-	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
-
-// ValidateResult is the output of the validate command.
-type ValidateResult struct {
-	// Valid is true when there are no errors.
-	Valid bool `json:"valid"`
-
-	// Errors and Warnings count the findings.
-	Errors   int `json:"errors"`
-	Warnings int `json:"warnings"`
-
-	// Machines are those whose config was rendered and found valid, sorted.
-	Machines []string `json:"machines"`
-
-	// Findings in the order of the input.
-	Findings []*Finding `json:"findings"`
-}
 
 type validateOptions struct {
 	inputOptions
@@ -86,26 +68,9 @@ func (o *validateOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	found := &findings{set: set}
-	found.addProblems()
-	found.checkObjects()
+	result := analysis.Validate(set, o.notes())
 
-	result := ValidateResult{Machines: []string{}}
-
-	// Render only if every object is valid, to avoid follow-on errors in the objects that reference an invalid one.
-	if found.count(SeverityError) == 0 {
-		result.Machines = o.renderAll(set, found)
-	} else if n := len(set.Machines) + len(set.MachinePools) + len(set.MachineSets) + len(set.MachineDeployments) + len(set.TalosControlPlanes); n > 0 {
-		o.tell("note", "machine configs are not checked until these errors are fixed")
-	}
-
-	found.sort()
-
-	result.Findings = slices.Concat([]*Finding{}, found.all)
-	result.Errors, result.Warnings = found.count(SeverityError), found.count(SeverityWarning)
-	result.Valid = result.Errors == 0
-
-	if err = o.output.write(o.Out, result, result.text); err != nil {
+	if err = o.output.write(o.Out, result, validateText(result).write); err != nil {
 		return err
 	}
 
@@ -116,78 +81,19 @@ func (o *validateOptions) run(ctx context.Context) error {
 	return nil
 }
 
-// renderAll renders every machine and returns the names of those without errors.
-func (o *validateOptions) renderAll(set *manifest.Set, found *findings) []string {
-	subjects := o.subjects(set, found)
-	complete := found.count(SeverityError) == 0
+// validateText is one line per finding, followed by a summary.
+type validateText analysis.ValidateResult
 
-	if complete && len(subjects) == 0 {
-		o.tell("note", "the input has no machines, so no complete config is checked: add the files of the Cluster and its machines with -f")
-	}
-
-	renderer := inventory.NewRenderer(set)
-	renderer.StandIns = true
-
-	for namespace, patches := range renderer.AllPatches() {
-		found.addPatches(namespace, patches)
-	}
-
-	names := []string{}
-
-	for _, subject := range subjects {
-		rendered, err := renderer.Render(subject, true)
-
-		for _, standIn := range rendered.StandIns {
-			found.warn(standIn.Ref, standIn.Field, "", "%s", standIn.Message)
-		}
-
-		if err != nil {
-			found.addRender(subject, err)
-
-			continue
-		}
-
-		names = append(names, subject.Machine.Name)
-		found.addWarnings(subject, rendered)
-		found.checkVersions(subject, rendered)
-
-		for _, source := range rendered.Provenance.Ineffective {
-			if source.Kind == machineconfig.KindTalosConfigPatch {
-				ref, path := subject.Object(source)
-				found.warn(ref, path, subject.Machine.Name, "changes nothing: the values are already set, or the deleted fields do not exist")
-			}
-		}
-	}
-
-	// An object that appears unused may target a machine whose references could not be resolved.
-	if complete {
-		found.checkUse(subjects)
-	}
-
-	slices.Sort(names)
-
-	return names
-}
-
-// text writes one line per finding, followed by a summary.
-func (r ValidateResult) text(out io.Writer) error {
+func (r validateText) write(out io.Writer) error {
 	var b strings.Builder
 
 	for _, finding := range r.Findings {
 		fmt.Fprintf(&b, "%s: %s\n", finding.Severity, finding)
 	}
 
-	fmt.Fprintf(&b, "%s, %s; %s valid\n", plural(r.Errors, "error"), plural(r.Warnings, "warning"), plural(len(r.Machines), "machine config"))
+	fmt.Fprintf(&b, "%s, %s; %s valid\n", prose.Plural(r.Errors, "error"), prose.Plural(r.Warnings, "warning"), prose.Plural(len(r.Machines), "machine config"))
 
 	_, err := io.WriteString(out, b.String())
 
 	return err
-}
-
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-
-	return fmt.Sprintf("%d %ss", n, what)
 }

@@ -120,6 +120,15 @@ func (r *Rules) Kinds() []schema.GroupVersionKind {
 // Has reports whether there are rules for the kind.
 func (r *Rules) Has(gvk schema.GroupVersionKind) bool { return r.kinds[gvk] != nil }
 
+// Schema returns the schema of a kind, or nil. It must not be modified.
+func (r *Rules) Schema(gvk schema.GroupVersionKind) *apiextensions.JSONSchemaProps {
+	if k := r.kinds[gvk]; k != nil {
+		return k.props
+	}
+
+	return nil
+}
+
 func (k *kind) prepare() error {
 	k.once.Do(func() {
 		if k.structural, k.err = structuralschema.NewStructural(k.props); k.err != nil {

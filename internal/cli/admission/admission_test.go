@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 )
 
-func TestCheck(t *testing.T) {
+func TestOfflineValidationExplainsSchemaViolations(t *testing.T) {
 	t.Parallel()
 
 	rules, err := admission.Load(crd.Bases())
@@ -27,17 +27,17 @@ func TestCheck(t *testing.T) {
 		in   string
 		want []admission.Finding
 	}{
-		"a sound patch": {
+		"a valid patch": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: '1'}}}]}", nil,
 		},
-		"the status is not looked at": {
+		"status is ignored": {
 			config + "spec: {clusterName: a}\nstatus: {nonsense: 1}", nil,
 		},
-		"a letter in the wrong case": {
+		"wrong case": {
 			patch + "spec: {clustername: a, layer: Cluster, deletions: [{kind: Config}]}",
 			[]admission.Finding{{"spec.clustername", "unknown field; did you mean clusterName?"}},
 		},
-		"a letter too few": {
+		"missing character": {
 			patch + "spec: {clusterName: a, layer: Cluster, deletion: [{kind: Config}]}",
 			[]admission.Finding{
 				{"spec", "at least one of documents and deletions must be set"},
@@ -68,24 +68,24 @@ func TestCheck(t *testing.T) {
 			config + "spec: {clusterName: a, registries: [{host: ghcr.io}, {host: ghcr.io}]}",
 			[]admission.Finding{{"spec.registries[1]", "appears in the list more than once"}},
 		},
-		"a number for text": {
+		"number for a string": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: 1}}}]}",
 			[]admission.Finding{{"spec.documents[0].sysctlConfig.params.vm.swappiness", "must be a string, not a number: put it in quotes"}},
 		},
-		"a boolean for text, told once": {
+		"boolean for a string, reported once": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: HostnameConfig, hostnameConfig: {auto: off}}]}",
 			[]admission.Finding{{
 				"spec.documents[0].hostnameConfig.auto",
 				"must be a string, not a boolean: put it in quotes (YAML reads on, off, yes and no without quotes as booleans)",
 			}},
 		},
-		"text for a list": {
+		"string for a list": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: KubeletConfig, kubeletConfig: {extraArgs: {v: '4'}}}]}",
 			[]admission.Finding{{
 				"spec.documents[0].kubeletConfig.extraArgs.v", "must be a list, not a string: wrap it in [...], even for a single item",
 			}},
 		},
-		"text for a number": {
+		"string for a number": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: VLANConfig, vlanConfig: {name: v, vlanID: '4'}}]}",
 			[]admission.Finding{{"spec.documents[0].vlanConfig.vlanID", "must be a whole number, not a string: remove any quotes"}},
 		},
@@ -97,11 +97,11 @@ func TestCheck(t *testing.T) {
 			patch + "spec: {clusterName: a, deletions: [{kind: Config}]}",
 			[]admission.Finding{{"spec.layer", "must be set"}},
 		},
-		"a refused field, without the value": {
+		"forbidden field, without the value": {
 			patch + "spec: {clusterName: a, layer: Cluster, documents: [{kind: Config, config: {machine: {token: hunter2}}}]}",
 			[]admission.Finding{{"spec.documents[0].config.machine.token", "cluster secret; it comes from the secrets bundle"}},
 		},
-		"a name that is none": {
+		"invalid name": {
 			"apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: TalosClusterConfig\nmetadata: {name: My_Config, namespace: default}\nspec: {clusterName: a}",
 			[]admission.Finding{{
 				"metadata.name",
@@ -124,7 +124,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestCheckKnowsItsKindsOnly(t *testing.T) {
+func TestOfflineValidationHandlesOnlyIchorKinds(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -136,7 +136,7 @@ func TestCheckKnowsItsKindsOnly(t *testing.T) {
 	g.Expect(err).To(MatchError(ContainSubstring("no rules")))
 }
 
-func TestLoadNamesTheBrokenFile(t *testing.T) {
+func TestBrokenCRDFileIsNamedInTheError(t *testing.T) {
 	t.Parallel()
 
 	_, err := admission.Load(fstest.MapFS{"bad.yaml": {Data: []byte("kind: [")}})

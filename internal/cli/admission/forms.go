@@ -38,6 +38,7 @@ var forms = map[string]string{
 	`^v1\.[0-9]{1,3}$`: "a config contract such as v1.14",
 	`^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$`:                      "a Talos version such as v1.14.1",
 	`^https?://[^@\s]+$`:                                                  "a URL such as https://example.com/path, without a user",
+	`^https://[^/@?#]+/?$`:                                                "a URL such as https://k8s.example.com:6443, without a path",
 	`^(https|grpc)://[^@\s]+$`:                                            "a URL that begins with https:// or grpc://, without a user",
 	`^[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._-]+)*$`:                   "a registry such as registry.example.com:5000/path, without https://",
 	`^(\*|[A-Za-z0-9.-]+(:[0-9]{1,5})?|\[[0-9a-fA-F:]+\](:[0-9]{1,5})?)$`: "a host such as registry.example.com:5000, without https://, or *",

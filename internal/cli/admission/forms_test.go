@@ -12,8 +12,8 @@ import (
 	bootstrapcrd "github.com/maesh-dev/ichor/config/bootstrap/crd"
 )
 
-// TestPatternsHaveWords: what users write is never refused with a pattern alone.
-func TestPatternsHaveWords(t *testing.T) {
+// A validation error must describe the expected format, not just quote a regular expression.
+func TestEveryCRDPatternHasAReadableDescription(t *testing.T) {
 	g := NewWithT(t)
 
 	definitions := bootstrapcrd.Bases()

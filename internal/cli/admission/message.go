@@ -69,6 +69,11 @@ func describe(err *field.Error) string {
 	case field.ErrorTypeNotSupported:
 		return fmt.Sprintf("%s is not one of the %s", quote(err.BadValue), detail)
 	case field.ErrorTypeTypeInvalid:
+		if strings.Contains(err.Field, ".overlay.options.") && !strings.HasSuffix(detail, `"null"`) {
+			return "must be a string, and quotes would change its type for the overlay: if the overlay expects a boolean, number or list, " +
+				"upload the schematic to the Image Factory and set schematicID instead"
+		}
+
 		return typeMessage(detail)
 	case field.ErrorTypeForbidden:
 		return detail

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/config/bootstrap/crd"
 )
 
-// A rule that is newer than an object leaves what the object has had alone, and lets it be mended.
-func TestSharedBundleRatchets(t *testing.T) {
+// A validation rule added after an object was created tolerates the existing value, and allows fixing it.
+func TestSharedBundleRuleToleratesExistingValues(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
@@ -32,12 +32,12 @@ func TestSharedBundleRatchets(t *testing.T) {
 		before, after string
 		refused       bool
 	}{
-		"it was there before":   {"{clusterSelector: {}, secretsRef: {name: s}}", "{clusterSelector: {}, secretsRef: {name: s}, certSANs: [a]}", false},
-		"it is taken away":      {"{clusterSelector: {}, secretsRef: {name: s}}", "{clusterSelector: {}}", false},
-		"one Cluster is named":  {"{clusterSelector: {}, secretsRef: {name: s}}", "{clusterName: a, secretsRef: {name: s}}", false},
-		"it comes":              {"{clusterSelector: {}}", "{clusterSelector: {}, secretsRef: {name: s}}", true},
-		"a selector comes":      {"{clusterName: a, secretsRef: {name: s}}", "{clusterSelector: {}, secretsRef: {name: s}}", true},
-		"it comes to a Cluster": {"{clusterName: a}", "{clusterName: a, secretsRef: {name: s}}", false},
+		"already present":      {"{clusterSelector: {}, secretsRef: {name: s}}", "{clusterSelector: {}, secretsRef: {name: s}, certSANs: [a]}", false},
+		"removed":              {"{clusterSelector: {}, secretsRef: {name: s}}", "{clusterSelector: {}}", false},
+		"one Cluster is named": {"{clusterSelector: {}, secretsRef: {name: s}}", "{clusterName: a, secretsRef: {name: s}}", false},
+		"added":                {"{clusterSelector: {}}", "{clusterSelector: {}, secretsRef: {name: s}}", true},
+		"selector added":       {"{clusterName: a, secretsRef: {name: s}}", "{clusterSelector: {}, secretsRef: {name: s}}", true},
+		"added for a Cluster":  {"{clusterName: a}", "{clusterName: a, secretsRef: {name: s}}", false},
 	} {
 		before, after := parse(test.before), parse(test.after)
 

@@ -9,12 +9,14 @@ import (
 	"fmt"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"go.yaml.in/yaml/v4"
+	"k8s.io/apimachinery/pkg/util/validation"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
@@ -120,9 +122,28 @@ func (c *converter) takeClusterValues(s *source) {
 			continue
 		}
 
-		c.note(s.at(pointer), "left out of the patch: set %s of the Cluster to %s", value.field, asJSON(into))
+		advice := asJSON(into)
+		if name := c.out.Cluster.Name; into == &c.out.Cluster.Name && validClusterName(name) != name {
+			advice = fmt.Sprintf("%q, because Kubernetes rejects the name %q; to keep that name in Talos, set spec.identity.name of the TalosClusterConfig",
+				validClusterName(name), name)
+		}
+
+		c.note(s.at(pointer), "left out of the patch: set %s of the Cluster to %s", value.field, advice)
 		s.drop(pointer)
 	}
+}
+
+var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+
+// validClusterName returns the name, or a similar one if it is not valid both as an object name and as a label value.
+func validClusterName(name string) string {
+	if len(validation.IsDNS1123Subdomain(name))+len(validation.IsValidLabelValue(name)) == 0 {
+		return name
+	}
+
+	name = notInName.ReplaceAllString(strings.ToLower(name), "-")
+
+	return cmp.Or(strings.Trim(name[:min(len(name), validation.LabelValueMaxLength)], "-"), "cluster")
 }
 
 func (c *converter) note(place Place, format string, args ...any) {

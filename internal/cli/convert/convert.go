@@ -64,6 +64,8 @@ type Options struct {
 
 	// Secrets allows creating a Secret. Otherwise, documents with credentials are rejected.
 	Secrets bool
+	// SecretFiles moves the content of every file to the Secret, and not only content that looks like a credential.
+	SecretFiles bool
 	// Allow lists the rules whose errors become warnings. It is stored in the patch's allow annotation.
 	Allow []rules.ID
 	// Contract is the config contract that a complete machine config is compared with. If it is zero, it is derived from the config.

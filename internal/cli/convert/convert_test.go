@@ -21,9 +21,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "regenerate the golden files")
 
-// documents takes texts apart, each as a file of its own: "a.yaml", "b.yaml", ...
+// documents parses each string as a separate file: "a.yaml", "b.yaml", ...
 func documents(texts ...string) []convert.Document {
 	var out []convert.Document
 
@@ -40,13 +40,13 @@ func options() convert.Options {
 	return convert.Options{Name: "test", Layer: bootstrapv1.PatchLayerCluster, Secrets: true}
 }
 
-// spec is what is told of a patch: its documents and deletions.
+// spec is the part of a patch that tests compare: its documents and deletions.
 type spec struct {
 	Documents []machineconfigv1alpha1.Document `json:"documents,omitempty"`
 	Deletions []bootstrapv1.PatchDeletion      `json:"deletions,omitempty"`
 }
 
-func TestConvert(t *testing.T) {
+func TestDocumentsConvertToPatches(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct {
@@ -89,7 +89,7 @@ func TestConvert(t *testing.T) {
 			in:   []string{"machine:\n  files:\n  - {path: /var/a, op: create, permissions: 0644, content: x}\n  - {path: /var/b, op: create, permissions: 0o600, content: z}\n"},
 			want: "documents:\n- kind: Config\n  config: {machine: {files: [{path: /var/a, op: create, permissions: 420, content: x}, {path: /var/b, op: create, permissions: 384, content: z}]}}\n",
 		},
-		"numbers and switches where Talos takes text": {
+		"numbers and booleans where Talos accepts strings": {
 			in:   []string{"machine:\n  sysctls: {vm.max_map_count: 262144, a.b: true}\n  kubelet:\n    extraArgs: {v: 4, feature-gates: [A=true, B=false]}\n"},
 			want: "documents:\n- kind: Config\n  config: {machine: {sysctls: {vm.max_map_count: '262144', a.b: 'true'}, kubelet: {extraArgs: {v: ['4'], feature-gates: [A=true, B=false]}}}}\n",
 		},
@@ -97,7 +97,7 @@ func TestConvert(t *testing.T) {
 			in:   []string{"machine:\n  network:\n    interfaces: [{interface: eth0, mtu: 0, dhcp: false}]\n    nameservers: []\n  install: {image: ''}\n"},
 			want: "documents:\n- kind: Config\n  config: {machine: {network: {interfaces: [{interface: eth0, mtu: 0, dhcp: false}], nameservers: []}, install: {image: ''}}}\n",
 		},
-		"null says nothing in a field, and empties an entry of a map": {
+		"null is ignored in a field, and empties a map entry": {
 			in:   []string{"machine:\n  install: null\n  nodeLabels: {a: , b: x}\n"},
 			want: "documents:\n- kind: Config\n  config: {machine: {nodeLabels: {a: '', b: x}}}\n",
 		},
@@ -219,7 +219,7 @@ func treeOf(t *testing.T, object any) any {
 	return tree(t, string(data))
 }
 
-func TestObjects(t *testing.T) {
+func TestConvertBuildsThePatchAndItsSecret(t *testing.T) {
 	t.Parallel()
 
 	o := options()
@@ -249,8 +249,7 @@ func TestObjects(t *testing.T) {
 	}
 }
 
-// TestFind: what admission and a render say of the patch is told of the place in the file.
-func TestFind(t *testing.T) {
+func TestAdmissionAndRenderErrorsMapToFilePositions(t *testing.T) {
 	t.Parallel()
 
 	result, err := convert.Convert(documents(
@@ -300,8 +299,7 @@ func faultsOf(t *testing.T, err error) []string {
 	return lines
 }
 
-// TestFaults: everything that is said of documents that cannot be converted.
-func TestFaults(t *testing.T) {
+func TestUnconvertibleDocumentsAreExplained(t *testing.T) {
 	t.Parallel()
 
 	var b strings.Builder
@@ -342,8 +340,7 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestBounds: what no patch can hold ends early.
-func TestBounds(t *testing.T) {
+func TestOversizedInputFailsEarly(t *testing.T) {
 	t.Parallel()
 
 	bomb := "a: &a [x, x, x, x, x, x, x, x, x, x]\n"
@@ -357,7 +354,7 @@ func TestBounds(t *testing.T) {
 		"too many entries":       {"machine: {sysctls: {" + strings.Repeat("a: b, ", 1025) + "}}", "/machine/sysctls: has 1025 entries, and no list or map of a TalosConfigPatch can have more than 1024"},
 		"too many values":        {"machine: {files: [" + strings.Repeat("{content: ["+strings.Repeat("a,", 1000)+"]},", 21) + "]}", "with this document there are more than 20000 values, too many for one patch"},
 		"too large as an object": {"machine: {env: {A: " + strings.Repeat("x", 1<<20) + "}}", "the value is too large (1024 KiB)"},
-		"aliases that explode":   {bomb, "nested too deeply, or too large once aliases are expanded"},
+		"alias explosion":        {bomb, "nested too deeply, or too large once aliases are expanded"},
 		"nested too deeply":      {"machine: " + strings.Repeat("{a: ", 200) + "1" + strings.Repeat("}", 200), "nested too deeply"},
 		"nothing":                {"# only words\n", "the input contains no Talos document"},
 	} {

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// sample is a file of the corpus; see testdata/patches/README.md.
+// sample is one of the real-world patches in testdata/patches; see its README.md.
 type sample struct {
 	file                  string
 	about                 string
@@ -70,7 +70,7 @@ func readSample(t *testing.T, file string) sample {
 	return s
 }
 
-// call runs the command line.
+// call runs the CLI with the given arguments.
 func call(stdin string, args ...string) (code int, out, told string) {
 	var stdout, stderr bytes.Buffer
 
@@ -88,8 +88,8 @@ func (s sample) convert(secrets string) (code int, out, told string) {
 	return call("", args...)
 }
 
-// TestCorpus: what users of Talos have converts, renders and validates, and what is wrong is refused in words that help.
-func TestCorpus(t *testing.T) {
+// Valid real-world patches convert, render and validate. Invalid ones get a helpful error.
+func TestRealWorldPatchesConvertOrAreRejectedHelpfully(t *testing.T) {
 	t.Parallel()
 
 	for sort, check := range map[string]func(*testing.T, sample){"good": checkGood, "warned": checkWarned, "wrong": checkWrong} {
@@ -135,7 +135,7 @@ func checkGood(t *testing.T, s sample) {
 	}
 }
 
-// cluster is a cluster with a machine of the sample's type, the patch and its Secret.
+// cluster returns the manifests of a cluster with one machine of the sample's type, the converted patch and its Secret.
 func (s sample) cluster(t *testing.T, converted, secret string) string {
 	t.Helper()
 
@@ -213,7 +213,7 @@ func checkWrong(t *testing.T, s sample) {
 	checkMessages(t, s, told)
 }
 
-// checkWarned is for input that converts with a warning or a note.
+// checkWarned checks input that converts with a warning or a note.
 func checkWarned(t *testing.T, s sample) {
 	t.Helper()
 
@@ -236,7 +236,7 @@ func checkMessages(t *testing.T, s sample, told string) {
 		t.Error("want is missing")
 	}
 
-	// The name of a file says what is wrong with it, and must not be taken for the message.
+	// Mask the file name, which describes the mistake and could match the expected message.
 	told = strings.ReplaceAll(told, s.file, "F")
 
 	for _, want := range s.want {

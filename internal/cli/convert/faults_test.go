@@ -2,10 +2,10 @@
 
 package convert_test
 
-// head begins a modern document.
+// head returns a Talos config document of the given kind, with the rest appended.
 func head(kind, rest string) string { return "apiVersion: v1alpha1\nkind: " + kind + "\n" + rest }
 
-// faulty are documents that cannot be converted.
+// faulty lists documents that cannot be converted.
 var faulty = map[string]string{
 	"secrets and identity of the cluster": "machine:\n  type: worker\n  token: hunter2\n  ca:\n    crt: hunter2\n    key: hunter2\n  acceptedCAs: []\n" +
 		"cluster:\n  id: a\n  clusterName: a\n  secret: hunter2\n  controlPlane: {endpoint: 'https://hunter2:6443'}\n  etcd: {ca: {crt: aHVudGVyMg==, key: aHVudGVyMg==}}\n",

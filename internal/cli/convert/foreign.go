@@ -96,7 +96,11 @@ func foreignFile(root *yaml.Node) string {
 	case has(root, "certs", "secrets"):
 		return "is a secrets bundle, which no patch can hold: keep it in the Secret that TalosClusterConfig.spec.secretsRef names"
 	case has(root, "clusterName", "nodes"):
-		return "is the configuration of a machine config generator: convert its output instead"
+		return "is the configuration of a machine config generator: convert its output instead, or adopt the running cluster with clusterctl ichor adopt"
+	case has(root, "customization"), has(root, "overlay"):
+		return "is an Image Factory schematic, which belongs in spec.talos.schematic of the TalosClusterConfig: write officialExtensions as extensions, " +
+			"and keep extraKernelArgs and overlay; if it has other fields or an overlay option that is not a string, " +
+			"upload it to the factory and set spec.talos.schematicID to its ID"
 	case resourceType(root) != "":
 		return fmt.Sprintf("is a Talos resource of type %s without a machine config: run talosctl get machineconfig -o yaml, and convert its output", resourceType(root))
 	case has(root, "op", "path"):

@@ -22,13 +22,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// planted is what stands in the place of secrets in the documents that fuzzing begins with.
+// planted replaces the secrets in the fuzzer's seed documents.
 const planted = "hunter2"
 
 var rules = sync.OnceValues(func() (*admission.Rules, error) { return admission.Load(crd.Bases()) })
 
-// FuzzConvert: whatever the documents are, nothing panics and no secret is shown; what is converted and admitted is the same once
-// more when it is converted from Talos' form of it; and what is not admitted has a place in the input.
+// FuzzConvert checks that no input causes a panic or reveals a secret, that an admitted patch survives a round trip through Talos' format,
+// and that admission errors point to the input.
 func FuzzConvert(f *testing.F) {
 	for _, text := range faulty {
 		f.Add(text)
@@ -38,7 +38,7 @@ func FuzzConvert(f *testing.F) {
 		f.Add(tc.patch)
 	}
 
-	// Those that are wrong take long to begin with, and what is wrong is among the faulty ones.
+	// The invalid corpus files are slow as seeds, and faulty already covers their mistakes.
 	for _, file := range glob(f, "good") {
 		data, err := os.ReadFile(file)
 		if err != nil {
@@ -97,10 +97,10 @@ func checkFaults(t *testing.T, text string, err error) {
 	}
 }
 
-// secretFields are those whose values no message may have.
+// secretFields are the fields whose values must not appear in any message.
 var secretFields = []string{"privateKey", "presharedKey", "token", "secret", "passphrase", "apiToken", "password", "key"}
 
-// onlySecret tells a text in which what was planted stands as the whole value of secret fields and nowhere else.
+// onlySecret reports whether the planted value occurs only as the whole value of secret fields.
 func onlySecret(text string) bool {
 	var secret int
 
@@ -130,7 +130,7 @@ func countSecrets(node *yaml.Node) int {
 	return n
 }
 
-// admitted tells whether the API server takes the patch; where it does not, that is about a place of the input.
+// admitted reports whether the API server accepts the patch. A rejection must point to a position in the input.
 func admitted(t *testing.T, result *convert.Result) bool {
 	t.Helper()
 
@@ -161,7 +161,7 @@ func admitted(t *testing.T, result *convert.Result) bool {
 	return len(findings) == 0
 }
 
-// talosForm writes the documents and deletions of a patch as Talos has them.
+// talosForm writes a patch's documents and deletions in Talos' format.
 func talosForm(t *testing.T, result *convert.Result) string {
 	t.Helper()
 
@@ -223,10 +223,10 @@ func deletionForm(t *testing.T, kind, name, path string) string {
 	return string(encode(t, lifted(root)))
 }
 
-// keyOf is the field by which Talos finds the elements of a list.
+// keyOf returns the field by which Talos identifies the elements of a list.
 var keyOf = map[string]string{"/machine/network/interfaces": "interface", "/cluster/apiServer/admissionControl": "name", "/cluster/inlineManifests": "name", "/configFiles": "mountPath", "/rules": "image"}
 
-// lifted puts a list in the place of the map that holds it under an empty key.
+// lifted replaces a map that holds a list under an empty key with that list.
 func lifted(value any) any {
 	object, ok := value.(map[string]any)
 	if !ok {

@@ -37,8 +37,8 @@ var installerPointers = map[string]string{
 	runtime.UnattendedInstallConfigKind: "/installer/image",
 }
 
-// stockInstaller returns the settings from which Ichor derives an equivalent image. It returns false for a custom image.
-func stockInstaller(image string) (bootstrapv1.TalosSpec, bool) {
+// StockInstaller returns the settings from which Ichor derives an equivalent image. It returns false for a custom image.
+func StockInstaller(image string) (bootstrapv1.TalosSpec, bool) {
 	talos := bootstrapv1.TalosSpec{Installer: bootstrapv1.InstallerSpec{Platform: defaultPlatform}}
 
 	if match := releasedInstaller.FindStringSubmatch(image); match != nil {
@@ -80,7 +80,7 @@ func (c *converter) takeInstaller(s *source) {
 		return
 	}
 
-	talos, stock := stockInstaller(node.Value)
+	talos, stock := StockInstaller(node.Value)
 	if !stock {
 		c.note(place, "is not a stock installer with a release tag, so it stays in the patch and overrides spec.talos of the TalosClusterConfig: "+
 			"an upgrade waits until its tag equals spec.talos.version")

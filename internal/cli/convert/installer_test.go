@@ -27,7 +27,7 @@ func installPatch(image string) string {
 	return "machine: {install: {image: " + strconv.Quote(image) + "}}"
 }
 
-// settingsOf returns the spec.talos in the notes, or "".
+// settingsOf returns the spec.talos that convert suggests in its notes, or "".
 func settingsOf(result *convert.Result) string {
 	for _, note := range result.Notes {
 		if match := talosSettings.FindStringSubmatch(note.Message); match != nil {
@@ -47,7 +47,7 @@ func imageOf(g Gomega, settings string) string {
 	return image
 }
 
-func TestInstallerImages(t *testing.T) {
+func TestInstallerImagesConvertToSettings(t *testing.T) {
 	t.Parallel()
 
 	for image, want := range map[string]string{
@@ -69,8 +69,8 @@ func TestInstallerImages(t *testing.T) {
 	}
 }
 
-// Every image that Ichor derives converts to settings that derive it again.
-func TestInstallerProperties(t *testing.T) {
+// Every installer image that Ichor derives from settings converts back to settings that yield the same image.
+func TestDerivedInstallerImagesSurviveARoundTrip(t *testing.T) {
 	t.Parallel()
 	g, random := NewWithT(t), rand.New(rand.NewPCG(1, 0)) //nolint:gosec // reproducible input
 	oneOf := func(values ...string) string { return values[random.IntN(len(values))] }

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 )
 
-// TestNamedVariablesMove: variables whose names say that they hold a secret go into the Secret, and others stay.
-func TestNamedVariablesMove(t *testing.T) {
+// Environment variables whose names do not suggest a secret stay in the patch.
+func TestVariablesWithSecretNamesMoveToTheSecret(t *testing.T) {
 	t.Parallel()
 
 	document := head("ExtensionServiceConfig", "name: tailscale\nenvironment: [TS_ROUTES=10.0.0.0/8, TS_AUTHKEY=hunter2, KEYBOARD=us, TUNNEL_TOKEN=hunter2, API_KEY=, PGPASSWORD=hunter2]\n")

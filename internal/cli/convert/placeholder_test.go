@@ -33,8 +33,8 @@ func replaceSecrets(config string, replacement func() string) string {
 	})
 }
 
-// Placeholders in any of the secrets change nothing in the patch, and prevent a secrets bundle.
-func TestPlaceholderProperties(t *testing.T) {
+// A config may have placeholders in place of its secrets. They do not change the converted patch, but no secrets bundle is written.
+func TestPlaceholdersDoNotChangeThePatch(t *testing.T) {
 	t.Parallel()
 
 	for seed := range uint64(48) {
@@ -45,7 +45,7 @@ func TestPlaceholderProperties(t *testing.T) {
 			contract := version.Supported()[random.IntN(len(version.Supported()))]
 			config := completeConfig(t, contract, []machine.Type{machine.TypeControlPlane, machine.TypeWorker}[seed%2], "/dev/sda")
 
-			// One secret is always replaced, and none, half or all of the others.
+			// One secret is always replaced with a placeholder, plus none, half or all of the others.
 			certain, share, index := random.IntN(len(secretValue.FindAllString(config, -1))), random.IntN(3), -1
 
 			got := mustConvert(t, replaceSecrets(config, func() string {
@@ -92,7 +92,7 @@ func FuzzPlaceholder(f *testing.F) {
 	})
 }
 
-func TestBlankKeysArePlaceholders(t *testing.T) {
+func TestBlankKeysInAConfigCountAsPlaceholders(t *testing.T) {
 	config := completeConfig(t, version.Supported()[0], machine.TypeControlPlane, "/dev/sda")
 
 	got := mustConvert(t, regexp.MustCompile(`(?m)^( +key:) .*$`).ReplaceAllString(config, `$1 ""`))

@@ -15,9 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// TestReferences: credentials, whole pods, and content that holds a secret in so many words move into the Secret, and the rest
-// stays where it was.
-func TestReferences(t *testing.T) {
+// Credentials, whole pods and content with a recognizable secret move into the Secret. Everything else stays in the patch.
+func TestSecretContentBecomesReferences(t *testing.T) {
 	t.Parallel()
 
 	data, err := os.ReadFile("testdata/references.yaml")
@@ -54,8 +53,8 @@ func TestReferences(t *testing.T) {
 	}
 }
 
-// TestEveryKindIsOfferedOrRefusedWithAReason: of a kind that a newer machinery has, somebody decides.
-func TestEveryKindIsOfferedOrRefusedWithAReason(t *testing.T) {
+// The test forces a decision about each document kind that a newer Talos machinery adds.
+func TestEveryKindIsOfferedOrRejectedWithAReason(t *testing.T) {
 	t.Parallel()
 
 	for _, kind := range version.Kinds() {

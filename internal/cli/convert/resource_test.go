@@ -46,7 +46,7 @@ func jsonResource(node, id, config string) string {
 	return string(data) + "\n"
 }
 
-// dumpForms are the ways to print and to collect resources.
+// dumpForms are the output formats in which users can dump Talos resources.
 var dumpForms = []struct {
 	print                  func(node, id, config string) string
 	before, between, after string
@@ -58,8 +58,8 @@ var dumpForms = []struct {
 	{jsonResource, "[", ",", "]"},
 }
 
-// Whatever the form and order, a dump gives the patch of the selected node's active config, or an error if that is ambiguous.
-func TestResourceProperties(t *testing.T) {
+// Whatever its format and order, a dump of Talos resources converts to the selected node's active config, or fails if that is ambiguous.
+func TestDumpYieldsTheActiveConfigOfTheSelectedNode(t *testing.T) {
 	t.Parallel()
 
 	for seed := range uint64(40) {
@@ -104,7 +104,7 @@ func TestResourceProperties(t *testing.T) {
 	}
 }
 
-func TestResourceForms(t *testing.T) {
+func TestResourceDumpsConvertInEveryForm(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -133,7 +133,7 @@ func TestResourceForms(t *testing.T) {
 	}
 }
 
-func TestResourceErrors(t *testing.T) {
+func TestInvalidResourceDumpsAreExplained(t *testing.T) {
 	t.Parallel()
 
 	first := completeConfig(t, version.Newest(), machine.TypeWorker, "/dev/sda")

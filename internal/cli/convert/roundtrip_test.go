@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// plainPatches are patches that machinery's own patcher loses nothing of, with the oldest contract that they are for; 0 for any.
+// plainPatches are patches that Talos' own patcher applies without loss, each with its oldest config contract; 0 means any.
 var plainPatches = map[string]struct {
 	patch         string
 	since, before int
@@ -92,8 +92,8 @@ port: {$patch: delete}
 	"deletions of older formats": {before: 14, patch: "machine:\n  features: {kubePrism: {$patch: delete}}\ncluster:\n  apiServer: {admissionControl: [{name: PodSecurity, $patch: delete}]}\n"},
 }
 
-// TestSameAsMachinery: a converted patch, applied by the renderer's merge, gives what machinery's own patcher makes of the file.
-func TestSameAsMachinery(t *testing.T) {
+// A converted patch, applied by the renderer's merge, gives the same result as machinery's patcher does with the file.
+func TestConvertedPatchMergesLikeMachinery(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range plainPatches {
@@ -146,7 +146,7 @@ func TestSameAsMachinery(t *testing.T) {
 	}
 }
 
-// apply does to a config what a render does with the patch.
+// apply merges the patch into a config as the renderer does.
 func apply(t *testing.T, merged *merge.Config, result *convert.Result) {
 	t.Helper()
 
@@ -194,7 +194,7 @@ var bundle = func() *secrets.Bundle {
 	return bundle
 }()
 
-// generated is a control-plane config as Talos makes it.
+// generated returns a control-plane config as Talos generates it.
 func generated(t *testing.T, contract version.Contract) config.Provider {
 	t.Helper()
 

@@ -22,6 +22,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
+// takesFile reports whether a leaf is the content of a file that moves to the Secret.
+func (v *vault) takesFile(leaf merge.Leaf) bool {
+	anyFile := v.allFiles && rules.IsFileContent(leaf) && leaf.Value.Reveal() != ""
+
+	return v.allowed && (anyFile || rules.HasCredentialLine(leaf))
+}
+
 // typed converts a decoded Talos document to its API type. It sets exactly the fields present in the file, including
 // explicit zeros.
 func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
@@ -42,7 +49,7 @@ func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
 	for _, leaf := range merge.LeavesOf(s.document) {
 		w.canonical[leaf.Pointer] = leaf.Value.Reveal()
 
-		if secret.allowed && rules.HasCredentialLine(leaf) {
+		if secret.takesFile(leaf) {
 			w.named[leaf.Pointer] = true
 		}
 	}

@@ -21,15 +21,18 @@ const maxKey = 240
 
 // vault collects the Secret's data.
 type vault struct {
-	allowed         bool
-	name, namespace string
-	values          map[string]string
+	allowed, allFiles bool
+	name, namespace   string
+	values            map[string]string
 	// public holds the ConfigMap's data.
 	public map[string]string
 }
 
 func newVault(options Options) *vault {
-	return &vault{allowed: options.Secrets, name: options.Name, namespace: options.Namespace, values: map[string]string{}, public: map[string]string{}}
+	return &vault{
+		allowed: options.Secrets, allFiles: options.SecretFiles, name: options.Name, namespace: options.Namespace,
+		values: map[string]string{}, public: map[string]string{},
+	}
 }
 
 // store adds a value and returns its key, which derives from the document and field.

@@ -31,6 +31,8 @@ type Whole struct {
 	Kubernetes version.Kubernetes
 	// Talos is the release to validate the patch for.
 	Talos version.Talos
+	// Endpoint is the control-plane endpoint as the config spells it.
+	Endpoint string
 	// Bundle is a Secret with the cluster's secrets bundle. It is nil for a worker config, which lacks the private keys, and for a
 	// config whose secrets are placeholders.
 	Bundle *corev1.Secret
@@ -236,10 +238,22 @@ func (c *converter) baseInput(provider machineryconfig.Provider, legacy *source,
 		c.note(place, "the patch is validated for Talos %s, because the installer image, the Kubernetes version or a setting is newer than Talos %s", needed, whole.Contract)
 	}
 
+	if cluster := provider.K8sClusterConfig(); cluster != nil && cluster.ClusterEndpoint() != nil {
+		whole.Endpoint = cluster.ClusterEndpoint().String()
+	}
+
+	if whole.Endpoint != "" && whole.Endpoint != machineconfig.EndpointURL(c.out.Cluster.Spec.ControlPlaneEndpoint) {
+		c.note(place, "the endpoint is also the issuer of service account tokens: to keep its spelling, set spec.identity.endpoint of the "+
+			"TalosClusterConfig to %q", whole.Endpoint)
+	}
+
+	clusterConfig := &bootstrapv1.TalosClusterConfig{}
+	clusterConfig.Spec.Identity.Endpoint = whole.Endpoint
+
 	bundle, err := c.bundleOf(provider, place)
 
 	return &machineconfig.Input{
-		Cluster: &c.out.Cluster, Bundle: bundle, Contract: whole.Contract,
+		Cluster: &c.out.Cluster, ClusterConfig: clusterConfig, Bundle: bundle, Contract: whole.Contract,
 		Machine: machineconfig.Machine{ControlPlane: controlPlane, KubernetesVersion: whole.Kubernetes.String()},
 	}, err
 }

@@ -59,7 +59,7 @@ func piped(data []byte) Files {
 	return Files{Names: []string{stdinName}, Stdin: bytes.NewReader(data), Note: func(string) {}}
 }
 
-// outcome returns the notes, followed by the error or the verdict for a reboot of w1.
+// outcome returns the reader's notes, followed by its error or by whether node w1 can safely reboot.
 func outcome(files Files) string {
 	var lines []string
 
@@ -75,7 +75,7 @@ func outcome(files Files) string {
 	return strings.Join(append(lines, strings.TrimSpace(string(verdict.Result)+" "+verdict.Detail)), "\n")
 }
 
-func TestFolderAndZip(t *testing.T) {
+func TestFolderAndZipAreBothRead(t *testing.T) {
 	const (
 		log    = "bundle/" + bundleErrorLog
 		failed = "Failed to get /apis/longhorn.io/v1beta2/namespaces/longhorn-system/"
@@ -110,15 +110,15 @@ func TestFolderAndZip(t *testing.T) {
 	}
 }
 
-func TestUnusableArchive(t *testing.T) {
+func TestUnusableArchiveIsRejected(t *testing.T) {
 	g := NewWithT(t)
 	archive := zipped(g, bundle(g, nil))
 	g.Expect(outcome(piped(archive[:len(archive)/2]))).To(Equal("standard input: zip: not a valid zip file; download it again"))
 	g.Expect(outcome(piped(zipped(g, fstest.MapFS{"a.txt": {}})))).To(ContainSubstring("contains no .yaml, .yml or .json files"))
 }
 
-// The input is invalid, so errTooLarge shows that none of it was decoded.
-func TestSizeLimit(t *testing.T) {
+// The input is also malformed, so getting errTooLarge shows that none of it was decoded.
+func TestSizeLimitAppliesBeforeDecoding(t *testing.T) {
 	const limit = maxPipeBuffer + 1
 
 	g, folder, temporary := NewWithT(t), t.TempDir(), t.TempDir()
@@ -141,7 +141,7 @@ func TestSizeLimit(t *testing.T) {
 	g.Expect(os.ReadDir(temporary)).To(BeEmpty())
 }
 
-// asBundleFile encodes a list as support-bundle-kit does, which also turns large integers into floats.
+// asBundleFile encodes a list as Longhorn's support-bundle-kit does, which also turns large integers into floats.
 func asBundleFile(g Gomega, list []byte) string {
 	list = regexp.MustCompile(`("[a-zA-Z]+":)null,`).ReplaceAll(list, []byte(`$1"null",`))
 	list = bytes.ReplaceAll(list, []byte(`""`), []byte(`"null"`))
@@ -151,7 +151,7 @@ func asBundleFile(g Gomega, list []byte) string {
 	return strings.ReplaceAll(string(list), ": 10737418240\n", ": 1.073741824e+10\n")
 }
 
-func TestBundleHasTheStateOfItsObjects(t *testing.T) {
+func TestSupportBundleYieldsTheSameStateAsItsObjects(t *testing.T) {
 	g := NewWithT(t)
 	data, err := os.ReadFile("testdata/appended-dump.yaml")
 	g.Expect(err).NotTo(HaveOccurred())
@@ -181,7 +181,7 @@ func TestBundleHasTheStateOfItsObjects(t *testing.T) {
 	}
 }
 
-// FuzzRead checks that no dump or zip file makes the reader or a verdict panic.
+// FuzzRead checks that no dump or zip file makes the reader or the storage check panic.
 func FuzzRead(f *testing.F) {
 	g := NewWithT(f)
 	data, err := os.ReadFile("testdata/appended-dump.yaml")

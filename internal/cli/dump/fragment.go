@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
+const remedy = "use the unedited output of kubectl get -o yaml"
+
 // fragment is a selection of a file's lines that forms one YAML value.
 type fragment struct {
 	text []byte
@@ -32,13 +34,18 @@ func (f *fragment) readLine(s *stream) (err error) {
 	return err
 }
 
-func (f *fragment) parse() (any, error) {
+// parse returns the fragment's value. It resolves aliases with the anchors of earlier fragments, and adds its own.
+func (f *fragment) parse(known *anchors) (any, error) {
 	// The parser ignores text that follows a complete top-level value. Below a key, such text is an error.
 	nested := append([]byte("value:\n "), bytes.ReplaceAll(f.text, []byte("\n"), []byte("\n "))...)
 
+	if usesAnchors(f.text) {
+		return known.parse(f, nested)
+	}
+
 	data, err := yaml.YAMLToJSONStrict(nested)
 	if err != nil {
-		return nil, f.explain()
+		return nil, f.explain(f.text, 0)
 	}
 
 	var parsed map[string]any
@@ -48,18 +55,19 @@ func (f *fragment) parse() (any, error) {
 	return parsed["value"], err
 }
 
-// explain replaces the parser's error, which can quote a Secret.
-func (f *fragment) explain() error {
-	const remedy = "use the unedited output of kubectl get -o yaml"
-
-	err := yamlv4.Unmarshal(f.text, &yamlv4.Node{})
+// explain replaces the parser's error, which can quote a Secret. text is the fragment after a number of added lines.
+func (f *fragment) explain(text []byte, added int) error {
+	err := yamlv4.Unmarshal(text, &yamlv4.Node{})
 	if err == nil {
-		return fmt.Errorf("lines %d to %d: a key is repeated or a value is invalid; separate documents with ---, or %s",
-			f.lines[0], f.lines[len(f.lines)-1], remedy)
+		return f.invalid()
 	}
 
-	syntax := yamlsyntax.Explain(f.text, err)
-	index := min(max(syntax.Line, 1), len(f.lines)) - 1
+	syntax := yamlsyntax.Explain(text, err)
+	index := min(max(syntax.Line-added, 1), len(f.lines)) - 1
 
 	return fmt.Errorf("line %d: %w; %s", f.lines[index], syntax, remedy)
+}
+
+func (f *fragment) invalid() error {
+	return fmt.Errorf("lines %d to %d: a key is repeated or a value is invalid; separate documents with ---, or %s", f.lines[0], f.lines[len(f.lines)-1], remedy)
 }

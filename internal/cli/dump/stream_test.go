@@ -34,7 +34,7 @@ func decodeAll(input string) (objects []any, err error) {
 	return objects, err
 }
 
-func TestDecodeForms(t *testing.T) {
+func TestEveryKubectlDumpFormatIsDecoded(t *testing.T) {
 	for name, input := range map[string]string{
 		"kind first":            "kind: List\napiVersion: v1\nitems:\n- " + nodeA + "\n- " + nodeB,
 		"comments":              "%YAML 1.1\n--- # dump\nitems: # all\n\n# a\n  -\n# b\n    " + nodeA + "\n  - " + nodeB + "\nkind: List\n...\n",
@@ -55,7 +55,7 @@ func TestDecodeForms(t *testing.T) {
 	}
 }
 
-func TestDecodeErrors(t *testing.T) {
+func TestMalformedDumpIsReported(t *testing.T) {
 	for name, test := range map[string]struct{ input, want string }{
 		"only comments":        {"# dump\n---\n", "contains no objects"},
 		"one page":             {listA + "metadata: {continue: abc}\n", "only one page"},
@@ -84,7 +84,7 @@ func TestDecodeErrors(t *testing.T) {
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// randomValue prefers strings that look like the structure by which the readers split their input.
+// randomValue generates a random value. It prefers strings that resemble the YAML structure at which the decoder splits its input.
 func randomValue(r *rand.Rand, depth int) any {
 	switch choice := r.IntN(depth + 1); {
 	case choice == 0:
@@ -118,7 +118,7 @@ func randomFormat(g Gomega, r *rand.Rand, value any) string {
 	return string(data)
 }
 
-func TestDecodeReturnsEveryObject(t *testing.T) {
+func TestEveryObjectOfARandomDumpIsDecoded(t *testing.T) {
 	g := NewWithT(t)
 
 	for seed := range uint64(seeds) {

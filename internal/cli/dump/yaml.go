@@ -22,6 +22,7 @@ type yamlReader struct {
 	document *document
 
 	item, rest fragment
+	anchors    *anchors
 
 	// inItems is true below the top-level key "items". itemIndent is the column of the dashes there.
 	inItems    bool
@@ -32,7 +33,7 @@ type yamlReader struct {
 }
 
 func readYAML(s *stream, d *document) error {
-	r := &yamlReader{document: d, openingKeys: map[string]bool{}}
+	r := &yamlReader{document: d, anchors: &anchors{values: map[string][]byte{}, expanded: &s.expanded}, openingKeys: map[string]bool{}}
 
 	for {
 		line, err := s.peekLine()
@@ -84,7 +85,12 @@ func (r *yamlReader) route(line []byte) (*fragment, error) {
 		return &r.rest, nil
 	}
 
-	r.inItems = itemsLine.Match(line)
+	// Items may refer to anchors in the lines before them.
+	if r.inItems = itemsLine.Match(line); r.inItems && usesAnchors(r.rest.text) {
+		if _, err := r.rest.parse(r.anchors); err != nil {
+			return nil, err
+		}
+	}
 
 	if key := keyOf(line); r.isOpening(key) {
 		r.openingKeys[key] = true
@@ -104,7 +110,7 @@ func (r *yamlReader) addItem() error {
 		return nil
 	}
 
-	items, err := r.item.parse()
+	items, err := r.item.parse(r.anchors)
 	if err != nil {
 		return err
 	}
@@ -119,7 +125,7 @@ func (r *yamlReader) finish() error {
 		return err
 	}
 
-	value, err := r.rest.parse()
+	value, err := r.rest.parse(r.anchors)
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ type Unavailable struct {
 	Problem string `json:"problem"`
 }
 
-// Checker looks images up in mirrors. It queries each image once for each distinct list of mirrors.
+// Checker looks images up in mirrors. It queries each image once for each distinct list of mirrors and trusted roots.
 type Checker struct {
 	queued  map[string]bool
 	lookups []lookup
@@ -55,7 +55,7 @@ func (c *Checker) Add(registries Registries, images []string) {
 	for _, image := range images {
 		key := image
 		if reference, err := name.ParseReference(image); err == nil {
-			key = fmt.Sprint(image, registries.endpoints(hostOf(reference)))
+			key = fmt.Sprint(image, registries.endpoints(hostOf(reference)), registries.config.TrustedRoots().ExtraTrustedRootCertificates())
 		}
 
 		if !c.queued[key] {

@@ -26,7 +26,7 @@ cluster:
     contents: '{apiVersion: batch/v1, kind: Job, spec: {image: other, template: {spec: {initContainers: [{image: "example.com/init:v1"}]}}}}'
 `
 
-func TestAdd(t *testing.T) {
+func TestImagesOfAMachineConfigAreCollected(t *testing.T) {
 	g, list := NewWithT(t), NewList()
 	cluster := &bootstrapv1.TalosClusterConfig{}
 	cluster.Spec.Talos.Version, cluster.Spec.Talos.BootVersion, cluster.Spec.Talos.Installer.Platform = "v1.13.99", "v1.12.5", "metal"

@@ -92,8 +92,22 @@ func (r Registries) authenticator(host string) authn.Authenticator {
 	return authn.FromConfig(authn.AuthConfig{Username: auth.Username(), Password: auth.Password(), Auth: auth.Auth(), IdentityToken: auth.IdentityToken()})
 }
 
+// trustedRoots adds the CAs of the TrustedRootsConfigs to the system's. A registry's own CA replaces them all.
+func (r Registries) trustedRoots() *x509.CertPool {
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+
+	for _, certificates := range r.config.TrustedRoots().ExtraTrustedRootCertificates() {
+		roots.AppendCertsFromPEM([]byte(certificates))
+	}
+
+	return roots
+}
+
 func (r Registries) tlsConfig(host string) (*tls.Config, error) {
-	result := &tls.Config{MinVersion: tls.VersionTLS12}
+	result := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: r.trustedRoots()}
 
 	settings := r.config.RegistryTLSConfigs()[host]
 	if settings == nil {

@@ -34,7 +34,13 @@ type bundle struct {
 // user-provided one, and falls back to a throwaway bundle that is generated later.
 func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterConfig) (*bundle, error) {
 	cluster := manifest.Ref{Kind: machineconfig.KindCluster, Namespace: subject.Cluster.Namespace, Name: subject.Cluster.Name}
-	if known, ok := r.bundles[cluster]; ok {
+	if known, ok := r.ownBundles[cluster]; ok {
+		return known, nil
+	}
+
+	// The sides of a comparison share a bundle, unless each has one.
+	known := r.bundles[cluster]
+	if known != nil && (known.throwaway || userSecret(r.set, config) == nil) {
 		return known, nil
 	}
 
@@ -50,7 +56,7 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 		return nil, err
 	}
 
-	r.bundles[cluster] = found
+	r.bundles[cluster], r.ownBundles[cluster] = found, found
 
 	return found, nil
 }
@@ -95,15 +101,22 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error
 	return bundleFault(users.Name, secrets.CheckSameBundle(b.content, users.Name, other))
 }
 
-// usersBundle returns the Secret named by the TalosClusterConfig's secretsRef, or nil.
+// userSecret returns the Secret named by the TalosClusterConfig's secretsRef, or nil.
+func userSecret(set *manifest.Set, config *bootstrapv1.TalosClusterConfig) *corev1.Secret {
+	if config == nil || config.Spec.SecretsRef == nil {
+		return nil
+	}
+
+	return find(set.Secrets, config.Namespace, config.Spec.SecretsRef.Name)
+}
+
+// usersBundle is userSecret, and fails if the Secret is missing and may not be.
 func (r *Renderer) usersBundle(config *bootstrapv1.TalosClusterConfig) (*corev1.Secret, error) {
 	if config == nil || config.Spec.SecretsRef == nil {
 		return nil, nil
 	}
 
-	name := config.Spec.SecretsRef.Name
-
-	secret := find(r.set.Secrets, config.Namespace, name)
+	name, secret := config.Spec.SecretsRef.Name, userSecret(r.set, config)
 	if secret == nil && !r.StandIns {
 		return nil, &machineconfig.Error{
 			Reason: machineconfig.ReasonInvalidReference,

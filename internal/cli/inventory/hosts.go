@@ -11,6 +11,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
 // onHosts returns a template's machine once for each TalosHost that it can claim, because patches differ by host. It returns the machine
@@ -42,6 +43,19 @@ func (o origin) onHosts(set *manifest.Set, subject *Subject) []*Subject {
 	}
 
 	return subjects
+}
+
+// Host returns the TalosHost that the machine runs or would run on, or nil if the input has none.
+func (s *Subject) Host(set *manifest.Set) *infrastructurev1.TalosHost {
+	return find(set.TalosHosts, s.Ref.Namespace, s.Machine.Labels[infrastructurev1.HostLabel])
+}
+
+// MatchesHost is Matches for the name of the TalosHost that a Machine has claimed.
+func (s *Subject) MatchesHost(name string) bool {
+	host := s.Machine.Labels[infrastructurev1.HostLabel]
+	onHost := Subject{Ref: manifest.Ref{Kind: infrastructurev1.TalosHostKind, Namespace: s.Ref.Namespace, Name: host}, Machine: machineconfig.Machine{Name: host}}
+
+	return host != "" && onHost.Matches(name)
 }
 
 func (o origin) matchingHosts(set *manifest.Set) []*infrastructurev1.TalosHost {

@@ -26,7 +26,7 @@ spec:
 ---
 `
 
-// machineSpec is the spec of a machine with a reference to a config.
+// machineSpec returns a Machine spec that references a bootstrap config.
 func machineSpec(kind, name string) string {
 	return "{clusterName: edge, version: 1.36.1, bootstrap: {configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: " + kind + ", name: " + name + "}}}"
 }
@@ -58,7 +58,7 @@ func load(t *testing.T, content string) *manifest.Set {
 	return set
 }
 
-func TestSubjects(t *testing.T) {
+func TestMachinesAndTemplatesAreListedForRendering(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -97,9 +97,9 @@ func TestSubjects(t *testing.T) {
 	g.Expect(subjects[2].Machine.Kind).To(Equal(machineconfig.KindMachinePool))
 }
 
-// The machine of a TalosControlPlane is a control plane's, with what the control plane says of its machines, and what is wrong with it is
-// said of the fields of the control plane.
-func TestControlPlane(t *testing.T) {
+// The machine that a TalosControlPlane would create has the control-plane role and the template's settings. Errors in it are attributed to
+// the TalosControlPlane's fields.
+func TestControlPlaneTemplateIsRenderedAsAControlPlaneMachine(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -150,7 +150,7 @@ spec:
 	g.Expect(err).NotTo(HaveOccurred())
 }
 
-func TestSubjectsMissing(t *testing.T) {
+func TestMissingClusterOrBootstrapConfigIsReported(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct{ in, want string }{
@@ -170,7 +170,7 @@ func TestSubjectsMissing(t *testing.T) {
 	}
 }
 
-func TestSubjectMatches(t *testing.T) {
+func TestMachineToRenderIsSelectedByNameOrKind(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -185,7 +185,7 @@ func TestSubjectMatches(t *testing.T) {
 	}
 }
 
-func TestSubjectObject(t *testing.T) {
+func TestRenderErrorsAreAttributedToTheManifestObject(t *testing.T) {
 	t.Parallel()
 
 	subjects, _, err := inventory.Subjects(load(t, cluster+template+config+owned("MachineDeployment", "md")+machine("m", machineSpec("TalosConfig", "c"))))
@@ -198,12 +198,12 @@ func TestSubjectObject(t *testing.T) {
 		in             machineconfig.Source
 		wantRef, wantP string
 	}{
-		"a Machine":              {plain, machineconfig.Source{Kind: "Machine", Name: "m", Path: "spec.version"}, "Machine default/m", "spec.version"},
-		"a TalosConfig":          {plain, machineconfig.Source{Kind: "TalosConfig", Name: "c", Path: "spec.install"}, "TalosConfig default/c", "spec.install"},
-		"the machine to be made": {templated, machineconfig.Source{Kind: "Machine", Name: "md-template", Path: "spec.version"}, "MachineDeployment default/md", "spec.template.spec.version"},
-		"its TalosConfig":        {templated, machineconfig.Source{Kind: "TalosConfig", Name: "md-template", Path: "spec.install"}, "TalosConfigTemplate default/t", "spec.template.spec.install"},
-		"its TalosConfig itself": {templated, machineconfig.Source{Kind: "TalosConfig", Name: "md-template"}, "TalosConfigTemplate default/t", ""},
-		"something else":         {templated, machineconfig.Source{Kind: "TalosConfigPatch", Name: "p", Path: "spec.documents[0]"}, "TalosConfigPatch default/p", "spec.documents[0]"},
+		"a Machine":                 {plain, machineconfig.Source{Kind: "Machine", Name: "m", Path: "spec.version"}, "Machine default/m", "spec.version"},
+		"a TalosConfig":             {plain, machineconfig.Source{Kind: "TalosConfig", Name: "c", Path: "spec.install"}, "TalosConfig default/c", "spec.install"},
+		"the machine to be created": {templated, machineconfig.Source{Kind: "Machine", Name: "md-template", Path: "spec.version"}, "MachineDeployment default/md", "spec.template.spec.version"},
+		"its TalosConfig":           {templated, machineconfig.Source{Kind: "TalosConfig", Name: "md-template", Path: "spec.install"}, "TalosConfigTemplate default/t", "spec.template.spec.install"},
+		"its TalosConfig itself":    {templated, machineconfig.Source{Kind: "TalosConfig", Name: "md-template"}, "TalosConfigTemplate default/t", ""},
+		"something else":            {templated, machineconfig.Source{Kind: "TalosConfigPatch", Name: "p", Path: "spec.documents[0]"}, "TalosConfigPatch default/p", "spec.documents[0]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -220,8 +220,7 @@ func secret(name, data string) string {
 	return "apiVersion: v1\nkind: Secret\nmetadata: {name: " + name + "}\nstringData: " + data + "\n---\n"
 }
 
-// TestBundle looks at where the secrets of a cluster come from, and what is said of those that are no good.
-func TestBundle(t *testing.T) {
+func TestSecretsBundleIsLoadedOrItsProblemReported(t *testing.T) {
 	t.Parallel()
 
 	const byReference = "apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: TalosClusterConfig\nmetadata: {name: e}\n" +
@@ -268,7 +267,7 @@ func TestBundle(t *testing.T) {
 	}
 }
 
-func TestThrowawayIsSteady(t *testing.T) {
+func TestOutputIsStableWithAGeneratedSecretsBundle(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 

@@ -4,7 +4,6 @@ package inventory
 
 import (
 	"fmt"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -19,11 +18,25 @@ import (
 type Renderer struct {
 	set     *manifest.Set
 	patches map[string][]*machineconfig.Patch
-	bundles map[manifest.Ref]*bundle
+
+	// bundles are shared with the other side of a comparison. ownBundles were read from this one.
+	bundles, ownBundles map[manifest.Ref]*bundle
 
 	// StandIns allows placeholders for inputs that manifests often lack: Secrets, and an endpoint that the infrastructure
 	// provider sets. Result.StandIns lists the placeholders used.
 	StandIns bool
+
+	// Stored treats files as objects that a cluster has already accepted.
+	Stored bool
+
+	// Proposed treats files as a change under review; see machineconfig.Input.
+	Proposed bool
+
+	// Placeholders keeps the documents that refer to a missing object, with a placeholder value if Talos accepts one. It needs StandIns.
+	Placeholders bool
+
+	// counterpart is the other side of a comparison. It supplies the Secrets and ConfigMaps that only it has.
+	counterpart *manifest.Set
 }
 
 // Result is the rendered config of a machine.
@@ -42,6 +55,10 @@ type Result struct {
 	// StandIns lists the placeholders used, and why.
 	StandIns []StandIn
 
+	// Unread identifies what the config lacks: each missing object, with the digest of its encrypted form, and each omitted document.
+	// If it differs between two results, so may the real configs.
+	Unread []string
+
 	bundle *secrets.Bundle
 }
 
@@ -54,7 +71,7 @@ type StandIn struct {
 
 // NewRenderer returns a Renderer for the set's machines.
 func NewRenderer(set *manifest.Set) *Renderer {
-	r := &Renderer{set: set, patches: map[string][]*machineconfig.Patch{}, bundles: map[manifest.Ref]*bundle{}}
+	r := &Renderer{set: set, patches: map[string][]*machineconfig.Patch{}, bundles: map[manifest.Ref]*bundle{}, ownBundles: map[manifest.Ref]*bundle{}}
 
 	for _, patch := range set.TalosConfigPatches {
 		r.patches[patch.Namespace] = append(r.patches[patch.Namespace], machineconfig.ParsePatch(patch))
@@ -63,8 +80,11 @@ func NewRenderer(set *manifest.Set) *Renderer {
 	return r
 }
 
-// ShareBundles makes the renderer use the secrets bundles of another, so that two throwaway bundles do not show up as a difference.
-func (r *Renderer) ShareBundles(other *Renderer) { r.bundles = other.bundles }
+// Pair makes two renderers share secrets bundles and referenced objects, so that placeholders do not show up as a difference.
+func (r *Renderer) Pair(other *Renderer) {
+	r.bundles = other.bundles
+	r.counterpart, other.counterpart = other.set, r.set
+}
 
 // AllPatches returns the parsed patches by namespace.
 func (r *Renderer) AllPatches() map[string][]*machineconfig.Patch { return r.patches }
@@ -99,13 +119,13 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 
 	result.ThrowawayBundle, result.bundle = bundle.throwaway, bundle.content
 
-	credentials, standIns, err := r.credentials(clusterConfig, bundle)
+	credentials, err := r.credentials(clusterConfig, bundle, &result)
 	if err != nil {
 		return result, err
 	}
 
 	cluster, endpoint := r.cluster(subject)
-	result.StandIns = append(standIns, endpoint...)
+	result.StandIns = append(result.StandIns, endpoint...)
 
 	input := machineconfig.Input{
 		Cluster:       cluster,
@@ -118,63 +138,26 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 		Patches:       r.patches[subject.Ref.Namespace],
 		Credentials:   credentials,
 		Provenance:    provenance,
-		Strict:        !r.set.Live,
+		Strict:        !r.set.Live && !r.Stored,
+		Proposed:      r.Proposed && !r.set.Live,
+		Running:       subject.Running,
+		ControlPlanes: subject.controlPlanes,
+		Machines:      subject.Machines,
 	}
 
-	result.StandIns = append(result.StandIns, r.resolve(&input)...)
-	result.Input = input
-	result.Config, err = machineconfig.Render(input)
+	err = r.renderWithReferences(input, &result)
 
 	return result, err
 }
 
-// resolve looks up the Secrets and ConfigMaps that the machine's patches reference. With StandIns, it omits documents that
-// reference missing objects, because Talos might reject a placeholder value.
-func (r *Renderer) resolve(input *machineconfig.Input) []StandIn {
-	namespace, values := input.Cluster.Namespace, map[machineconfig.ObjectKey]machineconfig.Object{}
-
-	var missing []machineconfig.ObjectKey
-
-	for _, object := range machineconfig.ReferencedObjects(*input) {
-		if content, ok := r.content(namespace, object); ok {
-			values[object] = content
-		} else {
-			missing = append(missing, object)
-		}
-	}
-
-	input.References = machineconfig.NewReferences(values)
-
-	if !r.StandIns || len(missing) == 0 {
-		return nil
-	}
-
-	var standIns []StandIn
-
-	input.Patches = slices.Clone(input.Patches)
-
-	for i, patch := range input.Patches {
-		for _, object := range missing {
-			left, paths := patch.Without(object)
-			patch, input.Patches[i] = left, left
-
-			for _, path := range paths {
-				standIns = append(standIns, StandIn{
-					Ref:     manifest.Ref{Kind: machineconfig.KindTalosConfigPatch, Namespace: namespace, Name: patch.Object().Name},
-					Field:   path,
-					Message: fmt.Sprintf("refers to %s %q, which is not in the input: the document is not checked", object.Kind, object.Name),
-				})
-			}
-		}
-	}
-
-	return standIns
-}
-
 // content returns the data of a Secret or ConfigMap.
-func (r *Renderer) content(namespace string, object machineconfig.ObjectKey) (machineconfig.Object, bool) {
+func content(set *manifest.Set, namespace string, object machineconfig.ObjectKey) (machineconfig.Object, bool) {
+	if set == nil {
+		return machineconfig.Object{}, false
+	}
+
 	if object.Kind == machineconfig.KindSecret {
-		secret := find(r.set.Secrets, namespace, object.Name)
+		secret := find(set.Secrets, namespace, object.Name)
 		if secret == nil {
 			return machineconfig.Object{}, false
 		}
@@ -182,7 +165,7 @@ func (r *Renderer) content(namespace string, object machineconfig.ObjectKey) (ma
 		return machineconfig.SecretObject(secret), true
 	}
 
-	configMap := find(r.set.ConfigMaps, namespace, object.Name)
+	configMap := find(set.ConfigMaps, namespace, object.Name)
 	if configMap == nil {
 		return machineconfig.Object{}, false
 	}
@@ -207,11 +190,14 @@ func (r *Renderer) cluster(subject *Subject) (*clusterv1.Cluster, []StandIn) {
 	}}
 }
 
-// credentials reads the Secrets that a TalosClusterConfig refers to.
-func (r *Renderer) credentials(config *bootstrapv1.TalosClusterConfig, bundle *bundle) (machineconfig.Credentials, []StandIn, error) {
-	var standIns []StandIn
-
+// credentials reads the Secrets that a TalosClusterConfig refers to, and records the missing ones in the result.
+func (r *Renderer) credentials(config *bootstrapv1.TalosClusterConfig, bundle *bundle, result *Result) (machineconfig.Credentials, error) {
 	values := map[string]machineconfig.Object{}
+
+	if config != nil && config.Spec.SecretsRef != nil && userSecret(r.set, config) == nil {
+		key := machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: config.Spec.SecretsRef.Name}
+		result.Unread = append(result.Unread, r.unreadObject(config.Namespace, key))
+	}
 
 	for _, name := range machineconfig.SecretNames(config) {
 		if secret := find(r.set.Secrets, config.Namespace, name); secret != nil {
@@ -224,17 +210,23 @@ func (r *Renderer) credentials(config *bootstrapv1.TalosClusterConfig, bundle *b
 			continue
 		}
 
-		values[name] = machineconfig.SecretObject(&corev1.Secret{Data: bundle.standIn(config, name)})
-		standIns = append(standIns, StandIn{
+		key := machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name}
+		result.Unread = append(result.Unread, r.unreadObject(config.Namespace, key))
+
+		value, known := content(r.counterpart, config.Namespace, key)
+		if !known {
+			value = machineconfig.SecretObject(&corev1.Secret{Data: bundle.standIn(config, name)})
+		}
+
+		values[name] = value
+		result.StandIns = append(result.StandIns, StandIn{
 			Ref:     manifest.Ref{Kind: machineconfig.KindTalosClusterConfig, Namespace: config.Namespace, Name: config.Name},
 			Field:   "spec",
 			Message: fmt.Sprintf("refers to Secret %q, which is not in the input: its keys are not checked", name),
 		})
 	}
 
-	credentials, err := machineconfig.ResolveCredentials(config, values)
-
-	return credentials, standIns, err
+	return machineconfig.ResolveCredentials(config, values)
 }
 
 // standIn returns placeholder data that satisfies the config's references to a Secret.

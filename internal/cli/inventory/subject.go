@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/labels/format"
 
@@ -49,6 +50,20 @@ type Subject struct {
 	// Template is the name of the source TalosConfigTemplate, if any.
 	Template string
 
+	// Running is the config that the machine is assumed to run, if any. It holds secrets.
+	Running []byte
+
+	// Replicas is the number of Machines that the owner specifies, or -1.
+	Replicas int32
+
+	// Infrastructure identifies the infrastructure template and the failure domain of a templated machine.
+	Infrastructure string
+
+	// Machines are those that must not share a hostname with this one.
+	Machines []machineconfig.Peer
+
+	controlPlanes []machineconfig.Peer
+
 	// owner is the object that has the machine's fields. It equals Ref, unless that is a TalosHost.
 	owner manifest.Ref
 }
@@ -82,6 +97,7 @@ type origin struct {
 	// infrastructure and failureDomain are set for a template.
 	infrastructure clusterv1.ContractVersionedObjectReference
 	failureDomain  string
+	replicas       *int32
 }
 
 // Subjects returns the set's machines, sorted by namespace, kind and name. Machines that Ichor does not configure are
@@ -110,6 +126,8 @@ func Subjects(set *manifest.Set) (subjects []*Subject, others []manifest.Ref, er
 	slices.SortStableFunc(subjects, func(a, b *Subject) int {
 		return cmp.Or(cmp.Compare(a.Ref.Namespace, b.Ref.Namespace), cmp.Compare(a.Ref.Kind, b.Ref.Kind), cmp.Compare(a.Ref.Name, b.Ref.Name))
 	})
+
+	linkPeers(subjects)
 
 	return subjects, others, errors.Join(faults...)
 }
@@ -141,12 +159,15 @@ func origins(set *manifest.Set) []origin {
 	}
 
 	for _, set := range set.MachineSets {
-		all = append(all, templated(KindMachineSet, set.ObjectMeta, set.Spec.ClusterName, set.Spec.Template, clusterv1.MachineSetNameLabel))
+		each := templated(KindMachineSet, set.ObjectMeta, set.Spec.ClusterName, set.Spec.Template, clusterv1.MachineSetNameLabel)
+		each.replicas = set.Spec.Replicas
+		all = append(all, each)
 	}
 
 	for _, deployment := range set.MachineDeployments {
-		all = append(all, templated(KindMachineDeployment, deployment.ObjectMeta, deployment.Spec.ClusterName, deployment.Spec.Template,
-			clusterv1.MachineDeploymentNameLabel))
+		each := templated(KindMachineDeployment, deployment.ObjectMeta, deployment.Spec.ClusterName, deployment.Spec.Template, clusterv1.MachineDeploymentNameLabel)
+		each.replicas = deployment.Spec.Replicas
+		all = append(all, each)
 	}
 
 	for _, controlPlane := range set.TalosControlPlanes {
@@ -188,7 +209,7 @@ func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster stri
 	return origin{
 		ref:         manifest.Ref{Kind: KindTalosControlPlane, Namespace: controlPlane.Namespace, Name: controlPlane.Name},
 		clusterName: cluster, machine: machineconfig.NewMachine(machine), config: &controlPlane.Spec.TalosConfigSpec,
-		infrastructure: controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef,
+		infrastructure: controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef, replicas: controlPlane.Spec.Replicas,
 	}
 }
 
@@ -232,7 +253,8 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 		return nil, missing("spec.clusterName", machineconfig.KindCluster, o.clusterName)
 	}
 
-	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster}
+	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster, Replicas: ptr.Deref(o.replicas, -1)}
+	subject.Infrastructure = o.infrastructure.Kind + "/" + o.infrastructure.Name + "/" + o.failureDomain
 	ref := o.bootstrap.ConfigRef
 
 	if controlPlane := cluster.Spec.ControlPlaneRef; isTalosControlPlane(controlPlane) {
@@ -314,6 +336,9 @@ func (s *Subject) Matches(name string) bool {
 
 	return name == s.Machine.Name || name == s.Ref.Name
 }
+
+// Owner returns the object that has the machine's fields. It equals Ref, unless that is a TalosHost.
+func (s *Subject) Owner() manifest.Ref { return s.owner }
 
 // Object maps a source to an input object and path. Values from a template are attributed to the template.
 func (s *Subject) Object(source machineconfig.Source) (ref manifest.Ref, path string) {

@@ -10,7 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-func TestSkippedSubdirectories(t *testing.T) {
+func TestSkippedSubdirectoriesAreReported(t *testing.T) {
 	const (
 		unread   = ": the subdirectory has manifests that are not read: "
 		addFlag  = unread + "add -R to read subdirectories"

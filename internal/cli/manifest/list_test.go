@@ -10,7 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-func TestAppendedLists(t *testing.T) {
+func TestConcatenatedListsAreAllRead(t *testing.T) {
 	t.Parallel()
 
 	const (

@@ -60,6 +60,26 @@ func LoadLive(ctx context.Context, c client.Reader, namespace string, note func(
 	return set, nil
 }
 
+// FromObjects returns a Set that is treated like one from files, of objects that an API server has accepted.
+func FromObjects(items []*unstructured.Unstructured) *Set {
+	set := &Set{objects: map[Ref]*Object{}}
+
+	for _, item := range items {
+		object := objectOf(item)
+
+		if into, _ := set.target(object); into != nil {
+			set.objects[object.Ref] = object
+			set.decode(object, into, false)
+		}
+	}
+
+	return set
+}
+
+func objectOf(item *unstructured.Unstructured) *Object {
+	return &Object{Ref: Ref{item.GetKind(), item.GetNamespace(), item.GetName()}, GVK: item.GroupVersionKind(), content: item.Object}
+}
+
 // addLive skips admission, which a stored object has passed.
 func (s *Set) addLive(item *unstructured.Unstructured) {
 	// These get no new configs, and what they refer to may be gone. A MachineDeployment represents its MachineSets.
@@ -67,7 +87,7 @@ func (s *Set) addLive(item *unstructured.Unstructured) {
 		return
 	}
 
-	object := &Object{Ref: Ref{item.GetKind(), item.GetNamespace(), item.GetName()}, GVK: item.GroupVersionKind(), content: item.Object}
+	object := objectOf(item)
 	into, _ := s.target(object)
 	s.decode(object, into, false)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/admission"
 )
 
-func TestSplit(t *testing.T) {
+func TestYAMLStreamIsSplitAtDocumentBoundaries(t *testing.T) {
 	t.Parallel()
 
 	type document struct {
@@ -32,10 +32,10 @@ func TestSplit(t *testing.T) {
 		"comments before the first":        {"# licence\n\n---\na: 1\n", []document{{0, 4, "a: 1"}}},
 		"comments within a document":       {"a: 1\n# why\nb: 2\n", []document{{0, 1, "a: 1\n# why\nb: 2"}}},
 		"an empty document counts":         {"a: 1\n---\n# nothing\n---\nb: 2\n", []document{{0, 1, "a: 1"}, {2, 5, "b: 2"}}},
-		"content behind the separator":     {"a: 1\n--- {b: 2}\n", []document{{0, 1, "a: 1"}, {1, 2, "{b: 2}"}}},
-		"a comment behind the separator":   {"a: 1\n--- # next\nb: 2\n", []document{{0, 1, "a: 1"}, {1, 3, "b: 2"}}},
+		"content after the separator":      {"a: 1\n--- {b: 2}\n", []document{{0, 1, "a: 1"}, {1, 2, "{b: 2}"}}},
+		"comment after the separator":      {"a: 1\n--- # next\nb: 2\n", []document{{0, 1, "a: 1"}, {1, 3, "b: 2"}}},
 		"dashes that separate nothing":     {"a: |\n  ---\n---x: 1\n", []document{{0, 1, "a: |\n  ---\n---x: 1"}}},
-		"lines that end as on Windows":     {"a: 1\r\n---\r\nb: 2\r\n", []document{{0, 1, "a: 1"}, {1, 3, "b: 2"}}},
+		"Windows line endings":             {"a: 1\r\n---\r\nb: 2\r\n", []document{{0, 1, "a: 1"}, {1, 3, "b: 2"}}},
 		"a byte order mark":                {"\xef\xbb\xbfa: 1\n", []document{{0, 1, "a: 1"}}},
 		"a stream of JSON":                 {"{\"a\": 1}\n\n{\"b\":\n 2}\n", []document{{0, 1, `{"a": 1}`}, {1, 3, "{\"b\":\n 2}"}}},
 		"YAML that begins with a brace":    {"{a: 1}\n", []document{{0, 1, "{a: 1}"}}},
@@ -70,7 +70,7 @@ func load(t *testing.T, content string) (*Set, error) {
 	return Load(Files{Names: []string{Stdin}, Stdin: strings.NewReader(content)}, "team-a", rules)
 }
 
-func TestLoad(t *testing.T) {
+func TestManifestLoaderReadsObjectsAndLists(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -101,7 +101,7 @@ metadata: {name: other}
 	g.Expect(set.Ignored).To(HaveLen(1))
 }
 
-func TestLoadPlacesProblems(t *testing.T) {
+func TestManifestErrorsIncludeTheirFilePosition(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -129,7 +129,7 @@ spec:
 	g.Expect(problem.Message).To(ContainSubstring("quotes"))
 }
 
-func TestFiles(t *testing.T) {
+func TestManifestFilesInADirectoryAreListed(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 
@@ -166,12 +166,12 @@ func TestFiles(t *testing.T) {
 	g.Expect(err).To(MatchError(And(ContainSubstring("absent.yaml: no such file"), ContainSubstring("more than once"))))
 }
 
-// endless is a device that never ends.
+// endless is a reader that never ends.
 type endless struct{}
 
 func (endless) Read(p []byte) (int, error) { return len(p), nil }
 
-func TestReadIsBounded(t *testing.T) {
+func TestOversizedInputIsRejected(t *testing.T) {
 	t.Parallel()
 
 	if _, err := Read(Stdin, endless{}); err == nil || !strings.Contains(err.Error(), "standard input: is larger than 64 MiB") {

@@ -52,6 +52,14 @@ func (o *Object) At(path string) Location {
 	return location
 }
 
+// Unstructured returns a copy of the object as it was written.
+func (o *Object) Unstructured() *unstructured.Unstructured {
+	return (&unstructured.Unstructured{Object: o.content}).DeepCopy()
+}
+
+// Encrypted reports whether the object is encrypted with SOPS.
+func (o *Object) Encrypted() bool { return isEncrypted(o.content) }
+
 // Syntax returns an UnreadableError with the location if the document is not valid YAML or JSON.
 func (d Document) Syntax() error {
 	_, err := d.parse()

@@ -3,6 +3,8 @@
 package manifest
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -66,15 +68,33 @@ type Set struct {
 	// Live is set if the objects come from a cluster. They have no locations, and Object does not return them.
 	Live bool
 
-	objects map[Ref]*Object
-	files   []string
+	all       []*Object
+	objects   map[Ref]*Object
+	files     []string
+	encrypted []*Object
 }
 
 // FileNames returns the files that were read, in order.
 func (s *Set) FileNames() []string { return s.files }
 
+// All returns every object that was read, in order, including those that are ignored.
+func (s *Set) All() []*Object { return s.all }
+
 // Object finds an object that was read, with or without problems.
 func (s *Set) Object(ref Ref) *Object { return s.objects[ref] }
+
+// Ciphertext returns a digest of the encrypted objects that may be the referenced one, because they have its name or an encrypted name.
+func (s *Set) Ciphertext(ref Ref) string {
+	digest := sha256.New()
+
+	for _, object := range s.encrypted {
+		if nameless := object.Name == "" || strings.HasPrefix(object.Name, "ENC["); nameless || object.Ref == ref {
+			_, _ = fmt.Fprint(digest, object.content) // A hash never fails.
+		}
+	}
+
+	return hex.EncodeToString(digest.Sum(nil))
+}
 
 // Failed reports whether any object has an error.
 func (s *Set) Failed() bool {
@@ -107,6 +127,8 @@ func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 				files.note(kustomizationNote(document.File))
 			}
 
+			set.all = append(set.all, object)
+
 			if err := set.add(object, rules); err != nil {
 				return nil, err
 			}
@@ -123,6 +145,7 @@ func (s *Set) problem(object *Object, field, format string, args ...any) {
 // add validates an object and adds it to the set. An error means that its CRD is invalid.
 func (s *Set) add(object *Object, rules *admission.Rules) error {
 	if isEncrypted(object.content) && object.GVK.Group == "" {
+		s.encrypted = append(s.encrypted, object)
 		s.Problems = append(s.Problems, Problem{
 			Object: object, Warning: true, Message: "is encrypted with SOPS and is treated as absent: decrypt it to check its content",
 		})

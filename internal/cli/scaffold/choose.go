@@ -65,6 +65,10 @@ func (h *host) chooseDisks() error {
 
 	h.InstallDisk = h.selectorFor(install)
 
+	if disk := h.diskAt(install); !isSystemDisk(disk) {
+		h.erased = append(h.erased, Erasure{h.Host, disk, "Talos"})
+	}
+
 	// Before Talos 1.14, an install selector never matches a disk without a transport, such as a RAID volume.
 	if h.diskAt(install).Transport == "" && !h.Cluster.Contract.AtLeast(14) {
 		h.InstallDisk = &diskSelector{"dev_path", install}
@@ -88,11 +92,18 @@ func (h *host) chooseLonghornDisk(disks []infrastructurev1.HostDisk) error {
 	}
 
 	chosen, err := h.choose("longhorn-disk", h.Cluster.LonghornDisks, obvious, Question{"the Longhorn disk", append(pathsOf(disks), SystemDisk)})
-	if err == nil && chosen != SystemDisk {
-		h.LonghornDisk = h.selectorFor(chosen)
+	if err != nil || chosen == SystemDisk {
+		return err
 	}
 
-	return err
+	h.LonghornDisk = h.selectorFor(chosen)
+
+	// Talos writes a new GPT to a disk on which it recognizes nothing. On any other, it uses only the free space of a GPT.
+	if h.DiskDetails[chosen].Format == "" {
+		h.erased = append(h.erased, Erasure{h.Host, h.diskAt(chosen), "Longhorn"})
+	}
+
+	return nil
 }
 
 func isSystemDisk(disk infrastructurev1.HostDisk) bool {
@@ -117,10 +128,17 @@ type diskSelector struct{ Field, Value string }
 // Expression returns the selector in CEL.
 func (s diskSelector) Expression() string { return fmt.Sprintf("disk.%s == %q", s.Field, s.Value) }
 
-// selectorFor prefers a unique serial number or WWID, because device paths can change at boot.
+// selectorFor prefers a unique serial number, WWID or bus path, because device paths can change at boot.
 func (h *host) selectorFor(path string) *diskSelector {
 	identifiers := func(d infrastructurev1.HostDisk) []diskSelector {
-		return []diskSelector{{"serial", d.Serial}, {"wwid", d.WWID}}
+		selectors := []diskSelector{{"serial", d.Serial}, {"wwid", d.WWID}}
+
+		// A device such as a RAID volume is on no bus.
+		if busPath := h.DiskDetails[d.Path].BusPath; !strings.HasPrefix(busPath, "/virtual") {
+			selectors = append(selectors, diskSelector{"bus_path", busPath})
+		}
+
+		return selectors
 	}
 
 	for _, selector := range identifiers(h.diskAt(path)) {

@@ -48,8 +48,8 @@ func flow(value any) (string, error) {
 // validUUID matches what TalosHost accepts. Some firmware reports no UUID.
 var validUUID = regexp.MustCompile(`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
 
-// HasUUID is for the templates.
-func (h host) HasUUID() bool { return validUUID.MatchString(h.SystemUUID) }
+// HasUUID reports whether a UUID identifies the host.
+func (h host) HasUUID() bool { return validUUID.MatchString(h.SystemUUID) && !h.sharedUUID }
 
 func (c *cluster) render(hosts []host) ([]File, error) {
 	var rendered []File

@@ -15,8 +15,6 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/hosts"
-	"github.com/maesh-dev/ichor/internal/schematic"
-	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -63,6 +61,15 @@ type File struct {
 	Content []byte
 }
 
+// Erasure is a disk that Talos overwrites once the manifests are applied.
+type Erasure struct {
+	Host Host
+	Disk infrastructurev1.HostDisk
+
+	// Purpose is "Talos" or "Longhorn".
+	Purpose string
+}
+
 // defaultKubernetes holds the default of the last known release of each Talos minor version.
 var defaultKubernetes = map[string]string{"v1.12": "v1.35.4", "v1.13": "v1.36.3", "v1.14": "v1.37.0"}
 
@@ -82,6 +89,8 @@ type cluster struct {
 
 	ControlPlanes, Workers int
 
+	PodSubnet, ServiceSubnet string
+
 	// ProxyTalosAPI is true if the endpoint is the address of the only control-plane host.
 	ProxyTalosAPI bool
 }
@@ -97,11 +106,14 @@ type host struct {
 	// Longhorn is true for a storage node. LonghornDisk is then nil if it keeps its data on the system disk.
 	Longhorn                  bool
 	InstallDisk, LonghornDisk *diskSelector
+
+	erased     []Erasure
+	sharedUUID bool
 }
 
 // Files returns the manifests in the order of their names, in which kubectl applies a folder. Each host follows its patches, and so is
-// never claimed without them.
-func Files(options Options, found []Host) ([]File, error) {
+// never claimed without them. It also returns the disks that applying them erases.
+func Files(options Options, found []Host) ([]File, []Erasure, error) {
 	c := &cluster{Options: options}
 
 	for _, h := range found {
@@ -112,16 +124,25 @@ func Files(options Options, found []Host) ([]File, error) {
 		}
 	}
 
-	if err := errors.Join(c.chooseEndpoint(found), c.choosePlatform(found), c.chooseVersions(found), c.chooseSchematic(found)); err != nil {
-		return nil, err
+	if err := errors.Join(
+		c.chooseEndpoint(found), c.chooseSubnets(found), c.choosePlatform(found), c.checkKeySource(found), c.chooseVersions(found), c.chooseSchematic(found),
+	); err != nil {
+		return nil, nil, err
 	}
 
 	planned, err := c.planHosts(found)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
-	return c.render(planned)
+	var erased []Erasure
+	for _, h := range planned {
+		erased = append(erased, h.erased...)
+	}
+
+	rendered, err := c.render(planned)
+
+	return rendered, erased, err
 }
 
 func (c *cluster) chooseEndpoint(found []Host) error {
@@ -235,38 +256,6 @@ func (c *cluster) chooseBootVersion(found []Host, running []version.Talos, targe
 	return nil
 }
 
-// chooseSchematic keeps the schematic that the hosts booted, which may hold the drivers that they need.
-func (c *cluster) chooseSchematic(found []Host) error {
-	vanilla := schematic.ID(&bootstrapv1.Schematic{})
-	first := found[0]
-	booted := cmp.Or(first.SchematicID, vanilla)
-	parsed, complete := schematic.Parse(booted, first.SchematicYAML)
-
-	other := slices.IndexFunc(found, func(h Host) bool { return cmp.Or(h.SchematicID, vanilla) != booted })
-
-	switch {
-	case len(c.Extensions) > 0:
-		c.Schematic = parsed
-		c.Schematic.Extensions = slices.Clone(c.Extensions)
-	case other >= 0:
-		return fmt.Errorf("hosts %s and %s booted different schematics: list the extensions for all hosts with --extension", first.Address, found[other].Address)
-	case complete:
-		c.Schematic = parsed
-	case c.Longhorn:
-		return fmt.Errorf("the hosts booted schematic %s, to which Longhorn's extensions cannot be added: list all extensions with --extension", booted)
-	default:
-		c.SchematicID = booted
-	}
-
-	for _, name := range storage.Extensions() {
-		if c.Longhorn && !slices.Contains(c.Schematic.Extensions, name) {
-			c.Schematic.Extensions = append(c.Schematic.Extensions, name)
-		}
-	}
-
-	return nil
-}
-
 func (c *cluster) planHosts(found []Host) ([]host, error) {
 	var (
 		planned []host
@@ -282,7 +271,7 @@ func (c *cluster) planHosts(found []Host) ([]host, error) {
 
 		counts[role]++
 
-		h := host{Host: each, Cluster: c, Name: fmt.Sprintf("%s-%s-%d", c.Name, role, counts[role])}
+		h := host{Host: each, Cluster: c, Name: fmt.Sprintf("%s-%s-%d", c.Name, role, counts[role]), sharedUUID: each.sharesUUID(found)}
 		h.Longhorn = c.Longhorn && (!h.ControlPlane || c.Workers == 0)
 
 		errs = append(errs, h.chooseDisks(), h.chooseLink())

@@ -16,7 +16,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/schematic"
 )
 
-const address = "192.0.2.11"
+const (
+	address = "192.0.2.11"
+
+	unique      = "4c4c4544-0039-3510-8052-b7c04f4e3732"
+	placeholder = "03000200-0400-0500-0006-000700080009"
+)
 
 type (
 	disk  = infrastructurev1.HostDisk
@@ -43,11 +48,11 @@ func host(disks ...disk) scaffold.Host {
 	}}
 }
 
-// outcome returns the manifests, or the error.
+// outcome returns the generated manifests, or the error message.
 func outcome(options scaffold.Options, found ...scaffold.Host) string {
 	options.Name, options.Namespace = "lab", "default"
 
-	files, err := scaffold.Files(options, found)
+	files, _, err := scaffold.Files(options, found)
 	if err != nil {
 		return "error: " + err.Error()
 	}
@@ -62,7 +67,7 @@ func outcome(options scaffold.Options, found ...scaffold.Host) string {
 
 func choice(value string) map[string]string { return map[string]string{address: value} }
 
-func TestInstallDisk(t *testing.T) {
+func TestInstallDiskIsChosenOrExplained(t *testing.T) {
 	for name, test := range map[string]struct {
 		disks disks
 		flag  map[string]string
@@ -84,7 +89,7 @@ func TestInstallDisk(t *testing.T) {
 	}
 }
 
-func TestLonghornDisk(t *testing.T) {
+func TestLonghornDiskIsChosenOrExplained(t *testing.T) {
 	installed := with(nvme, infrastructurev1.DiskSystem)
 
 	for name, test := range map[string]struct {
@@ -102,7 +107,48 @@ func TestLonghornDisk(t *testing.T) {
 	}
 }
 
-func TestAmbiguousChoiceIsAsked(t *testing.T) {
+func TestDiskWithoutSerialNumberIsSelectedByBusPath(t *testing.T) {
+	const port = "/pci0000:00/0000:00:05.0/virtio2"
+
+	for name, test := range map[string]struct{ version, busPath, other, want string }{
+		"Talos 1.14":    {"v1.14.1", port, "/pci0000:00/0000:00:06.0/virtio3", `disk.bus_path == "` + port + `"`},
+		"Talos 1.13":    {"v1.13.9", port, "", `busPath: "` + port + `"`},
+		"a shared port": {"v1.14.1", port, port, `disk.dev_path == "/dev/vda"`},
+		"no bus":        {"v1.14.1", "/virtual", "", `disk.dev_path == "/dev/vda"`},
+	} {
+		h := host(disk{Path: "/dev/vda", Transport: "virtio"}, disk{Path: "/dev/vdb", Transport: "virtio"})
+		h.Version, h.DiskDetails = test.version, map[string]hosts.DiskDetails{"/dev/vda": {BusPath: test.busPath}, "/dev/vdb": {BusPath: test.other}}
+
+		NewWithT(t).Expect(outcome(scaffold.Options{InstallDisks: choice("/dev/vda")}, h)).To(ContainSubstring(test.want), name)
+	}
+}
+
+func TestDisksToBeErasedAreListed(t *testing.T) {
+	for name, test := range map[string]struct {
+		install disk
+		format  string
+		want    []string
+	}{
+		"both":                         {nvme, "", []string{nvme.Path, sata.Path}},
+		"free space of a GPT":          {nvme, "gpt", []string{nvme.Path}},
+		"Talos is not installed again": {with(nvme, infrastructurev1.DiskSystem), "", []string{sata.Path}},
+	} {
+		g, h := NewWithT(t), host(test.install, with(sata, infrastructurev1.DiskData), usb)
+		h.DiskDetails = map[string]hosts.DiskDetails{sata.Path: {Format: test.format}}
+
+		_, erased, err := scaffold.Files(scaffold.Options{Longhorn: true, InstallDisks: choice(nvme.Path), LonghornDisks: choice(sata.Path)}, []scaffold.Host{h})
+		g.Expect(err).NotTo(HaveOccurred())
+
+		var paths []string
+		for _, erasure := range erased {
+			paths = append(paths, erasure.Disk.Path)
+		}
+
+		g.Expect(paths).To(Equal(test.want), name)
+	}
+}
+
+func TestAmbiguousChoicePromptsTheUser(t *testing.T) {
 	g := NewWithT(t)
 
 	ask := func(question scaffold.Question) (string, error) {
@@ -114,12 +160,17 @@ func TestAmbiguousChoiceIsAsked(t *testing.T) {
 	g.Expect(outcome(scaffold.Options{Ask: ask}, host(nvme, sata, stick))).To(ContainSubstring("naa.1"))
 }
 
-func TestClusterSettings(t *testing.T) {
+func TestClusterSettingsAreCheckedAgainstTheHosts(t *testing.T) {
 	drivers := &bootstrapv1.Schematic{Extensions: []string{"siderolabs/realtek-firmware"}, ExtraKernelArgs: []string{"noapic"}}
 	bootedDrivers := func(h *scaffold.Host) {
 		h.SchematicID, h.SchematicYAML = schematic.ID(drivers), string(schematic.Canonical(drivers))
 	}
 	bootedUnknown := func(h *scaffold.Host) { h.SchematicID = strings.Repeat("a", 64) }
+	bootedBoolean := func(h *scaffold.Host) {
+		h.SchematicID, h.SchematicYAML = strings.Repeat("b", 64), "overlay: {name: orangepi-5, image: siderolabs/sbc-rockchip, options: {spi_boot: true}}"
+	}
+	bootedOwnImage := func(h *scaffold.Host) { h.Extensions = []string{"zfs"} }
+	uuid := func(value string) func(*scaffold.Host) { return func(h *scaffold.Host) { h.SystemUUID = value } }
 	older := func(h *scaffold.Host) { h.Version = "v1.13.9" }
 
 	type options = scaffold.Options
@@ -127,7 +178,7 @@ func TestClusterSettings(t *testing.T) {
 	for name, test := range map[string]struct {
 		options options
 
-		// first changes the control-plane host, and both the worker too.
+		// first modifies the control-plane host, and both modifies the worker host too.
 		first, both func(*scaffold.Host)
 		want        string
 	}{
@@ -149,7 +200,13 @@ func TestClusterSettings(t *testing.T) {
 			options: options{Longhorn: true}, both: bootedDrivers,
 			want: "- siderolabs/realtek-firmware\n      - siderolabs/iscsi-tools\n      - siderolabs/util-linux-tools\n      extraKernelArgs: [\"noapic\"]",
 		},
-		"mixed schematics":              {first: bootedDrivers, want: "booted different schematics"},
+		"mixed schematics":              {first: bootedUnknown, want: "booted different schematics"},
+		"mixed kernel arguments":        {options: options{Extensions: []string{"siderolabs/zfs"}}, first: bootedDrivers, want: "different kernel arguments or overlays"},
+		"extensions without schematic":  {first: bootedOwnImage, want: "error: host 192.0.2.11 booted an image that no Image Factory built, and would lose its extensions zfs"},
+		"those extensions by flag":      {options: options{Extensions: []string{"siderolabs/zfs"}}, first: bootedOwnImage, want: "- siderolabs/zfs"},
+		"a placeholder UUID as the key": {options: options{Encryption: bootstrapv1.StorageEncryptionKeyNodeID}, both: uuid(placeholder), want: "error: --encrypt node-id"},
+		"a real UUID as the key":        {options: options{Encryption: bootstrapv1.StorageEncryptionKeyNodeID}, both: uuid(unique), want: "nodeID: {}"},
+		"a boolean option extended":     {options: options{Extensions: []string{"siderolabs/zfs"}}, both: bootedBoolean, want: "boolean overlay option"},
 		"an unknown schematic stays":    {both: bootedUnknown, want: "schematicID: aaaa"},
 		"an unknown schematic extended": {options: options{Longhorn: true}, both: bootedUnknown, want: "list all extensions with --extension"},
 		"reported text stays text":      {both: func(h *scaffold.Host) { h.Platform = "x\n---\nkind: Pod" }, want: `platform: "x\n---\nkind: Pod"`},
@@ -168,4 +225,40 @@ func TestClusterSettings(t *testing.T) {
 
 		NewWithT(t).Expect(outcome(test.options, controlPlane, worker)).To(ContainSubstring(test.want), name)
 	}
+}
+
+func TestSubnetsAvoidTheNetworksOfTheHosts(t *testing.T) {
+	for name, test := range map[string]struct{ address, link, want string }{
+		"the defaults are free":  {address, "192.0.2.11/24", "10.244.0.0/16 10.96.0.0/12"},
+		"in the service default": {"10.100.0.11", "10.100.0.11/24", "10.244.0.0/16 172.29.0.0/16"},
+		"a second link":          {address, "10.244.7.1/24", "172.28.0.0/16 10.96.0.0/12"},
+		"a wide network":         {"10.0.0.11", "10.0.0.11/8", "172.28.0.0/16 172.29.0.0/16"},
+		"IPv6":                   {"2001:db8::11", "2001:db8::11/64", "fc00:db8:10::/56 fc00:db8:20::/112"},
+	} {
+		h := host(nvme)
+		h.Address, h.Links[1].Addresses = test.address, []string{test.link}
+		pods, services, _ := strings.Cut(test.want, " ")
+
+		NewWithT(t).Expect(outcome(scaffold.Options{}, h)).
+			To(ContainSubstring("pods:\n      cidrBlocks: [%q]\n    services:\n      cidrBlocks: [%q]", pods, services), name)
+	}
+
+	worker := host(nvme)
+	worker.Address, worker.ControlPlane = "2001:db8::21", false
+
+	NewWithT(t).Expect(outcome(scaffold.Options{}, host(nvme), worker)).To(ContainSubstring("differ in their IP family"))
+}
+
+func TestASharedUUIDIsReportedAndIdentifiesNoHost(t *testing.T) {
+	g, first, second := NewWithT(t), host(nvme), host(nvme)
+	first.SystemUUID, second.SystemUUID = unique, placeholder
+	second.Address, second.ControlPlane = "192.0.2.21", false
+
+	g.Expect(scaffold.Warning([]scaffold.Host{first, second})).To(BeEmpty())
+	g.Expect(outcome(scaffold.Options{}, first, second)).To(ContainSubstring(unique))
+
+	second.SystemUUID = unique
+
+	g.Expect(scaffold.Warning([]scaffold.Host{first, second})).To(ContainSubstring("192.0.2.11, 192.0.2.21"))
+	g.Expect(outcome(scaffold.Options{}, first, second)).NotTo(ContainSubstring("systemUUID"))
 }

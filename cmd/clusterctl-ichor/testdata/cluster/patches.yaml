@@ -36,6 +36,14 @@ spec:
           protocol: tcp
         ingress:
           - subnet: 10.0.0.0/8
+    - kind: NetworkRuleConfig
+      networkRuleConfig:
+        name: cni
+        portSelector:
+          ports: [8472]
+          protocol: udp
+        ingress:
+          - subnet: 10.0.0.0/8
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch

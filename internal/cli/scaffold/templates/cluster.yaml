@@ -7,9 +7,9 @@ metadata:
 spec:
   clusterNetwork:
     pods:
-      cidrBlocks: [10.244.0.0/16]
+      cidrBlocks: [{{quote .PodSubnet}}]
     services:
-      cidrBlocks: [10.96.0.0/12]
+      cidrBlocks: [{{quote .ServiceSubnet}}]
   controlPlaneEndpoint:
     host: {{quote .Endpoint}}
     port: 6443

@@ -29,6 +29,9 @@ spec:
         install:
 {{- if eq .Field "dev_path"}}
           disk: {{quote .Value}}
+{{- else if eq .Field "bus_path"}}
+          diskSelector:
+            busPath: {{quote .Value}}
 {{- else}}
           diskSelector:
             {{.Field}}: {{quote .Value}}

@@ -35,3 +35,12 @@ portSelector:
   protocol: icmp
 ingress:
   - subnet: 0.0.0.0/0
+---
+apiVersion: v1alpha1
+kind: NetworkRuleConfig
+name: flannel
+portSelector:
+  ports: [4789]
+  protocol: udp
+ingress:
+  - subnet: 10.12.0.0/16

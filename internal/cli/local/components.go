@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package local
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// ComponentsDirectory is next to the CLI's executable.
+const ComponentsDirectory = "ichor-components"
+
+// provider names the files of a provider in ComponentsDirectory.
+type provider struct{ manager, manifest string }
+
+var (
+	core           = provider{"capi-core-manager-loopback", "core-components.yaml"}
+	bootstrap      = provider{"ichor-bootstrap-manager", "bootstrap-components.yaml"}
+	controlPlane   = provider{"ichor-controlplane-manager", "controlplane-components.yaml"}
+	infrastructure = provider{"ichor-infrastructure-manager", "infrastructure-components.yaml"}
+
+	providers = []provider{core, bootstrap, controlPlane, infrastructure}
+)
+
+// Components is the directory of the binaries and manifests that a management cluster consists of.
+type Components string
+
+// FindComponents returns the directory next to this executable, and checks that it is complete.
+func FindComponents() (Components, error) {
+	executable, err := os.Executable()
+	if err == nil {
+		executable, err = filepath.EvalSymlinks(executable)
+	}
+
+	if err != nil {
+		return "", fmt.Errorf("find this executable: %w", err)
+	}
+
+	components := Components(filepath.Join(filepath.Dir(executable), ComponentsDirectory))
+
+	return components, components.check()
+}
+
+func (c Components) check() error {
+	const readable, executable = 0o400, 0o100
+
+	modes := map[string]os.FileMode{management.Etcd: executable, management.APIServer: executable, management.ControllerManager: executable}
+	for _, p := range providers {
+		modes[p.manager], modes[p.manifest] = executable, readable
+	}
+
+	var missing []string
+
+	for name, mode := range modes {
+		if info, err := os.Stat(c.path(name)); err != nil || info.Mode()&mode == 0 {
+			missing = append(missing, name)
+		}
+	}
+
+	if len(missing) == 0 {
+		return nil
+	}
+
+	slices.Sort(missing)
+
+	return fmt.Errorf("%s lacks %s: unpack the whole release archive into %s, or run make install", c, prose.Names(missing), filepath.Dir(string(c)))
+}
+
+func (c Components) path(name string) string { return filepath.Join(string(c), name) }
+
+// binary passes on the variables that a manager needs to reach an Image Factory or S3.
+func (c Components) binary(name string, args ...string) management.Binary {
+	// Keep the heaps small, because the computer has other work too. The API server has the largest, and pays most CPU time for that.
+	heapGrowth := "GOGC=20"
+	if name == management.APIServer {
+		heapGrowth = "GOGC=33"
+	}
+
+	binary := management.Binary{Path: c.path(name), Args: args, Env: []string{heapGrowth}}
+
+	for _, variable := range []string{"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "NO_PROXY", "no_proxy", "SSL_CERT_FILE", "SSL_CERT_DIR"} {
+		if value, ok := os.LookupEnv(variable); ok {
+			binary.Env = append(binary.Env, variable+"="+value)
+		}
+	}
+
+	return binary
+}

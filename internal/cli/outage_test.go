@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	. "github.com/onsi/gomega"
+)
+
+const (
+	caseFiles = "testdata/cases/"
+
+	// hostCluster is a cluster with one control-plane host, whose virtual IP is the control-plane endpoint.
+	hostCluster = caseFiles + "default-dhcp-off/before.yaml"
+)
+
+func tempFile(t *testing.T, content string) string {
+	t.Helper()
+
+	path := filepath.Join(t.TempDir(), "input.yaml")
+	NewWithT(t).Expect(os.WriteFile(path, []byte(content), 0o600)).To(Succeed())
+
+	return path
+}
+
+// hostPatch returns a file with a patch for the host of hostCluster.
+func hostPatch(t *testing.T, allow, spec string) string {
+	t.Helper()
+
+	return tempFile(t, fmt.Sprintf(`apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata: {name: extra, namespace: default, annotations: {bootstrap.ichor.maesh.dev/allow: %q}}
+spec: {layer: Machine, priority: 10, clusterName: lab, machineSelector: {matchLabels: {infrastructure.ichor.maesh.dev/host: lab-cp-1}}, %s}
+`, allow, spec))
+}
+
+func legacyDocument(content string) string {
+	return "documents: [{kind: Config, config: {" + content + "}}]"
+}
+
+func TestValidateAndDiffRejectOutages(t *testing.T) {
+	t.Parallel()
+
+	for rule, spec := range map[string]string{
+		"kubelet-sysctl": legacyDocument("machine: {sysctls: {vm.overcommit_memory: '2'}}"),
+		"endpoint-port":  legacyDocument("cluster: {controlPlane: {localAPIServerPort: 7443}}"),
+		"token-issuer":   legacyDocument("cluster: {apiServer: {extraArgs: {service-account-issuer: ['https://oidc.example.com']}}}"),
+		"kubeprism":      legacyDocument("machine: {features: {kubePrism: {enabled: false}}}"),
+		"endpoint-vip":   "deletions: [{kind: Layer2VIPConfig, name: 192.0.2.10}]",
+		"firewall": "documents: [{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}}, {kind: NetworkRuleConfig, networkRuleConfig: " +
+			"{name: cluster, portSelector: {ports: [2379-2380, 10250, 50000-50001], protocol: tcp}, ingress: [{subnet: 0.0.0.0/0}]}}]",
+	} {
+		t.Run(rule, func(t *testing.T) {
+			t.Parallel()
+
+			g, harmful, allowed := NewWithT(t), hostPatch(t, "", spec), hostPatch(t, rule, spec)
+			rejected := MatchRegexp(`error: .*TalosConfigPatch default/extra.*\[rule: ` + rule + `\]`)
+
+			code, out, _ := runCLI("validate", "-f", hostCluster, "-f", harmful)
+			g.Expect(out).To(rejected)
+			g.Expect(code).To(Equal(1))
+
+			code, out, errOut := runCLI("diff", "--from", hostCluster, "-f", hostCluster, "-f", harmful)
+			g.Expect(errOut).To(rejected)
+			g.Expect(out).To(ContainSubstring(": Impossible"))
+			g.Expect(code).To(Equal(1))
+
+			for name, args := range map[string][]string{
+				"allowed":     {"--from", hostCluster, "-f", hostCluster, "-f", allowed},
+				"already run": {"--from", hostCluster, "--from", harmful, "-f", hostCluster, "-f", harmful},
+				"deleted":     {"--from", hostCluster, "--from", harmful, "-f", hostCluster},
+			} {
+				code, out, errOut = runCLI(append([]string{"diff", "--fail-on-impossible"}, args...)...)
+				g.Expect(code).To(BeZero(), name+": "+errOut+out)
+			}
+		})
+	}
+}
+
+func TestPatchCanAllowANewAPIPortBeforeTheVirtualIPIsSet(t *testing.T) {
+	t.Parallel()
+
+	g := NewWithT(t)
+
+	for allow, want := range map[string]int{"": 1, "endpoint-port": 0} {
+		patch := tempFile(t, fmt.Sprintf(`apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata: {name: a, namespace: default, annotations: {bootstrap.ichor.maesh.dev/allow: %q}}
+spec: {layer: Role, role: ControlPlane, clusterName: lab, %s}
+`, allow, legacyDocument("cluster: {controlPlane: {localAPIServerPort: 7443}}")))
+
+		code, out, _ := runCLI("validate", "-f", hostCluster, "-f", patch)
+		g.Expect(code).To(Equal(want), out)
+	}
+}

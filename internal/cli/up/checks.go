@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/cluster-api/util"
+
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/talos"
+)
+
+// nodeTimeout bounds the comparison with the nodes, of which some may be unreachable.
+const nodeTimeout = 30 * time.Second
+
+// checkNew runs while the state has no cluster. The hosts must then be new too, unless the folder adopts them.
+func (o Options) checkNew(ctx context.Context) error {
+	if o.Folder.adopted() {
+		return o.checkAdoption()
+	}
+
+	all := o.Folder.Set.TalosHosts
+	found := make([]hosts.Node, len(all))
+
+	var queries sync.WaitGroup
+	for i, host := range all {
+		queries.Go(func() { found[i] = talos.InspectMaintenance(ctx, host.Spec.AddressInMaintenance()) })
+	}
+
+	queries.Wait()
+
+	var problems strings.Builder
+
+	for i, node := range found {
+		if node.Mode == hosts.Foreign {
+			fmt.Fprintf(&problems, "\n  %s: already has a config", all[i].Name)
+		} else if node.Mode != hosts.Maintenance {
+			fmt.Fprintf(&problems, "\n  %s: %s", all[i].Name, node.Problem)
+		}
+	}
+
+	if problems.Len() == 0 {
+		return nil
+	}
+
+	return refusef("%s has no state for Cluster %s, and a new cluster needs all hosts in maintenance mode:%s\n"+
+		"If the cluster is running, restore that directory from your backup, or write a new folder with 'clusterctl-ichor adopt'",
+		o.State.Dir, o.Folder.Cluster.Name, problems.String())
+}
+
+func (o Options) checkAdoption() error {
+	const noState = "Cluster %s is adopted, and %s has no state for it: %s"
+
+	switch {
+	case !slices.ContainsFunc(o.Folder.Set.Machines, util.IsControlPlaneMachine):
+		return refusef(noState, o.Folder.Cluster.Name, o.State.Dir, "restore that directory from your backup, or write a new folder with 'clusterctl-ichor adopt'")
+	case !o.Folder.hasSecretsBundle():
+		return refusef(noState, o.Folder.Cluster.Name, o.State.Dir, "pass the file that adopt wrote with --secrets-file")
+	default:
+		return nil
+	}
+}
+
+// checkOwnership keeps this state from acting on a cluster that another management cluster has taken over.
+func (o Options) checkOwnership(now snapshot) error {
+	name := o.Folder.Cluster.Name
+
+	switch {
+	case now.cluster == nil && o.State.Created:
+		return refusef("Cluster %s was moved to another management cluster, or deleted: apply the folder there with kubectl. "+
+			"To start again from hosts in maintenance mode or with adopt, delete %s", name, o.State.Dir)
+	case now.cluster == nil:
+		return nil
+	case !now.cluster.DeletionTimestamp.IsZero() && !o.Watch:
+		return refusef("Cluster %s is being deleted: finish that with --watch", name)
+	case o.pausedElsewhere(now) && !o.Watch:
+		return refusef("Cluster %s is paused, as by an unfinished clusterctl move: run with --watch, and then repeat the move or unpause the Cluster", name)
+	default:
+		return nil
+	}
+}
+
+func (o Options) pausedElsewhere(now snapshot) bool {
+	return ptr.Deref(now.cluster.Spec.Paused, false) && o.Folder.Cluster.Spec.Paused == nil
+}
+
+// handsOff reports whether applying the folder could bring back objects that a move or a deletion has removed.
+func (o Options) handsOff(now snapshot) bool {
+	return now.cluster != nil && (o.pausedElsewhere(now) || !now.cluster.DeletionTimestamp.IsZero())
+}
+
+// compareWithNodes returns how the nodes that respond differ from the stored objects.
+func (r *run) compareWithNodes(ctx context.Context, now snapshot) []analysis.MachineDiff {
+	if len(now.machines) == 0 {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+
+	var diffs []analysis.MachineDiff
+
+	ignore := func(string) {}
+
+	if set, err := manifest.LoadLive(ctx, r.client, now.cluster.Namespace, ignore); err == nil {
+		found := analysis.NewFindings(set)
+		diffs, _ = analysis.CompareWithNodes(ctx, r.client, found.Subjects(ignore), found) // The note below covers an error.
+	}
+
+	if unchecked := len(now.machines) - len(diffs); unchecked > 0 {
+		r.printf("Note: %d of %d nodes could not be checked for pending changes\n", unchecked, len(now.machines))
+	}
+
+	return diffs
+}

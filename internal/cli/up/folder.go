@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"path/filepath"
+	"reflect"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/adopt"
+	"github.com/maesh-dev/ichor/internal/cli/local"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/secrets"
+)
+
+const (
+	kindControlPlane = "TalosControlPlane"
+	kindDeployment   = "MachineDeployment"
+	kindHost         = infrastructurev1.TalosHostKind
+	kindNamespace    = "Namespace"
+)
+
+// Folder is the manifests of one cluster.
+type Folder struct {
+	Path    string
+	Set     *manifest.Set
+	Cluster *clusterv1.Cluster
+
+	controlPlane *controlplanev1.TalosControlPlane
+
+	// manifests are in the order in which they are applied.
+	manifests []object
+}
+
+// object is a manifest with its entry in the state.
+type object struct {
+	local.Entry
+
+	content *unstructured.Unstructured
+}
+
+// ClusterOf returns the only Cluster of a folder.
+func ClusterOf(path string, set *manifest.Set) (*clusterv1.Cluster, error) {
+	if len(set.Clusters) != 1 {
+		return nil, fmt.Errorf("folder %s has %d Clusters: specify a folder with exactly one, as init and adopt write it", path, len(set.Clusters))
+	}
+
+	return set.Clusters[0], nil
+}
+
+// NewFolder checks that a valid set describes one cluster. The objects of secretsFile stay when a later run lacks it.
+func NewFolder(path, secretsFile string, set *manifest.Set) (*Folder, error) {
+	cluster, err := ClusterOf(path, set)
+	if err != nil {
+		return nil, err
+	}
+
+	if len(set.TalosControlPlanes) != 1 || len(set.TalosHosts) == 0 {
+		return nil, fmt.Errorf("folder %s needs one TalosControlPlane and its TalosHosts: for other infrastructure, install Ichor with clusterctl", path)
+	}
+
+	f := &Folder{Path: path, Set: set, Cluster: cluster, controlPlane: set.TalosControlPlanes[0]}
+
+	for _, each := range set.All() {
+		if each.Encrypted() {
+			return nil, fmt.Errorf("%s is encrypted: move it out of the folder, and pipe it to --secrets-file - after you decrypt it", each.File)
+		}
+
+		content := each.Unstructured()
+		mergeStringData(content)
+
+		entry := local.Entry{Ref: each.Ref, APIVersion: content.GetAPIVersion(), File: each.File, Digest: local.Digest(content)}
+		entry.Keep = each.File == secretsFile || each.Kind == kindNamespace || appliedOnce(entry)
+		f.manifests = append(f.manifests, object{entry, content})
+	}
+
+	slices.SortStableFunc(f.manifests, func(a, b object) int { return cmp.Compare(applyOrder[a.Kind], applyOrder[b.Kind]) })
+
+	return f, nil
+}
+
+// applyOrder has the Cluster before the hosts, because local.Record.Created depends on that.
+var applyOrder = map[string]int{kindNamespace: -2, machineconfig.KindCluster: -1}
+
+func (f *Folder) adopted() bool { return f.controlPlane.Spec.Origin == controlplanev1.OriginAdopted }
+
+func (f *Folder) hasSecretsBundle() bool {
+	name := secrets.BundleName(f.Cluster.Name)
+
+	for _, config := range f.Set.TalosClusterConfigs {
+		if config.Spec.SecretsRef != nil {
+			name = config.Spec.SecretsRef.Name
+		}
+	}
+
+	return slices.ContainsFunc(f.Set.Secrets, func(secret *corev1.Secret) bool { return secret.Name == name })
+}
+
+// appliedOnce reports whether the TalosControlPlane owns the object once the adoption is complete.
+func appliedOnce(entry local.Entry) bool {
+	return filepath.Base(entry.File) == adopt.ControlPlaneMachinesFile
+}
+
+// mergeStringData writes a Secret as it is stored. Server-side apply could not remove a key of stringData again.
+func mergeStringData(content *unstructured.Unstructured) {
+	values, _, _ := unstructured.NestedStringMap(content.Object, "stringData")
+	delete(content.Object, "stringData")
+
+	for key, value := range values {
+		_ = unstructured.SetNestedField(content.Object, base64.StdEncoding.EncodeToString([]byte(value)), "data", key) // The Secret is valid.
+	}
+}
+
+// contains reports whether a stored value has everything that a manifest specifies. The API server drops nulls.
+func contains(stored, specified any) bool {
+	switch specified := specified.(type) {
+	case nil:
+		return true
+	case map[string]any:
+		fields, _ := stored.(map[string]any)
+
+		for key, value := range specified {
+			if !contains(fields[key], value) {
+				return false
+			}
+		}
+
+		return true
+	case []any:
+		items, _ := stored.([]any)
+
+		return slices.EqualFunc(items, specified, contains)
+	default:
+		return reflect.DeepEqual(stored, specified)
+	}
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/local"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/management"
+)
+
+// stored returns the objects of a healthy cluster with two hosts, plus a spare host.
+const stored = `
+{apiVersion: cluster.x-k8s.io/v1beta2, kind: Cluster, metadata: {name: lab, namespace: ns},
+ spec: {controlPlaneEndpoint: {host: 192.0.2.10, port: 6443}}}
+---
+{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosClusterConfig, metadata: {name: lab, namespace: ns},
+ spec: {clusterName: lab, talos: {version: v1.13.8, configContract: v1.13, installer: {platform: metal}}}}
+---
+{apiVersion: cluster.x-k8s.io/v1beta2, kind: MachineDeployment, metadata: {name: workers, namespace: ns},
+ spec: {clusterName: lab, replicas: 1, template: {spec: {clusterName: lab, version: v1.35.4,
+  bootstrap: {configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfigTemplate, name: workers}},
+  infrastructureRef: {apiGroup: infrastructure.ichor.maesh.dev, kind: TalosHostMachineTemplate, name: workers}}}}}
+---
+{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigTemplate, metadata: {name: workers, namespace: ns},
+ spec: {template: {spec: {platform: Metal, install: {disk: /dev/sda}}}}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHostMachineTemplate, metadata: {name: workers, namespace: ns},
+ spec: {template: {spec: {hostSelector: {matchLabels: {role: worker}}}}}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: worker, namespace: ns, labels: {role: worker}}, spec: {address: 192.0.2.21}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: spare, namespace: ns, labels: {role: worker}}, spec: {address: 192.0.2.22}}
+---
+{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: tuning, namespace: ns},
+ spec: {layer: Cluster, clusterName: lab, documents: [{kind: Config, config: {machine: {sysctls: {vm.swappiness: "7"}}}}]}}
+`
+
+func objectsOf(g Gomega, manifests string) map[manifest.Ref]*unstructured.Unstructured {
+	decoded, err := management.DecodeYAML([]byte("---" + manifests))
+	g.Expect(err).NotTo(HaveOccurred())
+
+	objects := map[manifest.Ref]*unstructured.Unstructured{}
+	for _, each := range decoded {
+		objects[manifest.Ref{Kind: each.GetKind(), Namespace: each.GetNamespace(), Name: each.GetName()}] = each
+	}
+
+	return objects
+}
+
+func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
+	const volume = `{kind: UserVolumeConfig, userVolumeConfig: {name: data, provisioning: {diskSelector: {match: "!system_disk"}, minSize: 1GiB}}}, `
+
+	for name, test := range map[string]struct {
+		old, replacement string
+		pending          []analysis.MachineDiff
+		want             []string
+	}{
+		"no change":                {},
+		"a sysctl":                 {old: `"7"`, replacement: `"8"`},
+		"a Talos upgrade":          {old: "v1.13.8", replacement: "v1.13.9", want: []string{reboots}},
+		"a Talos downgrade":        {old: "v1.13.8", replacement: "v1.13.7", want: []string{unclear}},
+		"a Kubernetes upgrade":     {old: "v1.35.4", replacement: "v1.36.1", want: []string{replaces, mayErase}},
+		"a requested rollout":      {old: "replicas: 1", replacement: `replicas: 1, rollout: {after: "2026-01-01T00:00:00Z"}`, want: []string{deletes, mayErase}},
+		"a requested reboot":       {old: "1, template: {", replacement: "1, template: {metadata: {annotations: {controlplane.ichor.maesh.dev/reboot: a}}, ", want: []string{reboots}},
+		"more replicas":            {old: "replicas: 1", replacement: "replicas: 2", want: []string{erases}},
+		"fewer replicas":           {old: "replicas: 1", replacement: "replicas: 0", want: []string{deletes}},
+		"a volume on another disk": {old: "documents: [", replacement: "documents: [" + volume, want: []string{formats}},
+		"a pending reboot":         {pending: []analysis.MachineDiff{{Object: manifest.Ref{Name: "on-worker"}, Reboot: true}}, want: []string{reboots}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			c := &changes{stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, test.old, test.replacement, 1))}
+
+			for ref := range c.accepted {
+				c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+			}
+
+			p, err := newPreview(c, false, healthy(), test.pending)
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(slices.Collect(maps.Keys(p.disruptions))).To(ConsistOf(test.want), strings.Join(p.lines, "\n"))
+		})
+	}
+}
+
+func TestReplacingAHostNamesBothHosts(t *testing.T) {
+	g := NewWithT(t)
+	c := &changes{stored: objectsOf(g, stored), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}}}
+
+	p, err := newPreview(c, true, healthy(), nil)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(p.disruptions).To(Equal(map[string][]string{deletes: {"worker"}, erases: {"spare (192.0.2.22)"}}))
+}
+
+func TestAScaleDownThatIsAlreadyStoredNeedsConsent(t *testing.T) {
+	g := NewWithT(t)
+	c := &changes{stored: objectsOf(g, strings.Replace(stored, "replicas: 1", "replicas: 0", 1))}
+
+	p, err := newPreview(c, false, healthy(), nil)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(p.disruptions).To(Equal(map[string][]string{deletes: {"workers"}}))
+}
+
+func TestMachinesArePrunedBeforeTheirStorage(t *testing.T) {
+	g := NewWithT(t)
+	host, storage := local.Entry{Ref: manifest.Ref{Kind: kindHost}}, local.Entry{Ref: manifest.Ref{Kind: "TalosStorage"}}
+
+	first, later := pruneStages([]local.Entry{storage, host})
+	g.Expect(first).To(ConsistOf(host))
+	g.Expect(later).To(ConsistOf(storage))
+
+	first, later = pruneStages([]local.Entry{storage})
+	g.Expect(first).To(ConsistOf(storage))
+	g.Expect(later).To(BeEmpty())
+}

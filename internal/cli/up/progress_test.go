@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+const cp, worker = 0, 1
+
+// healthy returns an up-to-date cluster with the hosts cp and worker.
+func healthy() snapshot {
+	upToDate := nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason}
+	holds := func(condition string) metav1.Condition {
+		return metav1.Condition{Type: condition, Status: metav1.ConditionTrue}
+	}
+
+	s := snapshot{cluster: &clusterv1.Cluster{}, lease: map[string]disruption.Entry{}}
+	s.plan.Summary = nodeops.Summary{Reason: upToDate.Reason, UpToDate: 2, Total: 2}
+	s.controlPlane.Name, s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.ReadyReplicas = "control-plane", upToDate.Reason, new(int32(1))
+
+	for _, name := range []string{"cp", "worker"} {
+		host := infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Name: name}}
+		host.Status.Phase, host.Status.Conditions = infrastructurev1.HostProvisioned, []metav1.Condition{holds(infrastructurev1.ReadyCondition)}
+
+		machine := clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "on-" + name, Labels: map[string]string{infrastructurev1.HostLabel: name}}}
+		machine.Status.NodeRef.Name = name
+		machine.Status.Conditions = []metav1.Condition{holds(clusterv1.MachineNodeReadyCondition), holds(clusterv1.MachineUpToDateCondition)}
+
+		s.hosts, s.machines = append(s.hosts, host), append(s.machines, machine)
+		s.plan.Nodes = append(s.plan.Nodes, nodeops.Row{Machine: machine.Name, Blocker: upToDate})
+	}
+
+	s.machines[cp].Labels[clusterv1.MachineControlPlaneLabel] = ""
+	s.machines[worker].Labels[clusterv1.MachineDeploymentNameLabel] = "workers"
+	s.deployments = []clusterv1.MachineDeployment{{ObjectMeta: metav1.ObjectMeta{Name: "workers"}}}
+
+	return s
+}
+
+func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
+	const finishes, continues, isBlocked = "finishes", "continues", "is blocked"
+
+	fail := func(s *snapshot) {
+		s.plan.Reason, s.plan.Nodes[worker].Reason = controlplanev1.OperationFailedReason, controlplanev1.OperationFailedReason
+	}
+	lock := func(s *snapshot) { s.plan.Nodes[worker].Reason = controlplanev1.MachineLockedReason }
+
+	for name, test := range map[string]struct {
+		change func(*snapshot)
+		want   string
+	}{
+		"nothing is pending":                 {func(*snapshot) {}, finishes},
+		"no plan is published":               {func(s *snapshot) { s.plan = nodeops.Plan{} }, continues},
+		"the control plane has a new spec":   {func(s *snapshot) { s.controlPlane.Generation++ }, continues},
+		"the workers have a new version":     {func(s *snapshot) { s.deployments[0].Spec.Template.Spec.Version = "v1.36.1" }, continues},
+		"a worker is missing":                {func(s *snapshot) { s.deployments[0].Spec.Replicas = new(int32(2)) }, continues},
+		"a node is unhealthy":                {func(s *snapshot) { s.plan.Nodes[worker].Message = "unreachable" }, continues},
+		"a Machine is being deleted":         {func(s *snapshot) { s.machines[worker].DeletionTimestamp = new(metav1.Now()) }, continues},
+		"a lease precedes the plan":          {func(s *snapshot) { s.lease["on-cp"] = disruption.Entry{} }, continues},
+		"a Machine is locked":                {lock, isBlocked},
+		"another node still moves":           {func(s *snapshot) { lock(s); s.lease["on-cp"] = disruption.Entry{} }, continues},
+		"another node waits for Longhorn":    {func(s *snapshot) { lock(s); s.plan.Nodes[cp].Reason = controlplanev1.StorageUnsafeReason }, continues},
+		"a change has failed":                {fail, isBlocked},
+		"a failed node is being undone":      {func(s *snapshot) { fail(s); s.lease["on-worker"] = disruption.Entry{} }, continues},
+		"a change is still to be taken back": {func(s *snapshot) { fail(s); s.plan.TakingBack = true }, continues},
+		"an operation is stuck": {func(s *snapshot) {
+			s.lease["on-cp"], s.plan.Nodes[cp].Reason = disruption.Entry{}, controlplanev1.OperationStuckReason
+		}, isBlocked},
+		"a host has lost its config": {func(s *snapshot) {
+			s.hosts[worker].Status.Conditions[0].Status, s.hosts[worker].Status.Conditions[0].Reason = metav1.ConditionFalse, infrastructurev1.ConfigLostReason
+		}, isBlocked},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := healthy()
+			test.change(&s)
+
+			current, got := assess(s), continues
+			if len(current.pending()) == 0 {
+				got = finishes
+			} else if len(current.blockers()) > 0 {
+				got = isBlocked
+			}
+
+			NewWithT(t).Expect(got).To(Equal(test.want), "%s", current)
+		})
+	}
+}

@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/adopt"
+	"github.com/maesh-dev/ichor/internal/cli/local"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// Command is the name under which a run holds the lock.
+const Command = "up"
+
+// Options configures a run.
+type Options struct {
+	Folder     *Folder
+	State      *local.State
+	Components local.Components
+
+	// Scheme has the kinds of Kubernetes, Cluster API and Ichor.
+	Scheme *runtime.Scheme
+
+	Prune, DryRun, Watch bool
+
+	// Port is that of the API server, or 0.
+	Port int
+
+	// Timeout ends a run without progress. WatchPeriod is how long a config change can be taken back.
+	Timeout, WatchPeriod time.Duration
+
+	Flags local.ManagerFlags
+
+	// Confirm returns an error unless the user accepts the disruptions that were printed.
+	Confirm func(context.Context) error
+
+	// Warn prints the folder's warnings. It is called if the folder has changed.
+	Warn func()
+
+	Out io.Writer
+}
+
+// RefusalError reports that the cluster or the folder keeps a run from finishing.
+type RefusalError struct{ error }
+
+func refusef(format string, args ...any) error { return &RefusalError{fmt.Errorf(format, args...)} }
+
+// run is one invocation with its management cluster.
+type run struct {
+	Options
+
+	server *local.Server
+	client client.Client
+}
+
+// Run brings a cluster to the state of its folder.
+func Run(ctx context.Context, o Options) (err error) {
+	if !o.State.Created {
+		if err := o.checkNew(ctx); err != nil {
+			return err
+		}
+	}
+
+	if err := o.State.Lock(Command); err != nil {
+		return err
+	}
+	defer o.State.Unlock()
+
+	if _, err := management.CheckPort(o.Port); err != nil {
+		return fmt.Errorf("--port %d is not available: choose another, or omit the flag: %w", o.Port, err)
+	}
+
+	r := &run{Options: o}
+	r.printf("Starting the management cluster in %s\n", o.State.Dir)
+
+	if r.server, err = local.Start(ctx, o.State, o.Components, o.Folder.Cluster.Namespace, o.Port); err != nil {
+		return err
+	}
+
+	defer func() { err = errors.Join(err, r.server.Stop()) }()
+
+	if r.client, err = client.New(r.server.Config(), client.Options{Scheme: o.Scheme}); err != nil {
+		return err
+	}
+
+	return r.run(ctx)
+}
+
+func (r *run) run(ctx context.Context) error {
+	now, err := r.observe(ctx)
+	if err := cmp.Or(err, r.checkOwnership(now)); err != nil {
+		return err
+	}
+
+	var pruneLater []local.Entry
+
+	if r.handsOff(now) {
+		r.printf("The Cluster is paused or being deleted, so the folder is not applied\n")
+	} else if pruneLater, err = r.applyFolder(ctx, now); err != nil {
+		return err
+	}
+
+	if r.DryRun {
+		return nil
+	}
+
+	if len(pruneLater) > 0 {
+		if err := r.converge(ctx, false); err != nil {
+			return err
+		}
+
+		if err := r.prune(ctx, pruneLater); err != nil {
+			return err
+		}
+	}
+
+	if err := r.converge(ctx, r.Watch); err != nil || r.Watch {
+		return err
+	}
+
+	r.printAdvice()
+
+	return nil
+}
+
+// applyFolder shows the changes, asks if they disrupt anything, and stores them. It returns the objects that cannot be pruned yet.
+func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local.Entry, err error) {
+	_, adoptionComplete := now.controlPlane.Annotations[controlplanev1.AdoptedAnnotation]
+
+	c, err := r.compare(ctx, adoptionComplete)
+	if err != nil {
+		return nil, err
+	}
+
+	if len(c.changed) > 0 || r.Prune && len(c.left) > 0 {
+		r.Warn()
+
+		if err := r.server.StartWebhooks(ctx); err != nil {
+			return nil, err
+		}
+
+		if err := r.dryRun(ctx, c); err != nil {
+			return nil, err
+		}
+	}
+
+	if err := r.review(ctx, c, now); err != nil || r.DryRun {
+		return nil, err
+	}
+
+	if !r.State.Created {
+		r.printf("\n%s holds the secrets of this cluster, and they exist nowhere else.\n"+
+			"Back that directory up whenever this command has finished, to a place as safe as a password store.\n\n", r.State.Dir)
+	}
+
+	if err := r.store(ctx, c); err != nil || !r.Prune {
+		return nil, err
+	}
+
+	first, pruneLater := pruneStages(c.left)
+
+	return pruneLater, r.prune(ctx, first)
+}
+
+func (r *run) review(ctx context.Context, c *changes, now snapshot) error {
+	p, err := newPreview(c, r.Prune, now, r.compareWithNodes(ctx, now))
+	if err != nil {
+		return &RefusalError{err}
+	}
+
+	if len(p.lines) == 0 {
+		r.printf("%s has no changes to apply\n", r.Folder.Path)
+	} else {
+		r.printf("\n%s\n\n", prose.Printable(strings.Join(p.lines, "\n")))
+	}
+
+	for _, entry := range c.left {
+		if !r.Prune {
+			r.printf("Note: %s is no longer in %s, but stays in effect: add --prune to delete it\n", entry.Ref, entry.File)
+		}
+	}
+
+	if len(p.disruptions) == 0 {
+		return nil
+	}
+
+	r.printf("This run:\n%s\n\n", strings.Join(p.disruptionLines(), "\n"))
+
+	if r.DryRun {
+		return nil
+	}
+
+	return r.Confirm(ctx)
+}
+
+// converge starts the managers afresh and without a plan. The next plan therefore reflects everything that was stored.
+func (r *run) converge(ctx context.Context, forever bool) error {
+	plan := disruption.NewConfigMap(r.Folder.Cluster, disruption.PlanName(r.Folder.Cluster.Name))
+	if err := errors.Join(r.server.StopManagers(), client.IgnoreNotFound(r.client.Delete(ctx, plan))); err != nil {
+		return err
+	}
+
+	// The preview has rendered every config, and following needs little.
+	debug.FreeOSMemory()
+
+	flags := r.Flags
+	flags.ControlPlane = append([]string{"--operation-watch-period=" + r.WatchPeriod.String()}, flags.ControlPlane...)
+
+	if err := r.server.StartManagers(ctx, flags); err != nil {
+		return err
+	}
+
+	if forever {
+		r.printf("Running until Ctrl-C. For kubectl and clusterctl, use --kubeconfig %s\n", r.State.Path(local.ManagementKubeconfigFile))
+	}
+
+	return r.follow(ctx, forever)
+}
+
+func (r *run) printAdvice() {
+	r.printf("\nTo use the cluster:\n\n  export KUBECONFIG=%s\n  export TALOSCONFIG=%s\n", r.State.Path(local.KubeconfigFile), r.State.Path(local.TalosconfigFile))
+
+	if r.Folder.adopted() && !r.Folder.controlPlane.NodeOperationsEnabled() {
+		r.printf("\nIchor changes no node of an adopted cluster until you allow it. Delete %s from the folder, and add this annotation to\n"+
+			"its TalosControlPlane:\n\n  %s: Enabled\n", adopt.ControlPlaneMachinesFile, controlplanev1.NodeOperationsAnnotation)
+	}
+}
+
+// printf ignores errors, because a closed terminal must not stop an upgrade.
+func (r *run) printf(format string, args ...any) { _, _ = fmt.Fprintf(r.Out, format, args...) }
