@@ -24,12 +24,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 )
 
-// CRDs are the definitions, in YAML, which must be served before Start.
+// CRDs holds the CRDs as YAML. They must be served before Start.
 //
 //go:embed crds.yaml
 var CRDs []byte
 
-// syncTimeout bounds the wait for the caches, on a machine that does other things too.
+// syncTimeout bounds the wait for the caches, generously enough for a busy host.
 const syncTimeout = time.Minute
 
 var (
@@ -38,7 +38,7 @@ var (
 	issuerGVK      = groupVersion.WithKind("Issuer")
 )
 
-// Start begins to issue and to inject, with the rights of config, and returns a function that ends it.
+// Start starts issuing certificates and injecting CAs with config's permissions. It returns a function that stops it.
 func Start(ctx context.Context, config *rest.Config) (stop func() error, err error) {
 	scheme := runtime.NewScheme()
 	utilruntime.Must(clientgoscheme.AddToScheme(scheme))

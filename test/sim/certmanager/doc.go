@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package certmanager plays cert-manager's part in a management cluster of the test world: it issues the certificates that
-// Certificates of self-signed Issuers ask for, and puts their authority into the webhook configurations and definitions that are
-// annotated with cert-manager.io/inject-ca-from. Its definitions hold what a provider's installation and clusterctl's check of
-// cert-manager use, and refuse what they do not know.
+// Package certmanager simulates cert-manager in a test management cluster. It issues Certificates of self-signed Issuers, and injects their
+// CA into the webhook configurations and CRDs annotated with cert-manager.io/inject-ca-from. Its CRDs have only the fields that provider
+// installations and clusterctl's cert-manager check use, and reject all others.
 //
-// The behaviour is that of cert-manager 1.x, as its documentation has it: a self-signed certificate is its own ca.crt, a Secret
-// that is gone or does not fit its Certificate is issued again, and the Secret stays when the Certificate goes.
+// It follows the documentation of cert-manager 1.x: a self-signed certificate is its own ca.crt, a missing or mismatched Secret is
+// reissued, and the Secret remains when the Certificate is deleted.
 //
 // It is not pure, and only packages under test/ may import it.
 package certmanager

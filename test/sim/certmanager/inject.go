@@ -23,10 +23,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// injectAnnotation names the Certificate, as NAMESPACE/NAME, whose authority clients of a webhook are to trust.
+// injectAnnotation names the Certificate, as NAMESPACE/NAME, whose CA a webhook's clients must trust.
 const injectAnnotation = "cert-manager.io/inject-ca-from"
 
-// target is a kind with places for an authority.
+// target is a kind with caBundle fields to inject into.
 type target struct {
 	object client.Object
 	inject func(object client.Object, authority []byte)
@@ -54,7 +54,7 @@ func intoMutating(object client.Object, authority []byte) {
 	}
 }
 
-// intoConversion leaves definitions alone that do not convert by webhook, as cert-manager does.
+// intoConversion skips CRDs without a conversion webhook, as cert-manager does.
 func intoConversion(object client.Object, authority []byte) {
 	crd, ok := object.(*apiextensionsv1.CustomResourceDefinition)
 	if !ok || crd.Spec.Conversion == nil || crd.Spec.Conversion.Webhook == nil || crd.Spec.Conversion.Webhook.ClientConfig == nil {
@@ -64,7 +64,7 @@ func intoConversion(object client.Object, authority []byte) {
 	crd.Spec.Conversion.Webhook.ClientConfig.CABundle = authority
 }
 
-// injector keeps the authorities in objects of one kind.
+// injector maintains the CA bundles in objects of one kind.
 type injector struct {
 	client.Client
 	target target
@@ -84,7 +84,7 @@ func (r *injector) setUp(mgr ctrl.Manager) error {
 		Complete(r)
 }
 
-// annotated are the objects that want the authority of the Secret's Certificate.
+// annotated returns the objects that request the CA of the Secret's Certificate.
 func (r *injector) annotated(ctx context.Context, secret client.Object) []reconcile.Request {
 	gvk, err := apiutil.GVKForObject(r.target.object, r.Scheme())
 	if err != nil {
@@ -116,7 +116,7 @@ func (r *injector) annotated(ctx context.Context, secret client.Object) []reconc
 	return requests
 }
 
-// Reconcile injects the authority, when the Certificate has one.
+// Reconcile injects the CA once the Certificate has one.
 func (r *injector) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	object, ok := r.target.object.DeepCopyObject().(client.Object)
 	if !ok {
@@ -150,14 +150,14 @@ func (r *injector) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Re
 
 	err = r.Update(ctx, changed)
 	if apierrors.IsConflict(err) {
-		// Somebody else writes, too: the change leads back here.
+		// The conflicting write triggers another reconcile.
 		return ctrl.Result{}, nil
 	}
 
 	return ctrl.Result{}, client.IgnoreNotFound(err)
 }
 
-// authority is that of the Secret which has been issued for a Certificate.
+// authority returns the CA from a Certificate's issued Secret.
 func (r *injector) authority(ctx context.Context, certificate client.ObjectKey) ([]byte, error) {
 	secrets := &corev1.SecretList{}
 	if err := r.List(ctx, secrets, client.InNamespace(certificate.Namespace)); err != nil {

@@ -43,7 +43,7 @@ const (
 	serialBits = 127
 )
 
-// spec is what of a Certificate's spec is heeded.
+// spec holds the supported fields of a Certificate's spec.
 type spec struct {
 	SecretName string           `json:"secretName"`
 	DNSNames   []string         `json:"dnsNames"`
@@ -69,7 +69,7 @@ func (s spec) duration() time.Duration {
 	return s.Duration.Duration
 }
 
-// issuer keeps the Secrets of Certificates.
+// issuer maintains the Secrets of Certificates.
 type issuer struct{ client.Client }
 
 func (r *issuer) setUp(mgr ctrl.Manager) error {
@@ -90,7 +90,7 @@ func certificateOf(_ context.Context, secret client.Object) []reconcile.Request 
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: secret.GetNamespace(), Name: name}}}
 }
 
-// Reconcile issues a certificate unless there is one that fits.
+// Reconcile issues a certificate unless a matching one exists.
 func (r *issuer) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	certificate := newObject(certificateGVK)
 	if err := r.Get(ctx, request.NamespacedName, certificate); err != nil {
@@ -113,7 +113,7 @@ func (r *issuer) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Resu
 	}
 
 	if refusal, err := r.refusal(ctx, certificate.GetNamespace(), wanted); err != nil || refusal != "" {
-		// A missing Issuer may come: nothing else tells of it.
+		// Poll for a missing Issuer, because Issuers are not watched.
 		return ctrl.Result{RequeueAfter: time.Second}, errorOr(err, func() error {
 			return r.report(ctx, certificate, metav1.ConditionFalse, "DoesNotExist", refusal)
 		})
@@ -136,7 +136,7 @@ func errorOr(err error, then func() error) error {
 	return then()
 }
 
-// refusal says why a certificate cannot be issued.
+// refusal returns why a certificate cannot be issued.
 func (r *issuer) refusal(ctx context.Context, namespace string, wanted spec) (string, error) {
 	reference := wanted.IssuerRef
 	if (reference.Kind != "" && reference.Kind != issuerGVK.Kind) || (reference.Group != "" && reference.Group != groupVersion.Group) {
@@ -186,7 +186,7 @@ func (r *issuer) keep(ctx context.Context, certificate *unstructured.Unstructure
 	return r.Update(ctx, secret)
 }
 
-// fits tells whether a Secret has what a Certificate asks for, with time left.
+// fits reports whether a Secret matches its Certificate and is not due for renewal.
 func fits(secret *corev1.Secret, wanted spec) bool {
 	pair, err := tls.X509KeyPair(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey])
 	if err != nil {
@@ -199,7 +199,7 @@ func fits(secret *corev1.Secret, wanted spec) bool {
 		bytes.Equal(secret.Data["ca.crt"], secret.Data[corev1.TLSCertKey])
 }
 
-// issue makes a self-signed certificate for a server.
+// issue creates a self-signed serving certificate.
 func issue(wanted spec) (map[string][]byte, error) {
 	key, err := newKey(wanted.PrivateKey.Algorithm)
 	if err != nil {
@@ -252,7 +252,7 @@ func newKey(algorithm string) (crypto.Signer, error) {
 	return rsa.GenerateKey(rand.Reader, rsaBits)
 }
 
-// report writes the condition Ready, once for each change.
+// report writes the Ready condition if it has changed.
 func (r *issuer) report(ctx context.Context, certificate *unstructured.Unstructured, status metav1.ConditionStatus, reason, message string) error {
 	condition := map[string]any{
 		"type": "Ready", "status": string(status), "reason": reason, "message": message, "observedGeneration": certificate.GetGeneration(),

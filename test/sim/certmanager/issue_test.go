@@ -13,9 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// A certificate is what was asked for, is verified by its own ca.crt for its names and no other, and is issued again when it does
-// not fit any more.
-func TestIssue(t *testing.T) {
+// The certificate verifies against its own ca.crt for only the requested names, and is reissued when it no longer matches.
+func TestIssuedCertificateMatchesTheRequest(t *testing.T) {
 	for name, algorithm := range map[string]string{"default": "", "RSA": "RSA", "ECDSA": "ECDSA"} {
 		t.Run(name, func(t *testing.T) {
 			wanted := spec{DNSNames: []string{"webhook.system.svc", "webhook.system.svc.cluster.local"}}

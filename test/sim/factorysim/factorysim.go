@@ -57,7 +57,7 @@ func Start(t testing.TB, extensions ...string) *Factory {
 	return f
 }
 
-// create does not check the names of extensions, and derives the ID from its own encoding.
+// create registers a schematic. It does not check the names of extensions, and derives the ID from its own encoding.
 func (f *Factory) create(w http.ResponseWriter, request *http.Request) {
 	var schematic received
 
@@ -82,7 +82,7 @@ func (f *Factory) create(w http.ResponseWriter, request *http.Request) {
 	_ = json.NewEncoder(w).Encode(map[string]string{"id": id, "schematic": string(canonical)}) // As above.
 }
 
-// AuthenticateAs makes the factory add an owner to each schematic, as one with authentication does.
+// AuthenticateAs makes the factory add an owner to each schematic, like a factory that requires authentication.
 func (f *Factory) AuthenticateAs(owner string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

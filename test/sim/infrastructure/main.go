@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The manager of the infrastructure provider sim: it makes simulated machines for Cluster API's Machines.
+// The manager of the sim infrastructure provider creates simulated machines for Cluster API's Machines.
 package main
 
 import (

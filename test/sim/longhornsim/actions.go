@@ -16,12 +16,12 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// SetFaults changes what is wrong: s.SetFaults(ctx, func(f *model.Faults) { f.RebuildStalls["data"] = true }).
+// SetFaults changes the injected faults: s.SetFaults(ctx, func(f *model.Faults) { f.RebuildStalls["data"] = true }).
 func (s *Sim) SetFaults(ctx context.Context, change func(*model.Faults)) error {
 	return s.act(ctx, func() { change(&s.reality.Faults) })
 }
 
-// act changes what no object says, and does what follows.
+// act changes simulated hardware state that no object records, and reconciles the consequences.
 func (s *Sim) act(ctx context.Context, act func()) error {
 	s.mu.Lock()
 	act()
@@ -30,8 +30,7 @@ func (s *Sim) act(ctx context.Context, act func()) error {
 	return s.Settle(ctx)
 }
 
-// PowerOff stops a node's machine, and with it everything that runs there. Kubernetes hears of it from whoever plays the
-// kubelet: see SetReady.
+// PowerOff stops a node's machine and everything on it. The Kubernetes Node is updated separately; see SetReady.
 func (s *Sim) PowerOff(ctx context.Context, node string) error {
 	return s.act(ctx, func() { s.reality.Power(node, false) })
 }
@@ -41,7 +40,7 @@ func (s *Sim) PowerOn(ctx context.Context, node string) error {
 	return s.act(ctx, func() { s.reality.Power(node, true) })
 }
 
-// CrashInstanceManager ends a node's instance manager with all engines and replicas in it; its pod fails.
+// CrashInstanceManager kills a node's instance manager with all its engines and replicas. Its pod fails.
 func (s *Sim) CrashInstanceManager(ctx context.Context, node string, engine lh.DataEngine) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.options.Namespace, Name: model.InstanceManagerName(node, engine)}}
 	if err := s.user.Get(ctx, client.ObjectKeyFromObject(pod), pod); err != nil {
@@ -56,7 +55,7 @@ func (s *Sim) CrashInstanceManager(ctx context.Context, node string, engine lh.D
 	return s.Settle(ctx)
 }
 
-// FailReplica ends the process of a volume's replica on a node.
+// FailReplica kills the process of a volume's replica on a node.
 func (s *Sim) FailReplica(ctx context.Context, volume, node string) error {
 	return s.change(ctx, func(state *model.State) error {
 		for name, r := range state.Replicas {
@@ -71,37 +70,32 @@ func (s *Sim) FailReplica(ctx context.Context, volume, node string) error {
 	})
 }
 
-// KillEngine ends the process of a volume's engine.
-func (s *Sim) KillEngine(ctx context.Context, volume string) error {
-	return s.act(ctx, func() { s.reality.Kill(volume + "-e-0") })
-}
-
-// FillDisk has others use so many bytes of the disk at a path of a node.
+// FillDisk sets how many bytes non-Longhorn data occupies on a node's disk.
 func (s *Sim) FillDisk(ctx context.Context, node, at string, bytes int64) error {
 	return s.act(ctx, func() { s.reality.Fill(node, at, bytes) })
 }
 
-// WipeDisk empties a disk, as a machine does that is installed anew: it has another UUID, and its replicas are gone.
+// WipeDisk erases a disk, as a reinstall does. It gets a new UUID, and its replicas are lost.
 func (s *Sim) WipeDisk(ctx context.Context, node, at string) error {
 	return s.act(ctx, func() { s.reality.Wipe(node, at) })
 }
 
-// PullDisk takes a disk out; PutDisk puts it back.
+// PullDisk removes a disk until PutDisk is called.
 func (s *Sim) PullDisk(ctx context.Context, node, at string) error {
 	return s.act(ctx, func() { s.reality.Pull(node, at, true) })
 }
 
-// PutDisk puts back a disk that PullDisk took out.
+// PutDisk reinserts a disk that PullDisk removed.
 func (s *Sim) PutDisk(ctx context.Context, node, at string) error {
 	return s.act(ctx, func() { s.reality.Pull(node, at, false) })
 }
 
-// SetDisk says how large the disk at a path of a node is; 0 is none.
+// SetDisk sets the size of the disk at a path on a node. Zero means no disk.
 func (s *Sim) SetDisk(node, at string, size int64) {
 	s.sizes.Store(node+":"+path.Clean(at), size)
 }
 
-// SetWebhookDown has the webhook cut every connection, as while longhorn-manager's pods roll.
+// SetWebhookDown makes the webhook drop every connection, as during a rollout of longhorn-manager.
 func (s *Sim) SetWebhookDown(down bool) {
 	s.hook.mu.Lock()
 	defer s.hook.mu.Unlock()
@@ -109,7 +103,7 @@ func (s *Sim) SetWebhookDown(down bool) {
 	s.hook.down = down
 }
 
-// RefuseAsSyncing has the webhook refuse the next changes of Longhorn nodes, because their disks are being synchronized.
+// RefuseAsSyncing makes the webhook reject the next Longhorn node updates because their disks are syncing.
 func (s *Sim) RefuseAsSyncing(times int) {
 	s.hook.mu.Lock()
 	defer s.hook.mu.Unlock()
@@ -149,7 +143,7 @@ func (s *Sim) PatchNode(ctx context.Context, node string, change func(*lh.NodeSp
 	return s.Settle(ctx)
 }
 
-// EvictNode asks Longhorn to move everything away from a node, as its documentation says: no more scheduling, and eviction.
+// EvictNode disables scheduling on a node and requests eviction, as Longhorn's documentation describes.
 func (s *Sim) EvictNode(ctx context.Context, node string) error {
 	return s.PatchNode(ctx, node, func(spec *lh.NodeSpec) { spec.AllowScheduling, spec.EvictionRequested = false, true })
 }
@@ -175,8 +169,8 @@ func (s *Sim) patchKubeNode(ctx context.Context, node string, change func(*corev
 	return s.Settle(ctx)
 }
 
-// SetReady sets the Ready condition of a Kubernetes Node, where nothing else does. Unknown is a kubelet that says nothing: the
-// node does not run. False is one that runs and is not well.
+// SetReady sets a Kubernetes Node's Ready condition, for tests without a kubelet. Unknown means that the node is down; False means that it
+// runs but is unhealthy.
 func (s *Sim) SetReady(ctx context.Context, node string, ready corev1.ConditionStatus) error {
 	kube := &corev1.Node{}
 	if err := s.user.Get(ctx, client.ObjectKey{Name: node}, kube); err != nil {
@@ -198,7 +192,7 @@ func (s *Sim) SetReady(ctx context.Context, node string, ready corev1.ConditionS
 	return s.Settle(ctx)
 }
 
-// Reboot gives a Kubernetes Node another boot ID, where nothing else does: what ran on it has ended.
+// Reboot gives a Kubernetes Node a new boot ID, for tests without a kubelet. Its processes end.
 func (s *Sim) Reboot(ctx context.Context, node string) error {
 	kube := &corev1.Node{}
 	if err := s.user.Get(ctx, client.ObjectKey{Name: node}, kube); err != nil {
@@ -215,7 +209,7 @@ func (s *Sim) Reboot(ctx context.Context, node string) error {
 	return s.Settle(ctx)
 }
 
-// DeleteKubeNode deletes a Kubernetes Node, as Cluster API does after its machine.
+// DeleteKubeNode deletes a Kubernetes Node, as Cluster API does once its machine is gone.
 func (s *Sim) DeleteKubeNode(ctx context.Context, node string) error {
 	if err := s.user.Delete(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}); err != nil {
 		return err
@@ -224,7 +218,7 @@ func (s *Sim) DeleteKubeNode(ctx context.Context, node string) error {
 	return s.Settle(ctx)
 }
 
-// EvictPod evicts a pod by the eviction API, as a drain does. The disruption budgets have their say.
+// EvictPod evicts a pod through the eviction API, as a drain does, subject to disruption budgets.
 func (s *Sim) EvictPod(ctx context.Context, namespace, name string) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
 	if err := s.user.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{}); err != nil {

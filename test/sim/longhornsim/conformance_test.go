@@ -29,36 +29,36 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// wait bounds every wait of these tests; it is never reached by a test that passes.
+// wait is the timeout for every wait. A passing test never reaches it.
 const wait = 5 * time.Minute
 
-// claimsAtOnce is how many claims are tried at a time. Each waits for the API server most of the time.
+// claimsAtOnce is how many conformance cases run concurrently. Each mostly waits for the API server.
 const claimsAtOnce = 12
 
-// claim is something that Longhorn does, with the source that says so.
+// claim is a conformance case: a behavior of Longhorn and its source.
 type claim struct {
-	// says is the claim, source where it comes from: Longhorn's source, its documentation, or one of its issues. A claim that
-	// nobody has found a source for has unsourced instead, which says what was assumed and why.
-	says, source, unsourced string
+	// behavior describes the behavior, and source cites Longhorn's code, documentation or issues. A case without a source sets unsourced
+	// instead, which states the assumption and its reason.
+	behavior, source, unsourced string
 
-	// nodes are those of the cluster. Default: a, b, c and d with what Longhorn gives them.
+	// nodes are the cluster's nodes. The default is a, b, c and d with Longhorn's default disks.
 	nodes func(s *subject) []*longhornsim.NodeBuilder
-	// settings are changed before there are volumes; harmful are what Violations may say.
+	// settings are applied before any volume exists. harmful lists the expected Violations.
 	settings map[string]string
-	// machines are there behind the nodes, of simulated Talos nodes.
+	// machines backs the nodes with simulated Talos nodes.
 	machines bool
-	// loses is whether volumes are without a readable copy on the way, as the claim wants it.
+	// loses is true if the case expects volumes to be without a readable copy at some point.
 	loses bool
 	// sidecars and validatesNodes set Options.SidecarReplicas and Options.ValidateKubernetesNodes.
 	sidecars       int
 	validatesNodes bool
-	// pace sets Options.Pace.
+	// pace sets the simulated speeds; see Options.Pace.
 	pace model.Pace
 
 	check func(s *subject)
 }
 
-// subject is the Longhorn that a claim is tried on.
+// subject is the simulated Longhorn under test.
 type subject struct {
 	*WithT
 	*longhornsim.Sim
@@ -66,7 +66,7 @@ type subject struct {
 	ctx        context.Context
 	clock      *testclock.FakeClock
 	a, b, c, d string
-	// world has the machines of a claim that wants some, of cluster.
+	// world and cluster hold the simulated machines, if the case uses them.
 	world   *talossim.World
 	cluster *talossim.Cluster
 }
@@ -105,7 +105,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// newSubject starts a Longhorn of its own, in a namespace and on nodes of its own.
+// newSubject starts a dedicated Longhorn, with its own namespace and nodes.
 func newSubject(t *testing.T, c claim) *subject {
 	t.Helper()
 
@@ -133,7 +133,7 @@ func newSubject(t *testing.T, c claim) *subject {
 	s.Expect(err).NotTo(HaveOccurred())
 	t.Cleanup(func() {
 		s.Expect(s.Stop()).To(Succeed())
-		// Every Longhorn of the cluster reads all pods.
+		// Delete the pods, because every simulated Longhorn in the cluster reads all of them.
 		s.Expect(s.Client().DeleteAllOf(context.WithoutCancel(ctx), &corev1.Pod{}, client.InNamespace(s.Namespace()), client.GracePeriodSeconds(0))).To(Succeed())
 	})
 
@@ -155,7 +155,7 @@ func newSubject(t *testing.T, c claim) *subject {
 	return s
 }
 
-// conformance is the table: rules by what they are about.
+// conformance lists the cases by topic.
 var conformance = map[string][]claim{
 	"nodes":     nodeClaims,
 	"machines":  machineClaims,
@@ -169,14 +169,14 @@ var conformance = map[string][]claim{
 	"others":    otherClaims,
 }
 
-func TestConformance(t *testing.T) {
+func TestSimulatorConformsToLonghorn(t *testing.T) {
 	for about, claims := range conformance {
 		for _, c := range claims {
-			t.Run(about+"/"+strings.ReplaceAll(c.says, " ", "_"), func(t *testing.T) {
+			t.Run(about+"/"+strings.ReplaceAll(c.behavior, " ", "_"), func(t *testing.T) {
 				t.Parallel()
 
 				if (c.source == "") == (c.unsourced == "") {
-					t.Fatal("a claim has a source, or says what was assumed")
+					t.Fatal("a conformance case has a source, or states its assumption")
 				}
 
 				s := newSubject(t, c)
@@ -200,7 +200,7 @@ func (s *subject) settle() { s.Expect(s.Settle(s.ctx)).To(Succeed()) }
 
 func (s *subject) advance(d time.Duration) { s.Expect(s.Advance(s.ctx, d)).To(Succeed()) }
 
-// faults sets what is wrong.
+// faults changes the faults injected into the simulated Longhorn.
 func (s *subject) faults(change func(*model.Faults)) {
 	s.Expect(s.SetFaults(s.ctx, change)).To(Succeed())
 }
@@ -237,7 +237,7 @@ func (s *subject) manager(node string) *lh.InstanceManager {
 	return im
 }
 
-// replicas of a volume in the order of their nodes.
+// replicas returns a volume's replicas, ordered by node.
 func (s *subject) replicas(volume string) []lh.Replica {
 	var list lh.ReplicaList
 	s.Expect(s.Client().List(s.ctx, &list, client.InNamespace(s.Namespace()), client.MatchingLabels{"longhornvolume": volume})).To(Succeed())
@@ -246,7 +246,7 @@ func (s *subject) replicas(volume string) []lh.Replica {
 	return list.Items
 }
 
-// replica of a volume on a node.
+// replica returns a volume's replica on a node.
 func (s *subject) replica(volume, node string) *lh.Replica {
 	for _, r := range s.replicas(volume) {
 		if r.Spec.NodeID == node {
@@ -259,7 +259,7 @@ func (s *subject) replica(volume, node string) *lh.Replica {
 	return nil
 }
 
-// on are the nodes of a volume's replicas.
+// on returns the nodes of a volume's replicas.
 func (s *subject) on(volume string) []string {
 	nodes := []string{}
 	for _, r := range s.replicas(volume) {
@@ -269,12 +269,12 @@ func (s *subject) on(volume string) []string {
 	return nodes
 }
 
-// mode is what the engine does with the replica on a node.
+// mode returns the engine's mode for the replica on a node.
 func (s *subject) mode(volume, node string) lh.ReplicaMode {
 	return s.engine(volume).Status.ReplicaModeMap[s.replica(volume, node).Name]
 }
 
-// progress of the copy that is made for a volume, or -1.
+// progress returns a volume's rebuild progress, or -1.
 func (s *subject) progress(volume string) int {
 	for _, status := range s.engine(volume).Status.RebuildStatus {
 		return status.Progress
@@ -283,7 +283,7 @@ func (s *subject) progress(volume string) int {
 	return -1
 }
 
-// protected is whether a node's instance manager has a disruption budget.
+// protected reports whether a node's instance manager has a disruption budget.
 func (s *subject) protected(node string) bool {
 	budget, err := s.Budget(s.ctx, node, lh.DataEngineV1)
 	s.Expect(err).NotTo(HaveOccurred())
@@ -291,14 +291,14 @@ func (s *subject) protected(node string) bool {
 	return budget != nil
 }
 
-// ready is the Ready condition of a Longhorn node, with its reason.
+// ready returns the Ready condition of a Longhorn node, with its reason.
 func (s *subject) ready(node string) string {
 	condition := lh.FindCondition(s.node(node).Status.Conditions, lh.ConditionReady)
 
 	return string(condition.Status) + " " + condition.Reason
 }
 
-// disk is the only disk of a node, with its name.
+// disk returns a node's only disk and its name.
 func (s *subject) disk(node string) (string, lh.DiskStatus) {
 	n := s.node(node)
 	s.Expect(n.Status.DiskStatus).To(HaveLen(1))
@@ -310,14 +310,14 @@ func (s *subject) disk(node string) (string, lh.DiskStatus) {
 	return "", lh.DiskStatus{}
 }
 
-// path is where the only disk of a node is.
+// path returns the path of a node's only disk.
 func (s *subject) path(node string) string {
 	name, _ := s.disk(node)
 
 	return s.node(node).Spec.Disks[name].Path
 }
 
-// invalid and later are the two ways in which the webhook refuses.
+// invalid and later match the webhook's permanent and retryable rejections.
 func (s *subject) invalid(err error, words string) {
 	s.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
 	s.Expect(err).To(MatchError(ContainSubstring(words)))

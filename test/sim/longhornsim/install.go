@@ -31,10 +31,10 @@ import (
 //go:embed config/crd/*.yaml
 var crdFiles embed.FS
 
-// definitionAnnotation tells which definition is installed, so that the next Sim of a cluster need not do it again.
+// definitionAnnotation identifies the installed CRD version, so that later Sims in the cluster can skip the installation.
 const definitionAnnotation = "longhornsim.ichor.maesh.dev/definition"
 
-// CRDs returns Longhorn's definitions.
+// CRDs returns Longhorn's CRDs.
 func CRDs() ([]*apiextensionsv1.CustomResourceDefinition, error) {
 	read, err := readCRDs()
 
@@ -75,7 +75,7 @@ var readCRDs = sync.OnceValues(func() ([]*apiextensionsv1.CustomResourceDefiniti
 	return crds, nil
 })
 
-// crdTimeout bounds the wait for the definitions; they take longer on a busy machine.
+// crdTimeout bounds the wait for the CRDs, which takes longer on a busy host.
 const crdTimeout = time.Minute
 
 // concurrentWrites is how many objects are written at once where their order does not matter.
@@ -98,7 +98,7 @@ func (s *Sim) install(ctx context.Context) error {
 		return err
 	}
 
-	// Where service accounts are asked for, no pod comes in without.
+	// With ServiceAccount admission enabled, pods need a ServiceAccount.
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: model.ServiceAccount, Namespace: s.options.Namespace}}
 	if err := s.client.Create(ctx, account); err != nil && !apierrors.IsAlreadyExists(err) {
 		return err
@@ -127,9 +127,9 @@ func (s *Sim) install(ctx context.Context) error {
 	return err
 }
 
-// installCRDs installs the definitions that are not there already.
+// installCRDs installs the CRDs that are missing.
 func (s *Sim) installCRDs(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
-	// All of what the definitions say is half a megabyte.
+	// List only metadata, because the full CRDs are half a megabyte.
 	installed := &metav1.PartialObjectMetadataList{}
 	installed.SetGroupVersionKind(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinitionList"))
 
@@ -154,7 +154,7 @@ func (s *Sim) installCRDs(ctx context.Context, crds []*apiextensionsv1.CustomRes
 		return nil
 	}
 
-	// Longhorn's own definitions say that a string has the format of a number.
+	// Longhorn's own CRDs declare a numeric format for a string.
 	config := rest.CopyConfig(s.options.Config)
 	config.WarningHandler = rest.NoWarnings{}
 
@@ -165,7 +165,7 @@ func (s *Sim) installCRDs(ctx context.Context, crds []*apiextensionsv1.CustomRes
 	return err
 }
 
-// served are the resources of Longhorn's that the API server serves.
+// served returns the Longhorn resources that the API server serves.
 func (s *Sim) served() (map[string]bool, error) {
 	c, err := discovery.NewDiscoveryClientForConfig(s.options.Config)
 	if err != nil {

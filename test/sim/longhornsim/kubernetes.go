@@ -24,22 +24,22 @@ import (
 )
 
 const (
-	// ticketPrefix begins the IDs of the tickets that belong to Kubernetes' VolumeAttachments, whose names they are.
+	// ticketPrefix starts the IDs of tickets for Kubernetes VolumeAttachments. Each ID is the attachment's name.
 	ticketPrefix = "csi-"
 
 	attacherFinalizer = "external-attacher/driver-longhorn-io"
 )
 
-// cluster is what Kubernetes wants of Longhorn's volumes.
+// cluster holds the Kubernetes objects that request attachments of Longhorn's volumes.
 type cluster struct {
-	// handles are the volumes' names, by that of the PersistentVolume.
+	// handles maps PersistentVolume names to volume names.
 	handles     map[string]string
 	volumes     []corev1.PersistentVolume
 	attachments []storagev1.VolumeAttachment
 	pods        []corev1.Pod
 }
 
-// wanted turns Kubernetes' VolumeAttachments into tickets, as the CSI driver does.
+// wanted converts Kubernetes' VolumeAttachments to Longhorn attachment tickets, as the CSI driver does.
 func (s *Sim) wanted(o *objects, state *model.State) *cluster {
 	c := &cluster{handles: map[string]string{}}
 
@@ -65,7 +65,7 @@ func (s *Sim) wanted(o *objects, state *model.State) *cluster {
 	return c
 }
 
-// tickets writes a ticket for each attachment that is wanted, and takes away those of attachments that are not.
+// tickets adds a Longhorn attachment ticket for each requested attachment, and removes the others.
 func (c *cluster) tickets(state *model.State) {
 	wanted := map[string]bool{}
 
@@ -93,7 +93,7 @@ func (c *cluster) tickets(state *model.State) {
 	}
 }
 
-// writeKubernetes answers the VolumeAttachments, and plays what Options.Workloads says. It says whether it has done anything.
+// writeKubernetes updates the VolumeAttachments, and simulates workloads if Options.Workloads is set. It reports whether it wrote anything.
 func (s *Sim) writeKubernetes(ctx context.Context, state *model.State, c *cluster) (bool, error) {
 	done := false
 
@@ -124,7 +124,7 @@ func (s *Sim) writeKubernetes(ctx context.Context, state *model.State, c *cluste
 	return done || changed, err
 }
 
-// answer says that a volume is attached when it is, and lets an attachment go when it is not.
+// answer marks a Kubernetes VolumeAttachment as attached once its volume is, and releases it once the volume is detached.
 func (s *Sim) answer(ctx context.Context, state *model.State, c *cluster, attachment *storagev1.VolumeAttachment) (bool, error) {
 	v := state.Volumes[c.handles[ptr.Deref(attachment.Spec.Source.PersistentVolumeName, "")]]
 
@@ -157,7 +157,7 @@ func (s *Sim) answer(ctx context.Context, state *model.State, c *cluster, attach
 	return true, s.client.Status().Update(ctx, attachment)
 }
 
-// playKubelet runs a pod of a node that runs, and ends it when it is deleted.
+// playKubelet simulates the kubelet: it starts a pod on a running node, and terminates it when it is deleted.
 func (s *Sim) playKubelet(ctx context.Context, state *model.State, pod *corev1.Pod) (bool, error) {
 	if !state.Alive(pod.Spec.NodeName) {
 		return false, nil
@@ -177,7 +177,7 @@ func (s *Sim) playKubelet(ctx context.Context, state *model.State, pod *corev1.P
 	return true, client.IgnoreNotFound(s.client.Status().Update(ctx, pod))
 }
 
-// playAttachDetach wants a volume attached to each node with a pod that uses it.
+// playAttachDetach simulates the attach-detach controller: it requests an attachment on each node that has a pod using the volume.
 func (s *Sim) playAttachDetach(ctx context.Context, c *cluster) (bool, error) {
 	wanted := map[string]*storagev1.VolumeAttachment{}
 

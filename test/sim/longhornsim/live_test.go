@@ -20,8 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// TestLive has the Sim react by itself, in real time, to what others write with clients of their own.
-func TestLive(t *testing.T) {
+func TestSimReactsToOtherClientsInRealTime(t *testing.T) {
 	t.Parallel()
 
 	g, id := NewWithT(t), fmt.Sprintf("t%d", count.Add(1))
@@ -59,8 +58,7 @@ func TestLive(t *testing.T) {
 	g.Expect(sim.Violations()).To(BeEmpty())
 }
 
-// TestSteady looks twice at a cluster in which nothing happens: the second look writes nothing.
-func TestSteady(t *testing.T) {
+func TestIdleReconcileWritesNothing(t *testing.T) {
 	t.Parallel()
 
 	s := newSubject(t, claim{})
@@ -77,7 +75,7 @@ func TestSteady(t *testing.T) {
 	s.Expect(s.on("idle")).NotTo(ContainElement(s.b))
 }
 
-// versions are the resource versions of everything that the Sim writes.
+// versions returns the resource versions of everything that the Sim writes.
 func versions(s *subject) map[string]string {
 	all := map[string]string{}
 

@@ -24,16 +24,16 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// loop has the Sim look whenever something has changed.
+// loop reconciles whenever something changes.
 type loop struct {
 	cancel context.CancelFunc
 	ended  chan error
-	// news are changes that are in no object.
+	// news signals changes in the simulated machines, which cause no watch event.
 	news chan event.GenericEvent
 }
 
-// look has the Sim look soon. What is on its way already will do.
-func (l *loop) look() {
+// trigger requests a reconcile, unless one is already pending.
+func (l *loop) trigger() {
 	select {
 	case l.news <- event.GenericEvent{Object: &corev1.Node{}}:
 	default:
@@ -43,7 +43,7 @@ func (l *loop) look() {
 // syncTimeout bounds the wait for the caches.
 const syncTimeout = time.Minute
 
-// startLoop starts a manager with one controller for everything: what follows from a change may be anywhere.
+// startLoop starts a manager with a single controller, because a change can affect any object.
 func (s *Sim) startLoop(ctx context.Context) (*loop, error) {
 	mgr, err := ctrl.NewManager(s.options.Config, ctrl.Options{
 		Scheme: scheme(), Metrics: server.Options{BindAddress: "0"}, HealthProbeBindAddress: "0",
@@ -96,7 +96,7 @@ func (l *loop) stop() error {
 	return nil
 }
 
-// reconcile looks, and comes back when time alone will change something. Fake time comes with Advance.
+// reconcile runs one round and requeues for the next timed event. Fake time passes only in Advance.
 func (s *Sim) reconcile(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
 	if err := s.Settle(ctx); err != nil {
 		return reconcile.Result{}, err

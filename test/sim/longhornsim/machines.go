@@ -9,14 +9,14 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// Machines know of the machines behind the Nodes what no object says, or says late.
+// Machines provides facts about the machines behind the Nodes that objects show late or not at all.
 type Machines interface {
-	// Running identifies the run of a node's machine in which its pods run. It is empty while they do not.
+	// Running returns an ID for the boot in which a node's pods are running, or an empty string if they are not.
 	Running(node string) string
-	// Mounted says what is at a path of a node: an ID that it does not keep when it is wiped, and its size.
+	// Mounted returns the size of the disk at a path on a node, and an ID that changes when it is wiped.
 	Mounted(node, path string) (id string, size int64, there bool)
-	// OnRunning has look called whenever the answers of Running have changed, before anything else happens to the machine, until stop.
-	OnRunning(look func()) (stop func())
+	// OnRunning calls observer whenever Running changes, before anything else happens to the machine, until stop is called.
+	OnRunning(observer func()) (stop func())
 }
 
 func (s *Sim) mounted(node, at string) (id string, size int64, there bool) {
@@ -25,27 +25,27 @@ func (s *Sim) mounted(node, at string) (id string, size int64, there bool) {
 		id, size, there = s.options.Machines.Mounted(node, at)
 	}
 
-	if said, set := s.sizes.Load(node + ":" + path.Clean(at)); set {
-		size, _ = said.(int64) // nothing else is stored
+	if stored, set := s.sizes.Load(node + ":" + path.Clean(at)); set {
+		size, _ = stored.(int64) // nothing else is stored
 		there = size > 0
 	}
 
 	return id, size, there
 }
 
-// machinesChanged judges the moment at which a machine has stopped or started by what was so when the Sim looked last. It looks again soon, but
-// the machine may be back by then.
+// machinesChanged evaluates a machine's stop or start against the state of the last reconcile. The next reconcile could be too late,
+// because the machine may be back by then.
 func (s *Sim) machinesChanged() {
 	s.noting.Lock()
 	s.noteUnusable(s.options.Clock.Now())
 	s.noting.Unlock()
 
 	if s.loop != nil {
-		s.loop.look()
+		s.loop.trigger()
 	}
 }
 
-// watch notes what no test wants to see.
+// watch records the violations of Longhorn's invariants in a state.
 func (s *Sim) watch(state *model.State) {
 	s.noting.Lock()
 	defer s.noting.Unlock()
@@ -59,15 +59,14 @@ func (s *Sim) watch(state *model.State) {
 	s.noteUnusable(state.Now)
 }
 
-// noteUnusable notes the volumes that cannot be read. The caller holds the lock.
+// noteUnusable records the volumes that cannot be read. The caller holds the lock.
 func (s *Sim) noteUnusable(now time.Time) {
 	for _, volume := range s.settled.Unusable() {
 		s.violations = append(s.violations, now.UTC().Format(time.TimeOnly)+" volume "+volume+" has no healthy copy that can be read")
 	}
 }
 
-// Violations returns what was wrong whenever the Sim had looked: a volume without a healthy copy that could be read, or objects
-// that contradict each other.
+// Violations returns every problem seen in any reconcile: a volume without a readable healthy copy, or objects that contradict each other.
 func (s *Sim) Violations() []string {
 	s.noting.Lock()
 	defer s.noting.Unlock()

@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// NodeBuilder describes a Kubernetes Node for AddNodes, where nothing else makes them.
+// NodeBuilder describes a Kubernetes Node for AddNodes, for tests in which nothing else creates Nodes.
 type NodeBuilder struct {
 	name        string
 	machine     string
@@ -33,12 +33,12 @@ type diskOf struct {
 	spec lh.DiskSpec
 }
 
-// NewNode begins with a node that is ready. Without Disk it has what Longhorn gives to a new node.
+// NewNode returns a builder for a ready node. Without Disk it gets Longhorn's default disk.
 func NewNode(name string) *NodeBuilder {
 	return &NodeBuilder{name: name, machine: name, labels: map[string]string{}, annotations: map[string]string{}}
 }
 
-// Machine says which machine the node is of. Another one of the same name has disks of its own.
+// Machine sets the identity of the node's machine. A different machine with the same name has its own disks.
 func (b *NodeBuilder) Machine(id string) *NodeBuilder {
 	b.machine = id
 
@@ -87,7 +87,7 @@ func (b *NodeBuilder) Tags(tags ...string) *NodeBuilder {
 	return b
 }
 
-// AddNodes makes Kubernetes Nodes with the labels of Options.NodeLabels, and the Longhorn nodes that follow.
+// AddNodes creates Kubernetes Nodes with the labels of Options.NodeLabels, and their Longhorn nodes.
 func (s *Sim) AddNodes(ctx context.Context, nodes ...*NodeBuilder) error {
 	for _, b := range nodes {
 		for _, d := range b.disks {
@@ -99,7 +99,7 @@ func (s *Sim) AddNodes(ctx context.Context, nodes ...*NodeBuilder) error {
 		}
 	}
 
-	// A node that is new has been seen by Longhorn before anybody can change its disks.
+	// Longhorn must see a new node before its disks can be changed.
 	if err := s.Settle(ctx); err != nil {
 		return err
 	}

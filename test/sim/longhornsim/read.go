@@ -17,13 +17,13 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// csiDriver is Longhorn's.
+// csiDriver is the name of Longhorn's CSI driver.
 const csiDriver = "driver.longhorn.io"
 
-// namespaceAnnotation on a PersistentVolume names the Longhorn that it is of, by its namespace.
+// namespaceAnnotation on a PersistentVolume identifies its Longhorn by namespace.
 const namespaceAnnotation = "longhornsim.ichor.maesh.dev/namespace"
 
-// objects are everything that the Sim goes by, as lists.
+// objects holds the lists of all objects that the Sim reads.
 type objects struct {
 	backingImages lh.BackingImageList
 	engines       lh.EngineList
@@ -45,8 +45,8 @@ type objects struct {
 	kubeAttachments storagev1.VolumeAttachmentList
 }
 
-// read reads all lists at once. One after the other would take many times as long: a list that is to be as new as anything in etcd
-// waits, in the API server, for the news that it is, which come ten times a second.
+// read fetches all lists concurrently. Each consistent list waits up to 100 ms for the API server's cache, so sequential reads would be
+// much slower.
 func (s *Sim) read(ctx context.Context) (*objects, error) {
 	o := &objects{}
 	group, ctx := errgroup.WithContext(ctx)
@@ -67,14 +67,14 @@ func (s *Sim) read(ctx context.Context) (*objects, error) {
 	return o, nil
 }
 
-// owns is whether a PersistentVolume is one of this Longhorn. Several that share an API server have one CSI driver.
+// owns reports whether a PersistentVolume belongs to this Longhorn. All Sims on one API server share the CSI driver name.
 func (s *Sim) owns(pv *corev1.PersistentVolume) bool {
 	of := pv.Annotations[namespaceAnnotation]
 
 	return pv.Spec.CSI != nil && pv.Spec.CSI.Driver == csiDriver && (of == "" || of == s.options.Namespace)
 }
 
-// readOwn begins to read the lists of Longhorn's own kinds.
+// readOwn starts reading the lists of Longhorn's own kinds.
 func (s *Sim) readOwn(ctx context.Context, group *errgroup.Group, o *objects) {
 	for _, list := range []client.ObjectList{
 		&o.backingImages, &o.engines, &o.engineImages, &o.managers, &o.nodes, &o.replicas, &o.settings, &o.shards, &o.shardGroups,
@@ -88,7 +88,7 @@ func (s *Sim) list(ctx context.Context, group *errgroup.Group, into client.Objec
 	group.Go(func() error { return s.client.List(ctx, into, options...) })
 }
 
-// state is what the model decides by.
+// state returns the model's input.
 func (s *Sim) state(o *objects) *model.State {
 	state := model.NewState(s.options.Namespace, s.reality, s.options.Clock.Now())
 
@@ -109,7 +109,7 @@ func (s *Sim) state(o *objects) *model.State {
 	for i := range o.pods.Items {
 		pod := &o.pods.Items[i]
 		if _, own := pod.Labels[model.LabelComponent]; own && pod.Namespace == s.options.Namespace {
-			state.Pods[pod.Name] = pod.DeepCopy() // what plays the kubelet looks at the others, and changes them
+			state.Pods[pod.Name] = pod.DeepCopy() // the simulated kubelet reads and modifies the originals
 		}
 	}
 
@@ -122,7 +122,7 @@ func (s *Sim) state(o *objects) *model.State {
 	return state
 }
 
-// ownState is what Longhorn's own objects say.
+// ownState returns the state of Longhorn's own objects.
 func (s *Sim) ownState(ctx context.Context) (*model.State, error) {
 	o := &objects{}
 	group, ctx := errgroup.WithContext(ctx)
@@ -145,7 +145,7 @@ func index[T any, P interface {
 	}
 }
 
-// claims says which claims and pods use the volumes.
+// claims determines which PersistentVolumeClaims and pods use the volumes.
 func claims(o *objects) map[string]lh.KubernetesStatus {
 	claims := map[string]lh.KubernetesStatus{}
 
@@ -168,7 +168,7 @@ func claims(o *objects) map[string]lh.KubernetesStatus {
 	return claims
 }
 
-// uses is whether a pod that has not ended names a claim.
+// uses reports whether a pod that has not terminated references a claim.
 func uses(pod *corev1.Pod, claim string) bool {
 	if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
 		return false

@@ -36,35 +36,36 @@ const (
 	defaultDelta       = 10
 )
 
-// Options say what is simulated. Config alone is needed.
+// Options configures the simulation. Only Config is required.
 type Options struct {
-	// Config is an administrator's access to the cluster.
+	// Config is an admin REST config for the cluster.
 	Config *rest.Config
 
 	// Namespace that Longhorn is installed in. Default: longhorn-system.
 	Namespace string
 
-	// NodeLabels are what the Kubernetes Nodes have that Longhorn runs on. Default: it runs on all.
+	// NodeLabels selects the Kubernetes Nodes that Longhorn runs on. Default: all.
 	NodeLabels map[string]string
 
-	// Clock is the time. Default: real time. With a clock of k8s.io/utils/clock/testing it passes by Advance.
+	// Clock defaults to real time. A clock from k8s.io/utils/clock/testing moves only in Advance.
 	Clock clock.PassiveClock
 
-	// Pace is how fast things go. Default: 100 MiB in a second, a tenth of it for a copy that is used again, attached at once.
+	// Pace sets the simulated speeds. Default: rebuilds copy 100 MiB a second, a reused replica needs a tenth of the data, and attaching is
+	// instant.
 	Pace model.Pace
 
-	// DiskSize is how large the disks of a node are that nobody has said anything about. Default: 100 GiB.
+	// DiskSize is the size of disks that have no explicit size. Default: 100 GiB.
 	DiskSize int64
 
-	// Machines are those of the Nodes, where the world has some: a talossim.World. Without them, a node runs until Kubernetes has missed its
-	// kubelet for long, and has a disk of DiskSize wherever one looks.
+	// Machines backs the Nodes with machines, such as a talossim.World. Without it, a node runs until its Ready condition is Unknown, and
+	// has a disk of DiskSize at every path.
 	Machines Machines
 
-	// Manual leaves out the watches: the Sim looks when Settle or Advance is called, and at no other time.
+	// Manual disables the watches, so that the Sim reconciles only in Settle and Advance.
 	Manual bool
 
-	// Workloads has the Sim play, for the pods on its nodes, the kubelet (they run, and end when they are deleted) and the
-	// attach-detach controller. Leave it out where something else does.
+	// Workloads simulates the kubelet and the attach-detach controller for the pods on the Sim's nodes. Leave it off if something else runs
+	// them.
 	Workloads bool
 
 	// Settings override Longhorn's defaults from the start, as Helm values do.
@@ -80,29 +81,29 @@ type Options struct {
 	ExistingCRDs bool
 }
 
-// Sim is a Longhorn that runs. Its methods may be called from several goroutines.
+// Sim is a running simulated Longhorn. It is safe for concurrent use.
 type Sim struct {
 	options Options
-	// client reads and writes as Longhorn does, without a cache; user is whoever has started the Sim.
+	// client is uncached and authenticates as Longhorn. user authenticates as the caller that started the simulator.
 	client client.Client
 	user   client.Client
 
-	// sizes of disks, by node and path. States that were handed out read them too.
+	// sizes holds the disk sizes by node and path. Returned States read it too.
 	sizes sync.Map
 
 	mu      sync.Mutex
 	reality *model.Reality
 	wake    time.Time
 
-	// noting guards what is found: a machine that stops does not wait for the API server.
+	// noting guards the recorded violations separately, so that a stopping machine does not wait for the API server.
 	noting     sync.Mutex
 	violations []string
-	// settled is what followed from the last look, which nobody changes.
+	// settled is the immutable result of the last reconcile.
 	settled *model.State
 
 	hook *webhook
 	loop *loop
-	// unwatch ends the news of the machines.
+	// unwatch stops the notifications from the machines.
 	unwatch func()
 }
 
@@ -116,10 +117,10 @@ func NewScheme() *runtime.Scheme {
 	return scheme
 }
 
-// scheme is the Sim's own, which nobody adds to. To make one takes longer than most of a start.
+// scheme is shared and never modified. Building one would dominate the startup time.
 var scheme = sync.OnceValue(NewScheme)
 
-// Start installs Longhorn into a cluster and plays it until Stop. ctx bounds the start alone.
+// Start installs Longhorn in a cluster and simulates it until Stop. ctx bounds only the start.
 func Start(ctx context.Context, options Options) (*Sim, error) {
 	s, err := newSim(options)
 	if err != nil {
@@ -185,7 +186,7 @@ func newSim(options Options) (*Sim, error) {
 		return nil, err
 	}
 
-	// Longhorn's own writes are known by their user: the webhook lets them pass, and an audit can tell them from others.
+	// Longhorn writes as its own user, so that the webhook skips its requests and an audit can identify them.
 	config := rest.CopyConfig(options.Config)
 	config.Impersonate = rest.ImpersonationConfig{UserName: s.userName(), Groups: []string{"system:masters"}}
 	config.QPS = -1
@@ -198,7 +199,7 @@ func newSim(options Options) (*Sim, error) {
 	return s, err
 }
 
-// mapper knows the kinds that the Sim itself reads and writes, so that it need not ask the API server.
+// mapper maps the kinds that the Sim uses, which avoids discovery requests.
 func mapper() meta.RESTMapper {
 	m := meta.NewDefaultRESTMapper(nil)
 
@@ -247,12 +248,12 @@ func (s *Sim) Stop() error {
 	return errors.Join(errs...)
 }
 
-// Settle does everything that is to be done now.
+// Settle reconciles until nothing is left to do at the current time.
 func (s *Sim) Settle(ctx context.Context) error {
 	return s.change(ctx, func(*model.State) error { return nil })
 }
 
-// Advance lets time pass on a fake clock, and does what is to be done on the way, each at its time.
+// Advance moves a fake clock forward, and runs each timed event when it is due.
 func (s *Sim) Advance(ctx context.Context, d time.Duration) error {
 	fake, ok := s.options.Clock.(interface{ SetTime(t time.Time) })
 	if !ok {
@@ -282,7 +283,7 @@ func (s *Sim) Advance(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// change lets a function change the state, and then does what follows from it. It begins anew when somebody else writes.
+// change lets a function modify the state, and reconciles the result. It restarts on a conflict.
 func (s *Sim) change(ctx context.Context, change func(*model.State) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -292,7 +293,7 @@ func (s *Sim) change(ctx context.Context, change func(*model.State) error) error
 		again bool
 	)
 
-	// What the Sim does for Kubernetes, such as to end a pod, may have consequences for Longhorn.
+	// Actions on the Kubernetes side, such as terminating a pod, may affect Longhorn.
 	for range maxRounds {
 		var err error
 		for range maxAttempts {
@@ -318,13 +319,13 @@ func (s *Sim) change(ctx context.Context, change func(*model.State) error) error
 	return nil
 }
 
-// maxRounds bounds what Longhorn and Kubernetes have to say to each other at one moment.
+// maxRounds bounds the rounds between Longhorn and Kubernetes at one instant.
 const maxRounds = 20
 
-// maxAttempts bounds how often the Sim begins anew because somebody else has written.
+// maxAttempts bounds the restarts after conflicts.
 const maxAttempts = 10
 
-// round reads, decides and writes once. It says whether something was done that may want another one.
+// round reads, decides and writes once. It reports whether another round may be needed.
 func (s *Sim) round(ctx context.Context, change func(*model.State) error) (*model.State, bool, error) {
 	read, err := s.read(ctx)
 	if err != nil {
@@ -349,7 +350,7 @@ func (s *Sim) round(ctx context.Context, change func(*model.State) error) (*mode
 		return nil, false, errors.New("longhornsim: the model comes to no end: two of its rules undo each other")
 	}
 
-	// What is written comes back as the server has it, with a status of before.
+	// Writes overwrite the objects with the server's response, which has the old status.
 	settled := state.Clone()
 	if err := s.save(ctx, before, state); err != nil {
 		return nil, false, fmt.Errorf("write Longhorn's objects: %w", err)
@@ -364,7 +365,7 @@ func mayTryAgain(err error) bool {
 	return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err)
 }
 
-// State returns what Longhorn's objects say now, to read.
+// State returns the current state of Longhorn's objects, for reading only.
 func (s *Sim) State(ctx context.Context) (*model.State, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -377,7 +378,7 @@ func (s *Sim) State(ctx context.Context) (*model.State, error) {
 	return s.state(read).Clone(), nil
 }
 
-// Client returns the access of whoever has started the Sim, for Longhorn's kinds too; the webhook judges what it writes.
+// Client returns a client for the caller that started the Sim, including Longhorn's kinds. The webhook validates its writes.
 func (s *Sim) Client() client.Client { return s.user }
 
 // Namespace is where Longhorn is installed.

@@ -48,7 +48,7 @@ func (s *Sim) save(ctx context.Context, before, after *model.State) error {
 	return nil
 }
 
-// withoutStatus leaves the status of disruption budgets to the controller whose it is.
+// withoutStatus drops the status of disruption budgets, which the disruption controller owns.
 func withoutStatus(budgets map[string]*policyv1.PodDisruptionBudget) map[string]*policyv1.PodDisruptionBudget {
 	bare := make(map[string]*policyv1.PodDisruptionBudget, len(budgets))
 
@@ -60,8 +60,8 @@ func withoutStatus(budgets map[string]*policyv1.PodDisruptionBudget) map[string]
 	return bare
 }
 
-// own names the owners of what is owned, as far as these are there: an instance manager belongs to its node, a pod to what it
-// is the pod of. A drain asks for the owner of a pod.
+// own sets owner references where the owners exist: a node owns its instance managers, and a manager owns its pod. A drain checks each
+// pod's owner.
 func (s *Sim) own(state *model.State) {
 	for _, im := range state.InstanceManagers {
 		if n := state.Nodes[im.Spec.NodeID]; n != nil && n.UID != "" && len(im.OwnerReferences) == 0 {
@@ -78,7 +78,7 @@ func (s *Sim) own(state *model.State) {
 			_ = controllerutil.SetControllerReference(im, pod, s.client.Scheme()) // both are in one namespace
 		}
 
-		// The node stands in for the ReplicaSet of a CSI sidecar.
+		// The Longhorn node serves as the owner of a CSI sidecar's pod, in place of a ReplicaSet.
 		if n := state.Nodes[pod.Spec.NodeName]; n != nil && n.UID != "" && pod.Labels["app"] != "" {
 			_ = controllerutil.SetControllerReference(n, pod, s.client.Scheme()) // both are in one namespace
 		}
@@ -96,7 +96,7 @@ func write[T client.Object](ctx context.Context, c client.Client, before, after 
 
 		old, existed := before[name]
 		if existed && object.GetUID() == "" {
-			// Another one has taken its place meanwhile.
+			// The object may have been replaced in the meantime.
 			if err := c.Delete(ctx, old, client.GracePeriodSeconds(0)); client.IgnoreNotFound(err) != nil {
 				return fmt.Errorf("delete %T %s: %w", old, name, err)
 			}
@@ -140,7 +140,7 @@ func write[T client.Object](ctx context.Context, c client.Client, before, after 
 	return nil
 }
 
-// change writes what is different: all but the status, and the status.
+// change updates the object and its status separately, each only if it differs.
 func change[T client.Object](ctx context.Context, c client.Client, old, object T) error {
 	if equality.Semantic.DeepEqual(old, object) {
 		return nil
@@ -175,7 +175,7 @@ func change[T client.Object](ctx context.Context, c client.Client, old, object T
 	return writeStatus(ctx, c, oldStatus, wanted.(T), object) //nolint:forcetypeassert // a copy
 }
 
-// writeStatus writes the status that is wanted onto the object as the server has it now.
+// writeStatus writes the desired status onto the server's current object.
 func writeStatus[T client.Object](ctx context.Context, c client.Client, old any, wanted, object T) error {
 	wantedContent, err := content(wanted)
 	if err != nil {

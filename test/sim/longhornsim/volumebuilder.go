@@ -22,11 +22,11 @@ type VolumeBuilder struct {
 	claim claimName
 }
 
-// claimName names a claim.
+// claimName is the namespace and name of a PersistentVolumeClaim.
 type claimName struct{ namespace, name string }
 
-// NewVolume begins with a volume of 10 GiB and three replicas, of which 1 GiB is used. Without On its replicas are scheduled as
-// a new volume's are, and have no data before it is attached.
+// NewVolume returns a builder for a 10 GiB volume with three replicas and 1 GiB used. Without On, its replicas are scheduled like a new
+// volume's and have no data until it is attached.
 func NewVolume(name string) *VolumeBuilder {
 	return &VolumeBuilder{spec: model.VolumeSpec{
 		Name: name, Used: 1 << 30,
@@ -39,8 +39,7 @@ func NewVolume(name string) *VolumeBuilder {
 	}}
 }
 
-// On has a complete replica on each of the nodes, and sets the number of replicas to theirs. NODE/DISK names one of a node's
-// disks; NODE alone is its first.
+// On places a complete replica on each node and sets the replica count to match. NODE/DISK names a disk; NODE alone means its first.
 func (b *VolumeBuilder) On(nodes ...string) *VolumeBuilder {
 	b.spec.On = nodes
 	b.spec.Spec.NumberOfReplicas = len(nodes)
@@ -55,14 +54,14 @@ func (b *VolumeBuilder) Wants(replicas int) *VolumeBuilder {
 	return b
 }
 
-// FailedOn marks the replicas on nodes of On as failed.
+// FailedOn marks the replicas on the given nodes as failed. The nodes must be among those passed to On.
 func (b *VolumeBuilder) FailedOn(nodes ...string) *VolumeBuilder {
 	b.spec.Failed = nodes
 
 	return b
 }
 
-// NeverUsed leaves the replicas of On without data, as those of a volume that was never attached.
+// NeverUsed leaves the replicas without data, as for a volume that was never attached.
 func (b *VolumeBuilder) NeverUsed() *VolumeBuilder {
 	b.spec.NeverUsed = true
 
@@ -76,21 +75,21 @@ func (b *VolumeBuilder) Size(size, used int64) *VolumeBuilder {
 	return b
 }
 
-// AttachedTo has the CSI driver attach the volume to a node.
+// AttachedTo attaches the volume to a node through the CSI driver.
 func (b *VolumeBuilder) AttachedTo(node string) *VolumeBuilder {
 	b.spec.Tickets = append(b.spec.Tickets, lh.AttachmentTicket{ID: "attached-to-" + node, Type: lh.AttacherCSI, NodeID: node})
 
 	return b
 }
 
-// ManuallyAttachedTo has a user attach the volume to a node, in Longhorn's own interface.
+// ManuallyAttachedTo attaches the volume to a node as a user does in Longhorn's UI.
 func (b *VolumeBuilder) ManuallyAttachedTo(node string) *VolumeBuilder {
 	b.spec.Tickets = append(b.spec.Tickets, lh.AttachmentTicket{ID: "longhorn-ui", Type: lh.AttacherAPI, NodeID: node})
 
 	return b
 }
 
-// Claim gives the volume a PersistentVolume and a claim that is bound to it. The namespace must be there.
+// Claim gives the volume a PersistentVolume and a bound claim. The namespace must exist.
 func (b *VolumeBuilder) Claim(namespace, name string) *VolumeBuilder {
 	b.claim = claimName{namespace, name}
 
@@ -104,7 +103,7 @@ func (b *VolumeBuilder) Spec(change func(*lh.VolumeSpec)) *VolumeBuilder {
 	return b
 }
 
-// Status changes any field of the status that Longhorn does not keep by itself: a restore, a clone, an expansion.
+// Status changes status fields that the simulator does not maintain, such as for a restore, clone or expansion.
 func (b *VolumeBuilder) Status(change func(*lh.VolumeStatus)) *VolumeBuilder {
 	b.spec.Status = append(b.spec.Status, change)
 
@@ -121,7 +120,7 @@ func (b *VolumeBuilder) Locality(locality string) *VolumeBuilder {
 	return b.Spec(func(spec *lh.VolumeSpec) { spec.DataLocality = locality })
 }
 
-// Shared lets many nodes write, through a share manager.
+// Shared makes the volume ReadWriteMany, served by a share manager.
 func (b *VolumeBuilder) Shared() *VolumeBuilder {
 	return b.Spec(func(spec *lh.VolumeSpec) { spec.AccessMode = lh.AccessReadWriteMany })
 }
@@ -131,12 +130,12 @@ func (b *VolumeBuilder) Selects(nodeTags, diskTags []string) *VolumeBuilder {
 	return b.Spec(func(spec *lh.VolumeSpec) { spec.NodeSelector, spec.DiskSelector = nodeTags, diskTags })
 }
 
-// StaleAfter sets after how long a failed replica is given up.
+// StaleAfter sets the timeout after which a failed replica is discarded.
 func (b *VolumeBuilder) StaleAfter(d time.Duration) *VolumeBuilder {
 	return b.Spec(func(spec *lh.VolumeSpec) { spec.StaleReplicaTimeout = int(d.Minutes()) })
 }
 
-// MigratingTo has a second engine, on the node to which the volume migrates.
+// MigratingTo adds a second engine on the node to which the volume migrates.
 func (b *VolumeBuilder) MigratingTo(node string) *VolumeBuilder {
 	b.spec.MigratingTo = node
 
@@ -145,14 +144,14 @@ func (b *VolumeBuilder) MigratingTo(node string) *VolumeBuilder {
 	})
 }
 
-// LinkedCloneOf has the replicas depend on those of another volume on the same nodes.
+// LinkedCloneOf makes the replicas depend on another volume's on the same nodes.
 func (b *VolumeBuilder) LinkedCloneOf(source string) *VolumeBuilder {
 	b.spec.LinkedTo = source
 
 	return b.Spec(func(spec *lh.VolumeSpec) { spec.CloneMode = "linked-clone" })
 }
 
-// Sharded cuts the volume into pieces, one for each of the nodes, of which some are parity.
+// Sharded splits the volume into one shard per node, some of which are parity.
 func (b *VolumeBuilder) Sharded(parity int, nodes ...string) *VolumeBuilder {
 	b.spec.On = nodes
 
@@ -162,7 +161,7 @@ func (b *VolumeBuilder) Sharded(parity int, nodes ...string) *VolumeBuilder {
 	})
 }
 
-// Create makes volumes, and waits for nothing: what Longhorn does at once is done when it returns.
+// Create creates volumes. It returns after Longhorn's immediate reactions, without waiting for timed ones.
 func (s *Sim) Create(ctx context.Context, volumes ...*VolumeBuilder) error {
 	created := map[string]bool{}
 
@@ -238,7 +237,7 @@ func (s *Sim) createClaim(ctx context.Context, b *VolumeBuilder) error {
 		return err
 	}
 
-	// Where there is a volume controller, it may have bound both by itself.
+	// A volume controller, if one runs, may have bound the PersistentVolume and its claim already.
 	pv.Status.Phase = corev1.VolumeBound
 	if err := s.user.Status().Update(ctx, pv); err != nil && !apierrors.IsConflict(err) {
 		return err
@@ -253,7 +252,7 @@ func (s *Sim) createClaim(ctx context.Context, b *VolumeBuilder) error {
 	return nil
 }
 
-// PersistentVolume is the name of the PersistentVolume that Create makes for a volume with a claim.
+// PersistentVolume returns the name of the PersistentVolume that Create creates for a volume with a claim.
 func (s *Sim) PersistentVolume(volume string) string {
 	if s.options.Namespace == DefaultNamespace {
 		return "pvc-" + volume
@@ -262,7 +261,7 @@ func (s *Sim) PersistentVolume(volume string) string {
 	return "pvc-" + s.options.Namespace + "-" + volume
 }
 
-// Workload is a pod that uses a claim, on a node, of a controller or by itself.
+// Workload returns a pod on a node that uses a claim, with or without a controller.
 func (s *Sim) Workload(ctx context.Context, namespace, name, node, claim string) (*corev1.Pod, error) {
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
@@ -281,7 +280,7 @@ func (s *Sim) Workload(ctx context.Context, namespace, name, node, claim string)
 	return pod, s.Settle(ctx)
 }
 
-// CreateBackingImage makes a backing image of a size with a file on each of the disks, NODE/DISK or NODE.
+// CreateBackingImage creates a backing image of the given size, with a file on each disk, given as NODE/DISK or NODE.
 func (s *Sim) CreateBackingImage(ctx context.Context, name string, size int64, disks ...string) error {
 	return s.change(ctx, func(state *model.State) error {
 		if state.BackingImages[name] != nil {

@@ -30,7 +30,7 @@ const (
 	webhookName = "longhorn-webhook-validator"
 	webhookPath = "/v1/webhook/validation"
 
-	// webhookTimeout bounds the wait for the API server to ask the webhook, and webhookInterval is how often that is tried.
+	// webhookTimeout bounds the wait for the API server to call the webhook, and webhookInterval is the poll interval.
 	webhookTimeout  = time.Minute
 	webhookInterval = 10 * time.Millisecond
 )
@@ -43,12 +43,12 @@ type webhook struct {
 	name    string
 
 	mu sync.Mutex
-	// down refuses to answer; syncing is how many more changes of nodes are told to come later.
+	// down drops all requests. syncing is how many more node updates are rejected as retryable.
 	down    bool
 	syncing int
 }
 
-// serving is the certificate of all webhooks of the process. To make a key takes longer than all else of a start.
+// serving is the certificate for all webhooks in the process, because key generation would dominate the startup time.
 var serving struct {
 	sync.Mutex
 
@@ -79,8 +79,8 @@ func servingCertificate() ([]byte, tls.Certificate, error) {
 	return certificate, pair, nil
 }
 
-// startWebhook serves the webhook on a loopback address, and has the API server ask it. What Longhorn itself writes is not
-// asked about: the model keeps its own rules.
+// startWebhook serves the webhook on a loopback address and registers it. Longhorn's own writes are exempt, because the model enforces the
+// rules itself.
 func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
 	certificate, pair, err := servingCertificate()
 	if err != nil {
@@ -111,7 +111,7 @@ func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
 
 	configuration := w.configuration("https://"+listener.Addr().String()+webhookPath, certificate)
 
-	// One of a simulation before it leads nowhere.
+	// Delete any stale configuration from an earlier simulation.
 	if err := client.IgnoreNotFound(s.client.Delete(ctx, configuration.DeepCopy())); err != nil {
 		return w, err
 	}
@@ -123,8 +123,7 @@ func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
 	return w, w.awaited(ctx)
 }
 
-// awaited waits until the API server asks the webhook, which is some moments after it was told to: until the webhook refuses what Longhorn
-// does not know.
+// awaited waits until the API server calls the webhook, which shows when an unknown setting is rejected.
 func (w *webhook) awaited(ctx context.Context) error {
 	return wait.PollUntilContextTimeout(ctx, webhookInterval, webhookTimeout, true, func(ctx context.Context) (bool, error) {
 		setting := &lh.Setting{ObjectMeta: metav1.ObjectMeta{Namespace: w.sim.options.Namespace, Name: "unknown-to-longhorn"}}
@@ -187,7 +186,7 @@ func (w *webhook) configuration(url string, ca []byte) *admissionregistrationv1.
 	return &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: w.name}, Webhooks: hooks}
 }
 
-// unlessDown cuts connections while the webhook is down, as a Service does whose pods are gone.
+// unlessDown drops connections while the webhook is down, like a Service without pods.
 func (w *webhook) unlessDown(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
 		w.mu.Lock()
@@ -215,14 +214,14 @@ func (w *webhook) stop(c client.Client) error {
 	return errors.Join(client.IgnoreNotFound(c.Delete(ctx, configuration)), w.server.Close())
 }
 
-// Handle answers as Longhorn does: Forbidden for what may be granted later, Invalid for what may not.
+// Handle responds as Longhorn does: Forbidden for retryable requests, and Invalid for others.
 func (w *webhook) Handle(ctx context.Context, request admission.Request) admission.Response {
 	state, err := w.sim.ownState(ctx)
 	if err != nil {
 		return admission.Errored(http.StatusInternalServerError, err)
 	}
 
-	err = w.judge(state, request)
+	err = w.validate(state, request)
 
 	var refusal *model.RefusalError
 
@@ -244,7 +243,7 @@ func answer(code int32, reason metav1.StatusReason, message string) admission.Re
 	}}
 }
 
-func (w *webhook) judge(state *model.State, request admission.Request) error {
+func (w *webhook) validate(state *model.State, request admission.Request) error {
 	creates, deletes := request.Operation == admissionv1.Create, request.Operation == admissionv1.Delete
 
 	switch {
@@ -326,7 +325,7 @@ func (w *webhook) judgeNode(state *model.State, request admission.Request) error
 	return state.CheckNodeUpdate(old, n)
 }
 
-// decode returns the object before and after a request; what there is not is nil.
+// decode returns the old and new object of a request. An absent one is nil.
 func decode[T any, P interface {
 	*T
 	client.Object

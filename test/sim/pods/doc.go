@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pods plays the parts of scheduler, kubelet and kube-proxy for the managers of providers in a management cluster of the
-// test world. The Pods are those that the real Deployment and ReplicaSet controllers make; each runs as a process:
+// Package pods simulates the scheduler, kubelet and kube-proxy for provider managers in a test management cluster. The real Deployment and
+// ReplicaSet controllers create the Pods, and each runs as a process:
 //
-//   - the image's last path element names the program (Image), with its tag where each version has its own;
+//   - the image's last path element, optionally with its tag, selects the binary (Image);
 //   - arguments and environment are the container's;
-//   - the API server is reached as the Pod's ServiceAccount, with a token that is bound to the Pod, as in a cluster;
-//   - Secrets that are mounted are files, and follow the Secret;
-//   - readiness and liveness probes are asked as they say, and make the Pod ready, restarted or neither;
-//   - a Pod that is deleted has its process asked to end, and killed after the grace period; also one that is deleted without
-//     grace, and is gone before its process.
+//   - the process authenticates as the Pod's ServiceAccount, with a token bound to the Pod;
+//   - mounted Secrets are files that track the Secret;
+//   - readiness and liveness probes run as specified, and mark the Pod ready or restart it;
+//   - deleting a Pod terminates its process and kills it after the grace period, even if the Pod is force-deleted first.
 //
-// A process shares files and ports with the machine, which a container does not, so flags follow the arguments: the addresses of
-// the health and diagnostics endpoints get the Pod's IP, a loopback address of its own; the webhooks, which cannot be bound to an
-// address, get a port of their own; and the directory of mounted certificates is named. Endpoint, which the API server asks by
-// way of the harness, leads from a Service to these. A leader is elected where the manager can be told the namespace of the lease
-// by a flag; elsewhere the election is turned off, because client libraries read the namespace from a file that only containers
-// have.
+// Unlike a container, a process shares the host's files and ports, so extra flags are appended. The health and diagnostics endpoints bind
+// to the Pod's IP, a dedicated loopback address. The webhooks, which cannot bind to an address, get a dedicated port and the directory of
+// the mounted certificates. Endpoint resolves a Service to these ports for the API server, through the harness. Leader election runs only
+// if the manager has a flag for the lease namespace, because client libraries otherwise read it from a file that exists only in containers.
 //
 // It is not pure, and only packages under test/ may import it.
 package pods

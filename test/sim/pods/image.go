@@ -15,15 +15,15 @@ type Image struct {
 	// LeaseNamespaceFlag is the manager's flag for the namespace of the lease, with dashes. Empty: it has none.
 	LeaseNamespaceFlag string
 
-	// Args follow the arguments of the container.
+	// Args are appended to the container's arguments.
 	Args []string
 
-	// ExclusivePorts are ports that the manager takes whatever it is told. The Pod waits until no other process of the test
-	// world on this machine has them, as a Pod waits for its host ports.
+	// ExclusivePorts are fixed ports that the manager always binds. The Pod waits until no other test process on this host uses them, as it
+	// would for host ports.
 	ExclusivePorts []int
 }
 
-// imageName is the last path element of an image reference, without tag and digest.
+// imageName returns the last path element of an image reference, without tag and digest.
 func imageName(reference string) string {
 	name := path.Base(reference)
 	name, _, _ = strings.Cut(name, "@")
@@ -32,7 +32,7 @@ func imageName(reference string) string {
 	return name
 }
 
-// find is the image that stands for a reference: by its name with the tag, such as manager:v0.1.0, or else by its name alone.
+// find returns the Image for a reference, by name and tag, such as manager:v0.1.0, or else by name alone.
 func find(images map[string]Image, reference string) (Image, bool) {
 	name := imageName(reference)
 

@@ -17,36 +17,36 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/test/framework/process"
+	"github.com/maesh-dev/ichor/internal/process"
 )
 
 const (
-	// quick is how often a Pod is looked at that is on its way to be ready. A kubelet takes the probe's period for it; the wait
-	// would be all that a start on this machine costs.
+	// quick is the probe interval while a Pod is starting. A kubelet would use the probe's period, which would dominate the startup time
+	// here.
 	quick = 100 * time.Millisecond
 
-	// defaultPeriod and defaultFailures are those of a probe that does not say.
+	// defaultPeriod and defaultFailures are the defaults for a probe.
 	defaultPeriod   = 10 * time.Second
 	defaultFailures = 3
 
-	// maxRestartDelay bounds the delay before a process that ends by itself is started again. A kubelet waits up to five minutes.
+	// maxRestartDelay bounds the delay before an exited process is restarted. A kubelet waits up to five minutes.
 	maxRestartDelay = 10 * time.Second
 
 	defaultGrace = 30 * time.Second
 
-	// creating is the reason of a wait that ends by itself, for a Secret or a port.
+	// creating is the reason while a Pod waits for a Secret or a port.
 	creating = "ContainerCreating"
 )
 
-// state is what there is to tell of a Pod.
+// state is a Pod's reportable status.
 type state struct {
-	// waiting says why there is no process: a reason and a message. Empty while one runs.
+	// waiting holds the reason and message while there is no process.
 	waiting, message string
 	started          time.Time
 	ready            bool
 	restarts         int32
 
-	// last is how the process before ended, if there was one.
+	// last is the previous process's termination state, if any.
 	last string
 }
 
@@ -56,30 +56,30 @@ type pod struct {
 	dir    string
 	ip     string
 
-	// webhookPort is the port of the process that stands for the container's port of webhooks.
+	// webhookPort is the process's port for the container's webhook port.
 	webhookPort int
 
-	// name of the Pod.
+	// name is the Pod's name.
 	name client.ObjectKey
 
 	mu      sync.Mutex
 	process *process.Process
 	release []func() error
 	state   state
-	// served is set when the process has been ready: from then on its liveness is asked.
+	// served is set once the process has been ready. The liveness probe runs from then on.
 	served              bool
 	readiness, liveness probeState
 	retryAt             time.Time
 	stopped             bool
 }
 
-// probeState is how a probe has fared.
+// probeState tracks a probe's results.
 type probeState struct {
 	failures int
 	asked    time.Time
 }
 
-// due tells whether the probe's period is over, and begins the next.
+// due reports whether the probe's period has elapsed, and if so starts the next.
 func (s *probeState) due(probe *corev1.Probe) bool {
 	if time.Since(s.asked) < period(probe) {
 		return false
@@ -90,7 +90,7 @@ func (s *probeState) due(probe *corev1.Probe) bool {
 	return true
 }
 
-// failed counts failures in a row, and tells whether they are as many as the probe has patience for.
+// failed counts consecutive failures, and reports whether they have reached the threshold.
 func (s *probeState) failed(probe *corev1.Probe, success bool) bool {
 	if success {
 		s.failures = 0
@@ -112,12 +112,12 @@ func newPod(r *Runner, object *corev1.Pod) (*pod, error) {
 	return &pod{
 		runner: r, webhookPort: port, name: client.ObjectKeyFromObject(object),
 		dir: filepath.Join(r.options.Dir, object.Namespace, object.Name),
-		// No other Pod on this machine has the port, so none has the address.
+		// The port is unique on this host, so the address is too.
 		ip: net.IPv4(127, 200, byte(port>>8), byte(port)).String(),
 	}, nil
 }
 
-// next is when the Pod is to be looked at again.
+// next returns the delay until the Pod should be reconciled again.
 func (p *pod) next() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -129,7 +129,7 @@ func (p *pod) next() time.Duration {
 	return time.Second
 }
 
-// run starts the process if there is none, asks its probes, and returns what is so.
+// run starts the process if necessary, runs its probes, and returns its state.
 func (p *pod) run(ctx context.Context, object *corev1.Pod) state {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -163,7 +163,7 @@ func (p *pod) run(ctx context.Context, object *corev1.Pod) state {
 	return p.state
 }
 
-// ended notes that the process is gone, and when to start another.
+// ended records that the process has exited, and when to restart it.
 func (p *pod) ended(message string) {
 	delay := min(time.Second<<min(p.state.restarts, 4), maxRestartDelay)
 	p.process = nil
@@ -190,8 +190,8 @@ func waitingFor(err error, before state) state {
 	return state{waiting: reason, message: err.Error(), restarts: before.restarts, last: before.last}
 }
 
-// probe asks readiness and liveness, each in its own period, and takes either back after as many failures as the probe says.
-// Liveness is not asked before the process was ready: on a busy machine, a start may take longer than the probe has patience.
+// probe runs the readiness and liveness probes, each with its own period and failure threshold. Liveness is not probed until the process
+// has been ready, because startup on a busy host can exceed the threshold.
 func (p *pod) probe(ctx context.Context, container *corev1.Container) {
 	switch probe := container.ReadinessProbe; {
 	case !p.state.ready:
@@ -232,7 +232,7 @@ func threshold(probe *corev1.Probe) int {
 	return int(probe.FailureThreshold)
 }
 
-// ask is whether a probe succeeds. A container without one is well.
+// ask reports whether a probe succeeds. A missing probe counts as success.
 func (p *pod) ask(ctx context.Context, container *corev1.Container, probe *corev1.Probe) bool {
 	if probe == nil || probe.HTTPGet == nil {
 		return true
@@ -258,7 +258,7 @@ func (p *pod) ask(ctx context.Context, container *corev1.Container, probe *corev
 		return false
 	}
 
-	// As a kubelet does: any status from 200 to 399.
+	// Like a kubelet, accept any status from 200 to 399.
 	return response.Body.Close() == nil && response.StatusCode >= http.StatusOK && response.StatusCode < http.StatusBadRequest
 }
 
@@ -279,7 +279,7 @@ func (p *pod) port(container *corev1.Container, wanted intstr.IntOrString) (int,
 	return 0, fmt.Errorf("container %s has no port %s", container.Name, wanted.String())
 }
 
-// kill ends the process at once.
+// kill kills the process immediately.
 func (p *pod) kill() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -291,7 +291,7 @@ func (p *pod) kill() error {
 	return p.process.Kill()
 }
 
-// stop ends the process for good.
+// stop stops the process without restarting it.
 func (p *pod) stop() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

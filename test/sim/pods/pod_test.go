@@ -23,10 +23,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"github.com/maesh-dev/ichor/test/framework/process"
+	"github.com/maesh-dev/ichor/internal/process"
 )
 
-// sleeper is a process that does nothing.
+// sleeper returns a process that does nothing.
 func sleeper(t *testing.T) *process.Process {
 	t.Helper()
 
@@ -47,7 +47,7 @@ func sleeper(t *testing.T) *process.Process {
 	return p
 }
 
-// probed is a container whose probes ask a server, which answers as health and liveness say.
+// probed returns a container whose probes query a test server, which responds according to health and liveness.
 func probed(t *testing.T, readiness, liveness *atomic.Int32) *corev1.Container {
 	t.Helper()
 
@@ -73,7 +73,7 @@ func probed(t *testing.T, readiness, liveness *atomic.Int32) *corev1.Container {
 
 	probe := func(path string) *corev1.Probe {
 		return &corev1.Probe{
-			PeriodSeconds: 1, FailureThreshold: 2, TimeoutSeconds: 30, // a busy machine is no failure
+			PeriodSeconds: 1, FailureThreshold: 2, TimeoutSeconds: 30, // tolerate a busy host
 			ProbeHandler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: path, Port: intstr.FromString("healthz")}},
 		}
 	}
@@ -89,9 +89,8 @@ const (
 	sick = http.StatusInternalServerError
 )
 
-// A process that was ready and hangs, so that neither probe is answered, is ended and started again: that it is not ready is no
-// reason not to ask whether it is alive.
-func TestLiveness(t *testing.T) {
+// A process that was ready stops answering both probes. Liveness must still be probed while it is not ready.
+func TestHungProcessIsRestarted(t *testing.T) {
 	g := NewWithT(t)
 
 	var readiness, liveness atomic.Int32
@@ -126,8 +125,8 @@ func TestLiveness(t *testing.T) {
 	g.Expect(p.state).To(Equal(state{waiting: "CrashLoopBackOff", message: "the liveness probe failed", restarts: 1, last: "the liveness probe failed"}))
 }
 
-// A process that answers is ready until it has failed as often as its probe says, and again after one success.
-func TestReadiness(t *testing.T) {
+// One successful probe makes the Pod ready again.
+func TestReadinessFollowsTheFailureThreshold(t *testing.T) {
 	g := NewWithT(t)
 
 	var readiness, liveness atomic.Int32
@@ -159,13 +158,13 @@ func TestReadiness(t *testing.T) {
 	g.Expect(p.process.Ended()).To(BeFalse())
 }
 
-// The process of a Pod that was deleted without grace ends, whether another of its name has come or not.
-func TestForcedDeletion(t *testing.T) {
+// The process is stopped whether or not a new Pod has reused the name.
+func TestForcedDeletionStopsTheProcess(t *testing.T) {
 	for name, successor := range map[string][]client.Object{
 		"alone": nil,
 		"with a successor": {&corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "manager", UID: "new"},
-			// One that is bound elsewhere would be bound first.
+			// Set the node name, because the runner would otherwise bind the Pod first.
 			Spec: corev1.PodSpec{NodeName: nodeName, Containers: []corev1.Container{{Image: "unknown"}}},
 		}},
 	} {

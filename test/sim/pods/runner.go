@@ -20,25 +20,24 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 )
 
-// syncTimeout bounds the wait for the cache, on a machine that does other things too.
+// syncTimeout bounds the wait for the cache, generously enough for a busy host.
 const syncTimeout = time.Minute
 
-// nodeName is where all Pods are bound to. There is no such Node.
+// nodeName is the node that all Pods are bound to. No such Node exists.
 const nodeName = "test-world"
 
-// Options say what is run and where.
+// Options configures a Runner.
 type Options struct {
-	// Config has the rights of an administrator.
+	// Config is an admin REST config.
 	Config *rest.Config
 
-	// Dir is for files of Pods, LogDir for what they write, in NAMESPACE_POD.log.
+	// Dir holds the Pods' files, and LogDir their output, in NAMESPACE_POD.log.
 	Dir, LogDir string
 
-	// Images are what can be run, by the last path element of the image's name, with the tag for one version alone. Pods with others stay
-	// without a process.
+	// Images maps an image's last path element, optionally with a tag, to a binary. Pods with other images never start.
 	Images map[string]Image
 
-	// ReservePort finds a port for which no other test waits. ReserveExclusive waits for a certain one, and returns what frees it.
+	// ReservePort reserves a free port. ReserveExclusive waits for a specific port, and returns a function that releases it.
 	ReservePort      func() (int, error)
 	ReserveExclusive func(ctx context.Context, port int) (release func() error, err error)
 }
@@ -87,7 +86,7 @@ func Start(ctx context.Context, options Options) (*Runner, error) {
 		return nil, fmt.Errorf("pods: %w", err)
 	}
 
-	// Services are read from the cache, too.
+	// Start the Service informer now, because Services are also read from the cache.
 	if _, err := mgr.GetCache().GetInformer(ctx, &corev1.Service{}); err != nil {
 		cancel()
 
@@ -108,7 +107,7 @@ func Start(ctx context.Context, options Options) (*Runner, error) {
 	return r, nil
 }
 
-// Stop ends all processes. The Pods stay as they are.
+// Stop stops all processes, and leaves the Pods unchanged.
 func (r *Runner) Stop() error {
 	r.cancel()
 	errs := []error{<-r.ended}
@@ -125,7 +124,7 @@ func (r *Runner) Stop() error {
 	return errors.Join(errs...)
 }
 
-// Kill ends the process of a Pod at once, as when it crashes. It is started again after a while.
+// Kill kills a Pod's process to simulate a crash. It is restarted after a delay.
 func (r *Runner) Kill(ctx context.Context, name client.ObjectKey) error {
 	object := &corev1.Pod{}
 	if err := r.Get(ctx, name, object); err != nil {
@@ -143,7 +142,7 @@ func (r *Runner) Kill(ctx context.Context, name client.ObjectKey) error {
 	return p.kill()
 }
 
-// Reconcile has the process of a Pod be what the Pod says.
+// Reconcile makes a Pod's process match the Pod.
 func (r *Runner) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	object := &corev1.Pod{}
 
@@ -152,7 +151,7 @@ func (r *Runner) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, err
 	}
 
-	// A Pod that was deleted without grace is gone before its process, and another of its name may have come.
+	// A force-deleted Pod disappears before its process, and a new Pod may have taken its name.
 	r.endOthers(ctx, request.NamespacedName, object.UID)
 
 	if err != nil {
@@ -164,7 +163,7 @@ func (r *Runner) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Resu
 	}
 
 	if object.Spec.NodeName == "" {
-		// The change of the Pod leads back here.
+		// The binding triggers another reconcile.
 		return ctrl.Result{}, client.IgnoreNotFound(r.SubResource("binding").Create(ctx, object, &corev1.Binding{
 			Target: corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: nodeName},
 		}))
@@ -178,7 +177,7 @@ func (r *Runner) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Resu
 	return ctrl.Result{RequeueAfter: p.next()}, r.report(ctx, object, p.run(ctx, object))
 }
 
-// podOf is the pod of an object, made when it is seen first.
+// podOf returns the pod for an object, creating it on first use.
 func (r *Runner) podOf(object *corev1.Pod) (*pod, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -197,7 +196,7 @@ func (r *Runner) podOf(object *corev1.Pod) (*pod, error) {
 	return p, nil
 }
 
-// endOthers stops the processes of Pods that had a name, but for the Pod that has it now.
+// endOthers stops the processes of earlier Pods with the same name.
 func (r *Runner) endOthers(ctx context.Context, name client.ObjectKey, now types.UID) {
 	r.mu.Lock()
 
@@ -231,7 +230,7 @@ func (r *Runner) endProcess(ctx context.Context, uid types.UID) {
 	}
 }
 
-// end stops the process of a Pod that is deleted, and lets the Pod go.
+// end stops a deleting Pod's process and completes the deletion.
 func (r *Runner) end(ctx context.Context, object *corev1.Pod) error {
 	r.endProcess(ctx, object.UID)
 

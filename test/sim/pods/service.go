@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Endpoint is the host and port of a process behind a port of a Service with a cluster IP, as kube-proxy would choose it: of a
-// ready Pod. The error says what the Service lacks.
+// Endpoint resolves a Service's cluster IP and port to the address of a ready Pod's process, as kube-proxy would. An error explains what
+// the Service lacks.
 func (r *Runner) Endpoint(ctx context.Context, clusterIP string, port int) (string, error) {
 	services := &corev1.ServiceList{}
 	if err := r.List(ctx, services); err != nil {

@@ -23,10 +23,10 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/test/framework/process"
+	"github.com/maesh-dev/ichor/internal/process"
 )
 
-// Names of ports, as Cluster API's providers have them, and the flags that move them.
+// The port names that Cluster API providers use, and the flags that set them.
 const (
 	webhookPortName     = "webhook-server"
 	healthPortName      = "healthz"
@@ -35,7 +35,7 @@ const (
 	electionArgument = "--leader-elect"
 )
 
-// tokenSeconds is how long a Pod's token counts: longer than any test world lives, as it is not renewed.
+// tokenSeconds is the lifetime of a Pod's token. It is never renewed, so it must outlast any test.
 const tokenSeconds = 7 * 24 * 60 * 60
 
 // start starts the process of a Pod.
@@ -99,7 +99,7 @@ func (p *pod) start(ctx context.Context, object *corev1.Pod) error {
 	return nil
 }
 
-// arguments are those of the container, and what a process needs to be told besides. The last of two flags counts.
+// arguments returns the container's arguments plus the flags that a process needs. The last of two equal flags wins.
 func (p *pod) arguments(image Image, object *corev1.Pod, container *corev1.Container) []string {
 	arguments := slices.Clone(container.Args)
 
@@ -135,7 +135,7 @@ func (p *pod) arguments(image Image, object *corev1.Pod, container *corev1.Conta
 	return append(arguments, image.Args...)
 }
 
-// environment is that of the container.
+// environment returns the container's environment.
 func (p *pod) environment(object *corev1.Pod, container *corev1.Container) ([]string, error) {
 	if len(container.EnvFrom) > 0 {
 		return nil, errors.New("envFrom is not played here")
@@ -169,14 +169,14 @@ func (p *pod) environment(object *corev1.Pod, container *corev1.Container) ([]st
 	return env, nil
 }
 
-// volume is the directory that stands for a volume.
+// volume returns the directory that stands for a volume.
 func (p *pod) volume(name string) string { return filepath.Join(p.dir, "volumes", name) }
 
-// writeSecrets has the files of mounted Secrets be what the Secrets say.
+// writeSecrets syncs the files of mounted Secrets.
 func (p *pod) writeSecrets(ctx context.Context, object *corev1.Pod) error {
 	for _, volume := range object.Spec.Volumes {
 		if volume.Secret == nil {
-			// Others, such as the socket of a container runtime, are of the machine, or are there when somebody writes to them.
+			// Other volumes, such as a container runtime's socket, belong to the host or are created on first write.
 			continue
 		}
 
@@ -195,7 +195,7 @@ func (p *pod) writeSecrets(ctx context.Context, object *corev1.Pod) error {
 	return nil
 }
 
-// writeChanged leaves a file alone that has the content already, since programs watch it.
+// writeChanged skips a file that already has the content, because managers watch it.
 func writeChanged(path string, content []byte) error {
 	before, err := os.ReadFile(path)
 	if err == nil && bytes.Equal(before, content) {
@@ -213,7 +213,7 @@ func writeChanged(path string, content []byte) error {
 	return os.WriteFile(path, content, 0o600)
 }
 
-// writeKubeconfig gets a token for the Pod's ServiceAccount, which counts while the Pod is there.
+// writeKubeconfig requests a token for the Pod's ServiceAccount, valid while the Pod exists.
 func (p *pod) writeKubeconfig(ctx context.Context, object *corev1.Pod) (string, error) {
 	account := object.Spec.ServiceAccountName
 	if account == "" {

@@ -28,8 +28,7 @@ func manager() *corev1.Pod {
 	}
 }
 
-// The container's arguments come first and unchanged; what a process needs besides follows them.
-func TestArguments(t *testing.T) {
+func TestExtraFlagsFollowTheContainerArguments(t *testing.T) {
 	p := &pod{ip: "127.200.1.2", webhookPort: 10001, dir: "/d"}
 	moved := []string{
 		"--leader-elect", "--diagnostics-address=:8443",
@@ -65,8 +64,8 @@ func TestArguments(t *testing.T) {
 	}
 }
 
-// The environment is the container's; what is not played is refused, by name.
-func TestEnvironment(t *testing.T) {
+// The error names the unsupported environment variable.
+func TestEnvironmentIsCopiedOrRejectedIfUnsupported(t *testing.T) {
 	field := func(path string) *corev1.EnvVarSource {
 		return &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: path}}
 	}
@@ -82,7 +81,7 @@ func TestEnvironment(t *testing.T) {
 			},
 			want: []string{"A=1", "NS=system", "IP=127.200.1.2"},
 		},
-		"a field that is not played": {
+		"an unsupported field": {
 			env:   []corev1.EnvVar{{Name: "X", ValueFrom: field("spec.other")}},
 			fault: "env X: the field spec.other is not played here",
 		},
@@ -114,7 +113,7 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
-func TestImageName(t *testing.T) {
+func TestImageNameDropsRegistryTagAndDigest(t *testing.T) {
 	for reference, want := range map[string]string{
 		"registry.example.com:5000/a/b-manager:v1": "b-manager",
 		"registry.example.com/b@sha256:abc":        "b",
@@ -127,8 +126,7 @@ func TestImageName(t *testing.T) {
 	}
 }
 
-// A program may stand for one version of an image, beside one for all others.
-func TestFind(t *testing.T) {
+func TestImageLookupPrefersAMatchingTag(t *testing.T) {
 	images := map[string]Image{"a": {Program: "any"}, "a:v2": {Program: "second"}, "b:v1": {Program: "only"}}
 
 	for reference, want := range map[string]string{

@@ -25,15 +25,15 @@ func (r *Runner) report(ctx context.Context, object *corev1.Pod, now state) erro
 	status.Phase = corev1.PodPending
 
 	container := object.Spec.Containers[0]
-	told := corev1.ContainerStatus{
+	reported := corev1.ContainerStatus{
 		Name: container.Name, Image: container.Image, RestartCount: now.restarts, Ready: now.ready, Started: new(now.waiting == ""),
 	}
 
 	if now.waiting == "" {
 		status.Phase = corev1.PodRunning
-		told.State.Running = &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(now.started.Truncate(1e9))}
+		reported.State.Running = &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(now.started.Truncate(1e9))}
 	} else {
-		told.State.Waiting = &corev1.ContainerStateWaiting{Reason: now.waiting, Message: now.message}
+		reported.State.Waiting = &corev1.ContainerStateWaiting{Reason: now.waiting, Message: now.message}
 
 		if now.restarts > 0 {
 			status.Phase = corev1.PodRunning
@@ -41,10 +41,10 @@ func (r *Runner) report(ctx context.Context, object *corev1.Pod, now state) erro
 	}
 
 	if now.last != "" {
-		told.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{Reason: "Error", Message: now.last}
+		reported.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{Reason: "Error", Message: now.last}
 	}
 
-	status.ContainerStatuses = []corev1.ContainerStatus{told}
+	status.ContainerStatuses = []corev1.ContainerStatus{reported}
 
 	setCondition(status, corev1.PodScheduled, true)
 	setCondition(status, corev1.PodInitialized, true)

@@ -4,8 +4,7 @@ package talossim
 
 import "github.com/siderolabs/talos/pkg/machinery/constants"
 
-// ports are those that a machine's address must have free: of the Talos API, and of what runs beside it where there is Kubernetes, as
-// long as its configuration names no other.
+// ports returns the ports that must be free on a machine's address: the Talos API's and, with Kubernetes, its components' default ports.
 func (w *World) ports() []int {
 	ports := []int{constants.ApidPort}
 	if w.options.Full {

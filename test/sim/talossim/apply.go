@@ -21,10 +21,10 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// tryTimeout is how long a configuration is tried if the caller does not say.
+// tryTimeout is the default timeout of try mode.
 const tryTimeout = time.Minute
 
-// ApplyConfiguration takes a whole machine configuration.
+// ApplyConfiguration applies a complete machine config.
 func (s *machineService) ApplyConfiguration(ctx context.Context, request *machine.ApplyConfigurationRequest) (*machine.ApplyConfigurationResponse, error) {
 	b, n := s.boot, s.boot.node
 	if !b.changing.TryLock() {
@@ -42,7 +42,7 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 		return nil, status.Error(codes.PermissionDenied, "not authorized: a reader applies configurations in maintenance mode only")
 	}
 	if request.GetMode() != machine.ApplyConfigurationRequest_TRY {
-		b.settle() // whatever comes of this call
+		b.settle() // whatever the outcome of this call
 	}
 	config, warnings, err := n.world.load(ctx, b.image, n.options.Metal, request.GetData())
 	if err == nil && !maintenance {
@@ -67,9 +67,9 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 	return &machine.ApplyConfigurationResponse{Messages: []*machine.ApplyConfiguration{answer}}, nil
 }
 
-// validateAgainstMachine runs machinery's checks against the node's resources. An installed machine needs no install section on any platform.
+// validateAgainstMachine validates a config against the node's hardware. An installed machine needs no install section on any platform.
 func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) error {
-	// The linked machinery would judge the Kubernetes version as Talos 1.14 does.
+	// Skip older versions, because the linked machinery would check the Kubernetes version as Talos 1.14 does.
 	if !b.image.version.Contract().AtLeast(14) {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) e
 	return err
 }
 
-// applyInMaintenance makes the node go on with its boot, or install and reboot, with the configuration.
+// applyInMaintenance continues the boot with the config, or installs and reboots.
 func (b *boot) applyInMaintenance(request *machine.ApplyConfigurationRequest, config *nodeConfig, answer *machine.ApplyConfiguration) error {
 	modes := []machine.ApplyConfigurationRequest_Mode{machine.ApplyConfigurationRequest_AUTO, machine.ApplyConfigurationRequest_REBOOT}
 	if b.image.version.Contract().AtLeast(14) {
@@ -99,7 +99,7 @@ func (b *boot) applyInMaintenance(request *machine.ApplyConfigurationRequest, co
 	return nil
 }
 
-// apply changes the configuration of a node that has one.
+// apply changes the config of a configured node.
 func (b *boot) apply(request *machine.ApplyConfigurationRequest, config *nodeConfig, answer *machine.ApplyConfiguration) error {
 	current := b.config()
 	mode, err := b.resolveMode(request.GetMode(), current, config)
@@ -135,7 +135,7 @@ func (b *boot) apply(request *machine.ApplyConfigurationRequest, config *nodeCon
 	return nil
 }
 
-// resolveMode says what the node does for a mode, which depends on its version and, before 1.14, on what changes.
+// resolveMode returns the node's action for a mode, which depends on its version and, before 1.14, on the change.
 func (b *boot) resolveMode(mode machine.ApplyConfigurationRequest_Mode, current, next *nodeConfig) (machine.ApplyConfigurationRequest_Mode, error) {
 	if modeWords[mode] == "" {
 		return mode, status.Errorf(codes.InvalidArgument, "incorrect mode '%s' specified for the apply config call", mode)
@@ -170,10 +170,10 @@ func (b *boot) resolveMode(mode machine.ApplyConfigurationRequest_Mode, current,
 	return mode, nil
 }
 
-// use makes a configuration the one that runs: what changed takes effect at once, but for what etcd is started with,
-// which counts from the next boot on. Source: Talos, internal/app/machined/pkg/system/services/etcd.go, which nothing
-// restarts.
+// use makes a config active. Changes take effect immediately, except etcd's arguments, which apply from the next boot. Source: Talos,
+// internal/app/machined/pkg/system/services/etcd.go, which nothing restarts.
 func (b *boot) use(config *nodeConfig) {
+	b.meetPrerequisites(config)
 	b.mu.Lock()
 	before := b.active
 	b.active = config
@@ -186,7 +186,11 @@ func (b *boot) use(config *nodeConfig) {
 	}
 	if b.ticket.Load() == 0 {
 		b.campaign()
+	} else if len(config.NetworkVirtualIPConfigs()) == 0 {
+		b.ticket.Store(0)
+		b.node.world.publishVIP()
 	}
+	b.node.world.wake() // An etcd member may be waiting for this config.
 	b.publish()
 	if b.control != nil {
 		b.control.changed.send()
@@ -194,7 +198,7 @@ func (b *boot) use(config *nodeConfig) {
 	b.kubeletChanged.send()
 }
 
-// settle ends that a configuration is tried: the one that is used stays.
+// settle ends Talos' try mode and keeps the active config.
 func (b *boot) settle() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -204,7 +208,7 @@ func (b *boot) settle() {
 	}
 }
 
-// kubeletPrint tells whether a kubelet has to be started again for another configuration.
+// kubeletPrint fingerprints the settings whose change restarts the kubelet.
 func kubeletPrint(c *nodeConfig, n *Node) string {
 	kubelet := c.K8sKubeletConfig()
 	if kubelet == nil {
@@ -213,7 +217,7 @@ func kubeletPrint(c *nodeConfig, n *Node) string {
 	return fmt.Sprint(c.nodename(n), kubelet.Image(), flags(kubelet.ExtraArgs()), kubelet.ExtraConfig(), kubelet.ExtraMounts())
 }
 
-// tryOut uses a configuration that the disk does not get, and goes back to the one before unless another is applied.
+// tryOut activates a config without storing it, and reverts to the previous one unless another is applied in time.
 func (b *boot) tryOut(current, config *nodeConfig, timeout time.Duration) {
 	b.use(config)
 	settled := make(chan struct{})
@@ -256,8 +260,8 @@ var modeWords = map[machine.ApplyConfigurationRequest_Mode]string{
 	machine.ApplyConfigurationRequest_TRY:       "Applied configuration without a reboot",
 }
 
-// needsReboot tells whether a Talos before 1.14 can apply a change only by a reboot. Documents beside the first apply at
-// once, and of the first what Talos' CanApplyImmediate lists.
+// needsReboot reports whether a Talos before 1.14 needs a reboot for a change. Additional documents apply immediately, as do the fields of
+// the first that Talos' CanApplyImmediate lists.
 func needsReboot(current, next *nodeConfig) bool {
 	before, errBefore := rebootRelevant(current)
 	after, errAfter := rebootRelevant(next)

@@ -15,15 +15,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// added are the arguments of components to whose values those of the configuration are added; others take the place of Talos' own. Source: Talos
-// 1.14, internal/app/machined/pkg/controllers/k8s, ControlPlaneAPIServerFinalController and its like; before, ControlPlaneStaticPodController.
+// added lists the component arguments whose configured values are appended to Talos' own; all others replace them. Source: Talos 1.14,
+// internal/app/machined/pkg/controllers/k8s, ControlPlaneAPIServerFinalController and similar; before, ControlPlaneStaticPodController.
 var added = map[string][]string{
 	k8s.APIServerID:         {"authorization-mode", "enable-admission-plugins", "feature-gates"},
 	k8s.ControllerManagerID: {"controllers", "service-cluster-ip-range"},
 }
 
-// refused are those that the configuration must not have: Talos then makes no pod, and leaves one that runs as it is. Source: as above; for etcd,
-// internal/app/machined/pkg/system/services/etcd.go, argsForControlPlane.
+// refused lists the forbidden arguments. With one of them, Talos creates no pod and leaves a running one unchanged. Source: as above; for
+// etcd, internal/app/machined/pkg/system/services/etcd.go, argsForControlPlane.
 var refused = map[string][]string{
 	k8s.APIServerID: {
 		"authorization-config", "client-ca-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "etcd-servers",
@@ -41,7 +41,8 @@ var refused = map[string][]string{
 	},
 }
 
-// refusedLater are those that are refused from 1.14 on, beside the others. Source: as above; siderolabs/talos pull request 13193.
+// refusedLater lists the component arguments that are also forbidden from Talos 1.14 on. Source: as above; siderolabs/talos pull request
+// 13193.
 var refusedLater = map[string][]string{
 	k8s.APIServerID: {"tls-min-version"},
 	etcdService:     {"feature-gates", "listen-client-http-urls", "watch-progress-notify-interval"},
@@ -49,7 +50,7 @@ var refusedLater = map[string][]string{
 
 const etcdService = "etcd"
 
-// refusal is why a Talos does not start a component with arguments of the configuration; nil if it does.
+// refusal returns why Talos does not start a component with the configured arguments, or nil.
 func refusal(talos version.Talos, component string, extra map[string][]string) error {
 	names := refused[component]
 	if talos.Contract().AtLeast(14) {
@@ -63,8 +64,8 @@ func refusal(talos version.Talos, component string, extra map[string][]string) e
 	return nil
 }
 
-// etcdFault is why the node's etcd does not run, and what its service does then: Talos refuses its arguments, or etcd itself does, which Talos starts
-// again for ever. Real members are of an etcd that knows more flags than that of a Talos 1.14.
+// etcdFault returns why the node's etcd does not run, and its service state. Either Talos rejects the arguments, or etcd does and Talos
+// restarts it forever. The real members' etcd accepts more flags than that of Talos 1.14.
 func (b *boot) etcdFault() (service machine.ServiceStateEvent_Action, fault error) {
 	etcd := b.config().Cluster().Etcd()
 	if err := refusal(b.image.version, etcdService, etcd.ExtraArgs()); err != nil {
@@ -81,10 +82,10 @@ func (b *boot) etcdFault() (service machine.ServiceStateEvent_Action, fault erro
 	return 0, nil
 }
 
-// laterEtcd is an image of an etcd that has no experimental flags any more. Source: etcd, CHANGELOG-3.7.
+// laterEtcd matches the image of an etcd without experimental flags. Source: etcd, CHANGELOG-3.7.
 var laterEtcd = regexp.MustCompile(`:v?3\.7\.`)
 
-// withExtra are a component's arguments: Talos' own, and those of the configuration.
+// withExtra returns a component's arguments: Talos' own plus the configured ones.
 func withExtra(component string, ours, extra map[string][]string) map[string][]string {
 	all := map[string][]string{}
 	maps.Copy(all, ours)
@@ -97,7 +98,7 @@ func withExtra(component string, ours, extra map[string][]string) map[string][]s
 	return all
 }
 
-// union are the words of lists with commas, each once.
+// union returns the distinct elements of comma-separated lists.
 func union(lists ...[]string) []string {
 	var words []string
 	for word := range strings.SplitSeq(strings.Join(slices.Concat(lists...), ","), ",") {
@@ -108,7 +109,7 @@ func union(lists ...[]string) []string {
 	return words
 }
 
-// ownArgs are Talos' own arguments of a component that others may be added to.
+// ownArgs returns Talos' own values for the arguments that can be appended to.
 func ownArgs(component string) map[string][]string {
 	if component != k8s.APIServerID {
 		return nil

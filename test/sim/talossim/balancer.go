@@ -8,22 +8,23 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
 
 const (
-	// balancerDial bounds the try of one server.
+	// balancerDial bounds the connection attempt to one server.
 	balancerDial = time.Second
-	// checkPeriod is how often each server is asked whether it serves, and checkTimeout how long it may take to answer.
+	// checkPeriod is the interval of the health checks, and checkTimeout their timeout.
 	checkPeriod  = time.Second
 	checkTimeout = 2 * time.Second
-	// checkFailures in a row make a server one that does not serve. One success makes it one that does.
+	// checkFailures consecutive failures mark a server as down. One success marks it as up.
 	checkFailures = 2
 )
 
-// balancer passes connections on to servers. It asks them periodically whether they serve: those that do come first, and what is
-// connected to one that no longer does is cut, so that a caller finds another instead of waiting for an answer.
+// balancer forwards connections to servers and health-checks them. It prefers healthy servers, and closes connections to one that goes
+// down, so that callers fail over instead of waiting.
 type balancer struct {
 	listener net.Listener
 	port     string
@@ -34,14 +35,13 @@ type balancer struct {
 	cancel   context.CancelFunc
 
 	mu sync.Mutex
-	// failures counts the checks that failed in a row, by server. One that is not in it has not been asked.
+	// failures counts consecutive failed checks, by server. A missing server has not been checked yet.
 	failures map[string]int
-	// connections are those that are open, by server.
+	// connections holds the open connections, by server.
 	connections map[string]map[net.Conn]struct{}
 }
 
-// newBalancer begins to serve. The servers listen on one port each, at the addresses that the function returns; without a check, all
-// are taken for servers that serve.
+// newBalancer starts a balancer for the addresses that the function returns. Without a check, all servers count as healthy.
 func newBalancer(listener net.Listener, port string, servers func() []string, check func(context.Context, string) bool) *balancer {
 	b := &balancer{
 		listener: listener, port: port, servers: servers, check: check,
@@ -72,7 +72,7 @@ func (b *balancer) serve() {
 	}
 }
 
-// checkAll asks all servers, each in every period.
+// checkAll checks every server once per period.
 func (b *balancer) checkAll() {
 	ticker := time.NewTicker(checkPeriod)
 	defer ticker.Stop()
@@ -86,6 +86,7 @@ func (b *balancer) checkAll() {
 			})
 		}
 		asking.Wait()
+		b.cutRemoved()
 		select {
 		case <-b.ctx.Done():
 			return
@@ -94,7 +95,7 @@ func (b *balancer) checkAll() {
 	}
 }
 
-// note keeps the outcome of a check, and cuts the connections to a server that no longer serves.
+// note records a check's result, and closes the connections to a server that went down.
 func (b *balancer) note(server string, serves bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -109,8 +110,22 @@ func (b *balancer) note(server string, serves bool) {
 	}
 }
 
-// inOrder are the servers as a connection tries them: those that serve, beginning with another one each time, and then the others,
-// of which one may have come back since it was asked.
+// cutRemoved cuts the connections to servers that are no longer listed, as happens when a virtual IP moves.
+func (b *balancer) cutRemoved() {
+	servers := b.servers()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for server, connections := range b.connections {
+		for conn := range connections {
+			if !slices.Contains(servers, server) {
+				_ = conn.Close() // The caller connects again.
+			}
+		}
+	}
+}
+
+// inOrder returns the order in which to try the servers: healthy ones round-robin, then the others, which may have recovered since their
+// last check.
 func (b *balancer) inOrder(turn int) []string {
 	servers := b.servers()
 	b.mu.Lock()
@@ -128,7 +143,7 @@ func (b *balancer) inOrder(turn int) []string {
 	return append(serving, others...)
 }
 
-// pass connects a caller with the first server that takes the connection.
+// pass connects a caller to the first server that accepts.
 func (b *balancer) pass(conn net.Conn, turn int) {
 	defer conn.Close() //nolint:errcheck // It is over.
 	for _, server := range b.inOrder(turn) {
@@ -169,12 +184,12 @@ func (b *balancer) closed(server string, conn net.Conn) {
 }
 
 func copyAndClose(to, from net.Conn) {
-	// However it ends, the other direction ends with it.
+	// When one direction ends for any reason, close the other.
 	_, _ = io.Copy(to, from)
 	_ = to.Close()
 }
 
-// apiServerAnswers asks an API server whether it is ready. One that does not let everybody ask answers all the same.
+// apiServerAnswers checks whether an API server is ready. One that rejects anonymous requests counts as ready.
 func apiServerAnswers(ctx context.Context, hostPort string) bool {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+hostPort+"/readyz", nil)
 	if err != nil {

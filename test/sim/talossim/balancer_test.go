@@ -18,18 +18,18 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/loopback"
 )
 
-// apiServer stands for one: it says its name, and whether it is ready.
+// apiServer is a fake API server that reports its name and readiness.
 type apiServer struct {
 	*httptest.Server
 
 	address string
 	status  atomic.Int32
 
-	// failed counts the checks that it was not ready at.
+	// failed counts the checks at which it was not ready.
 	failed atomic.Int32
 }
 
-// newAPIServers are some at addresses of their own, all on one port.
+// newAPIServers starts servers on separate addresses with the same port.
 func newAPIServers(t *testing.T, count int) (servers []*apiServer, port string) {
 	t.Helper()
 	g := NewWithT(t)
@@ -70,7 +70,7 @@ func newAPIServers(t *testing.T, count int) (servers []*apiServer, port string) 
 	return servers, port
 }
 
-// balanced is a client for the servers behind a balancer.
+// balanced returns a client for the API servers behind a load balancer.
 func balanced(t *testing.T, servers []*apiServer, port string) (url string, c *http.Client) {
 	t.Helper()
 	g := NewWithT(t)
@@ -93,7 +93,7 @@ func balanced(t *testing.T, servers []*apiServer, port string) (url string, c *h
 	return "https://" + listener.Addr().String(), &http.Client{Transport: transport, Timeout: 10 * time.Second}
 }
 
-// answering are the servers that answer a number of requests.
+// answering returns the servers that respond to a number of requests.
 func answering(g Gomega, url string, c *http.Client) map[string]bool {
 	seen := map[string]bool{}
 	for range 6 {
@@ -109,8 +109,8 @@ func answering(g Gomega, url string, c *http.Client) map[string]bool {
 	return seen
 }
 
-// A server that takes connections and is not ready gets none, while another is ready; and one again when it is.
-func TestBalancerLeavesOutWhatIsNotReady(t *testing.T) {
+// A server that is not ready gets no connections while another is, and gets them again once it recovers.
+func TestBalancerSkipsServersThatAreNotReady(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
@@ -122,25 +122,25 @@ func TestBalancerLeavesOutWhatIsNotReady(t *testing.T) {
 	g.Eventually(func(g Gomega) {
 		g.Expect(answering(g, url, c)).To(And(HaveLen(2), Not(HaveKey(servers[0].address))))
 	}).Should(Succeed())
-	servers[0].status.Store(http.StatusForbidden) // it lets nobody ask, and serves
+	servers[0].status.Store(http.StatusForbidden) // it rejects anonymous checks, but serves
 	g.Eventually(func(g Gomega) { g.Expect(answering(g, url, c)).To(HaveLen(3)) }).Should(Succeed())
 	for _, s := range servers {
 		s.failed.Store(0)
 		s.status.Store(http.StatusInternalServerError)
 	}
 
-	// What is under way when a server is given up is cut. A check after that is of a server that has been given up.
+	// Requests in flight are cut when a server is marked down. One more failed check shows that this has happened.
 	g.Eventually(func(g Gomega) {
 		for _, s := range servers {
 			g.Expect(s.failed.Load()).To(BeNumerically(">", checkFailures))
 		}
 	}).Should(Succeed())
-	// None is ready: a connection to one is better than none.
+	// If no server is ready, the load balancer still connects to one of them.
 	g.Consistently(func(g Gomega) { g.Expect(answering(g, url, c)).NotTo(BeEmpty()) }, "4s", "500ms").Should(Succeed())
 }
 
-// A caller that waits for a server which no longer serves learns so, before its own patience ends.
-func TestBalancerCutsConnections(t *testing.T) {
+// A waiting caller learns that the server has failed before its own timeout expires.
+func TestBalancerClosesConnectionsToAFailedServer(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)

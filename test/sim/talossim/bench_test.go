@@ -53,7 +53,7 @@ func BenchmarkStart200(b *testing.B) {
 		g.Expect(world.Close()).To(Succeed())
 		b.StartTimer()
 	}
-	// What it costs a machine that others load too.
+	// CPU time stays meaningful on a loaded host.
 	b.ReportMetric(float64(used.Milliseconds())/float64(b.N), "cpu-ms/op")
 }
 
@@ -65,7 +65,7 @@ func processorTime() time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// cost is what the process uses.
+// cost is the process's resource usage.
 type cost struct {
 	bytes      int64
 	goroutines int

@@ -21,52 +21,54 @@ import (
 	"google.golang.org/grpc"
 )
 
-// boot is one run of the operating system, from power-on to power-off.
+// boot is one run of a simulated node's operating system, from power-on to power-off.
 type boot struct {
 	node  *Node
 	id    string
 	image osImage
-	// refused is why the configuration was not accepted.
+	// refused is the error with which the node rejected its config.
 	refused error
 	// initial is the config at boot, and stalled is set if EPHEMERAL stays locked or machine.files cannot be written.
 	initial *nodeConfig
 	stalled bool
 	// ticket is the node's place in the election queue for the virtual IP, or zero.
 	ticket atomic.Int64
+	// met are the start prerequisites of etcd and the kubelet that have been met in this boot.
+	met prerequisites
 	// recoveryFailed is set if etcd could not be restored from a snapshot.
 	recoveryFailed atomic.Bool
 
 	ctx    context.Context //nolint:containedctx // It is the life of the machine, not of a call.
 	cancel context.CancelFunc
-	// streams is done when those who watch the node have to go, by endStreams.
+	// streams is canceled by endStreams to disconnect the node's watchers.
 	streams    context.Context //nolint:containedctx // as above
 	endStreams context.CancelFunc
 	server     *grpc.Server
-	// handlers are the calls that are carried out.
+	// handlers tracks the calls in progress.
 	handlers *handlers
 	state    state.State
 	begun    time.Time
-	// actor is the call or the power-on that led to this boot.
+	// actor is the ID of the API call or power-on that led to this boot.
 	actor   string
 	events  eventLog
 	history serviceHistory
-	// peers are the nodes to which this one passes calls on.
+	// peers are the nodes to which this one proxies calls.
 	peers connections
-	// tasks are what the node does by itself.
+	// tasks are the node's background tasks.
 	tasks sync.WaitGroup
-	// bootstrapping is closed when what Bootstrap has begun is done; nil if there is nothing.
+	// bootstrapping is closed when the work started by Bootstrap is done. It is nil if there is none.
 	bootstrapping chan struct{}
-	// changing is held by the one call that changes the configuration, installing by the one that installs.
+	// changing is held by the call that changes the config, and installing by the call that installs.
 	changing, installing sync.Mutex
 
-	// shown is set when the state was asked for, under showing.
+	// shown is set once the node's resources have been queried. showing guards it.
 	showing sync.Mutex
 	shown   atomic.Bool
-	// published is what the state holds, under publishing.
+	// published holds the resources that the node currently serves. publishing guards it.
 	publishing sync.Mutex
 	published  map[string]resource.Resource
-	// confirmed is set when the node was ready for the first time: only then does a system that was upgraded stay. What an
-	// installer writes later is about the next boot.
+	// confirmed is set once the node has been ready, which makes an upgrade permanent. Anything that an installer writes later concerns the
+	// next boot.
 	confirmed bool
 
 	certificate atomic.Pointer[tls.Certificate]
@@ -74,49 +76,49 @@ type boot struct {
 	mu     sync.Mutex
 	stage  runtimeres.MachineStage
 	active *nodeConfig // nil in maintenance mode
-	// elapsed is the time added by Elapse.
+	// elapsed is the simulated time that Elapse has added to this boot.
 	elapsed time.Duration
 	// modules are the kernel modules loaded in this boot. Talos never unloads one.
 	modules []string
 	// left is set when the etcd member left the cluster: the service stays down until the next boot.
 	left bool
-	// etcdService is the state of etcd's service if its arguments keep it from running in this boot.
+	// etcdService is the etcd service's state if its arguments keep it from running in this boot.
 	etcdService string
-	// leaving is the sequence by which the boot ends; nil before.
+	// leaving is the reboot, shutdown or reset sequence that is ending this boot, or nil.
 	leaving *leaving
-	// try is closed when a configuration that was applied to try is confirmed or replaced.
+	// try is closed when a config applied in try mode is confirmed or replaced.
 	try chan struct{}
-	// registered is set when the kubelet's stand-in has registered the Node.
+	// registered is set once the fake kubelet has registered the Node.
 	registered bool
 	// podsEnded is set when the boot has ended all pods.
 	podsEnded bool
 
-	// pods are the static pods that run, by component.
+	// pods holds the running static pods, by component.
 	pods map[string]pod
-	// podStatus is what a node with delays last read of them.
+	// podStatus is their status as last read by a node with delays.
 	podStatus map[string]pod
-	// filesVersion and secretsVersion are the versions that the static pods share.
+	// filesVersion and secretsVersion are the versions of the config files and secrets that the static pods share.
 	filesVersion, secretsVersion counter
-	// seen is the Node as the kubelet's stand-in saw it last.
+	// seen is the Kubernetes Node as the fake kubelet last read it.
 	seen *k8s.NodeStatusSpec
-	// started is true when the boot has nothing left to do but to wait for the services.
+	// started is true once the boot sequence is only waiting for services.
 	started bool
-	// reported is the machine's status as the events told it last.
+	// reported is the machine status in the latest event.
 	reported *machine.MachineStatusEvent
 
-	// control is the node's Kubernetes, which its task owns until the boot ends; nil without.
+	// control is the node's Kubernetes control plane, owned by its task until the boot ends, or nil.
 	control *controlPlane
-	// kubeletChanged tells the kubelet's stand-in that its configuration changed.
+	// kubeletChanged signals a config change to the fake kubelet.
 	kubeletChanged signal
 }
 
-// bootFailures bounds a machine that fails for ever: a real one tries on, but nobody learns more from it.
+// bootFailures bounds the attempts of a machine that never boots. A real one keeps trying, but further attempts show nothing new.
 const bootFailures = 3
 
-// errBootFails is what PowerOn says of a machine that never comes up.
+// errBootFails is returned by PowerOn for a machine that never comes up.
 var errBootFails = errors.New("does not boot")
 
-// start boots what the boot loader takes, and notes whether it could. The caller holds power.
+// start boots the boot loader's default entry and records the result. The caller holds power.
 func (n *Node) start(ctx context.Context) error {
 	err := n.tryBoots(ctx)
 	n.mu.Lock()
@@ -126,16 +128,16 @@ func (n *Node) start(ctx context.Context) error {
 	return err
 }
 
-// tryBoots boots until an image comes up, or it is sure that none does.
+// tryBoots boots until an image comes up or none can.
 func (n *Node) tryBoots(ctx context.Context) error {
 	for range bootFailures {
 		n.mu.Lock()
 		n.boots++
 		if staged := n.disk.staged; staged != nil {
-			// This boot does nothing but install, and boot again.
+			// This boot only installs the staged image and reboots.
 			n.disk.staged = nil
 			n.mu.Unlock()
-			_, _ = n.installUpgrade(ctx, *staged, nil) // One that fails leaves what was there, and is noted.
+			_, _ = n.installUpgrade(ctx, *staged, nil) // A failure is recorded and leaves the old image.
 			n.mu.Lock()
 			n.boots++
 		}
@@ -149,7 +151,7 @@ func (n *Node) tryBoots(ctx context.Context) error {
 			n.mu.Unlock()
 			return n.run(ctx, image, uuid.NewString())
 		}
-		// Machined fails during its boot sequence: it goes back to the entry before the upgrade, and reboots.
+		// Machined fails during its boot sequence, reverts to the entry from before the upgrade, and reboots.
 		n.mu.Unlock()
 		n.note("does not boot %s", image.version)
 		n.revertUpgrade()
@@ -173,7 +175,7 @@ func (n *Node) restartAfterFailure(ctx context.Context) error {
 	return n.start(ctx)
 }
 
-// run boots one image, or goes on with a boot that waited for a configuration.
+// run boots one image, or continues a boot that was waiting for a config.
 func (n *Node) run(ctx context.Context, image osImage, id string) error {
 	if err := n.unlockState(); err != nil {
 		n.note("cannot unlock STATE")
@@ -217,7 +219,7 @@ func (n *Node) run(ctx context.Context, image osImage, id string) error {
 	return b.up()
 }
 
-// installFrom writes the image that a configuration names to the disk; the image that runs if it names none.
+// installFrom installs the config's image, or the running image if it names none.
 func (n *Node) installFrom(config *nodeConfig) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -236,7 +238,7 @@ func (n *Node) installFrom(config *nodeConfig) error {
 	return nil
 }
 
-// keep stores a configuration for the next boot.
+// keep stores a machine config on disk for the next boot.
 func (n *Node) keep(config []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -244,11 +246,12 @@ func (n *Node) keep(config []byte) {
 	n.persisted.Store(true)
 }
 
-// up starts everything of a boot.
+// up starts the node's services for this boot.
 func (b *boot) up() error {
 	n := b.node
 	b.prepareState()
 	b.configureKernel(b.active)
+	b.meetPrerequisites(b.active)
 	b.server = b.newServer()
 	if config := b.active; config != nil {
 		if err := n.prepareEtcd(config); err != nil {
@@ -259,7 +262,7 @@ func (b *boot) up() error {
 			b.control = newControlPlane(b)
 		}
 	}
-	// Noted first: who sees the node run may do the next thing to it at once.
+	// Record the boot first, because a caller may act as soon as it sees the node running.
 	switch {
 	case b.refused != nil:
 		n.note("boots %s into maintenance mode: its configuration is refused", b.image.version)
@@ -292,7 +295,7 @@ func (b *boot) up() error {
 		return fmt.Errorf("node %s: %w", n.Name(), err)
 	}
 	if n.world.kubernetes() {
-		// Before etcd starts, because static pods carry the versions of their config resources.
+		// Publish the resources before etcd starts, because static pods carry the versions of their config resources.
 		if err := b.show(); err != nil {
 			return fmt.Errorf("node %s: %w", n.Name(), err)
 		}
@@ -302,7 +305,7 @@ func (b *boot) up() error {
 	return b.serveConfigured()
 }
 
-// announceKubernetes makes the key known that signs the certificates of kubelets.
+// announceKubernetes publishes the key that signs kubelet certificates.
 func (b *boot) announceKubernetes() error {
 	ca := b.active.K8sAPIServerCAConfig()
 	if !b.active.controlPlane() || ca == nil || ca.IssuingCA() == nil {
@@ -316,14 +319,14 @@ func (b *boot) announceKubernetes() error {
 	return nil
 }
 
-// config is the configuration that the node runs with, or nil in maintenance mode.
+// config returns the configuration that the node runs with, or nil in maintenance mode.
 func (b *boot) config() *nodeConfig {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.active
 }
 
-// setStage shows what the node is doing.
+// setStage publishes the machine stage.
 func (b *boot) setStage(stage runtimeres.MachineStage) {
 	b.mu.Lock()
 	b.stage = stage

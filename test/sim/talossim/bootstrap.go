@@ -9,12 +9,12 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 )
 
-// bootstrapDelay is what a node takes to start etcd when it has answered Bootstrap. A real one has an image to pull first.
+// bootstrapDelay is the time between the response to Bootstrap and etcd's start. A real node first pulls an image.
 const bootstrapDelay = 20 * time.Millisecond
 
-// bootstrapEtcd has the node's member start a cluster, some time later. Until then the data directory is empty, and who asks again is
-// answered as before, without effect. What was asked is in memory alone: a node that goes down before waits to be asked again.
-// Source: Talos, internal/app/machined/internal/server/v1alpha1, Bootstrap; v1alpha1 sequencer, Bootstrap.
+// bootstrapEtcd starts a new etcd cluster after a delay. Until then the data directory is empty, and repeated calls succeed without effect.
+// The request is only in memory, so a node that goes down first needs another call. Source: Talos,
+// internal/app/machined/internal/server/v1alpha1, Bootstrap; v1alpha1 sequencer, Bootstrap.
 func (b *boot) bootstrapEtcd(etcd etcdMember, request *machine.BootstrapRequest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -43,11 +43,11 @@ func (b *boot) bootstrapEtcd(etcd etcdMember, request *machine.BootstrapRequest)
 	})
 }
 
-// Bootstraps is how many etcd clusters the machines have made, those that are gone included. More calls of Bootstrap may have been answered: one
-// is forgotten by a node that goes down before it has done it, and one that comes again meanwhile has no effect.
+// Bootstraps returns how many etcd clusters the machines have created, including destroyed machines. More Bootstrap calls may have
+// succeeded: a node that goes down in time forgets the call, and a repeated call has no effect.
 func (w *World) Bootstraps() int { return int(w.bootstraps.Load()) }
 
-// awaitBootstrap waits until what Bootstrap has begun is done.
+// awaitBootstrap waits until the work started by Bootstrap is done.
 func (b *boot) awaitBootstrap(ctx context.Context) {
 	b.mu.Lock()
 	done := b.bootstrapping

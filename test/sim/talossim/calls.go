@@ -18,14 +18,14 @@ import (
 
 type rolesKey struct{}
 
-// rolesOf are the roles of a caller.
+// rolesOf returns the Talos API roles of a caller.
 func rolesOf(ctx context.Context) role.Set {
 	roles, _ := ctx.Value(rolesKey{}).(role.Set)
 	return roles
 }
 
-// identify returns a caller's roles: a reader's in maintenance mode, else those of the certificate. An impersonator, as
-// every control-plane node is, may speak for a caller whose roles it names. Source: Talos, pkg/grpc/middleware/authz.
+// identify returns a caller's roles: reader in maintenance mode, otherwise those in the certificate. An impersonator, which every
+// control-plane node is, may forward another caller's roles. Source: Talos, pkg/grpc/middleware/authz.
 func (b *boot) identify(ctx context.Context) (role.Set, error) {
 	if b.config() == nil {
 		return role.MakeSet(role.Reader), nil
@@ -47,7 +47,7 @@ func (b *boot) identify(ctx context.Context) (role.Set, error) {
 	return roles, nil
 }
 
-// admit lets a call in, or says why not, after the delay that is set.
+// admit authorizes a Talos API call, after any injected delay.
 func (b *boot) admit(ctx context.Context, method string, roles role.Set) error {
 	if !mayCall(method, roles) {
 		return status.Errorf(codes.PermissionDenied, "not authorized: %s", method)
@@ -70,15 +70,15 @@ func (b *boot) admit(ctx context.Context, method string, roles role.Set) error {
 
 var errGoingDown = status.Error(codes.Unavailable, "the node is going down")
 
-// guard runs a call with the traps that wait for it, and remembers it.
+// guard runs a call with the one-time faults injected for it, and records it.
 func (b *boot) guard(ctx context.Context, full string, roles role.Set, request any, call func(context.Context) error) (err error) {
-	name, said := shortMethod(full), &remarks{}
-	ctx = context.WithValue(ctx, remarksKey{}, said)
+	name, notes := shortMethod(full), &remarks{}
+	ctx = context.WithValue(ctx, remarksKey{}, notes)
 	defer func() {
 		code := status.Code(err).String()
-		b.node.noteCall(full, roles, said, code)
+		b.node.noteCall(full, roles, notes, code)
 		b.node.mu.Lock()
-		b.node.calls = append(b.node.calls, Call{Method: name, Roles: roles.Strings(), Code: code})
+		b.node.calls = append(b.node.calls, Call{Method: name, Roles: roles.Strings(), Code: code, Changes: changes(full)})
 		b.node.mu.Unlock()
 		b.node.writeDown()
 	}()
@@ -98,13 +98,13 @@ func (b *boot) guard(ctx context.Context, full string, roles role.Set, request a
 			return err
 		}
 	}
-	if !b.handlers.aside(func() { b.node.look(ctx, name, request) }) {
+	if !b.handlers.aside(func() { b.node.notifyObservers(ctx, name, request) }) {
 		return errGoingDown
 	}
 	err = call(context.WithValue(ctx, rolesKey{}, roles))
 	if t := b.node.spring(name, after); t != nil {
 		b.awaitBootstrap(ctx)
-		said.say("and loses power")
+		notes.say("and loses power")
 		b.node.crash(b)
 	}
 	return err
@@ -174,7 +174,7 @@ type admittedStream struct {
 
 func (s *admittedStream) Context() context.Context { return s.ctx }
 
-// shortMethod names a method as Call has it.
+// shortMethod returns a method's name in the form that Call uses.
 func shortMethod(full string) string {
 	path := strings.TrimPrefix(full, "/")
 	if name, ok := strings.CutPrefix(path, "machine.MachineService/"); ok {
@@ -183,5 +183,5 @@ func shortMethod(full string) string {
 	return path[strings.LastIndex(path[:strings.Index(path, "/")+1], ".")+1:]
 }
 
-// shortName is the last element of a path.
+// shortName returns the last element of a path.
 func shortName(name string) string { return name[strings.LastIndex(name, "/")+1:] }

@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// changedPaths are where two configurations differ, as KIND/NAME.field.field, without what is there.
+// changedPaths returns the paths at which two configs differ, as KIND/NAME.field.field, without values.
 func changedPaths(before, after []byte) []string {
 	old, changed := documents(before), documents(after)
 	var paths []string
@@ -28,7 +28,7 @@ func merged[V any](one, other map[string]V) map[string]V {
 	return all
 }
 
-// documents are those of a configuration that was accepted, by kind and name.
+// documents returns an accepted config's documents, by kind and name.
 func documents(raw []byte) map[string]any {
 	all := map[string]any{}
 	decoder := yaml.NewDecoder(strings.NewReader(string(raw)))
@@ -48,7 +48,7 @@ func documents(raw []byte) map[string]any {
 	}
 }
 
-// differences goes down as far as both are objects.
+// differences recurses as long as both values are objects.
 func differences(path string, before, after any) []string {
 	old, isObject := before.(map[string]any)
 	changed, stays := after.(map[string]any)

@@ -25,8 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Cluster makes configurations and clients as talosctl would, for tests that are not about what makes them. A test of
-// the product takes the product's.
+// Cluster generates configs and clients as talosctl would, for the simulator's own tests. Product tests use the product's.
 type Cluster struct {
 	name       string
 	endpoint   string
@@ -35,8 +34,8 @@ type Cluster struct {
 	bundle     *secrets.Bundle
 }
 
-// NewCluster makes a cluster's secrets. endpoint is the URL of its API server, contract the format of its configurations
-// such as v1.14, kubernetes a version such as v1.36.1.
+// NewCluster generates a cluster's secrets. endpoint is the API server's URL, contract a config contract such as v1.14, and kubernetes a
+// version such as v1.36.1.
 func NewCluster(name, endpoint, contract, kubernetes string) (*Cluster, error) {
 	parsed, err := version.ParseContract(contract)
 	if err != nil {
@@ -89,10 +88,10 @@ func patch(provider config.Provider, patches []string) (config.Provider, error) 
 	return output.Config()
 }
 
-// Bundle are the cluster's secrets.
+// Bundle returns the cluster's secrets.
 func (c *Cluster) Bundle() *secrets.Bundle { return c.bundle }
 
-// Talosconfig is the access of a caller with these roles to a node.
+// Talosconfig returns a client config for a node, with the given roles.
 func (c *Cluster) Talosconfig(address string, roles ...role.Role) (*clientconfig.Config, error) {
 	certificate, err := c.bundle.GenerateTalosAPIClientCertificateWithTTL(role.MakeSet(roles...), time.Hour)
 	if err != nil {
@@ -118,8 +117,7 @@ func MaintenanceClient(ctx context.Context, n *Node) (*client.Client, error) {
 		client.WithGRPCDialOptions(QuickReconnect()))
 }
 
-// QuickReconnect makes a client notice sooner that a node is back: by default it waits a second or more between two
-// attempts, which is most of a simulated reboot.
+// QuickReconnect shortens a client's reconnect backoff. The default of a second or more is most of a simulated reboot.
 func QuickReconnect() grpc.DialOption {
 	return grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.2, MaxDelay: 200 * time.Millisecond},
@@ -127,7 +125,7 @@ func QuickReconnect() grpc.DialOption {
 	})
 }
 
-// ControlPlanes are the addresses of the nodes that run with a control-plane configuration.
+// ControlPlanes returns the addresses of the nodes that run a control-plane config.
 func (w *World) ControlPlanes() []string {
 	var addresses []string
 	for _, n := range w.Nodes() {

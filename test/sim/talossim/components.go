@@ -17,10 +17,10 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// quiet keeps etcd's client from logging to the test's output; what it has to say is in its errors.
+// quiet keeps etcd's client from logging to the test's output. Its errors have the same information.
 var quiet = zap.NewNop()
 
-// certificateValidity is that of the certificates that a node makes for its components.
+// certificateValidity is the lifetime of the certificates that a node issues for its components.
 const certificateValidity = 24 * time.Hour
 
 func toolPath(ctx context.Context, name string) (string, error) {

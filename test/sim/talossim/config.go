@@ -38,8 +38,8 @@ func (c *nodeConfig) etcdCA() *x509.PEMEncodedCertificateAndKey {
 	return c.Cluster().Etcd().CA()
 }
 
-// hostname is the configured one, else the platform's. A bare machine has no platform that would name it: Talos makes a
-// name of the machine's identity if it is told to.
+// hostname returns the configured hostname, or else the platform's. On bare metal there is none, and Talos derives one from the machine's
+// identity if configured to.
 func (c *nodeConfig) hostname(n *Node) string {
 	if fault := n.Faults().Hostname; fault != "" {
 		return fault
@@ -55,7 +55,7 @@ func (c *nodeConfig) hostname(n *Node) string {
 	return n.options.Name
 }
 
-// nodename is the name of the Kubernetes Node.
+// nodename returns the name of the Kubernetes Node.
 func (c *nodeConfig) nodename(n *Node) string {
 	name := strings.ToLower(c.hostname(n))
 	if node := c.K8sNodeConfig(); node != nil && node.RegisterWithFQDN() {
@@ -75,7 +75,7 @@ func (c *nodeConfig) installImage() string {
 	return ""
 }
 
-// runtimeMode is what the platform makes of a configuration's rules.
+// runtimeMode selects the platform's validation rules.
 type runtimeMode bool
 
 const (
@@ -93,8 +93,8 @@ func (m runtimeMode) String() string {
 func (m runtimeMode) RequiresInstall() bool { return m == metal }
 func (runtimeMode) InContainer() bool       { return false }
 
-// load does what a node of that version does with a configuration before it uses it: strict decoding, validation, and
-// the check that this Talos runs that Kubernetes. Older versions do it with their own machinery.
+// load checks a config as a node of that version does: strict decoding, validation and Kubernetes version support. Older versions use their
+// own machinery.
 func (w *World) load(ctx context.Context, image osImage, onMetal bool, raw []byte) (*nodeConfig, []string, error) {
 	loaded, warnings, err := validate(ctx, image, onMetal, raw)
 	if err != nil {
@@ -103,13 +103,14 @@ func (w *World) load(ctx context.Context, image osImage, onMetal bool, raw []byt
 	return loaded, warnings, checkKubernetes(image.version, loaded)
 }
 
-// validate is the part of load that also applies in the installer and to a stored config. It covers the Kubernetes version only from 1.14 on.
+// validate runs the part of load that also applies in the installer and to a stored config. It covers the Kubernetes version only from
+// 1.14 on.
 func validate(ctx context.Context, image osImage, onMetal bool, raw []byte) (*nodeConfig, []string, error) {
 	var warnings []string
 	var err error
 	mode := runtimeMode(onMetal)
 	if image.version.Contract().Less(version.Newest()) {
-		if warnings, err = judgeByOlder(ctx, image.version, mode, raw); err != nil {
+		if warnings, err = validateWithOlderMachinery(ctx, image.version, mode, raw); err != nil {
 			return nil, warnings, err
 		}
 	}
@@ -121,7 +122,7 @@ func validate(ctx context.Context, image osImage, onMetal bool, raw []byte) (*no
 		return nil, nil, errors.New("the applied machine configuration doesn't contain v1alpha1 config")
 	}
 	if !image.version.Contract().Less(version.Newest()) {
-		// Local leaves out the checks of the machine that the test runs on.
+		// Local skips the checks that inspect the test host.
 		if warnings, err = provider.ValidateAsClient(mode, validation.WithLocal()); err != nil {
 			return nil, warnings, fmt.Errorf("configuration validation failed: %w", err)
 		}
@@ -145,7 +146,7 @@ func checkKubernetes(talos version.Talos, c *nodeConfig) error {
 	return version.CheckKubernetes(talos, kubernetes)
 }
 
-// kubernetesVersion is the tag of the kubelet's image, without what its flavour adds.
+// kubernetesVersion returns the kubelet image's tag without a flavor suffix.
 func (c *nodeConfig) kubernetesVersion() string {
 	kubelet := c.K8sKubeletConfig()
 	if kubelet == nil {
@@ -156,11 +157,11 @@ func (c *nodeConfig) kubernetesVersion() string {
 	return strings.TrimSuffix(strings.TrimSuffix(tag, "-fat"), "-slim")
 }
 
-// judgeByOlder has the machinery of an older Talos judge a configuration.
-func judgeByOlder(ctx context.Context, talos version.Talos, mode runtimeMode, raw []byte) ([]string, error) {
+// validateWithOlderMachinery validates a config with the machinery of an older Talos.
+func validateWithOlderMachinery(ctx context.Context, talos version.Talos, mode runtimeMode, raw []byte) ([]string, error) {
 	name := map[string]string{"v1.12": tools.MachineryValidate112, "v1.13": tools.MachineryValidate113}[talos.Contract().String()]
 	if name == "" {
-		return nil, fmt.Errorf("talos %s: no machinery of its own to judge a configuration with", talos)
+		return nil, fmt.Errorf("talos %s: no machinery of that version to validate a config with", talos)
 	}
 	builder, err := tools.NewBuilder(io.Discard)
 	if err != nil {
@@ -187,7 +188,7 @@ func judgeByOlder(ctx context.Context, talos version.Talos, mode runtimeMode, ra
 	return verdict.Warnings, nil
 }
 
-// parseStored reads the configuration of the disk, which was accepted before it was stored.
+// parseStored parses the config on disk, which was validated before it was stored.
 func parseStored(raw []byte) (config.Provider, error) {
 	if raw == nil {
 		return nil, errNoConfig

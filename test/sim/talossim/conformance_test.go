@@ -21,38 +21,38 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// A real node takes the place of the simulated one for the claims that disturb nothing, if these name one. The
-// talosconfig must be an administrator's, and the node a control-plane node of Talos 1.14.
+// If these variables are set, the harmless conformance cases also run against a real node. It must be a Talos 1.14 control-plane node, with
+// an admin talosconfig.
 const (
 	realTalosconfig = "ICHOR_CONFORMANCE_TALOSCONFIG"
 	realNode        = "ICHOR_CONFORMANCE_NODE"
 )
 
-// wait bounds every wait of these tests; it is never reached by a test that passes.
+// wait is the timeout for every wait. A passing test never reaches it.
 const wait = 2 * time.Minute
 
-// claim is something that a node does, with the source that says so.
+// claim is a conformance case: a behavior of a node and its source.
 type claim struct {
-	// says is the claim, source where it comes from: Talos' documentation or source, or what was tried with its client.
-	says   string
-	source string
+	// behavior describes the behavior, and source cites Talos' documentation or code, or an experiment with its client.
+	behavior string
+	source   string
 
-	// harmless claims are tried on a real node too.
+	// harmless is true if the case changes nothing, so that it can also run against a real node.
 	harmless bool
 
-	// options make the node; the zero value is a control-plane node of the newest version that was bootstrapped.
+	// options configures the node. The zero value is a bootstrapped control-plane node of the newest version.
 	options subjectOptions
 
 	check func(t *testing.T, s *subject)
 }
 
-// subjectOptions say what the claim is about.
+// subjectOptions configures the node under test.
 type subjectOptions struct {
 	image       string
 	worker      bool
 	maintenance bool
 	blank       bool
-	// bare leaves etcd without its Bootstrap.
+	// bare is true if etcd is not bootstrapped.
 	bare bool
 	// controlPlanes is the number of control-plane nodes in the cluster, if not one.
 	controlPlanes int
@@ -63,7 +63,7 @@ type subjectOptions struct {
 	patches []string
 }
 
-// subject is the node that a claim is tried on.
+// subject is the node under test.
 type subject struct {
 	*WithT
 
@@ -89,7 +89,7 @@ var clusters struct {
 	byContract map[string]*talossim.Cluster
 }
 
-// clusterOf makes the secrets of a contract once: the keys take most of the time of a test.
+// clusterOf generates a contract's secrets once, because key generation dominates the test time.
 func clusterOf(t *testing.T, contract string) *talossim.Cluster {
 	t.Helper()
 	clusters.Lock()
@@ -169,7 +169,7 @@ func (s *subject) config(machineType machinetype.Type, patches ...string) []byte
 	return config
 }
 
-// client is Talos' own client for a node.
+// client returns Talos' own client for a node.
 func (s *subject) client(n *talossim.Node, roles ...role.Role) *client.Client {
 	if s.real != nil {
 		return s.realClient(roles...)
@@ -180,7 +180,7 @@ func (s *subject) client(n *talossim.Node, roles ...role.Role) *client.Client {
 	return c
 }
 
-// as is a client for the subject itself.
+// as returns a client with the given roles for the node under test.
 func (s *subject) as(roles ...role.Role) *client.Client { return s.client(s.node, roles...) }
 
 func (s *subject) maintenanceClient(n *talossim.Node) *client.Client {
@@ -190,7 +190,7 @@ func (s *subject) maintenanceClient(n *talossim.Node) *client.Client {
 	return c
 }
 
-// realClient has the roles that are asked for, which the administrator's credentials are used to make.
+// realClient returns a client with the given roles, issued with the admin credentials.
 func (s *subject) realClient(roles ...role.Role) *client.Client {
 	config := s.real
 	if len(roles) != 1 || roles[0] != role.Admin {
@@ -209,7 +209,7 @@ func (s *subject) realClient(roles ...role.Role) *client.Client {
 	return c
 }
 
-// voter tells whether the node's etcd member runs and votes.
+// voter reports whether the node's etcd member is a running voter.
 func (s *subject) voter(n *talossim.Node) bool {
 	response, err := s.client(n, role.Reader).EtcdStatus(s.ctx)
 	if err != nil {
@@ -218,10 +218,10 @@ func (s *subject) voter(n *talossim.Node) bool {
 	return !response.GetMessages()[0].GetMemberStatus().GetIsLearner()
 }
 
-func TestConformance(t *testing.T) {
+func TestSimulatorConformsToTalos(t *testing.T) {
 	for call, claims := range conformance {
 		for _, c := range claims {
-			t.Run(call+"/"+strings.ReplaceAll(c.says, " ", "_"), func(t *testing.T) {
+			t.Run(call+"/"+strings.ReplaceAll(c.behavior, " ", "_"), func(t *testing.T) {
 				t.Parallel()
 				if c.source == "" {
 					t.Fatal("a claim without a source")
@@ -232,8 +232,8 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// TestRealNode tries the harmless claims on a node that the environment names. Without one there is nothing to test.
-func TestRealNode(t *testing.T) {
+// The test is skipped unless the environment names a real node.
+func TestRealNodePassesTheHarmlessConformanceCases(t *testing.T) {
 	if os.Getenv(realTalosconfig) == "" || os.Getenv(realNode) == "" {
 		t.Skipf("set %s and %s to test a real node", realTalosconfig, realNode)
 	}
@@ -246,7 +246,7 @@ func TestRealNode(t *testing.T) {
 			if !c.harmless {
 				continue
 			}
-			t.Run(call+"/"+strings.ReplaceAll(c.says, " ", "_"), func(t *testing.T) {
+			t.Run(call+"/"+strings.ReplaceAll(c.behavior, " ", "_"), func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), wait)
 				t.Cleanup(cancel)
 				c.check(t, &subject{WithT: NewWithT(t), ctx: ctx, real: talosconfig})

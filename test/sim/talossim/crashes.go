@@ -64,15 +64,24 @@ func (b *boot) kubeletError() string {
 		return fmt.Sprintf("failed to run Kubelet: unknown policy: %q", policy)
 	}
 
+	if !b.met.sysctls.Load() {
+		return "Failed to start ContainerManager: invalid kernel flag: " + c.wrongSysctl()
+	}
+
 	return ""
 }
 
-// klogError is the last line that a Kubernetes component logs.
+// kubeletDown reports whether the kubelet exits or cannot be started.
+func (b *boot) kubeletDown() bool {
+	return b.kubeletError() != "" || !b.met.nodeIP.Load() || !b.met.time.Load()
+}
+
+// klogError returns the last line that a Kubernetes component logs.
 func klogError(fatal string) string {
 	return fmt.Sprintf(`E%s       1 run.go:72] "command failed" err=%q`, time.Now().Format("0102 15:04:05.000000"), fatal)
 }
 
-// kubeletExits are the events of a kubelet that Talos keeps restarting. Source: Talos, internal/app/machined/pkg/system/runner/restart.
+// kubeletExits returns the events of a kubelet that Talos keeps restarting. Source: Talos, internal/app/machined/pkg/system/runner/restart.
 func (b *boot) kubeletExits(history []*machine.ServiceEvent) []*machine.ServiceEvent {
 	const kept = 16
 

@@ -1,23 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package talossim simulates Talos nodes: what the product knows of a machine is what its Talos API says, so a simulated
-// node is that API, over real gRPC and mutual TLS on a loopback address of its own, and the machine behind it: a disk with
-// two boot slots, a machine configuration that is loaded and validated as strictly as a node of that version does it,
-// boots with new boot IDs, roles, and a member of an etcd cluster.
+// Package talossim simulates Talos nodes. Ichor sees a machine only through its Talos API, so a simulated node serves that API over real
+// gRPC and mutual TLS on its own loopback address. Behind it are a disk with two boot slots, a machine config that is validated as strictly
+// as on that Talos version, boot IDs, roles and an etcd member.
 //
-// A World holds the nodes of one test. Nodes whose configurations share a certificate authority form a cluster, as in
-// reality; nothing else ties them together. Faults are set by the test, one node at a time.
+// A World holds the nodes of one test. As in reality, nodes form a cluster only by sharing a CA in their configs. Tests inject faults per
+// node.
 //
-// There are two fidelities. Light nodes share a model of etcd in this process, which follows etcd's own rules, and have no
-// Kubernetes. Nodes of full fidelity run a real etcd member and API server with what the machine configuration says.
+// There are two fidelities. Light nodes share an in-process model that follows etcd's rules, and have no Kubernetes. Full-fidelity nodes
+// run a real etcd member and API server, configured from the machine config.
 //
-// What a node does is stated call by call, with the source of each claim, in the conformance table of this package's
-// tests. Known differences from a real node: a boot takes as long as the test wants it to; no scheduler runs, and of a
-// cluster's controller managers one; the logs are those of Talos' services; nodes find each other without a discovery
-// service, and show no Members; and of files there are the few that anybody asks for; and what is not about
-// managing a node (packet capture, processes) answers Unimplemented.
+// The conformance table in this package's tests states each call's behavior with its source. Known differences from a real node: the test
+// controls the boot time; no scheduler runs, and only one controller manager per cluster; only Talos' services have logs; nodes find each
+// other without a discovery service, and list no Members; only a few files exist; and calls unrelated to node management (packet capture,
+// processes) return Unimplemented.
 //
-// A World keeps a Transcript: what happened, in order, as text that the same scenario gives again.
+// A World keeps a Transcript: a deterministic, ordered record of what happened.
 //
-// It is not pure, and only packages under test/ and programs that start the test world may import it.
+// It is not pure, and only packages under test/ and commands that start the test environment may import it.
 package talossim

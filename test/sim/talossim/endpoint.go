@@ -14,7 +14,7 @@ type Endpoint struct {
 	balancer *balancer
 }
 
-// NewEndpoint starts a load balancer on an address of its own, on the port that the API servers listen on too. Close it.
+// NewEndpoint starts a load balancer on its own address, on the API servers' port. The caller must close it.
 func (w *World) NewEndpoint(port string) (*Endpoint, error) {
 	number, err := net.LookupPort("tcp", port)
 	if err != nil {
@@ -27,8 +27,7 @@ func (w *World) NewEndpoint(port string) (*Endpoint, error) {
 	return w.listen(address, port)
 }
 
-// NewEndpointAt starts a load balancer at a loopback address that the caller has chosen, for instance the one at which a
-// cluster has had its endpoint before. Close it.
+// NewEndpointAt starts a load balancer at the given loopback address, such as a cluster's previous endpoint. The caller must close it.
 func (w *World) NewEndpointAt(address, port string) (*Endpoint, error) {
 	if ip := net.ParseIP(address); ip == nil || !ip.IsLoopback() {
 		return nil, fmt.Errorf("endpoint %s: is no loopback address, such as 127.1.2.3", address)
@@ -39,7 +38,7 @@ func (w *World) NewEndpointAt(address, port string) (*Endpoint, error) {
 	return w.listen(address, port)
 }
 
-// listen starts the load balancer at an address that is reserved, and gives that back if it cannot.
+// listen starts the load balancer at a reserved address, and releases the address on failure.
 func (w *World) listen(address, port string) (*Endpoint, error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(address, port))
 	if err != nil {
@@ -47,22 +46,22 @@ func (w *World) listen(address, port string) (*Endpoint, error) {
 	}
 	check := apiServerAnswers
 	if !w.kubernetes() {
-		// There is no API server to ask.
+		// Without Kubernetes, there is no API server to health-check.
 		check = nil
 	}
-	return &Endpoint{world: w, balancer: newBalancer(listener, port, w.ControlPlanes, check)}, nil
+	return &Endpoint{world: w, balancer: newBalancer(listener, port, w.endpointServers, check)}, nil
 }
 
-// URL is what a cluster's configuration has as its endpoint.
+// URL returns the endpoint for a cluster's config.
 func (e *Endpoint) URL() string { return "https://" + e.balancer.listener.Addr().String() }
 
-// Address is where the endpoint listens, and the port.
+// Address returns the endpoint's host and port.
 func (e *Endpoint) Address() (address, port string) {
 	address, port, _ = net.SplitHostPort(e.balancer.listener.Addr().String()) // a listener's address has both
 	return address, port
 }
 
-// Close cuts all connections, and gives the address back.
+// Close closes all connections and releases the address.
 func (e *Endpoint) Close() error {
 	address, _ := e.Address()
 	return errors.Join(e.balancer.close(), e.world.addresses.Free(address))

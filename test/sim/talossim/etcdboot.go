@@ -9,7 +9,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 )
 
-// prepareEtcd gives a control-plane node its etcd. What the disk holds of a cluster stays while the authority does.
+// prepareEtcd sets up a control-plane node's etcd. Data on disk is kept as long as the etcd CA is unchanged.
 func (n *Node) prepareEtcd(config *nodeConfig) error {
 	if !config.controlPlane() {
 		n.mu.Lock()
@@ -19,7 +19,7 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 	}
 	ca := config.etcdCA()
 	if ca == nil {
-		return nil // Bootstrap answers with an error
+		return nil // Bootstrap returns an error
 	}
 	key := fingerprint(ca.Crt)
 	n.mu.Lock()
@@ -27,7 +27,7 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 	n.mu.Unlock()
 	if same {
 		if existing, ok := known.(*realEtcd); ok {
-			// What the configuration says of etcd's arguments counts when etcd starts.
+			// The configured etcd arguments are read when etcd starts.
 			existing.args = config.Cluster().Etcd().ExtraArgs()
 		}
 		return nil
@@ -49,7 +49,7 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 	return nil
 }
 
-// startEtcd runs the member that the disk holds, or waits for a cluster to join. A node without etcd has booted.
+// startEtcd runs the etcd member whose data is on disk, or waits for a cluster to join. A node without etcd finishes booting at once.
 func (b *boot) startEtcd() {
 	etcd := b.node.member()
 	if b.stalled {
@@ -65,7 +65,7 @@ func (b *boot) startEtcd() {
 	}
 	b.tasks.Go(func() { b.watchEtcd(etcd) })
 	b.tasks.Go(func() {
-		err := b.awaitTime()
+		err := b.awaitEtcdPrerequisites()
 		if err == nil && etcd.exists() {
 			err = etcd.start(b.ctx)
 		}
@@ -86,13 +86,13 @@ func (b *boot) startEtcd() {
 	})
 }
 
-// awaitTime waits until the node knows the time: etcd does not start before. Source: Talos, internal/app/machined/pkg/system/services/etcd.go,
-// Condition.
-func (b *boot) awaitTime() error {
-	return b.node.awaitNo(b.ctx, func(f Faults) bool { return f.TimeUnsynced })
+// awaitEtcdPrerequisites waits until the node knows the time and has an address to advertise. Source: Talos,
+// internal/app/machined/pkg/system/services/etcd.go, Condition. A member that is cut off also waits here; a real one would run without joining the quorum.
+func (b *boot) awaitEtcdPrerequisites() error {
+	return b.node.awaitNo(b.ctx, func(Faults) bool { return !b.timeSynced() || !b.met.etcdAddress.Load() || b.etcdCutOff() })
 }
 
-// awaitNo waits until the node does not have a fault.
+// awaitNo waits until an injected fault is cleared.
 func (n *Node) awaitNo(ctx context.Context, fault func(Faults) bool) error {
 	w := n.world
 	for {
@@ -110,7 +110,7 @@ func (n *Node) awaitNo(ctx context.Context, fault func(Faults) bool) error {
 	}
 }
 
-// etcdRefuses tells whether the node's etcd does not run for its arguments or its version, and shows it.
+// etcdRefuses reports whether etcd's arguments or version keep it from running, and publishes that.
 func (b *boot) etcdRefuses() bool {
 	action, fault := b.etcdFault()
 	if err := b.selectEtcdVersion(); err != nil {
@@ -126,7 +126,7 @@ func (b *boot) etcdRefuses() bool {
 	return true
 }
 
-// watchEtcd shows what becomes of the health of the node's etcd, with which its static pods come and go.
+// watchEtcd publishes changes in etcd's health, which start and stop the static pods.
 func (b *boot) watchEtcd(etcd etcdMember) {
 	var runs, healthy bool
 	for {
@@ -146,7 +146,7 @@ func (b *boot) watchEtcd(etcd etcdMember) {
 	}
 }
 
-// peers are the other control-plane nodes of an etcd cluster that are on.
+// peers returns the etcd cluster's other control-plane nodes that are powered on.
 func (w *World) peers(self *Node, key string) []string {
 	var addresses []string
 	for _, n := range w.Nodes() {
@@ -159,7 +159,7 @@ func (w *World) peers(self *Node, key string) []string {
 	return addresses
 }
 
-// EtcdMemberID is the ID of the node's etcd member, or zero.
+// EtcdMemberID returns the ID of the node's etcd member, or zero.
 func (n *Node) EtcdMemberID() uint64 {
 	if etcd := n.member(); etcd != nil {
 		return etcd.id()
@@ -173,14 +173,14 @@ func (n *Node) member() etcdMember {
 	return n.etcd
 }
 
-// etcdAuthority is what the members of the node's etcd cluster have in common.
+// etcdAuthority returns the etcd CA, which identifies the node's etcd cluster.
 func (n *Node) etcdAuthority() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.etcdKey
 }
 
-// RaiseEtcdAlarm sets an alarm on the node's etcd member. A real one without space takes no writes until it is disarmed.
+// RaiseEtcdAlarm sets an alarm on the node's etcd member. A real member that is out of space rejects writes until it is disarmed.
 func (n *Node) RaiseEtcdAlarm(alarm machine.EtcdMemberAlarm_AlarmType) error {
 	etcd := n.member()
 	if etcd == nil {
@@ -189,7 +189,7 @@ func (n *Node) RaiseEtcdAlarm(alarm machine.EtcdMemberAlarm_AlarmType) error {
 	return etcd.raise(context.Background(), alarm)
 }
 
-// CrashEtcd ends the process of the node's etcd member, which Talos starts again. The model has none.
+// CrashEtcd kills the node's etcd process, which Talos restarts. The model has no process.
 func (n *Node) CrashEtcd() error {
 	etcd, ok := n.member().(*realEtcd)
 	if !ok {

@@ -19,13 +19,13 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
-// leaveRetry is how long a real node tries to leave a cluster that is unhealthy, and every how often.
+// The timeout and interval with which a real node retries leaving an unhealthy cluster.
 const (
 	leaveRetry    = 5 * time.Minute
 	leaveInterval = 250 * time.Millisecond
 )
 
-// Bootstrap has this node start a new etcd cluster, and answers before it has.
+// Bootstrap starts a new etcd cluster on this node, and responds before it is running.
 func (s *machineService) Bootstrap(_ context.Context, request *machine.BootstrapRequest) (*machine.BootstrapResponse, error) {
 	b := s.boot
 	c := b.config()
@@ -38,7 +38,7 @@ func (s *machineService) Bootstrap(_ context.Context, request *machine.Bootstrap
 	switch {
 	case c.etcdCA() == nil:
 		return nil, status.Error(codes.InvalidArgument, "etcd is not configured, bootstrap is not possible")
-	case b.node.Faults().TimeUnsynced:
+	case !b.timeSynced():
 		return nil, status.Error(codes.FailedPrecondition, "time is not in sync yet")
 	}
 	etcd := b.node.member()
@@ -49,7 +49,7 @@ func (s *machineService) Bootstrap(_ context.Context, request *machine.Bootstrap
 	return &machine.BootstrapResponse{Messages: []*machine.Bootstrap{{}}}, nil
 }
 
-// etcdOf is the node's etcd, for a call. A worker has none.
+// etcdOf returns the node's etcd for a call. A worker has none.
 func (s *machineService) etcdOf(api string) (etcdMember, error) {
 	if err := s.boot.mustBeControlPlane(api); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (s *machineService) etcdOf(api string) (etcdMember, error) {
 	return etcd, nil
 }
 
-// etcdError is an error as a real node passes it on: it knows one of etcd's own, and wraps the others.
+// etcdError converts an error as a real node does: it recognizes one etcd error and wraps the others.
 func etcdError(err error) error {
 	switch {
 	case err == nil:
@@ -141,7 +141,7 @@ func (b *boot) leaveEtcd(ctx context.Context) error {
 		if err == nil {
 			break
 		}
-		// A proposal that meets a change of leader is lost, and its call times out.
+		// A proposal during a leader change is lost, and its call times out.
 		lost := errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
 		if !lost && !errors.Is(err, rpctypes.ErrUnhealthy) {
 			return err

@@ -12,25 +12,24 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
-// etcdCluster is the model of an etcd cluster: who is a member, who runs, who leads, and the rules by which etcd accepts
-// or refuses a change. It stores no keys. Rules are those of etcd 3.6.16 with its default strict reconfiguration check
-// (server/etcdserver: mayAddMember, mayPromoteMember, mayRemoveMember). Those of earlier releases add a member only while
-// every voter is connected.
+// etcdCluster models an etcd cluster: its members, which are running, the leader, and the rules for accepting a change. It stores no keys.
+// The rules are those of etcd 3.6.16 with the default strict reconfiguration check (server/etcdserver: mayAddMember, mayPromoteMember,
+// mayRemoveMember). Earlier releases add a member only while every voter is connected.
 type etcdCluster struct {
 	mu      sync.Mutex
 	members []*modelMember
 	leader  uint64
 	term    uint64
 	index   uint64
-	// alarms are those of members, in the order in which they were raised. They stay when their member is removed, until they are disarmed.
+	// alarms holds the members' alarms in the order raised. They outlive a removed member until they are disarmed.
 	alarms []*machine.EtcdMemberAlarm
-	// added counts the members ever added, so that no ID comes twice.
+	// added counts all members ever added, so that IDs are unique.
 	added uint64
 	// changed is closed and replaced when anything changed.
 	changed chan struct{}
 }
 
-// modelMember is one row of the membership list. A member that was added and never ran has no name.
+// modelMember is an entry of the etcd member list. A member that was added and never ran has no name.
 type modelMember struct {
 	id       uint64
 	name     string
@@ -49,7 +48,7 @@ func newEtcdCluster() *etcdCluster {
 	return &etcdCluster{changed: make(chan struct{})}
 }
 
-// notify wakes those who wait for a change, after the leader was settled. The caller holds the lock.
+// notify elects a leader if necessary, and wakes the goroutines that wait for a change. The caller holds the lock.
 func (c *etcdCluster) notify() {
 	c.elect()
 	c.index++
@@ -57,8 +56,8 @@ func (c *etcdCluster) notify() {
 	c.changed = make(chan struct{})
 }
 
-// tell wakes those who wait for a change.
-func (c *etcdCluster) tell() {
+// wakeWaiters wakes the goroutines that wait for a change.
+func (c *etcdCluster) wakeWaiters() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.notify()
@@ -99,7 +98,7 @@ func count(members []*modelMember, condition func(*modelMember) bool) int {
 	return n
 }
 
-// quorum is how many of a number of voters must agree.
+// quorum returns the majority of the given number of voters.
 func quorum(voters int) int { return voters/2 + 1 }
 
 func isUp(m *modelMember) bool      { return m.up }
@@ -127,7 +126,7 @@ func (c *etcdCluster) elect() {
 	}
 }
 
-// newMember adds a row. The caller holds the lock and has checked the rules.
+// newMember adds an entry to the member list. The caller holds the lock and has checked etcd's rules.
 func (c *etcdCluster) newMember(address string, learner bool) *modelMember {
 	c.added++
 	sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(address), c.added))
@@ -136,7 +135,7 @@ func (c *etcdCluster) newMember(address string, learner bool) *modelMember {
 	return m
 }
 
-// serves returns the error of a call that needs the cluster's agreement, made at a member.
+// serves returns the error, if any, that a member would give for a call that needs consensus.
 func (c *etcdCluster) serves(id uint64) error {
 	m := c.find(id)
 	switch {
@@ -148,7 +147,7 @@ func (c *etcdCluster) serves(id uint64) error {
 	return nil
 }
 
-// reads returns the error of reading a key at a member.
+// reads returns the error, if any, with which a member would fail to read a key.
 func (c *etcdCluster) reads(id uint64) error {
 	if err := c.serves(id); err != nil {
 		return err
@@ -157,12 +156,12 @@ func (c *etcdCluster) reads(id uint64) error {
 		return rpctypes.ErrGRPCNotSupportedForLearner
 	}
 	if slices.ContainsFunc(c.alarms, func(a *machine.EtcdMemberAlarm) bool { return a.GetAlarm() == machine.EtcdMemberAlarm_CORRUPT }) {
-		return rpctypes.ErrCorrupt // no member reads while one is corrupt
+		return rpctypes.ErrCorrupt // no member serves reads while one is corrupt
 	}
 	return nil
 }
 
-// leads returns the error of a call by which Talos requires that there is a leader: it is refused at once when there is none.
+// leads returns the error of a call for which Talos requires a leader. Without one, it fails immediately.
 func (c *etcdCluster) leads(id uint64) error {
 	if m := c.find(id); m != nil && m.up && c.leader == 0 {
 		return rpctypes.ErrNoLeader
@@ -176,7 +175,7 @@ func (c *etcdCluster) addLearner(address string) (*modelMember, error) {
 	case !c.hasQuorum():
 		return nil, rpctypes.ErrTimeout
 	case len(voters) > 1 && count(voters, isUp) < quorum(len(voters)+1):
-		// The new member counts as one that does not run. A member alone may always have a second one.
+		// The new member counts as not running for the quorum check. A single member may always add a second.
 		return nil, rpctypes.ErrUnhealthy
 	case count(c.members, func(m *modelMember) bool { return m.address == address }) > 0:
 		return nil, rpctypes.ErrPeerURLExist
@@ -207,7 +206,7 @@ func (c *etcdCluster) promote(id uint64) error {
 	return nil
 }
 
-// removeMember applies the rules that keep the rest alive.
+// removeMember applies the rules that protect the remaining members' quorum.
 func (c *etcdCluster) removeMember(asker, id uint64) error {
 	if err := c.leads(asker); err != nil {
 		return err
@@ -221,7 +220,7 @@ func (c *etcdCluster) removeMember(asker, id uint64) error {
 		if count(rest, isStarted) < quorum(len(rest)) {
 			return rpctypes.ErrMemberNotEnoughStarted
 		}
-		// A member that is down is no part of the quorum that is active.
+		// A member that is down is not part of the active quorum.
 		if (m.up || id == asker) && count(c.voters(), isUp)-1 < quorum(len(rest)) {
 			return rpctypes.ErrUnhealthy
 		}
@@ -232,8 +231,8 @@ func (c *etcdCluster) removeMember(asker, id uint64) error {
 	return nil
 }
 
-// moveLeader hands leadership to the first other member of the list, whatever it is: Talos does not look whether it votes or runs, and tries no
-// other one. Source: Talos, internal/pkg/etcd, ForfeitLeadership; etcd, server/etcdserver, MoveLeader.
+// moveLeader transfers leadership to the first other member in the list. Talos does not check whether it is a running voter, and tries no
+// other. Source: Talos, internal/pkg/etcd, ForfeitLeadership; etcd, server/etcdserver, MoveLeader.
 func (c *etcdCluster) moveLeader(id uint64) (string, error) {
 	if c.leader != id {
 		return "", nil

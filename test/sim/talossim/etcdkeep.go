@@ -10,21 +10,21 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/maesh-dev/ichor/test/framework/process"
+	"github.com/maesh-dev/ichor/internal/process"
 )
 
 const (
-	// etcdRestart is how long a process of etcd that has ended is left alone, as by Talos.
+	// etcdRestart is Talos' delay before it restarts an exited etcd.
 	etcdRestart = 5 * time.Second
-	// A member is asked often until it answers, and now and then afterwards.
+	// A member is probed frequently until it responds, and less often afterwards.
 	etcdAsksSoon  = 250 * time.Millisecond
 	etcdAsksLater = 10 * time.Second
-	// etcdLost is how long a member that runs may answer nobody before its service is not healthy. Talos asks every 20 seconds, and waits for 15. Sooner
-	// would be a trap: on a machine that is busy, each slow answer would cost an API server that then has to start again.
+	// etcdLost is how long a running member may be unresponsive before its service is unhealthy. Talos probes every 20 seconds with a
+	// 15-second timeout. With less, every slow response on a busy host would restart an API server.
 	etcdLost = 35 * time.Second
 )
 
-// keep starts the process again whenever it has ended, for ever, and asks the member whether the cluster agrees, until ctx is done. Source: Talos,
+// keep restarts the process whenever it exits, and probes the member with linearizable reads, until ctx is done. Source: Talos,
 // internal/app/machined/pkg/system/services/etcd.go, Runner.
 func (e *realEtcd) keep(ctx context.Context, proc *process.Process) {
 	timer := time.NewTimer(0)
@@ -53,7 +53,7 @@ func (e *realEtcd) keep(ctx context.Context, proc *process.Process) {
 	}
 }
 
-// restart tries until the process runs again. It is nil if ctx is done before.
+// restart retries until the process runs again. It returns nil if ctx is done first.
 func (e *realEtcd) restart(ctx context.Context) *process.Process {
 	for {
 		select {
@@ -67,7 +67,7 @@ func (e *realEtcd) restart(ctx context.Context) *process.Process {
 	}
 }
 
-// asked reads any key at the member, unless its process ends meanwhile.
+// asked probes the etcd member by reading a key, and gives up if its process exits.
 func (e *realEtcd) asked(ctx context.Context, proc *process.Process) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -84,7 +84,7 @@ func (e *realEtcd) asked(ctx context.Context, proc *process.Process) error {
 	})
 }
 
-// learn notes what is known of the member.
+// learn records the result of probing the etcd member.
 func (e *realEtcd) learn(proc *process.Process, agrees bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -113,7 +113,7 @@ func (e *realEtcd) watch() <-chan struct{} {
 	return e.changed
 }
 
-// stop ends the member's process for good, or waits until it has given up to start.
+// stop stops the member's process without restarting it, or waits until a pending start is abandoned.
 func (e *realEtcd) stop() {
 	e.starting.Lock()
 	defer e.starting.Unlock()
@@ -125,12 +125,12 @@ func (e *realEtcd) stop() {
 	e.mu.Lock()
 	proc := e.proc
 	e.mu.Unlock()
-	// A member that was removed ends by itself, which is no news here.
+	// A removed member exits on its own, which is expected.
 	_ = proc.Kill()
 	e.learn(nil, false)
 }
 
-// crash ends the process as a failure of its own does.
+// crash kills the process to simulate a crash.
 func (e *realEtcd) crash() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -16,10 +16,10 @@ import (
 
 var (
 	errNotRunning = errors.New("etcd is not running on this node")
-	// errNoClient is what a call to the node's own member answers while that does not run. A real node answers so after five seconds.
+	// errNoClient is the error for a call to the node's own member while it is not running. A real node returns it after five seconds.
 	// Source: Talos, internal/pkg/etcd, NewLocalClient.
 	errNoClient = fmt.Errorf("failed to create etcd client: error building etcd client: %w", context.DeadlineExceeded)
-	// errTransfer is etcd's of a member that does not take the leadership over.
+	// errTransfer is etcd's error for a failed leadership transfer.
 	errTransfer     = errors.New("etcdserver: request timed out, leader transfer took too long")
 	errNoTransferee = errors.New("cannot forfeit leadership, only one member")
 )
@@ -29,12 +29,12 @@ type modelEtcd struct {
 	name    string
 	address string
 	faults  func() Faults
-	// home is the cluster that discovery finds.
+	// home is the etcd cluster that the node would discover and join.
 	home *etcdCluster
 
 	mu   sync.Mutex
 	self *modelMember
-	// cluster is the one that self is a member of.
+	// cluster is the etcd cluster that the node is a member of.
 	cluster *etcdCluster
 }
 
@@ -89,8 +89,8 @@ func (e *modelEtcd) watch() <-chan struct{} {
 	return c.watch()
 }
 
-// bootstrap makes a new cluster, whatever other members there are: a real node that is told to bootstrap does not look
-// for them either. If there are some, the result is a second cluster that none of them knows, as in reality.
+// bootstrap creates a new cluster without looking for other members, like a real node. If any exist, the result is a second, separate
+// cluster.
 func (e *modelEtcd) bootstrap(context.Context) error {
 	c := e.home
 	c.mu.Lock()
@@ -105,7 +105,7 @@ func (e *modelEtcd) bootstrap(context.Context) error {
 	e.own(c, m)
 	c.notify()
 	if c != e.home {
-		e.home.tell() // who waits for news of this member waits there
+		e.home.wakeWaiters() // waiters for this member wait on its home cluster
 	}
 	return nil
 }
@@ -125,8 +125,7 @@ func (e *modelEtcd) start(context.Context) error {
 	return nil
 }
 
-// join takes a place in the list once in a boot. If the member is removed before it has started, it stays down, as a process
-// does that finds itself removed.
+// join adds the member once per boot. If it is removed before it has started, it stays down, like a real process.
 func (e *modelEtcd) join(ctx context.Context) error {
 	c, added := e.home, e.exists()
 	for {
@@ -145,8 +144,8 @@ func (e *modelEtcd) join(ctx context.Context) error {
 	}
 }
 
-// add gives the node a place in the list, as its data directory is empty. A member with its name is one that lost its data,
-// and is removed first; a learner at its address that never started is taken for its own, from an attempt before.
+// add adds a member for a node with an empty data directory. An existing member with its name has lost its data and is removed first. An
+// unstarted learner at its address is reused from an earlier attempt.
 func (e *modelEtcd) add() error {
 	c := e.home
 	c.mu.Lock()
@@ -174,7 +173,7 @@ func (e *modelEtcd) add() error {
 	return err
 }
 
-// advance brings a member that was added as far as its faults let it: started, caught up, promoted.
+// advance moves an added etcd member through starting, catching up and promotion, as far as the injected faults allow.
 func (e *modelEtcd) advance(m *modelMember) (done bool) {
 	c, _ := e.state()
 	faults := e.faults()
@@ -209,7 +208,7 @@ func (e *modelEtcd) wipe() error {
 	return nil
 }
 
-// at runs a call at this member under the cluster's lock.
+// at runs a call on this etcd member while it holds the cluster's lock.
 func (e *modelEtcd) at(call func(c *etcdCluster, m *modelMember) error) error {
 	c, m := e.state()
 	if m == nil {
@@ -223,7 +222,8 @@ func (e *modelEtcd) at(call func(c *etcdCluster, m *modelMember) error) error {
 	return call(c, m)
 }
 
-// asVoter is at, for a call that a learner does not answer. Source: etcd, server/etcdserver/api/v3rpc, isRPCSupportedForLearner.
+// asVoter runs a call at this member unless it is a learner, which does not serve it. Source: etcd, server/etcdserver/api/v3rpc,
+// isRPCSupportedForLearner.
 func (e *modelEtcd) asVoter(call func(c *etcdCluster, m *modelMember) error) error {
 	return e.at(func(c *etcdCluster, m *modelMember) error {
 		if m.learner {
@@ -233,7 +233,7 @@ func (e *modelEtcd) asVoter(call func(c *etcdCluster, m *modelMember) error) err
 	})
 }
 
-// anywhere runs a call at this member, or else at any voting member that runs.
+// anywhere runs a call on this etcd member, or else on any running voter.
 func (e *modelEtcd) anywhere(call func(c *etcdCluster, m *modelMember) error) error {
 	c, m := e.state()
 	c.mu.Lock()

@@ -20,20 +20,20 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/maesh-dev/ichor/test/framework/process"
+	"github.com/maesh-dev/ichor/internal/process"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
 const (
-	// etcdInterval is how often a member that joins tries again.
+	// etcdInterval is the retry interval of a joining member.
 	etcdInterval = 100 * time.Millisecond
 	// etcdTimeout bounds a call; without a quorum etcd itself gives up after seven seconds.
 	etcdTimeout = 8 * time.Second
-	// componentGrace is how long a component may take to end when a node goes down in an orderly way or not.
+	// componentGrace is how long a component may take to exit when its node goes down, gracefully or not.
 	componentGrace = 2 * time.Second
 )
 
-// realEtcd is a member of a real etcd cluster: a process with the certificates that the machine configuration gives.
+// realEtcd is a real etcd process that uses the certificates from the machine config.
 type realEtcd struct {
 	path    string
 	dir     string
@@ -45,16 +45,16 @@ type realEtcd struct {
 	// peers are the addresses of the other nodes that could be members.
 	peers func() []string
 
-	// starting is held while the process starts: a join may meet a bootstrap.
+	// starting is held while the process starts, because a join may race with a bootstrap.
 	starting sync.Mutex
 
 	mu       sync.Mutex
 	proc     *process.Process
 	memberID uint64
-	// agrees is what the last read at the member came to, changed is closed and replaced when that or the process is another.
+	// agrees is true if the last health probe succeeded. changed is closed and replaced when that or the process changes.
 	agrees  bool
 	changed chan struct{}
-	// release ends what keeps the process running, and kept is closed then.
+	// release stops the loop that restarts the process, which then closes kept.
 	release context.CancelFunc
 	kept    chan struct{}
 }
@@ -78,7 +78,7 @@ func (e *realEtcd) running() bool {
 	return e.proc != nil && !e.proc.Ended()
 }
 
-// started tells whether the member is to run. Its process may have ended, and is then started again.
+// started reports whether the member should be running. If its process has exited, it is restarted.
 func (e *realEtcd) started() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -88,7 +88,7 @@ func (e *realEtcd) started() bool {
 func clientURL(address string) string { return "https://" + net.JoinHostPort(address, "2379") }
 func peerURL(address string) string   { return "https://" + net.JoinHostPort(address, "2380") }
 
-// certificates writes what etcd serves and dials with, and returns the authority's file.
+// certificates writes etcd's server and client certificates, and returns the CA file.
 func (e *realEtcd) certificates() (ca string, err error) {
 	if err := os.MkdirAll(e.dir, 0o700); err != nil {
 		return "", err
@@ -145,7 +145,7 @@ func (e *realEtcd) launch(ctx context.Context, state, initialCluster string) (*p
 		"cert-file": {filepath.Join(e.dir, "etcd-server.crt")}, "key-file": {filepath.Join(e.dir, "etcd-server.key")},
 		"peer-client-cert-auth": {"true"}, "peer-trusted-ca-file": {ca},
 		"peer-cert-file": {filepath.Join(e.dir, "etcd-peer.crt")}, "peer-key-file": {filepath.Join(e.dir, "etcd-peer.key")},
-		// The data need not outlive a crash of the machine that the test runs on.
+		// The data need not survive a crash of the test host.
 		"unsafe-no-fsync": {"true"}, "log-level": {"warn"},
 	}
 	return process.Start(ctx, e.dir, process.Program{
@@ -162,7 +162,7 @@ func (e *realEtcd) launch(ctx context.Context, state, initialCluster string) (*p
 	})
 }
 
-// ownID asks the member itself. It answers before it has a leader, and as a learner.
+// ownID queries the member itself, which responds even without a leader or as a learner.
 func (e *realEtcd) ownID(ctx context.Context) (uint64, error) {
 	var id uint64
 	err := e.with(ctx, []string{e.address}, func(ctx context.Context, c *clientv3.Client) error {
@@ -183,7 +183,7 @@ func (e *realEtcd) start(ctx context.Context) error {
 	return e.run(ctx, "existing", e.alone())
 }
 
-// alone is the initial cluster of a member that has data. What they say counts; the flag only has to be well formed.
+// alone returns the --initial-cluster flag for a member with data. The data takes precedence, so the flag only has to be well formed.
 func (e *realEtcd) alone() string { return e.name + "=" + peerURL(e.address) }
 
 func (e *realEtcd) join(ctx context.Context) error {
@@ -206,8 +206,7 @@ func (e *realEtcd) join(ctx context.Context) error {
 	}
 }
 
-// tryJoin does the next thing on the way to a voting member. A place in the list is taken once in a boot; rows is the list as
-// it was then.
+// tryJoin takes the next step toward becoming a voter. The member is added once per boot, and rows is the member list from that time.
 func (e *realEtcd) tryJoin(ctx context.Context, rows *[]*etcdserverpb.Member) (done bool, err error) {
 	if e.started() {
 		if e.faults().EtcdNeverCatchesUp {
@@ -219,7 +218,7 @@ func (e *realEtcd) tryJoin(ctx context.Context, rows *[]*etcdserverpb.Member) (d
 		})
 		return err == nil || errors.Is(err, rpctypes.ErrMemberNotLearner), err
 	}
-	if e.exists() { // told to bootstrap meanwhile
+	if e.exists() { // bootstrapped in the meantime
 		return true, nil
 	}
 	if *rows == nil {
@@ -241,9 +240,9 @@ func (e *realEtcd) tryJoin(ctx context.Context, rows *[]*etcdserverpb.Member) (d
 	return false, e.run(ctx, "existing", strings.Join(initial, ","))
 }
 
-// add gives the node a place in the list, as its data directory is empty, and returns the list. A member with its name is one
-// that lost its data, and is removed first; a learner at its address that never started is taken for its own, from an attempt
-// before. Source: Talos, internal/app/machined/pkg/system/services/etcd.go, addMember.
+// add adds a member for a node with an empty data directory, and returns the list. An existing member with its name has lost its data and
+// is removed first. An unstarted learner at its address is reused from an earlier attempt. Source: Talos,
+// internal/app/machined/pkg/system/services/etcd.go, addMember.
 func (e *realEtcd) add(ctx context.Context) (rows []*etcdserverpb.Member, err error) {
 	err = e.with(ctx, e.peers(), func(ctx context.Context, c *clientv3.Client) error {
 		list, err := c.MemberList(ctx)
@@ -281,7 +280,7 @@ func (e *realEtcd) wipe() error {
 	return os.RemoveAll(e.dataDir())
 }
 
-// with calls etcd at these nodes.
+// with runs a function with an etcd client for the given nodes.
 func (e *realEtcd) with(ctx context.Context, addresses []string, call func(context.Context, *clientv3.Client) error) error {
 	if len(addresses) == 0 {
 		return errNotRunning
@@ -321,7 +320,7 @@ func (e *realEtcd) local(ctx context.Context, call func(context.Context, *client
 	return e.with(ctx, []string{e.address}, call)
 }
 
-// anywhere calls this member if it runs, and the others too.
+// anywhere runs a call against this member if it is running, and against the other members.
 func (e *realEtcd) anywhere(ctx context.Context, call func(context.Context, *clientv3.Client) error) error {
 	addresses := e.peers()
 	if e.running() {
@@ -330,5 +329,5 @@ func (e *realEtcd) anywhere(ctx context.Context, call func(context.Context, *cli
 	return e.with(ctx, addresses, call)
 }
 
-// etcdTool is the program.
+// etcdTool returns the etcd binary.
 func etcdTool(ctx context.Context) (string, error) { return toolPath(ctx, tools.Etcd) }

@@ -52,7 +52,7 @@ func (e *realEtcd) healthy(ctx context.Context, member *machine.EtcdMember) erro
 		addresses = append(addresses, parsed.Hostname())
 	}
 	return e.with(ctx, addresses, func(ctx context.Context, c *clientv3.Client) error {
-		// Any key will do: what counts is that the member answers with the cluster's consent.
+		// Any key works, because only a successful linearizable read matters.
 		_, err := c.Get(ctx, "health")
 		return err
 	})
@@ -136,11 +136,11 @@ func (e *realEtcd) forfeit(ctx context.Context) (leader string, err error) {
 		if s.Leader != s.Header.MemberId {
 			return nil
 		}
-		// Talos takes the first other one of the list, and does not look whether it votes or runs.
+		// Talos picks the first other member, without checking whether it is a running voter.
 		to := list.Members[slices.IndexFunc(list.Members, func(m *etcdserverpb.Member) bool { return m.ID != s.Header.MemberId })]
 		switch _, err = c.MoveLeader(ctx, to.ID); {
 		case errors.Is(err, rpctypes.ErrNotLeader):
-			return nil // not any more
+			return nil // no longer the leader
 		case err != nil:
 			return err
 		}
@@ -150,7 +150,7 @@ func (e *realEtcd) forfeit(ctx context.Context) (leader string, err error) {
 	return leader, err
 }
 
-// leave asks the others first: a member that removes itself may end before it has answered.
+// leave calls the other members first, because a member that removes itself may exit before it responds.
 func (e *realEtcd) leave(ctx context.Context) error {
 	if !e.running() {
 		return errNotRunning
@@ -162,7 +162,7 @@ func (e *realEtcd) leave(ctx context.Context) error {
 	return e.with(ctx, addresses, func(ctx context.Context, c *clientv3.Client) error {
 		_, err := c.MemberRemove(clientv3.WithRequireLeader(ctx), e.id())
 		if errors.Is(err, rpctypes.ErrMemberNotFound) {
-			return nil // by an earlier try whose answer was lost
+			return nil // removed by an earlier attempt whose response was lost
 		}
 		return err
 	})

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 )
 
-// eventsKept is how many events a node remembers. Source: Talos, internal/app/machined/pkg/runtime/v1alpha1, events.
+// eventsKept is how many events a node keeps. Source: Talos, internal/app/machined/pkg/runtime/v1alpha1, events.
 const eventsKept = 1000
 
 // event is something that happened on a node.
@@ -27,12 +27,12 @@ type event struct {
 	payload proto.Message
 }
 
-// eventLog has what happened since the boot. Its zero value is empty.
+// eventLog holds the events since the boot. Its zero value is empty.
 type eventLog struct {
 	mu     sync.Mutex
 	events []event
 	last   int
-	// changed is closed and replaced when there is a new one.
+	// changed is closed and replaced when there is a new event.
 	changed chan struct{}
 }
 
@@ -50,14 +50,14 @@ func (l *eventLog) add(actor string, payload proto.Message) {
 	}
 }
 
-// forget drops what is remembered.
+// forget drops all stored events.
 func (l *eventLog) forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.events = nil
 }
 
-// ForgetEvents has the node remember none of its events, as when so many newer ones have pushed them out.
+// ForgetEvents drops the node's stored events, as if newer ones had displaced them.
 func (n *Node) ForgetEvents() {
 	n.mu.Lock()
 	boot := n.boot
@@ -67,7 +67,7 @@ func (n *Node) ForgetEvents() {
 	}
 }
 
-// after returns the events behind one, and what is closed at the next.
+// after returns the events after the given one, and a channel that is closed at the next.
 func (l *eventLog) after(id int) ([]event, <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,7 +81,7 @@ func (l *eventLog) after(id int) ([]event, <-chan struct{}) {
 	return slices.Clone(l.events[i:]), l.changed
 }
 
-// start returns the ID behind which a caller wants to hear.
+// start returns the event ID after which a caller's stream starts.
 func (l *eventLog) start(request *machine.EventsRequest) int {
 	all, _ := l.after(0)
 	switch {
@@ -109,11 +109,10 @@ func (l *eventLog) start(request *machine.EventsRequest) int {
 	return all[len(all)-1].id
 }
 
-// eventID is the form of an event's ID: IDs sort by time.
+// eventID formats an event ID. IDs sort by time.
 const eventID = "event%012d"
 
-// Events tells what happened, as much of it as is asked for, and then what happens. The first message is empty: it says
-// that nothing will be missed from then on.
+// Events streams the requested past events and then new ones. The first message is empty, and signals that no later event will be missed.
 func (s *machineService) Events(request *machine.EventsRequest, stream machine.MachineService_EventsServer) error {
 	log := &s.boot.events
 	last := log.start(request)
@@ -144,24 +143,24 @@ func (s *machineService) Events(request *machine.EventsRequest, stream machine.M
 			if ending || s.boot.streams.Err() == nil {
 				return nil
 			}
-			ending = true // The node goes down, and what it said of that may not have been sent yet.
+			ending = true // The node is going down, and its last events may not have been sent yet.
 		case <-s.boot.ctx.Done():
 			return errGoingDown
 		}
 	}
 }
 
-// newActor names who is behind what happens next: the call that asked for it.
+// newActor returns an actor ID for the call that causes the next events.
 func newActor() string { return uuid.NewString() }
 
-// sequence is something that a node does in phases. Source of the names: Talos,
+// sequence is a Talos operation that runs in phases, such as a boot or a reset. Source of the names: Talos,
 // internal/app/machined/pkg/runtime/v1alpha1, Sequencer.
 type sequence struct {
 	name   string
 	phases []string
-	// takesOver ends any other sequence that runs.
+	// takesOver is true if this sequence preempts any other running sequence.
 	takesOver bool
-	// forced skips stopping services and unmounting.
+	// forced is true if the sequence skips stopping services and unmounting.
 	forced bool
 }
 
@@ -175,12 +174,12 @@ var (
 	installSequence  = sequence{name: "install", phases: []string{"env", "install", "saveConfig", "stopEverything", "reboot"}}
 )
 
-// begin says that a sequence starts.
+// begin emits the start event of a sequence.
 func (b *boot) begin(actor string, s sequence) {
 	b.events.add(actor, &machine.SequenceEvent{Sequence: s.name, Action: machine.SequenceEvent_START})
 }
 
-// phase says that a phase of a sequence was gone through. Each has one task of the same name here.
+// phase emits the events of a completed phase. Here each phase has one task with the same name.
 func (b *boot) phase(actor, name string) {
 	b.events.add(actor, &machine.PhaseEvent{Phase: name, Action: machine.PhaseEvent_START})
 	b.events.add(actor, &machine.TaskEvent{Task: name, Action: machine.TaskEvent_START})
@@ -188,7 +187,7 @@ func (b *boot) phase(actor, name string) {
 	b.events.add(actor, &machine.PhaseEvent{Phase: name, Action: machine.PhaseEvent_STOP})
 }
 
-// end says how a sequence ended. One that ends the boot has nobody who would hear.
+// end emits the result event of a sequence. If the sequence ends the boot, no listener receives it.
 func (b *boot) end(actor string, s sequence, err error) {
 	e := &machine.SequenceEvent{Sequence: s.name, Action: machine.SequenceEvent_STOP}
 	if err != nil {
@@ -208,7 +207,7 @@ var stageEvents = map[runtimeres.MachineStage]machine.MachineStatusEvent_Machine
 	runtimeres.MachineStageUpgrading:    machine.MachineStatusEvent_UPGRADING,
 }
 
-// reportStatus says what the node is doing, if that is news.
+// reportStatus emits the machine status if it has changed.
 func (b *boot) reportStatus(stage runtimeres.MachineStage, unmet []runtimeres.UnmetCondition) {
 	e := &machine.MachineStatusEvent{
 		Stage: stageEvents[stage], Status: &machine.MachineStatusEvent_MachineStatus{Ready: len(unmet) == 0},

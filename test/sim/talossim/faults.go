@@ -9,39 +9,39 @@ import (
 	"time"
 )
 
-// Faults are what is wrong with a node. The zero value is a node that works. They hold until others are set, across
-// boots.
+// Faults are a node's injected faults. The zero value is a working node. They persist across boots until they are replaced.
 type Faults struct {
-	// Unreachable refuses connections and cuts those that exist.
+	// Unreachable refuses new connections and closes existing ones.
 	Unreachable bool
-	// BlackHole accepts connections and never answers, on those that exist too.
+	// BlackHole accepts connections but never responds, on existing connections too.
 	BlackHole bool
-	// Delay comes before each call.
+	// Delay is added before each call.
 	Delay time.Duration
 
-	// WrongCA makes the node show a certificate of an authority that nobody knows, as another cluster's machine at the
-	// same address would.
+	// WrongCA makes the node present a certificate from an unknown CA, like another cluster's machine at the same address.
 	WrongCA bool
-	// ClockSkew is added to the node's time: what it says the time is, how it judges a client's certificate, and from
-	// when on its own is valid.
+	// ClockSkew is added to the node's clock, which affects the reported time, client certificate verification and the start of its own
+	// certificate.
 	ClockSkew time.Duration
-	// Hostname is what the node calls itself instead of what its configuration says.
+	// Hostname overrides the configured hostname.
 	Hostname string
-	// TimeUnsynced keeps the node from knowing the time, which Bootstrap wants, and without which etcd does not start.
+	// TimeUnsynced prevents time synchronization, which Bootstrap and etcd both require.
 	TimeUnsynced bool
+	// DeadServer is the host name or address of a registry mirror, time server or DNS server that does not respond.
+	DeadServer string
 
 	// LeaveFails is the message with which EtcdLeaveCluster fails.
 	LeaveFails string
-	// LeaveDoesNothing has EtcdLeaveCluster answer that the member has left, which it has not.
+	// LeaveDoesNothing makes EtcdLeaveCluster report success without removing the member.
 	LeaveDoesNothing bool
-	// BootstrapWaits keeps a node that has answered Bootstrap from starting etcd, as one that cannot pull its image yet.
+	// BootstrapWaits keeps etcd from starting after a successful Bootstrap call, as if its image could not be pulled yet.
 	BootstrapWaits bool
-	// EtcdNeverStarts leaves the node's etcd member added and not started, as a node does that dies while it joins.
+	// EtcdNeverStarts leaves the node's etcd member added but not started, as if the node died while joining.
 	EtcdNeverStarts bool
 	// EtcdNeverCatchesUp leaves the member a learner.
 	EtcdNeverCatchesUp bool
 
-	// ValidationTakes is how long the legacy upgrade asks the etcd cluster, while no other node may.
+	// ValidationTakes is how long the legacy upgrade's etcd check holds the cluster-wide lock.
 	ValidationTakes time.Duration
 	// NotMounted is the ID of a volume that is not mounted yet.
 	NotMounted string
@@ -66,23 +66,23 @@ type Faults struct {
 	BootHangs string
 	// InstallHeld keeps the installer running until the fault is cleared.
 	InstallHeld bool
-	// InstallTakes is how long the installer works, in which the power may go.
+	// InstallTakes is how long the installer runs, during which the power can be cut.
 	InstallTakes time.Duration
-	// InstallExitCode is what the installer ends with.
+	// InstallExitCode is the installer's exit code.
 	InstallExitCode int32
-	// BootFails names the image whose boots fail: any image whose reference ends with it, or with that schematic ID. Machined then goes back to the
-	// image before, if it was an upgrade, and tries for ever if not.
+	// BootFails names the image that fails to boot, by reference suffix or schematic ID. After an upgrade, machined reverts to the previous
+	// image; otherwise it retries forever.
 	BootFails string
 	// NeverReady keeps the node from being ready after a boot of this image; the same match as for BootFails.
 	NeverReady string
-	// ServiceWaits is the extension whose service waits for ever for what the machine does not have: qemu-guest-agent for the device of that
-	// name. A boot does not end as long as it waits.
+	// ServiceWaits names an extension whose service waits forever for missing hardware, such as qemu-guest-agent for its device. The boot
+	// does not finish while it waits.
 	ServiceWaits string
 	// KubeletCSRPending leaves the kubelet without a serving certificate, so Talos reports a diagnostic instead of static pod status.
 	KubeletCSRPending bool
 	// APIServerCrashesWith is a flag with which kube-apiserver exits 20 seconds after each start.
 	APIServerCrashesWith string
-	// NodeNotReady has the kubelet find its Node not ready, as without a network plugin.
+	// NodeNotReady makes the kubelet report its Node as not ready, as without a network plugin.
 	NodeNotReady bool
 }
 
@@ -90,24 +90,27 @@ type Faults struct {
 func (n *Node) SetFaults(faults Faults) {
 	n.mu.Lock()
 	if faults != n.faults {
-		n.note("%s", faults.describe()) // before anybody sees them
+		n.note("%s", faults.describe()) // before they are visible
 	}
 	n.faults = faults
 	n.mu.Unlock()
 	n.gate.set(faults.Unreachable, faults.BlackHole)
-	// A member that waits may go on.
+	if b := n.current(); b != nil {
+		b.meetPrerequisites(b.config())
+	}
+	// Wake etcd members that were waiting for a fault to be cleared.
 	n.world.wake()
 	n.refresh()
 }
 
-// Faults returns what is set.
+// Faults returns the current faults.
 func (n *Node) Faults() Faults {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.faults
 }
 
-// moment is when in a call something happens.
+// moment is the point in a call at which a one-time fault triggers.
 type moment int
 
 const (
@@ -115,22 +118,22 @@ const (
 	after
 )
 
-// trap is a fault that one call springs.
+// trap is a one-time fault that the next matching call triggers.
 type trap struct {
 	method string
 	when   moment
 	err    error // nil crashes the node
 }
 
-// CrashBefore makes the node lose power when the next call of this method arrives, before it does anything. The method
-// is named as in Calls: EtcdLeaveCluster, LifecycleService/Upgrade. The node boots again by itself.
+// CrashBefore cuts the node's power when the next call of this method arrives, before it has any effect. The node then reboots. Methods are
+// named as in Calls: EtcdLeaveCluster, LifecycleService/Upgrade.
 func (n *Node) CrashBefore(method string) { n.set(trap{method: method, when: before}) }
 
-// CrashAfter makes the node lose power when it has done the next call of this method, before the caller hears of it. After Bootstrap, etcd
-// has started. For a node that goes down sooner, cut its power (Crash) once the call was answered.
+// CrashAfter cuts the node's power after the next call of this method takes effect, before the response is sent. For Bootstrap, etcd has
+// started by then. To lose power sooner, call Crash once the call has returned.
 func (n *Node) CrashAfter(method string) { n.set(trap{method: method, when: after}) }
 
-// FailNext answers the next call of this method with an error, and does nothing else.
+// FailNext fails the next call of this method with an error, without any effect.
 func (n *Node) FailNext(method string, err error) {
 	n.set(trap{method: method, when: before, err: err})
 }
@@ -141,7 +144,7 @@ func (n *Node) set(t trap) {
 	n.traps = append(n.traps, t)
 }
 
-// spring returns the trap that a call runs into, and removes it.
+// spring removes and returns the one-time fault for a call.
 func (n *Node) spring(method string, when moment) *trap {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -154,22 +157,21 @@ func (n *Node) spring(method string, when moment) *trap {
 	return nil
 }
 
-// OnCall has look see each call that the node is about to carry out. The caller waits until it has looked: what it sees is as it was
-// before the call. The method is named as in Calls; a stream has no request. Machines are looked at until they are gone.
-// A look may cut the node's power, also for good: the call is not carried out then.
-func (n *Node) OnCall(look func(ctx context.Context, method string, request any)) {
+// OnCall runs observer before each call that the node executes, for the machine's lifetime. The call waits, so observer sees the state before it.
+// Methods are named as in Calls, and a stream has no request. If observer cuts the power or destroys the node, the call is not executed.
+func (n *Node) OnCall(observer func(ctx context.Context, method string, request any)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.lookers = append(n.lookers, look)
+	n.observers = append(n.observers, observer)
 }
 
-// look has those who look see a call.
-func (n *Node) look(ctx context.Context, method string, request any) {
+// notifyObservers runs the OnCall observers for a call.
+func (n *Node) notifyObservers(ctx context.Context, method string, request any) {
 	n.mu.Lock()
-	lookers := slices.Clone(n.lookers)
+	observers := slices.Clone(n.observers)
 	n.mu.Unlock()
-	for _, look := range lookers {
-		look(ctx, method, request)
+	for _, observer := range observers {
+		observer(ctx, method, request)
 	}
 }
 
@@ -177,10 +179,12 @@ func (n *Node) look(ctx context.Context, method string, request any) {
 type Call struct {
 	// Method is the name of a method of MachineService, or the service and the method: State/Get.
 	Method string
-	// Roles are the caller's.
+	// Roles are the caller's Talos API roles.
 	Roles []string
-	// Code is the answer's gRPC code.
+	// Code is the response's gRPC code.
 	Code string
+	// Changes is true if the method can change the node.
+	Changes bool
 }
 
 func (c Call) String() string {
@@ -194,7 +198,7 @@ func (n *Node) Calls() []Call {
 	return append([]Call(nil), n.calls...)
 }
 
-// CallCount returns how many calls of a method the node answered with success.
+// CallCount returns the number of successful calls of a method.
 func (n *Node) CallCount(method string) int {
 	total := 0
 	for _, call := range n.Calls() {

@@ -16,26 +16,26 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// soon bounds a call that a fault keeps from an answer.
+// soon is the timeout for a call that a fault prevents from completing.
 const soon = 50 * time.Millisecond
 
-func TestFaults(t *testing.T) {
+func TestNetworkFaultsFailNewConnections(t *testing.T) {
 	tests := map[string]struct {
 		options subjectOptions
 		faults  talossim.Faults
 		want    codes.Code
-		// bound is how long the call may take, if it gets no answer.
+		// bound is the timeout for a call that gets no response.
 		bound time.Duration
 	}{
-		"none":                      {want: codes.OK},
-		"unreachable":               {faults: talossim.Faults{Unreachable: true}, want: codes.Unavailable},
-		"black hole":                {faults: talossim.Faults{BlackHole: true}, bound: soon, want: codes.DeadlineExceeded},
-		"slow":                      {faults: talossim.Faults{Delay: time.Hour}, bound: soon, want: codes.DeadlineExceeded},
-		"wrong authority":           {faults: talossim.Faults{WrongCA: true}, want: codes.Unavailable},
-		"clock behind":              {faults: talossim.Faults{ClockSkew: -time.Hour}, want: codes.Unavailable},
-		"clock ahead":               {faults: talossim.Faults{ClockSkew: time.Hour}, want: codes.Unavailable},
-		"unreachable, a worker":     {options: subjectOptions{worker: true}, faults: talossim.Faults{Unreachable: true}, want: codes.Unavailable},
-		"wrong authority, a worker": {options: subjectOptions{worker: true}, faults: talossim.Faults{WrongCA: true}, want: codes.Unavailable},
+		"none":                  {want: codes.OK},
+		"unreachable":           {faults: talossim.Faults{Unreachable: true}, want: codes.Unavailable},
+		"black hole":            {faults: talossim.Faults{BlackHole: true}, bound: soon, want: codes.DeadlineExceeded},
+		"slow":                  {faults: talossim.Faults{Delay: time.Hour}, bound: soon, want: codes.DeadlineExceeded},
+		"wrong CA":              {faults: talossim.Faults{WrongCA: true}, want: codes.Unavailable},
+		"clock behind":          {faults: talossim.Faults{ClockSkew: -time.Hour}, want: codes.Unavailable},
+		"clock ahead":           {faults: talossim.Faults{ClockSkew: time.Hour}, want: codes.Unavailable},
+		"unreachable, a worker": {options: subjectOptions{worker: true}, faults: talossim.Faults{Unreachable: true}, want: codes.Unavailable},
+		"wrong CA, a worker":    {options: subjectOptions{worker: true}, faults: talossim.Faults{WrongCA: true}, want: codes.Unavailable},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -60,12 +60,11 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestFaultsOfAConnection are those that come to a connection that exists.
-func TestFaultsOfAConnection(t *testing.T) {
+func TestFaultsAffectExistingConnections(t *testing.T) {
 	tests := map[string]struct {
 		faults talossim.Faults
 		want   codes.Code
-		// bound is how long the call may take, if it gets no answer.
+		// bound is the timeout for a call that gets no response.
 		bound time.Duration
 	}{
 		"unreachable": {faults: talossim.Faults{Unreachable: true}, bound: wait, want: codes.Unavailable},
@@ -92,13 +91,13 @@ func TestFaultsOfAConnection(t *testing.T) {
 	}
 }
 
-func TestHostnameFault(t *testing.T) {
+func TestHostnameFaultOverridesTheConfig(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, subjectOptions{faults: talossim.Faults{Hostname: "somebody-else"}})
 	s.Expect(hostname(s)).To(Equal("somebody-else"))
 }
 
-func TestLeaveFails(t *testing.T) {
+func TestInjectedLeaveFailureKeepsTheEtcdMember(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, subjectOptions{controlPlanes: 3, faults: talossim.Faults{LeaveFails: "no"}})
 	s.Expect(leave(s, s.node)).NotTo(Succeed())
@@ -107,10 +106,10 @@ func TestLeaveFails(t *testing.T) {
 	s.Expect(leave(s, s.node)).To(Succeed())
 }
 
-func TestTraps(t *testing.T) {
+func TestInjectedFaultCrashesTheNodeOrFailsOneCall(t *testing.T) {
 	tests := map[string]struct {
 		set  func(n *talossim.Node)
-		left bool // the member left all the same
+		left bool // the member left anyway
 		boot bool // the node booted again
 	}{
 		"crash before": {set: func(n *talossim.Node) { n.CrashBefore("EtcdLeaveCluster") }, boot: true},
@@ -138,18 +137,17 @@ func TestTraps(t *testing.T) {
 	}
 }
 
-// TestCalls are what a test counts with.
-func TestCalls(t *testing.T) {
+func TestCallsAreRecordedAndCounted(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, subjectOptions{})
 	s.Expect(s.node.CallCount("Bootstrap")).To(Equal(1))
 	s.Expect(s.as(role.Admin).Bootstrap(s.ctx, &machine.BootstrapRequest{})).NotTo(Succeed())
 	s.Expect(s.node.CallCount("Bootstrap")).To(Equal(1))
-	s.Expect(s.node.Calls()).To(ContainElement(talossim.Call{Method: "Bootstrap", Roles: []string{"os:admin"}, Code: "AlreadyExists"}))
+	s.Expect(s.node.Calls()).To(ContainElement(talossim.Call{Method: "Bootstrap", Roles: []string{"os:admin"}, Code: "AlreadyExists", Changes: true}))
 }
 
-// TestCrashLosesNoMember has the whole control plane lose power at once.
-func TestCrashLosesNoMember(t *testing.T) {
+// The whole control plane loses power at once.
+func TestPowerLossOfAllNodesLosesNoEtcdMember(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, subjectOptions{controlPlanes: 3})
 	ids := map[string]uint64{}
@@ -166,8 +164,8 @@ func TestCrashLosesNoMember(t *testing.T) {
 	}
 }
 
-// TestPowerGoesWhileSomebodyLooks cuts the power from within a look at a call: nothing waits for itself, and the call is not carried out.
-func TestPowerGoesWhileSomebodyLooks(t *testing.T) {
+// An observer that cuts the power must not deadlock, and the call must not be executed.
+func TestCallObserverCanCutThePower(t *testing.T) {
 	tests := map[string]struct {
 		cut   func(s *subject) error
 		after talossim.NodeState

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// directories are those that the node has, of the few that anybody asks for: where etcd keeps its data, and the way there. A
-// directory on a volume that is not mounted is there, and empty.
+// directories returns the few directories that callers list: etcd's data directory and its parents. A directory on an unmounted volume
+// exists but is empty.
 func (b *boot) directories() []string {
 	c := b.config()
 	if c == nil || !c.controlPlane() {
@@ -33,8 +33,8 @@ func (b *boot) directories() []string {
 	return all
 }
 
-// List names the directory and what is in it. One that does not exist is an error of the call, without a code of its own.
-// Source: Talos, internal/app/machined/internal/server, List; pkg/archiver, Walker.
+// List streams a directory and its entries. A missing directory fails the call without a specific code. Source: Talos,
+// internal/app/machined/internal/server, List; pkg/archiver, Walker.
 func (s *machineService) List(request *machine.ListRequest, stream machine.MachineService_ListServer) error {
 	root, known := path.Clean("/"+request.GetRoot()), s.boot.directories()
 	if !slices.Contains(known, root) {
@@ -61,25 +61,36 @@ func (s *machineService) List(request *machine.ListRequest, stream machine.Machi
 	return nil
 }
 
-// filesWritable reports whether machine.files creates files only where Talos allows it. Source: Talos, v1alpha1 sequencer, WriteUserFiles.
+// filesWritable reports whether machine.files creates files only where Talos allows it, and edits only files that exist. In /var, those
+// are the ones that an earlier entry creates. Source: Talos, v1alpha1 sequencer, WriteUserFiles.
 func (c *nodeConfig) filesWritable() bool {
+	created := map[string]bool{}
 	for _, file := range c.RawV1Alpha1().MachineConfig.MachineFiles {
 		allowed := strings.HasPrefix(file.Path(), "/var/") || path.Dir(file.Path()) == constants.ManifestsDirectory ||
 			file.Path() == path.Join("/etc", constants.CRICustomizationConfigPart)
 		if file.Op() == "create" && !allowed {
 			return false
 		}
+		if file.Op() != "create" && strings.HasPrefix(file.Path(), "/var/") && !created[file.Path()] {
+			return false
+		}
+		created[file.Path()] = true
 	}
 	return true
 }
 
-// Read serves the boot ID and machine.files, which Talos writes only at boot.
+// Read serves the boot ID, kernel parameters, and machine.files, which Talos writes only at boot.
 func (s *machineService) Read(request *machine.ReadRequest, stream machine.MachineService_ReadServer) error {
 	b := s.boot
 	files := map[string]string{"/proc/sys/kernel/random/boot_id": b.id + "\n"}
 	if b.initial != nil && !b.stalled {
 		for _, file := range b.initial.RawV1Alpha1().MachineConfig.MachineFiles {
 			files[file.Path()] = file.Content()
+		}
+	}
+	if c := b.config(); c != nil {
+		for name, value := range c.sysctls() {
+			files["/proc/sys/"+name] = value + "\n"
 		}
 	}
 	content, found := files[request.GetPath()]

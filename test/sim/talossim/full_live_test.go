@@ -24,7 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// liveCluster is a cluster of full fidelity, whose configurations are changed while it runs.
+// liveCluster is a full-fidelity cluster whose configs change while it runs.
 type liveCluster struct {
 	*subject
 
@@ -40,7 +40,7 @@ func (l *liveCluster) apply(n *talossim.Node, machineType machinetype.Type, patc
 	l.Expect(response.GetMessages()[0].GetMode()).To(Equal(machine.ApplyConfigurationRequest_NO_REBOOT))
 }
 
-// provenVersion is the version that a component's pod has, if the pod is ready and the node says that it should have it.
+// provenVersion returns the version of a component's pod, if the pod is ready and matches the node's desired version.
 func (l *liveCluster) provenVersion(n *talossim.Node) string {
 	pod, err := l.kubernetes.Pods("kube-system").Get(l.ctx, "kube-apiserver-"+n.Name(), metav1.GetOptions{})
 	if err != nil {
@@ -63,7 +63,7 @@ func serverPatch(argument string) string {
 	return "apiVersion: v1alpha1\nkind: KubeAPIServerConfig\nextraArgs: {" + argument + "}\n"
 }
 
-// pullsAlways tells whether an API server has pods pull their images whenever they start, as one of its admission plugins does.
+// pullsAlways reports whether an API server's admission plugin forces pods to always pull their images.
 func (l *liveCluster) pullsAlways(n *talossim.Node) bool {
 	direct, err := coreclient.NewForConfig(l.direct(n))
 	l.Expect(err).NotTo(HaveOccurred())
@@ -76,7 +76,7 @@ func (l *liveCluster) pullsAlways(n *talossim.Node) bool {
 	return created.Spec.Containers[0].ImagePullPolicy == corev1.PullAlways
 }
 
-// checkAPIServer changes an argument of one API server: the process that runs afterwards has it, and its pod proves it.
+// checkAPIServer changes one API server's argument, and verifies it on the restarted process and its pod.
 func (l *liveCluster) checkAPIServer() {
 	n := l.nodes[0]
 	l.Eventually(func() bool { return ready(l.subject) }, fullWait, "200ms").Should(BeTrue())
@@ -95,7 +95,7 @@ func (l *liveCluster) checkAPIServer() {
 	l.Expect(n.BootID()).To(Equal(boot))
 }
 
-// checkKubelet changes a worker's kubelet and labels: the Node shows both, and what was taken away is gone.
+// checkKubelet changes a worker's kubelet and labels, and checks that the Node reflects additions and removals.
 func (l *liveCluster) checkKubelet(n *talossim.Node) {
 	const label = "apiVersion: v1alpha1\nkind: KubeNodeConfig\nlabels: {example.com/rack: r1}\n"
 	const image = "apiVersion: v1alpha1\nkind: KubeletConfig\nimage: ghcr.io/siderolabs/kubelet:v1.35.1\n"
@@ -108,13 +108,13 @@ func (l *liveCluster) checkKubelet(n *talossim.Node) {
 	}, fullWait, "200ms").Should(Succeed())
 }
 
-// checkLegacyUpgrade has a worker cordon and drain itself, and undo that when it is back.
+// checkLegacyUpgrade checks that a worker cordons and drains itself, and uncordons after the reboot.
 func (l *liveCluster) checkLegacyUpgrade(n *talossim.Node) {
 	node, err := l.kubernetes.Nodes().Get(l.ctx, n.Name(), metav1.GetOptions{})
 	l.Expect(err).NotTo(HaveOccurred())
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "managed", OwnerReferences: []metav1.OwnerReference{
-			// Any controller will do that is there and makes no other pod.
+			// Any existing controller that creates no replacement pod will do.
 			{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: new(true)},
 		}},
 		Spec: corev1.PodSpec{NodeName: n.Name(), Containers: []corev1.Container{{Name: "c", Image: "example.com/c"}}},
@@ -130,7 +130,7 @@ func (l *liveCluster) checkLegacyUpgrade(n *talossim.Node) {
 		g.Expect(running.Status.HostIP).To(Equal(n.Address()))
 		g.Expect(running.Status.Conditions).To(ContainElement(And(HaveField("Type", corev1.PodReady), HaveField("Status", corev1.ConditionTrue))))
 	}, fullWait, "200ms").Should(Succeed(), "a pod that is bound to a node runs there")
-	// The load balancer may cut a watch, which goes on where it was then.
+	// The load balancer may cut a watch, which then resumes.
 	nodes, err := watch.NewRetryWatcherWithContext(l.ctx, node.ResourceVersion, &cache.ListWatch{
 		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (apiwatch.Interface, error) {
 			options.FieldSelector = "metadata.name=" + n.Name()
@@ -153,7 +153,7 @@ func (l *liveCluster) checkLegacyUpgrade(n *talossim.Node) {
 	}, fullWait, "200ms").Should(Succeed())
 }
 
-// checkEtcdArguments has etcd's arguments wait for the next boot.
+// checkEtcdArguments checks that new etcd arguments apply only at the next boot.
 func (l *liveCluster) checkEtcdArguments(n *talossim.Node) {
 	metrics := net.JoinHostPort(n.Address(), "2399")
 	answers := func() error {

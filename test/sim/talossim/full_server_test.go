@@ -22,13 +22,13 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// extraName is in the certificates of the API servers, because the configuration says so.
+// extraName is a configured extra SAN in the API servers' certificates.
 const (
 	extraName  = "api.example.com"
 	extraPatch = "apiVersion: v1alpha1\nkind: KubeAPIServerConfig\ncertExtraSANs: [" + extraName + "]\n"
 )
 
-// ask asks an API server by its extra name, and checks its certificate for that.
+// ask calls an API server by its extra name, and verifies the certificate for it.
 func (l *liveCluster) ask(n *talossim.Node, path string, headers map[string]string, certificates ...tls.Certificate) int {
 	roots := stdx509.NewCertPool()
 	l.Expect(roots.AppendCertsFromPEM(l.cluster.Bundle().Certs.K8s.Crt)).To(BeTrue())
@@ -46,7 +46,7 @@ func (l *liveCluster) ask(n *talossim.Node, path string, headers map[string]stri
 	return response.StatusCode
 }
 
-// checkFrontProxy has an API server believe who the aggregator's certificate is shown for, and nobody without it.
+// checkFrontProxy checks that an API server trusts identity headers only with the aggregator's certificate.
 func (l *liveCluster) checkFrontProxy(n *talossim.Node) {
 	authority, err := x509.NewCertificateAuthorityFromCertificateAndKey(l.cluster.Bundle().Certs.K8sAggregator)
 	l.Expect(err).NotTo(HaveOccurred())
@@ -58,7 +58,7 @@ func (l *liveCluster) checkFrontProxy(n *talossim.Node) {
 	l.Expect(l.ask(n, "/api/v1/nodes", headers)).To(Or(Equal(http.StatusUnauthorized), Equal(http.StatusForbidden)))
 }
 
-// checkEncryption finds a Secret in etcd, and not what is in it.
+// checkEncryption checks that etcd holds a Secret, but not its plaintext.
 func (l *liveCluster) checkEncryption() {
 	const name, value = "encrypted-at-rest", "nobody reads this in a snapshot"
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string][]byte{"key": []byte(value)}}
@@ -80,7 +80,7 @@ func (l *liveCluster) checkEncryption() {
 	l.Expect(stored).NotTo(ContainSubstring(value))
 }
 
-// created takes an object for created that is there: the answer to an earlier try may have been lost.
+// created treats AlreadyExists as success, because the response to an earlier attempt may have been lost.
 func created(err error) error {
 	if apierrors.IsAlreadyExists(err) {
 		return nil
@@ -88,7 +88,7 @@ func created(err error) error {
 	return err
 }
 
-// direct is an administrator's access to one API server.
+// direct returns admin access to one API server.
 func (l *liveCluster) direct(n *talossim.Node) *rest.Config {
 	config, err := clientcmd.RESTConfigFromKubeConfig(l.kubeconfig)
 	l.Expect(err).NotTo(HaveOccurred())
@@ -96,7 +96,7 @@ func (l *liveCluster) direct(n *talossim.Node) *rest.Config {
 	return config
 }
 
-// checkNodeRestriction has a kubelet change its own Node, and no other.
+// checkNodeRestriction checks that a kubelet can change only its own Node.
 func (l *liveCluster) checkNodeRestriction(server *talossim.Node, own, other string) {
 	kubelet := l.direct(server)
 	kubelet.Impersonate = rest.ImpersonationConfig{UserName: "system:node:" + own, Groups: []string{"system:nodes", "system:authenticated"}}

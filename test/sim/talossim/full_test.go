@@ -25,9 +25,8 @@ import (
 // fullWait bounds a wait for real components, which share two cores with other tests.
 const fullWait = 3 * time.Minute
 
-// TestFullCluster brings up three control-plane nodes and two workers with real etcd members and API servers, from their
-// machine configurations alone.
-func TestFullCluster(t *testing.T) {
+// The cluster has three control-plane nodes and two workers, with real etcd members and API servers.
+func TestFullClusterComesUpFromMachineConfigs(t *testing.T) {
 	tier.OnlyLong(t)
 
 	ctx, cancel := context.WithTimeout(t.Context(), 4*fullWait)
@@ -89,7 +88,7 @@ func TestFullCluster(t *testing.T) {
 	s.Expect(nodes["w1"].Status.NodeInfo.KubeletVersion).To(Equal("v1.35.0"))
 	s.Expect(nodes["w1"].Status.NodeInfo.BootID).To(Equal(world.Nodes()[3].BootID()))
 	live := &liveCluster{subject: s, kubeconfig: kubeconfig, kubernetes: kubernetes}
-	// A control plane's Node may be ready, by the others' API servers, before its own API server runs.
+	// A control-plane Node can become ready through other API servers before its own is running.
 	for _, n := range s.nodes {
 		s.Eventually(func() string { return live.provenVersion(n) }, fullWait, "200ms").ShouldNot(BeEmpty())
 	}
@@ -103,7 +102,8 @@ func TestFullCluster(t *testing.T) {
 	live.checkEtcdArguments(s.nodes[0])
 }
 
-// checkForfeit has the leader hand over to another. Leadership may move by itself while one asks who leads, and who does not lead names nobody.
+// checkForfeit makes the leader transfer leadership. Leadership may move while the test looks for the leader, and a non-leader returns no
+// name.
 func (s *subject) checkForfeit() {
 	s.Eventually(func() string {
 		for _, n := range s.nodes {
@@ -116,7 +116,8 @@ func (s *subject) checkForfeit() {
 	}, fullWait, "100ms").Should(MatchRegexp("^cp[123]$"))
 }
 
-// checkAlarm raises an alarm on one member, which all of them list, and disarms it at another. Each needs a leader, which may just change.
+// checkAlarm raises an alarm on one member, checks that all list it, and disarms it through another. Each step needs a leader, which may be
+// changing.
 func (s *subject) checkAlarm() {
 	s.Eventually(func() error { return s.nodes[1].RaiseEtcdAlarm(machine.EtcdMemberAlarm_NOSPACE) }, fullWait, "100ms").Should(Succeed())
 	alarms := func() ([]*machine.EtcdMemberAlarm, error) {
@@ -139,7 +140,7 @@ func (s *subject) checkAlarm() {
 	s.Eventually(alarms, fullWait, "100ms").Should(BeEmpty())
 }
 
-// checkRestart has the process of a member die: its service does not run until Talos has started it again, in the same boot.
+// checkRestart kills a member's process. Its service is down until Talos restarts it, within the same boot.
 func (s *subject) checkRestart() {
 	n := s.nodes[1]
 	boot, of := n.BootID(), s.asOf(n)
@@ -151,7 +152,7 @@ func (s *subject) checkRestart() {
 	s.Expect(n.BootID()).To(Equal(boot))
 }
 
-// checkRealEtcd goes through what the product does with etcd, on a cluster of three.
+// checkRealEtcd runs Ichor's etcd operations against a three-member cluster.
 func (s *subject) checkRealEtcd() {
 	voting := func() int {
 		response, err := s.as(role.Reader).EtcdMemberList(s.ctx, &machine.EtcdMemberListRequest{})
@@ -181,7 +182,7 @@ func (s *subject) checkRealEtcd() {
 
 	lost := s.nodes[1].EtcdMemberID()
 	s.nodes[1].PowerOff()
-	// Without its leader the cluster elects another first.
+	// The cluster must first elect a new leader.
 	s.Eventually(func() error { return remove(s, s.node, lost) }, fullWait, "100ms").Should(Or(Succeed(), code(codes.NotFound)))
 	s.Eventually(voting, fullWait, "100ms").Should(Equal(2))
 }

@@ -9,8 +9,7 @@ import (
 	"sync"
 )
 
-// gate is a node's network interface. It outlives boots, so that a connection can be refused or swallowed whatever the
-// node does.
+// gate is a node's network interface. It outlives boots, so that connections can be refused or black-holed in any node state.
 type gate struct {
 	address string
 
@@ -21,11 +20,11 @@ type gate struct {
 	serving   bool
 	blackHole bool
 	filtered  bool
-	// refused is why it does not listen although it should.
+	// refused is the error with which listening on the address failed.
 	refused error
-	// open is closed unless the gate is a black hole.
+	// open is a channel that is closed unless the network interface drops all traffic.
 	open chan struct{}
-	// changed is closed and replaced when the listener may have come back.
+	// changed is closed and replaced when the listener may have been reopened.
 	changed chan struct{}
 }
 
@@ -35,7 +34,7 @@ func newGate(address string) *gate {
 	return &gate{address: address, conns: map[*gatedConn]struct{}{}, open: open, changed: make(chan struct{})}
 }
 
-// set applies the faults that are about the network.
+// set applies the injected network faults to the interface.
 func (g *gate) set(down, blackHole bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -69,7 +68,7 @@ func (g *gate) apply() {
 	case listen && g.listener == nil:
 		listener, err := net.Listen("tcp", g.address)
 		if err != nil {
-			// The address is reserved for us: somebody has taken it who does not reserve. The next change tries again.
+			// Another process took the address despite the reservation. The next change retries.
 			g.refused = fmt.Errorf("the Talos API cannot listen: %w", err)
 			return
 		}
@@ -83,7 +82,7 @@ func (g *gate) apply() {
 	g.changed = make(chan struct{})
 }
 
-// failure is why the gate does not listen although it should, or nil.
+// failure returns why listening failed, or nil.
 func (g *gate) failure() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -107,7 +106,7 @@ func (g *gate) start() *bootListener {
 	return &bootListener{gate: g, closed: make(chan struct{})}
 }
 
-// stop ends what start began and cuts all connections.
+// stop stops listening and closes all connections.
 func (g *gate) stop() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -116,7 +115,7 @@ func (g *gate) stop() {
 	g.cut()
 }
 
-// bootListener is what the server of one boot accepts from. It survives that the gate's listener goes and comes back.
+// bootListener is the listener for one boot's Talos API server. It stays valid while faults close and reopen the socket.
 type bootListener struct {
 	gate   *gate
 	once   sync.Once
@@ -185,7 +184,7 @@ func (g *gate) wrap(conn net.Conn) net.Conn {
 	return gated
 }
 
-// gatedConn passes nothing while its gate is a black hole.
+// gatedConn is a connection that passes no data while the BlackHole fault is set.
 type gatedConn struct {
 	net.Conn
 
@@ -230,7 +229,7 @@ func (c *gatedConn) Close() error {
 	return c.end()
 }
 
-// end closes the connection, and lets go whoever waits in it for a black hole to end.
+// end closes the connection, and unblocks calls that are waiting for a black hole to end.
 func (c *gatedConn) end() error {
 	err := net.ErrClosed
 	c.once.Do(func() {

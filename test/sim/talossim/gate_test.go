@@ -9,8 +9,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// A node whose address somebody else listens on says so, and is there once that is over.
-func TestTakenAddress(t *testing.T) {
+func TestAddressInUseIsReportedAndRecovers(t *testing.T) {
 	g := NewWithT(t)
 	world := ForTest(t, Options{})
 	n, err := world.NewNode(NodeOptions{Name: "n"})

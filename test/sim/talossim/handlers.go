@@ -4,8 +4,8 @@ package talossim
 
 import "sync"
 
-// handlers counts the calls that a boot carries out, so that its end can wait for them. gRPC's own count would have everyone wait who looks at a
-// call: a look that cuts the node's power would wait for itself.
+// handlers counts a boot's calls in progress, so that its end can wait for them. gRPC's own count would include OnCall observers, and one
+// that cuts the power would wait for itself.
 type handlers struct {
 	mu      sync.Mutex
 	running int
@@ -19,7 +19,7 @@ func newHandlers() *handlers {
 	return h
 }
 
-// enter counts a call, and tells whether the boot goes on. The caller leaves in any case.
+// enter counts a call as in progress, and reports whether the node is still in the same boot. The caller must call leave either way.
 func (h *handlers) enter() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -34,14 +34,14 @@ func (h *handlers) leave() {
 	h.idle.Broadcast()
 }
 
-// aside does something in a call that is not counted meanwhile, and tells whether the boot goes on after it.
+// aside runs a function without counting the call as in progress, and reports whether the node is still in the same boot afterwards.
 func (h *handlers) aside(do func()) bool {
 	h.leave()
 	do()
 	return h.enter()
 }
 
-// end waits until no call is carried out. One that comes back from aside later is told that the boot has ended.
+// end waits until no call is in progress. A call that returns from aside later learns that the boot has ended.
 func (h *handlers) end() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

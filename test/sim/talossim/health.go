@@ -10,26 +10,26 @@ import (
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 )
 
-// NodeState is how far a machine is, as one sees who stands in front of it.
+// NodeState is a machine's true state, independent of its API.
 type NodeState string
 
 // States of a machine.
 const (
 	// NodeOff is a machine without power.
 	NodeOff NodeState = "off"
-	// NodeWaiting is one that is on and has no configuration that it accepts.
+	// NodeWaiting is powered on without an accepted config.
 	NodeWaiting NodeState = "waiting for a configuration"
-	// NodeUnready is one that boots or goes down.
+	// NodeUnready is booting or shutting down.
 	NodeUnready NodeState = "not ready"
-	// NodeUnhealthy is one that runs, and lacks something that it needs to serve. So does one whose etcd elects another leader, for a moment.
+	// NodeUnhealthy is running but lacks something that it needs to serve, which briefly includes etcd leader elections.
 	NodeUnhealthy NodeState = "not healthy"
-	// NodeReady is one that does all that its configuration says.
+	// NodeReady is running everything in its config.
 	NodeReady NodeState = "ready"
-	// NodeDestroyed is a machine that is gone for good.
+	// NodeDestroyed is permanently gone.
 	NodeDestroyed NodeState = "destroyed"
 )
 
-// State looks at the machine itself: no call is made, and nothing is noted.
+// State inspects the machine directly, without making or recording a call.
 func (n *Node) State() NodeState {
 	n.mu.Lock()
 	on, gone, b := n.on, n.gone, n.boot
@@ -56,13 +56,13 @@ func (n *Node) State() NodeState {
 	return NodeReady
 }
 
-// ControlPlane tells whether the machine runs with the configuration of a control-plane node.
+// ControlPlane reports whether the machine runs a control-plane config.
 func (n *Node) ControlPlane() bool {
 	b := n.current()
 	return b != nil && b.config() != nil && b.config().controlPlane()
 }
 
-// EtcdRuns tells whether the node's etcd member serves.
+// EtcdRuns reports whether the node's etcd member is serving.
 func (n *Node) EtcdRuns() bool {
 	etcd := n.member()
 	return etcd != nil && etcd.running()
@@ -70,15 +70,15 @@ func (n *Node) EtcdRuns() bool {
 
 // EtcdView is what one etcd member knows.
 type EtcdView struct {
-	// MemberID is the member's own, Leader the one that it follows, zero without one.
+	// MemberID is the member's own ID, and Leader its leader's, or zero if there is none.
 	MemberID, Leader uint64
-	// Learner is a member without a vote.
+	// Learner is true for a non-voting member.
 	Learner bool
-	// Members are those of its cluster. A learner is not asked for them.
+	// Members lists the cluster's members. It is not queried on a learner.
 	Members []*machine.EtcdMember
 }
 
-// AskEtcd asks the node's own etcd member, and not through the Talos API: it is no call of a caller, and nothing is noted.
+// AskEtcd queries the node's etcd member directly. It bypasses the Talos API, so no call is recorded.
 func (n *Node) AskEtcd(ctx context.Context) (EtcdView, error) {
 	etcd := n.member()
 	if etcd == nil || !etcd.running() {

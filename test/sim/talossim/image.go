@@ -21,8 +21,8 @@ type osImage struct {
 
 var schematicID = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// parseImage reads what an installer image is from its reference: the tag is the version, and a path element of 64
-// hexadecimal digits the schematic, as the image factory has it.
+// parseImage parses an installer image reference in the Image Factory's format: the tag is the version, and a path element of 64
+// hexadecimal digits is the schematic.
 func parseImage(ref string) (osImage, error) {
 	name, _, _ := strings.Cut(ref, "@")
 	i := strings.LastIndex(name, ":")
@@ -44,10 +44,10 @@ func parseImage(ref string) (osImage, error) {
 
 // disk is what a machine keeps when it is off.
 type disk struct {
-	// slots are the two boot entries; next is the one that the boot loader takes. An empty slot has no reference.
+	// slots are the two boot entries, and next is the boot loader's default. An empty slot has no reference.
 	slots [2]osImage
 	next  int
-	// fallback is the entry to go back to if the next boot fails, as an upgrade leaves it; -1 for none.
+	// fallback is the entry that an upgrade leaves for reverting a failed boot, or -1.
 	fallback int
 	// staged is an image that the next boot installs before it boots again.
 	staged *osImage
@@ -56,12 +56,12 @@ type disk struct {
 	// config is the machine configuration of the next boot.
 	config []byte
 	meta   map[uint32][]byte
-	// partitions are those of all disks of the machine.
+	// partitions lists the partitions of all the machine's disks.
 	partitions []partition
 }
 
-// install writes an image into the entry that is not the default, and makes it the default. What the default was before
-// is what a failed boot goes back to. A second install before the reboot therefore overwrites the entry that runs.
+// install writes an image to the non-default entry and makes it the default. A failed boot reverts to the previous default. A second
+// install before the reboot therefore overwrites the running entry.
 func (d *disk) install(image osImage) {
 	old := d.next
 	d.next = 1 - old
@@ -80,7 +80,7 @@ func (d *disk) revert() error {
 	return nil
 }
 
-// wipe is what a reset of the system disk leaves: of all of it, or of the partitions with these labels.
+// wipe resets the whole system disk, or only the partitions with these labels.
 func (d *disk) wipe(all bool, labels map[string]bool, system string) {
 	if all || labels[constants.StatePartitionLabel] {
 		d.config = nil
@@ -94,12 +94,12 @@ func (d *disk) wipe(all bool, labels map[string]bool, system string) {
 	d.drop(func(p partition) bool { return p.disk == system && (all || labels[p.volume]) })
 }
 
-// wipeDevice removes what is on a disk or a partition, and the partition itself if it is to be dropped.
+// wipeDevice erases a disk or a partition, and optionally drops the partition.
 func (d *disk) wipeDevice(name string, drop bool) {
 	d.drop(func(p partition) bool { return p.disk == name || drop && p.device() == name })
 	for i, p := range d.partitions {
 		if p.device() == name {
-			// An empty partition without a label is what is left.
+			// An empty, unlabeled partition remains.
 			d.partitions[i] = partition{disk: p.disk, index: p.index, size: p.size, uuid: p.uuid}
 		}
 	}

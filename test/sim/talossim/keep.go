@@ -16,11 +16,11 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
 
-// machineFile is in a node's directory what the machine is, and what is on its disk: beside the data of its etcd member. It has the
-// machine configuration, and so secrets.
+// machineFile stores a machine's identity and disk in the node's directory, next to its etcd data. It includes the machine config, and
+// therefore secrets.
 const machineFile = "machine.json"
 
-// kept is what a machine is to another process that goes on with it.
+// kept is the stored state from which another process restores a machine.
 type kept struct {
 	Options       NodeOptions
 	Address, UUID string
@@ -49,8 +49,8 @@ type keptPartition struct {
 	UUID         string
 }
 
-// writeDown writes down what the machine is now, if the world's options say so and something has changed since. When the world has been
-// closed, which a machine notices as a power failure, it stays as it was.
+// writeDown stores the machine's state if Options.Keep is set and it has changed. Closing the World acts as a power failure, and leaves the
+// stored state unchanged.
 func (n *Node) writeDown() {
 	w := n.world
 	w.mu.Lock()
@@ -97,7 +97,7 @@ func (n *Node) kept() (content []byte, gone bool, err error) {
 	return content, n.gone, err
 }
 
-// writeWhole writes a file so that it is the old one or the new one whenever the process ends.
+// writeWhole replaces a file atomically.
 func writeWhole(path string, content []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -106,9 +106,8 @@ func writeWhole(path string, content []byte) error {
 	return errors.Join(os.WriteFile(part, content, 0o600), os.Rename(part, path))
 }
 
-// Restore makes the machine of that name that an earlier process has left in Options.Dir, with what is on its disk, at its address. It boots,
-// as after a power failure, if it was on; one that does not is there all the same, with an error. It is nil if there is none with that
-// provider ID.
+// Restore recreates the named machine that an earlier process left in Options.Dir, with its disk and address. If it was on, it boots as
+// after a power failure; if that fails, the machine is returned with an error. The result is nil if no machine has that provider ID.
 func (w *World) Restore(ctx context.Context, name, providerID string) (*Node, error) {
 	content, err := os.ReadFile(filepath.Join(w.options.Dir, name, machineFile))
 	if errors.Is(err, os.ErrNotExist) {
@@ -183,7 +182,7 @@ func (d *disk) restore(k keptDisk) error {
 	return errors.Join(errs...)
 }
 
-// Configured tells whether the machine has a configuration, on its disk or from its platform.
+// Configured reports whether the machine has a config, on its disk or from its platform.
 func (n *Node) Configured() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

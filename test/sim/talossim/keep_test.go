@@ -16,9 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// TestKeep ends a world and goes on with another one on the same directory: machines are what they were, where they were, and have booted
-// once more if they were on.
-func TestKeep(t *testing.T) {
+// Restored machines keep their state and addresses, and those that were powered on boot once more.
+func TestMachinesAreRestoredInANewWorld(t *testing.T) {
 	t.Parallel()
 
 	options := talossim.Options{Keep: true, Dir: t.TempDir()}
@@ -64,7 +63,7 @@ func TestKeep(t *testing.T) {
 	_, err = after.Restore(s.ctx, "on", "p://on")
 	s.Expect(err).To(MatchError(ContainSubstring("has the machine already")))
 
-	// A new machine of a name that was there before begins with an empty disk, and is not the one of before.
+	// A new machine that reuses a name is a different machine, with an empty disk.
 	third := talossim.ForTest(t, options)
 	another, err := third.Restore(s.ctx, "on", "p://another")
 	s.Expect(err).NotTo(HaveOccurred())
@@ -74,7 +73,7 @@ func TestKeep(t *testing.T) {
 	s.Expect(err).NotTo(HaveOccurred())
 	s.Expect(filepath.Join(options.Dir, "on")).NotTo(BeADirectory())
 
-	// What is half written is told, and not taken for nothing.
+	// A half-written file is an error, not an absent machine.
 	s.Expect(os.WriteFile(filepath.Join(options.Dir, "off", "machine.json"), []byte("{"), 0o600)).To(Succeed())
 	_, err = third.Restore(s.ctx, "off", "p://off")
 	s.Expect(err).To(MatchError(ContainSubstring("machine off: machine.json:")))

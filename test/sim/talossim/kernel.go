@@ -3,15 +3,37 @@
 package talossim
 
 import (
-	"net/netip"
+	"maps"
 	"slices"
-
-	"github.com/siderolabs/talos/pkg/machinery/constants"
-	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
+	"strings"
 )
 
-// clientAddress is the source address of every connection to a simulated node.
-var clientAddress = netip.MustParseAddr("127.0.0.1")
+// kubeletSysctls are the kernel parameters that the kubelet requires, with the values that they have by default on Talos.
+// Source: Kubernetes, pkg/kubelet/cm/container_manager_linux.go, setupKernelTunables.
+var kubeletSysctls = map[string]string{
+	"vm/overcommit_memory": "1", "vm/panic_on_oom": "0", "kernel/panic": "10", "kernel/panic_on_oops": "1",
+	"kernel/keys/root_maxkeys": "1000000", "kernel/keys/root_maxbytes": "25000000",
+}
+
+// sysctls returns the kernel parameters by their paths below /proc/sys.
+func (c *nodeConfig) sysctls() map[string]string {
+	all := maps.Clone(kubeletSysctls)
+	for name, value := range c.SysctlConfig() {
+		all[strings.ReplaceAll(name, ".", "/")] = value
+	}
+	return all
+}
+
+// wrongSysctl returns a kernel parameter that keeps the kubelet from starting, or "".
+func (c *nodeConfig) wrongSysctl() string {
+	actual := c.sysctls()
+	for _, name := range slices.Sorted(maps.Keys(kubeletSysctls)) {
+		if actual[name] != kubeletSysctls[name] {
+			return name
+		}
+	}
+	return ""
+}
 
 // configureKernel applies a config's firewall and loads its kernel modules. config is nil in maintenance mode.
 func (b *boot) configureKernel(config *nodeConfig) {
@@ -26,21 +48,4 @@ func (b *boot) configureKernel(config *nodeConfig) {
 			b.modules = append(b.modules, module.Name())
 		}
 	}
-}
-
-// allowsTalosAPI evaluates the ingress firewall for a new connection. Under the default action block, a rule accepts the sources that it
-// lists; under accept, it drops all others. Source: Talos, internal/app/machined/pkg/controllers/network/nftables_chain_config.go.
-func (c *nodeConfig) allowsTalosAPI() bool {
-	coversPort := func(ports [2]uint16) bool { return ports[0] <= constants.ApidPort && constants.ApidPort <= ports[1] }
-	coversClient := func(subnet netip.Prefix) bool { return subnet.Contains(clientAddress) }
-	byDefault := c.NetworkRules().DefaultAction() == nethelpers.DefaultActionAccept
-	for _, rule := range c.NetworkRules().Rules() {
-		if rule.Protocol() != nethelpers.ProtocolTCP || !slices.ContainsFunc(rule.PortRanges(), coversPort) {
-			continue
-		}
-		if listed := slices.ContainsFunc(rule.Subnets(), coversClient) && !slices.ContainsFunc(rule.ExceptSubnets(), coversClient); listed != byDefault {
-			return listed
-		}
-	}
-	return byDefault
 }

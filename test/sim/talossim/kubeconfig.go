@@ -16,7 +16,7 @@ import (
 
 const adminValidity = time.Hour
 
-// adminKubeconfig is an administrator's access to the cluster, signed by the cluster's authority.
+// adminKubeconfig returns an admin kubeconfig signed by the cluster's CA.
 func adminKubeconfig(c *nodeConfig) ([]byte, error) {
 	ca := c.K8sAPIServerCAConfig()
 	if ca == nil || ca.IssuingCA() == nil || c.K8sClusterConfig() == nil {
@@ -52,7 +52,7 @@ func signClient(authority *x509.CertificateAuthority, user string, groups ...str
 	return pair, nil
 }
 
-// kubeconfig writes the access of one user.
+// kubeconfig returns a kubeconfig for one user.
 func kubeconfig(cluster, server, user string, ca []byte, pair *x509.KeyPair) ([]byte, error) {
 	name := user + "@" + cluster
 	config := clientcmdapi.NewConfig()

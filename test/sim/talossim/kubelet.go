@@ -25,16 +25,16 @@ import (
 )
 
 const (
-	// kubeletTick is how often the stand-in looks at its pods, and tries again what failed.
+	// kubeletTick is how often the fake kubelet syncs its pods and retries failures.
 	kubeletTick = 500 * time.Millisecond
-	// kubeletStatus is how often it updates its status, as a kubelet does. It renews its lease sooner than a kubelet's 10 seconds,
+	// kubeletStatus is how often the fake kubelet updates its Node's status. It renews its lease sooner than a real kubelet's 10 seconds,
 	// because the managers' timeouts are shortened too.
 	kubeletStatus = 10 * time.Second
 	kubeletLease  = 3 * time.Second
 )
 
-// kubelet stands in for a node's kubelet: it registers the Node with what the configuration says and the API server lets
-// it, keeps its status and lease, says of the pods on the node that they run, and ends those that are deleted. No container runs.
+// kubelet is a fake kubelet. It registers the Node with the configured settings that the API server allows, maintains its status and lease,
+// reports the node's pods as running, and terminates deleted ones. No container runs.
 type kubelet struct {
 	boot   *boot
 	config *nodeConfig
@@ -43,15 +43,15 @@ type kubelet struct {
 	nodes  coreclient.NodeInterface
 	pods   func(namespace string) coreclient.PodInterface
 	leases coordinationclient.LeaseInterface
-	// admin is the control plane's own access, by which Talos sets labels that a kubelet may not.
+	// admin is the control plane's client, with which Talos sets labels that a kubelet may not.
 	admin coreclient.NodeInterface
-	// cloud is the access of the platform's cloud controller manager.
+	// cloud is the client of the platform's cloud controller manager.
 	cloud coreclient.NodeInterface
 
 	renewed, leased time.Time
 }
 
-// runKubelet lives as long as the boot. A change of the configuration starts the kubelet again, with what it says then.
+// runKubelet runs for the whole boot, and restarts the kubelet when its config changes.
 func (b *boot) runKubelet() {
 	ticker := time.NewTicker(kubeletTick)
 	defer ticker.Stop()
@@ -94,7 +94,7 @@ func (b *boot) newKubelet() (*kubelet, error) {
 	if err != nil {
 		return nil, err
 	}
-	// KubePrism, which is on by default, has the kubelet reach any API server.
+	// KubePrism, which is on by default, lets the kubelet reach any API server.
 	server := c.K8sClusterConfig().ClusterEndpoint().String()
 	if b.runningPods()[k8s.APIServerID].serving {
 		server = "https://" + c.serverAddress(b.node.address)
@@ -137,7 +137,7 @@ func kubernetesClients(ca *x509.CertificateAuthority, server, user, group string
 	return core, coordination, err
 }
 
-// register creates the Node, or takes the one that is there, and brings it up to date.
+// register creates or adopts the Node, and updates it.
 func (k *kubelet) register(ctx context.Context) error {
 	_, err := k.nodes.Create(ctx, k.wanted(), metav1.CreateOptions{})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
@@ -153,7 +153,7 @@ func (k *kubelet) register(ctx context.Context) error {
 	return k.initialize(ctx)
 }
 
-// hasRegistered tells whether the kubelet has registered the Node in this boot.
+// hasRegistered reports whether the kubelet has registered the Node in this boot.
 func (b *boot) hasRegistered() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -163,8 +163,7 @@ func (b *boot) hasRegistered() bool {
 // uninitializedTaint is what the kubelet of a node with an external cloud provider registers with.
 const uninitializedTaint = "node.cloudprovider.kubernetes.io/uninitialized"
 
-// initialize does what a platform's cloud controller manager does with a Node that has come: it sets the provider ID, which
-// is there for life, and takes away the taint that waits for that.
+// initialize acts as the cloud controller manager for a new Node: it sets the immutable provider ID and removes the uninitialized taint.
 func (k *kubelet) initialize(ctx context.Context) error {
 	id := k.boot.node.options.ProviderID
 	if id == "" {
@@ -186,15 +185,15 @@ func (k *kubelet) initialize(ctx context.Context) error {
 	return err
 }
 
-// managedAttachAnnotation is on the Node of a kubelet that leaves it to the attach-detach controller to attach volumes, as is the default.
+// managedAttachAnnotation marks a Node whose volumes the attach-detach controller attaches, which is the default.
 const managedAttachAnnotation = "volumes.kubernetes.io/controller-managed-attach-detach"
 
-// wanted is the Node that a kubelet would create.
+// wanted returns the Node that a kubelet would register.
 func (k *kubelet) wanted() *corev1.Node {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: k.name, Labels: map[string]string{
 		corev1.LabelHostname: k.name, corev1.LabelOSStable: "linux", corev1.LabelArchStable: runtime.GOARCH,
 	}, Annotations: map[string]string{
-		// Without it, the attach-detach controller would leave the node's volumes to the kubelet.
+		// Without this annotation, the attach-detach controller would leave the node's volumes to the kubelet.
 		managedAttachAnnotation: "true",
 	}}}
 	args := k.config.K8sKubeletConfig().ExtraArgs()
@@ -219,7 +218,7 @@ func (k *kubelet) wanted() *corev1.Node {
 	return node
 }
 
-// updateStatus writes what the machine is now.
+// updateStatus writes the machine's current state to the Node.
 func (k *kubelet) updateStatus(ctx context.Context) error {
 	node, err := k.nodes.Get(ctx, k.name, metav1.GetOptions{})
 	if err != nil {
@@ -248,7 +247,7 @@ func (k *kubelet) updateStatus(ctx context.Context) error {
 	return nil
 }
 
-// conditions are those that a kubelet reports.
+// conditions returns the Node conditions that a kubelet reports.
 func (k *kubelet) conditions(before []corev1.NodeCondition, now metav1.Time) []corev1.NodeCondition {
 	ready := corev1.ConditionTrue
 	if k.boot.nodeNotReady() {
@@ -256,7 +255,7 @@ func (k *kubelet) conditions(before []corev1.NodeCondition, now metav1.Time) []c
 	}
 	conditions := []corev1.NodeCondition{
 		{Type: corev1.NodeMemoryPressure, Status: corev1.ConditionFalse},
-		{Type: corev1.NodeDiskPressure, Status: corev1.ConditionFalse},
+		{Type: corev1.NodeDiskPressure, Status: corev1.ConditionStatus(boolWord(k.config.diskPressure()))},
 		{Type: corev1.NodePIDPressure, Status: corev1.ConditionFalse},
 		{Type: corev1.NodeReady, Status: ready},
 	}
@@ -279,13 +278,13 @@ func (k *kubelet) conditions(before []corev1.NodeCondition, now metav1.Time) []c
 	return conditions
 }
 
-// tick does what is due. What fails is tried again at the next.
+// tick runs the work that is due. The next tick retries failures.
 func (k *kubelet) tick(ctx context.Context) {
 	k.syncPods(ctx)
 	if err := k.boot.node.LabelError(); err != nil && !apierrors.IsForbidden(err) {
 		k.own(ctx)
 	}
-	// An API in memory has no leases.
+	// The in-memory API has no leases.
 	if k.boot.node.world.memory == nil && time.Since(k.leased) >= kubeletLease && k.renewLease(ctx) == nil {
 		k.leased = time.Now()
 	}
@@ -311,8 +310,7 @@ func (k *kubelet) renewLease(ctx context.Context) error {
 	return err
 }
 
-// syncPods says that the pods of the node run, lets go of those that are being deleted, as a kubelet does when their containers have
-// ended, and shows the static pods.
+// syncPods marks the node's pods as running, completes the deletion of terminating ones, and mirrors the static pods.
 func (k *kubelet) syncPods(ctx context.Context) {
 	list, err := k.pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + k.name})
 	if err != nil {
@@ -329,12 +327,14 @@ func (k *kubelet) syncPods(ctx context.Context) {
 			mirrored[pod.Name] = &pod
 		case pod.Status.Phase == corev1.PodPending:
 			k.showRunning(ctx, &pod)
+		case pod.Status.Phase == corev1.PodRunning && k.config.diskPressure():
+			k.evictForPressure(ctx, &pod)
 		}
 	}
 	k.mirror(ctx, mirrored)
 }
 
-// showRunning says that a pod's containers have started and are ready. What fails is tried again at the next tick.
+// showRunning marks a pod's containers as started and ready. The next tick retries failures.
 func (k *kubelet) showRunning(ctx context.Context, pod *corev1.Pod) {
 	if slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return k.boot.pullForPod(c.Image) != nil }) {
 		return

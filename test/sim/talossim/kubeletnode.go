@@ -17,10 +17,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// own sets the configured labels and annotations, and takes away those that it has set before and that the configuration
-// no longer has: as the administrator on a control-plane node, as the node itself on a worker, whom the API server forbids
-// some. Talos logs a refusal and goes on, and so does the stand-in, in LabelError. Source: Talos,
-// internal/app/machined/pkg/controllers/k8s, NodeApplyController.
+// own sets the configured labels and annotations, and removes those that it set earlier and are no longer configured. A control-plane node
+// acts as admin; a worker acts as itself, and the API server forbids it some labels. Like Talos, the fake kubelet continues after a
+// rejection, and records it in LabelError. Source: Talos, internal/app/machined/pkg/controllers/k8s, NodeApplyController.
 func (k *kubelet) own(ctx context.Context) {
 	n := k.boot.node
 	labels, annotations := k.boot.nodeLabels(k.config)
@@ -57,7 +56,7 @@ func (k *kubelet) apply(ctx context.Context, labels, annotations map[string]stri
 	return err
 }
 
-// withRemoved adds to what is to be set, as null, what was set before. An annotation of the Node lists that.
+// withRemoved adds a null for each key that was set earlier and is no longer wanted. A Node annotation lists the earlier keys.
 func withRemoved(wanted map[string]string, node *corev1.Node, listedIn string) map[string]any {
 	all := stringMap(wanted)
 	var before []string
@@ -72,7 +71,7 @@ func withRemoved(wanted map[string]string, node *corev1.Node, listedIn string) m
 	return all
 }
 
-// see takes note of the Node.
+// see records the latest state of the Kubernetes Node.
 func (b *boot) see(node *corev1.Node) {
 	seen := &k8s.NodeStatusSpec{
 		Nodename: node.Name, Unschedulable: node.Spec.Unschedulable,
@@ -94,8 +93,7 @@ func (b *boot) see(node *corev1.Node) {
 	b.publish()
 }
 
-// mirror shows the static pods that run as pods of the API server, as a kubelet does, with the versions that Talos gives
-// them. A pod that changed is another pod.
+// mirror creates mirror pods for the running static pods, with Talos' version annotations. A changed pod is replaced.
 func (k *kubelet) mirror(ctx context.Context, shown map[string]*corev1.Pod) {
 	running := k.boot.runningPods()
 	for _, id := range slices.Sorted(maps.Keys(running)) {
@@ -151,7 +149,7 @@ func (k *kubelet) createMirror(ctx context.Context, name string, p pod) (*corev1
 	return created, err
 }
 
-// showReadiness keeps the status of a mirror pod. What fails is tried again at the next tick.
+// showReadiness updates a mirror pod's status. The next tick retries failures.
 func (k *kubelet) showReadiness(ctx context.Context, mirrored *corev1.Pod, p pod) {
 	condition := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionStatus(boolWord(p.ready))}
 	container := corev1.ContainerStatus{Name: p.id, Image: p.image, Ready: p.ready, ContainerID: p.containerURL(), RestartCount: int32(p.restarts)}

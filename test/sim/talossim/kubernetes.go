@@ -23,23 +23,24 @@ import (
 	netutils "k8s.io/utils/net"
 	"sigs.k8s.io/yaml"
 
-	"github.com/maesh-dev/ichor/test/framework/process"
+	"github.com/maesh-dev/ichor/internal/process"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// controlPlane is the Kubernetes of one control-plane node. At full fidelity that is an API server, and on one node of the cluster a
-// controller manager; else an API server in memory. It is made of the machine configuration alone. The scheduler, and the controller
-// managers that do not lead, are pods on paper.
+// controlPlane is the Kubernetes control plane of one node, built only from the machine config. At full fidelity it is an API server, plus
+// a controller manager on one node of the cluster; otherwise it is an in-memory API server. The scheduler and the non-leading controller
+// managers exist only as pod objects.
 type controlPlane struct {
 	node   *Node
 	config *nodeConfig
 	dir    string
 
-	// changed tells that there may be something to do, leads that this node is to run the controller manager.
+	// changed signals possible work, and leads signals that this node must run the controller manager.
 	changed signal
 	leads   atomic.Bool
 
-	// fetched are the pods that the kubelet last fetched, for config. changeSeen is since when the node has had another config.
+	// fetched are the static pods that the kubelet last fetched, and config is their machine config. changeSeen is when the node got a
+	// different one.
 	fetched    []component
 	changeSeen time.Time
 
@@ -47,7 +48,7 @@ type controlPlane struct {
 	runs      map[string]*run
 }
 
-// running is a component that runs: a process, or a server in memory.
+// running is a running component: a process or an in-memory server.
 type running interface {
 	Stop() error
 	Kill() error
@@ -86,7 +87,7 @@ func (p *controlPlane) begin(ctx context.Context, id string) error {
 
 func (p *controlPlane) end(id string) {
 	if proc := p.processes[id]; proc != nil {
-		// One that had ended by itself is being replaced anyway.
+		// An exit error is irrelevant, because the process is being replaced anyway.
 		_ = proc.Stop()
 	}
 	delete(p.processes, id)
@@ -101,7 +102,7 @@ func (c *nodeConfig) serverAddress(address string) string {
 	return net.JoinHostPort(address, strconv.Itoa(port))
 }
 
-// startAPIServer runs a kube-apiserver with what the configuration says, beside the node's own etcd member.
+// startAPIServer runs a kube-apiserver with the configured settings, against the node's own etcd member.
 func (p *controlPlane) startAPIServer(ctx context.Context) error {
 	path, err := toolPath(ctx, tools.KubeAPIServer)
 	if err != nil {
@@ -155,7 +156,8 @@ func (p *controlPlane) apiServerArgs() (map[string][]string, error) {
 		"client-ca-file": {p.file("ca.crt")}, "tls-cert-file": {p.file("apiserver.crt")}, "tls-private-key-file": {p.file("apiserver.key")},
 		"service-account-key-file":         {p.file("service-account.pub")},
 		"service-account-signing-key-file": {p.file("service-account.key")},
-		"service-account-issuer":           {c.K8sServiceAccountConfig().IssuerURL()},
+		"service-account-issuer":           append([]string{c.K8sServiceAccountConfig().IssuerURL()}, c.K8sServiceAccountConfig().AcceptedIssuers()...),
+		"api-audiences":                    c.K8sServiceAccountConfig().APIAudiences(),
 		"service-cluster-ip-range":         {strings.Join(ranges, ",")},
 		"requestheader-client-ca-file":     {p.file("aggregator-ca.crt")},
 		"requestheader-allowed-names":      {"front-proxy-client"},
@@ -163,12 +165,15 @@ func (p *controlPlane) apiServerArgs() (map[string][]string, error) {
 		"requestheader-extra-headers-prefix": {"X-Remote-Extra-"}, "requestheader-group-headers": {"X-Remote-Group"},
 		"requestheader-username-headers": {"X-Remote-User"},
 		"enable-bootstrap-token-auth":    {"true"}, "allow-privileged": {"true"}, "profiling": {"false"},
-		// A loopback address is no endpoint for the kubernetes Service, and no pod runs that would use it.
+		// A loopback address is not a valid endpoint for the kubernetes Service, and no pod would use it.
 		"endpoint-reconciler-type": {"none"},
 		"audit-policy-file":        {p.file("audit-policy.yaml")}, "audit-log-path": {p.node.world.auditLog(p.node)},
 		"audit-log-maxage": {"30"}, "audit-log-maxbackup": {"10"}, "audit-log-maxsize": {"100"},
 	}
 	maps.Copy(args, ownArgs(k8s.APIServerID))
+	if !c.authorizesNodes() {
+		args["authorization-mode"] = []string{"RBAC"}
+	}
 	if err := p.writeAuditPolicy(); err != nil {
 		return nil, err
 	}
@@ -181,9 +186,20 @@ func (p *controlPlane) apiServerArgs() (map[string][]string, error) {
 	return args, nil
 }
 
+// authorizesNodes reports whether the API server has the Node authorizer, which Talos adds only to a legacy config.
+// Source: Talos, internal/app/machined/pkg/controllers/k8s/control_plane.go.
+func (c *nodeConfig) authorizesNodes() bool {
+	for _, authorizer := range c.K8sAuthorizerConfigs() {
+		if authorizer.Type() == "Node" {
+			return true
+		}
+	}
+	return c.K8sAPIServerConfig().InjectDefaultAuthorizers()
+}
+
 func (p *controlPlane) file(name string) string { return filepath.Join(p.dir, name) }
 
-// writeAuditPolicy writes what the configuration says; Talos' own says that of every request it is noted who made it.
+// writeAuditPolicy writes the configured audit policy. Talos' default logs the metadata of every request.
 func (p *controlPlane) writeAuditPolicy() error {
 	content, err := yaml.Marshal(p.config.K8sAuditPolicyConfig().Configuration())
 	if err != nil {
@@ -236,7 +252,7 @@ func (p *controlPlane) writeAPIServerFiles(serviceRange string) error {
 	)
 }
 
-// serverNames are the names and addresses that the API server's certificate is for.
+// serverNames returns the names and addresses that the API server's certificate is for.
 func (p *controlPlane) serverNames(service net.IP) (names, addresses []string) {
 	c := p.config
 	names = []string{
@@ -309,13 +325,13 @@ func (p *controlPlane) startControllerManager(ctx context.Context) error {
 
 func (p *controlPlane) stop() {
 	for _, proc := range p.processes {
-		// The power is off: how a component takes it is no news.
+		// The power is off, so exit errors are irrelevant.
 		_ = proc.Kill()
 	}
 	p.processes = map[string]running{}
 }
 
-// ready returns a check that a URL answers with success.
+// ready returns a check that a URL responds with success.
 func ready(url string, ca []byte, pair *x509.KeyPair) func(context.Context) error {
 	roots := stdx509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)

@@ -18,7 +18,7 @@ import (
 // ofNodes finds goroutines that a world or a server of its nodes started.
 var ofNodes = regexp.MustCompile(`test/sim/talossim\.\(|grpc\.\(\*Server\)`)
 
-// leftovers are the goroutines of nodes that run.
+// leftovers returns the nodes' goroutines that are still running.
 func leftovers() []string {
 	buffer := make([]byte, 1<<20)
 	for n := len(buffer); n == len(buffer); {
@@ -35,9 +35,8 @@ func leftovers() []string {
 	return found
 }
 
-// TestNothingIsLeft ends a world in the middle of everything: open streams, calls that were passed on, a node that does not
-// answer, an upgrade that goes on, a configuration that is tried.
-func TestNothingIsLeft(t *testing.T) {
+// The simulation is closed with open streams, proxied calls, an unresponsive node, a running upgrade and a config in try mode.
+func TestCloseLeaksNoGoroutines(t *testing.T) {
 	s := newSubject(t, subjectOptions{worker: true, controlPlanes: 3})
 	events(s, client.WithTailEvents(-1))
 	c, ctx := throughControlPlane(s, role.Admin)

@@ -11,14 +11,14 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// lifecycleService answers the calls of LifecycleService, which came with Talos 1.13.
+// lifecycleService implements LifecycleService, which was added in Talos 1.13.
 type lifecycleService struct {
 	machine.UnimplementedLifecycleServiceServer
 
 	boot *boot
 }
 
-// Install is for a machine that runs from a medium. One whose disk has a system says so.
+// Install is for a machine booted from a medium. It reports if the disk already has a system.
 func (s *lifecycleService) Install(*machine.LifecycleServiceInstallRequest, machine.LifecycleService_InstallServer) error {
 	n := s.boot.node
 	n.mu.Lock()
@@ -30,9 +30,9 @@ func (s *lifecycleService) Install(*machine.LifecycleServiceInstallRequest, mach
 	return status.Error(codes.Unimplemented, "a simulated machine is installed by its configuration")
 }
 
-// Upgrade installs an image that was pulled into the boot entry that is not the default. The node goes on as it was: no
-// drain, no reboot, no look at etcd. The installer ends in its own time, whether the caller listens or not; what it ends
-// with is told in the stream and is no error of the call. Source: Talos, internal/app/lifecycle.
+// Upgrade installs a pulled image into the non-default boot entry. The node keeps running: there is no drain, reboot or etcd check. The
+// installer finishes even if the caller disconnects, and its exit code is sent in the stream, not as an error. Source: Talos,
+// internal/app/lifecycle.
 func (s *lifecycleService) Upgrade(request *machine.LifecycleServiceUpgradeRequest, stream machine.LifecycleService_UpgradeServer) error {
 	b, n := s.boot, s.boot.node
 	if !b.installing.TryLock() {
@@ -54,7 +54,7 @@ func (s *lifecycleService) Upgrade(request *machine.LifecycleServiceUpgradeReque
 		return status.Errorf(codes.Internal, "upgrade failed: %v", err)
 	}
 	send := func(progress *machine.LifecycleServiceInstallProgress) {
-		// A caller who went away misses the rest.
+		// Ignore the error of a caller that has disconnected: the installer continues.
 		_ = stream.Send(&machine.LifecycleServiceUpgradeResponse{Progress: progress})
 	}
 	say := func(format string, args ...any) {

@@ -9,6 +9,7 @@ import (
 	"context"
 	stdx509 "crypto/x509"
 	"errors"
+	"fmt"
 	"runtime"
 
 	"github.com/siderolabs/crypto/x509"
@@ -23,7 +24,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// machineService answers the calls of MachineService. What is not here answers Unimplemented.
+// machineService implements MachineService. Other methods return Unimplemented.
 type machineService struct {
 	machine.UnimplementedMachineServiceServer
 
@@ -69,7 +70,7 @@ func (b *boot) mustBeConfigured(what string) error {
 	return nil
 }
 
-// mustBeControlPlane is what a call answers that only control-plane nodes have. Source: Talos, internal/app/internal/machinehelper,
+// mustBeControlPlane returns the error that a worker gives for a control-plane call. Source: Talos, internal/app/internal/machinehelper,
 // CheckControlplane.
 func (b *boot) mustBeControlPlane(api string) error {
 	switch c := b.config(); {
@@ -82,7 +83,7 @@ func (b *boot) mustBeControlPlane(api string) error {
 	}
 }
 
-// Kubeconfig is an administrator's, as a compressed archive of one file.
+// Kubeconfig streams an admin kubeconfig as a compressed archive of one file.
 func (s *machineService) Kubeconfig(_ *emptypb.Empty, stream machine.MachineService_KubeconfigServer) error {
 	if err := s.boot.mustBeControlPlane("kubeconfig"); err != nil {
 		return err
@@ -110,7 +111,7 @@ func (s *machineService) Kubeconfig(_ *emptypb.Empty, stream machine.MachineServ
 	return stream.Send(&common.Data{Bytes: buffer.Bytes()})
 }
 
-// GenerateClientConfiguration signs a certificate with the roles that are asked for.
+// GenerateClientConfiguration signs a certificate with the requested roles.
 func (s *machineService) GenerateClientConfiguration(_ context.Context, request *machine.GenerateClientConfigurationRequest) (*machine.GenerateClientConfigurationResponse, error) {
 	if err := s.boot.mustBeControlPlane("generate client configuration"); err != nil {
 		return nil, err
@@ -119,7 +120,7 @@ func (s *machineService) GenerateClientConfiguration(_ context.Context, request 
 		return nil, status.Error(codes.InvalidArgument, "crt_ttl should be positive")
 	}
 	c := s.boot.config()
-	roles, _ := role.Parse(request.GetRoles()) // those of a later Talos stay
+	roles, _ := role.Parse(request.GetRoles()) // roles of a later Talos are kept
 	if roles.Empty() {
 		return nil, errors.New("at least one role is required")
 	}
@@ -145,7 +146,7 @@ func (s *machineService) GenerateClientConfiguration(_ context.Context, request 
 	}}}, nil
 }
 
-// timeService answers the calls of TimeService.
+// timeService implements TimeService.
 type timeService struct {
 	timeapi.UnimplementedTimeServiceServer
 
@@ -157,6 +158,9 @@ func (s *timeService) Time(context.Context, *emptypb.Empty) (*timeapi.TimeRespon
 }
 
 func (s *timeService) TimeCheck(_ context.Context, request *timeapi.TimeRequest) (*timeapi.TimeResponse, error) {
+	if err := s.boot.node.dial(s.boot.config(), request.GetServer()); err != nil {
+		return nil, fmt.Errorf("error querying NTP server %q: %w", request.GetServer(), err)
+	}
 	return s.answer(request.GetServer())
 }
 

@@ -18,7 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// workloadManifest is Talos' template for a component, reduced to its identity and image. The arguments are kind, name, label and image.
+// workloadManifest is Talos' template for a component, reduced to its identity, image and volumes. The arguments are kind, name,
+// label, image and volumes.
 const workloadManifest = `
 apiVersion: v1
 kind: ServiceAccount
@@ -35,7 +36,24 @@ spec:
       serviceAccountName: %[2]s
       tolerations: [{operator: Exists}]
       containers: [{name: %[2]s, image: %[4]q}]
+      volumes: [%[5]s]
 `
+
+// The ConfigMaps with the API server's address for kube-proxy, and with Flannel's backend. Flannel itself is left out.
+const (
+	kubeconfigManifest = `
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: kubeconfig-in-cluster, namespace: kube-system}
+data: {kubeconfig: '{apiVersion: v1, clusters: [{name: local, cluster: {server: %q}}]}'}
+`
+	flannelManifest = `
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: kube-flannel-cfg, namespace: kube-system}
+data: {net-conf.json: '{"Backend": {"Type": %q, "Port": %d}}'}
+`
+)
 
 // manifests returns the bootstrap manifests of a control-plane node. Source: Talos, internal/app/machined/pkg/controllers/k8s/manifest.go.
 func (c *nodeConfig) manifests() []*k8s.Manifest {
@@ -54,11 +72,20 @@ func (c *nodeConfig) manifests() []*k8s.Manifest {
 		}
 		all = append(all, manifest)
 	}
+	server := c.K8sClusterConfig().ClusterEndpoint().String()
+	if prism := c.K8sKubePrismConfig(); prism != nil {
+		server = fmt.Sprint("https://127.0.0.1:", prism.Port())
+	}
+	add("11-kube-config-in-cluster", fmt.Sprintf(kubeconfigManifest, server))
+	if flannel := c.K8sFlannelCNIConfig(); flannel != nil {
+		add("05-flannel", fmt.Sprintf(flannelManifest, flannel.BackendType(), flannel.BackendPort().ValueOrZero()))
+	}
 	if proxy := c.K8sProxyConfig(); proxy != nil && proxy.Enabled() {
-		add("10-kube-proxy", fmt.Sprintf(workloadManifest, "DaemonSet", "kube-proxy", "kube-proxy", proxy.Image()))
+		add("10-kube-proxy", fmt.Sprintf(workloadManifest, "DaemonSet", "kube-proxy", "kube-proxy", proxy.Image(),
+			"{name: kubeconfig, configMap: {name: kubeconfig-in-cluster}}"))
 	}
 	if dns := c.K8sCoreDNSConfig(); dns != nil && dns.Enabled() {
-		add("11-core-dns", fmt.Sprintf(workloadManifest, "Deployment", "coredns", "kube-dns", dns.Image()))
+		add("11-core-dns", fmt.Sprintf(workloadManifest, "Deployment", "coredns", "kube-dns", dns.Image(), ""))
 	}
 	for _, inline := range c.K8sInlineManifestConfigs() {
 		add("99-"+inline.Name(), inline.Contents())

@@ -29,15 +29,15 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 )
 
-// memory is the Kubernetes of light clusters: for each cluster the API of Cluster API's in-memory provider, and what of the controller
-// manager a Machine's health depends on. It has Nodes, Pods, and the other kinds that Cluster API needs. It has no leases, no
-// authorization but that a client has a certificate of the cluster, no admission, no server-side apply, no evictions and no garbage
-// collection: a scenario that wants those is one of full fidelity.
+// memory is the Kubernetes of light clusters: for each cluster, the API of Cluster API's in-memory provider, plus the controller manager
+// behavior that Machine health depends on. It has Nodes, Pods and the other kinds that Cluster API needs. It has no leases, admission,
+// server-side apply, evictions or garbage collection, and any client with a cluster certificate is authorized. Scenarios that need more use
+// full fidelity.
 type memory struct {
 	manager inmemoryruntime.Manager
 	cancel  context.CancelFunc
 	tasks   sync.WaitGroup
-	// grace is the node life-cycle controller's.
+	// grace is the node lifecycle controller's grace period.
 	grace time.Duration
 
 	mu       sync.Mutex
@@ -48,7 +48,7 @@ const (
 	nodeMonitorPeriod = time.Second
 	nodeMonitorGrace  = 50 * time.Second
 
-	// memoryServerHeader bounds how long a client may take to say what it wants.
+	// memoryServerHeader is the timeout for reading a request's headers.
 	memoryServerHeader = 10 * time.Second
 )
 
@@ -75,21 +75,21 @@ func (m *memory) close() {
 	m.tasks.Wait()
 }
 
-// handler is the API of a cluster. It is there from the first time on.
+// handler returns a cluster's API, creating it on first use.
 func (m *memory) handler(cluster string) http.Handler {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if known := m.handlers[cluster]; known != nil {
 		return known
 	}
-	group := hex.EncodeToString([]byte(cluster)) // it is a label of metrics
+	group := hex.EncodeToString([]byte(cluster)) // used as a metric label
 	m.manager.AddResourceGroup(group)
 	upstream := api.NewAPIServerHandler(m.manager, logr.Discard(), func(string) (string, error) { return group, nil })
 	m.handlers[cluster] = withPersistentVolumes(upstream, m.manager.GetResourceGroup(group).GetClient())
 	return m.handlers[cluster]
 }
 
-// groups are the names that the clusters have in the API's store.
+// groups returns the clusters' names in the API's store.
 func (m *memory) groups() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -100,7 +100,7 @@ func (m *memory) groups() []string {
 	return all
 }
 
-// monitorNodes makes the conditions of Nodes unknown whose kubelets have not been heard of, as the node life-cycle controller does.
+// monitorNodes sets a Node's conditions to Unknown when its kubelet stops reporting, as the node lifecycle controller does.
 func (m *memory) monitorNodes(ctx context.Context) {
 	ticker := time.NewTicker(nodeMonitorPeriod)
 	defer ticker.Stop()
@@ -140,7 +140,7 @@ func (m *memory) monitor(ctx context.Context, group string) {
 			lost = true
 		}
 		if lost {
-			_ = c.Update(ctx, node) // somebody else was first: the next time
+			_ = c.Update(ctx, node) // on a conflict, the next round retries
 		}
 	}
 }
@@ -155,10 +155,10 @@ func (s *memoryServer) Ended() bool { return s.ended.Load() }
 
 func (s *memoryServer) Kill() error { return s.server.Close() }
 
-// Stop is as sudden as Kill: a client cannot tell them apart, and watches would keep a graceful end waiting.
+// Stop is as abrupt as Kill: clients cannot tell the difference, and watches would block a graceful shutdown.
 func (s *memoryServer) Stop() error { return s.Kill() }
 
-// startMemoryServer begins to serve the cluster's API at the node's address, with a certificate that the configuration has the authority for.
+// startMemoryServer serves the cluster's API at the node's address, with a certificate from the config's CA.
 func (p *controlPlane) startMemoryServer(ctx context.Context) error {
 	config, err := p.memoryTLS()
 	if err != nil {
@@ -180,7 +180,7 @@ func (p *controlPlane) startMemoryServer(ctx context.Context) error {
 	return nil
 }
 
-// etcdServes is an error while the node's etcd member does not run or has no quorum.
+// etcdServes returns an error while the node's etcd member is down or has no quorum.
 func (p *controlPlane) etcdServes(ctx context.Context) error {
 	member := p.node.member()
 	if member == nil || !member.running() {
@@ -190,7 +190,7 @@ func (p *controlPlane) etcdServes(ctx context.Context) error {
 	return err
 }
 
-// memoryHandler adds to the API what it lacks: its health, the subresource status, and that nothing is answered without etcd.
+// memoryHandler adds what the in-memory API lacks: health endpoints, the status subresource, and failing while etcd is unavailable.
 func (p *controlPlane) memoryHandler() http.Handler {
 	handler := p.node.world.memory.handler(p.node.etcdKey)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -208,7 +208,7 @@ func (p *controlPlane) memoryHandler() http.Handler {
 	})
 }
 
-// memoryTLS is the server's certificate, and who may ask.
+// memoryTLS returns the serving certificate and the client authentication settings.
 func (p *controlPlane) memoryTLS() (*tls.Config, error) {
 	c := p.config
 	services := c.K8sNetworkConfig().ServiceCIDRs()

@@ -23,17 +23,17 @@ import (
 )
 
 const (
-	// memoryGrace is longer than two periods of a kubelet, so that a heartbeat may be late, and short for a test.
+	// memoryGrace is short for tests, but longer than two kubelet periods, so that a heartbeat can be late.
 	memoryGrace = 25 * time.Second
 
-	// memoryPatience bounds each wait for something that must happen, and memoryTimeout the whole.
-	memoryPatience = 3 * time.Minute
-	memoryTimeout  = 8 * time.Minute
+	// memoryWait is the timeout for each wait, and memoryTimeout for the whole test.
+	memoryWait    = 3 * time.Minute
+	memoryTimeout = 8 * time.Minute
 )
 
-// A light cluster with a Kubernetes in memory has Nodes that come, are lost with the power of their machines, and an API that is there for
-// those whom the cluster's authority vouches for while etcd has a quorum.
-func TestKubernetesInMemory(t *testing.T) {
+// Nodes register, and become unknown when their machines lose power. The API serves clients with a cluster certificate while etcd has
+// quorum.
+func TestInMemoryKubernetesTracksNodesAndQuorum(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
@@ -75,7 +75,7 @@ func TestKubernetesInMemory(t *testing.T) {
 			g.Expect(n.Failure()).NotTo(HaveOccurred())
 			g.Expect(status(g, n.Name())).To(Equal(corev1.ConditionTrue), n.Name())
 		}
-	}, memoryPatience, "100ms").Should(Succeed())
+	}, memoryWait, "100ms").Should(Succeed())
 
 	s.Eventually(func(g Gomega) {
 		worker, err := kubernetes.Nodes().Get(ctx, "w1", metav1.GetOptions{})
@@ -83,30 +83,30 @@ func TestKubernetesInMemory(t *testing.T) {
 		g.Expect(worker.Labels).To(HaveKeyWithValue("example.com/disk", "fast"))
 		g.Expect(worker.Spec.ProviderID).To(Equal("sim:///w1"))
 		g.Expect(worker.Status.NodeInfo.BootID).To(Equal(world.Nodes()[3].BootID()))
-	}, memoryPatience, "100ms").Should(Succeed())
+	}, memoryWait, "100ms").Should(Succeed())
 	s.Eventually(func(g Gomega) {
 		list, err := kubernetes.Pods("kube-system").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=cp1"})
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(list.Items).To(ContainElement(HaveField("Name", "kube-apiserver-cp1")))
-	}, memoryPatience, "100ms").Should(Succeed())
+	}, memoryWait, "100ms").Should(Succeed())
 
-	// Whom nobody vouches for.
-	stranger, err := coreclient.NewForConfig(&rest.Config{Host: config.Host, TLSClientConfig: rest.TLSClientConfig{CAData: config.CAData}})
+	// Try a client without a cluster certificate.
+	anonymous, err := coreclient.NewForConfig(&rest.Config{Host: config.Host, TLSClientConfig: rest.TLSClientConfig{CAData: config.CAData}})
 	s.Expect(err).NotTo(HaveOccurred())
 	s.Eventually(func() error {
-		_, err := stranger.Nodes().List(ctx, metav1.ListOptions{})
+		_, err := anonymous.Nodes().List(ctx, metav1.ListOptions{})
 
 		return err // The connection may be closed before the client has read why.
-	}, memoryPatience, "100ms").Should(MatchError(ContainSubstring("certificate required")))
+	}, memoryWait, "100ms").Should(MatchError(ContainSubstring("certificate required")))
 
-	// A machine without power is missed, and comes back.
+	// A machine loses power, its Node becomes unknown, and it comes back.
 	off := world.Nodes()[3]
 	off.PowerOff()
-	s.Eventually(status, memoryPatience, "200ms").WithArguments("w1").Should(Equal(corev1.ConditionUnknown))
+	s.Eventually(status, memoryWait, "200ms").WithArguments("w1").Should(Equal(corev1.ConditionUnknown))
 	s.Expect(off.PowerOn(ctx)).To(Succeed())
-	s.Eventually(status, memoryPatience, "100ms").WithArguments("w1").Should(Equal(corev1.ConditionTrue))
+	s.Eventually(status, memoryWait, "100ms").WithArguments("w1").Should(Equal(corev1.ConditionTrue))
 
-	// Two of three are off: etcd agrees on nothing, and Talos takes the API server away.
+	// With two of three control-plane machines off, etcd loses quorum and Talos stops the API server.
 	s.nodes[1].PowerOff()
 	s.nodes[2].PowerOff()
 	direct := rest.CopyConfig(config)
@@ -118,5 +118,5 @@ func TestKubernetesInMemory(t *testing.T) {
 	s.Eventually(func() error {
 		_, err := first.Nodes().List(ctx, metav1.ListOptions{})
 		return err
-	}, memoryPatience, "100ms").Should(MatchError(ContainSubstring("connection refused")))
+	}, memoryWait, "100ms").Should(MatchError(ContainSubstring("connection refused")))
 }

@@ -26,20 +26,20 @@ import (
 // DefaultImage is what a node boots when its options name no image.
 const DefaultImage = "ghcr.io/siderolabs/installer:v1.14.1"
 
-// NodeOptions describe a machine.
+// NodeOptions describe a simulated machine.
 type NodeOptions struct {
-	// Name is the hostname that the platform gives the machine. The configuration may say another.
+	// Name is the hostname that the platform gives the machine. The config can override it.
 	Name string
 
 	// Image is the Talos that the machine starts with, as an installer image: its tag is the version (1.12 to 1.14), and
 	// a schematic's ID in it gives the system extensions. Default: DefaultImage.
 	Image string
 
-	// Blank is a machine with an empty disk that is booted from a medium. A configuration makes it install what the
-	// configuration names, and reboot. Without it, the machine runs a disk image.
+	// Blank is a machine with an empty disk, booted from a medium. Given a config, it installs the configured image and reboots. Otherwise
+	// the machine runs a disk image.
 	Blank bool
 
-	// Metal is a machine whose configuration must have install instructions. Without it, it is a cloud's.
+	// Metal is a bare-metal machine, whose config must have install settings. Otherwise it is a cloud machine.
 	Metal bool
 
 	// Container is a node in container mode. Only its platform name and its power calls are modeled.
@@ -48,16 +48,15 @@ type NodeOptions struct {
 	// UKI is a machine that boots a unified kernel image with systemd-boot. Without it, the boot loader is GRUB.
 	UKI bool
 
-	// ProviderID is the ID by which the machine's platform knows it. The platform's cloud controller manager, which stands
-	// in the world of full fidelity, writes it into the Node if the kubelet has registered it without one. Empty: there is
-	// no such manager.
+	// ProviderID is the machine's ID on its platform. At full fidelity, a fake cloud controller manager writes it to a Node that registered
+	// without one. If it is empty, there is no such manager.
 	ProviderID string
 
-	// Disks are the machine's, the system's first. Default: one of 20 GiB.
+	// Disks lists the machine's disks, with the system disk first. Default: one of 20 GiB.
 	Disks []Disk
 }
 
-// Node is a simulated machine and the Talos node on it. Its methods may be called from several goroutines.
+// Node is a simulated machine and the Talos node on it. It is safe for concurrent use.
 type Node struct {
 	// persisted is true once a config was stored during this boot. Only then does the persistent config resource exist. Source: Talos,
 	// internal/app/machined/pkg/controllers/config, AcquireController.
@@ -72,35 +71,35 @@ type Node struct {
 	gate    *gate
 	uuid    string
 
-	// keeping is held while the machine is written down, keptLast is what was.
+	// keeping is held while the machine's state is stored, and keptLast is the last stored state.
 	keeping  sync.Mutex
 	keptLast []byte
 
-	// power is held while the machine boots or stops.
+	// power is a lock that is held while the machine boots or stops.
 	power sync.Mutex
-	// background are what runs beside calls and ends with the machine.
+	// background tracks the tasks that run outside calls and end with the machine.
 	background sync.WaitGroup
 
-	mu       sync.Mutex
-	disk     disk
-	userData []byte
-	boot     *boot // nil when off
-	boots    int
-	on       bool
-	gone     bool
-	etcd     etcdMember
-	etcdKey  string
-	faults   Faults
-	traps    []trap
-	calls    []Call
-	lookers  []func(ctx context.Context, method string, request any)
-	images   map[imageKey]*storedImage
+	mu        sync.Mutex
+	disk      disk
+	userData  []byte
+	boot      *boot // nil when off
+	boots     int
+	on        bool
+	gone      bool
+	etcd      etcdMember
+	etcdKey   string
+	faults    Faults
+	traps     []trap
+	calls     []Call
+	observers []func(ctx context.Context, method string, request any)
+	images    map[imageKey]*storedImage
 	// etcdVersion is the etcd release of the last boot, and etcdStorage the minor version of the data on disk.
 	etcdVersion semver.Version
 	etcdStorage uint64
 	// snapshot is the etcd snapshot uploaded for recovery.
 	snapshot []byte
-	// labelError is why the API server refused labels.
+	// labelError is why the API server rejected labels.
 	labelError error
 	failure    error
 	bootError  error
@@ -124,25 +123,24 @@ func newNode(w *World, h host, options NodeOptions) (*Node, error) {
 	}, nil
 }
 
-// Name is the machine's.
+// Name returns the machine's name.
 func (n *Node) Name() string { return n.options.Name }
 
-// Address is the machine's only address; its API listens on port 50000 of it.
+// Address returns the machine's only address; its API listens on port 50000 of it.
 func (n *Node) Address() string { return n.address }
 
-// UUID is the machine's SMBIOS UUID.
+// UUID returns the machine's SMBIOS UUID.
 func (n *Node) UUID() string { return n.uuid }
 
-// SetUserData sets what the platform hands to a machine that has no configuration on its disk.
+// SetUserData sets the user data for a machine that has no config on its disk.
 func (n *Node) SetUserData(config []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.userData = bytes.Clone(config)
 }
 
-// PowerOn boots the machine and returns when the node has booted: its API listens, in maintenance mode if it has no
-// configuration that it accepts, or it is a worker that waits for a control-plane node to sign its certificate. A
-// machine that is on is left alone.
+// PowerOn boots the machine and returns once its API listens, in maintenance mode if it has no valid config. For a worker it also returns
+// while it waits for a control-plane node to sign its certificate. A running machine is left alone.
 func (n *Node) PowerOn(ctx context.Context) error {
 	n.power.Lock()
 	defer n.power.Unlock()
@@ -161,8 +159,8 @@ func (n *Node) PowerOn(ctx context.Context) error {
 	return n.start(ctx)
 }
 
-// Destroy takes the machine away for good, with its disk and its address. What its cluster knows of it stays there: an etcd
-// member that was not removed before is one that never answers again.
+// Destroy permanently removes the machine, its disk and its address. Its cluster is not told, so an etcd member that was not removed stays
+// unreachable forever.
 func (n *Node) Destroy() error {
 	n.mu.Lock()
 	n.gone = true
@@ -181,10 +179,10 @@ func (n *Node) Destroy() error {
 	return err
 }
 
-// dir holds what the components of full fidelity write.
+// dir returns the directory for the files of full-fidelity components.
 func (n *Node) dir() string { return filepath.Join(n.world.options.Dir, n.options.Name) }
 
-// PowerOff cuts the machine's power: connections die, nothing is told to anyone.
+// PowerOff cuts the machine's power. Connections drop without notice.
 func (n *Node) PowerOff() {
 	n.mu.Lock()
 	was := n.on
@@ -236,12 +234,12 @@ func (n *Node) halt() {
 		n.world.releaseManager(b)
 	}
 	if etcd != nil {
-		// What was being started when the power went.
+		// Stop anything that was starting when the power was cut.
 		etcd.stop()
 	}
 }
 
-// current is the boot that runs, or nil.
+// current returns the state of the node's current boot, or nil if it is off.
 func (n *Node) current() *boot {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -249,18 +247,17 @@ func (n *Node) current() *boot {
 }
 
 const (
-	// lastWords is how long a node that goes down tells those who watch it what it does.
+	// lastWords is how long a node that is going down keeps streaming events.
 	lastWords = time.Second
-	// drainBound is how long it lets calls end after that.
+	// drainBound is how long a node that is going down waits for calls to finish.
 	drainBound = time.Second
 )
 
-// leaveFor ends this boot in an orderly way after the call that asks for it was answered, and then does what is next. If the
-// way there fails, the boot goes on.
+// leaveFor ends this boot gracefully after the requesting call has returned, and then runs next. If the shutdown fails, the boot continues.
 func (n *Node) leaveFor(b *boot, stage func(*boot) error, next func(context.Context) error) {
 	n.background.Go(func() {
 		if stage(b) != nil {
-			return // it is in the node's events
+			return // reported in the node's events
 		}
 		b.endPods()
 		stopped := make(chan struct{})
@@ -280,20 +277,20 @@ func (n *Node) leaveFor(b *boot, stage func(*boot) error, next func(context.Cont
 		n.power.Lock()
 		defer n.power.Unlock()
 		if n.current() != b {
-			return // the power went meanwhile
+			return // the power was cut in the meantime
 		}
 		n.halt()
 		n.mu.Lock()
 		on := n.on
 		n.mu.Unlock()
 		if on {
-			// A boot that fails is seen in BootError.
+			// Ignore the error: BootError reports a failed boot.
 			_ = next(context.Background())
 		}
 	})
 }
 
-// crash is what a trap does: the power goes and comes back.
+// crash power-cycles the node for an injected fault.
 func (n *Node) crash(b *boot) {
 	n.gate.stop()
 	n.background.Go(func() {
@@ -312,7 +309,7 @@ func (n *Node) crash(b *boot) {
 	})
 }
 
-// refresh shows what changed beside the node in its own state.
+// refresh republishes the node's state after an external change.
 func (n *Node) refresh() {
 	if b := n.current(); b != nil {
 		b.publish()
@@ -320,7 +317,7 @@ func (n *Node) refresh() {
 	}
 }
 
-// On tells whether the machine is on. It is so while it boots, also in vain.
+// On reports whether the machine is powered on, including during a failing boot.
 func (n *Node) On() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -334,7 +331,7 @@ func (n *Node) BootError() error {
 	return n.bootError
 }
 
-// BootID is the ID of the boot that runs, or empty.
+// BootID returns the current boot's ID, or an empty string.
 func (n *Node) BootID() string {
 	if b := n.current(); b != nil {
 		return b.id
@@ -349,7 +346,7 @@ func (n *Node) Boots() int {
 	return n.boots
 }
 
-// Version is the Talos version that runs, such as v1.14.1, or empty.
+// Version returns the running Talos version, such as v1.14.1, or an empty string.
 func (n *Node) Version() string {
 	if b := n.current(); b != nil {
 		return b.image.version.String()
@@ -357,11 +354,19 @@ func (n *Node) Version() string {
 	return ""
 }
 
-// Config is the machine configuration that the disk holds.
+// Config returns the machine configuration that the disk holds.
 func (n *Node) Config() []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return bytes.Clone(n.disk.config)
+}
+
+// ActiveConfig returns the config that the node runs, which in try mode is not the stored one.
+func (n *Node) ActiveConfig() []byte {
+	if b := n.current(); b != nil && b.config() != nil {
+		return bytes.Clone(b.config().raw)
+	}
+	return nil
 }
 
 // BootConfig returns the config that the node booted with. It governs the settings that Talos reads only at boot, such as machine.files,
@@ -373,7 +378,7 @@ func (n *Node) BootConfig() []byte {
 	return nil
 }
 
-// Maintenance tells whether the node runs in maintenance mode, and why if it was given a configuration that it refused.
+// Maintenance reports whether the node is in maintenance mode, and the error if it rejected a config.
 func (n *Node) Maintenance() (bool, error) {
 	b := n.current()
 	if b == nil {
@@ -382,7 +387,7 @@ func (n *Node) Maintenance() (bool, error) {
 	return b.config() == nil, b.refused
 }
 
-// fail remembers that a component of full fidelity did not start. One that the end of the boot stopped is no failure.
+// fail records that a full-fidelity component did not start, unless the end of the boot stopped it.
 func (n *Node) fail(err error) {
 	if b := n.current(); b == nil || b.ctx.Err() != nil {
 		return
@@ -402,19 +407,19 @@ func (n *Node) Failure() error {
 	return n.failure
 }
 
-// LabelError is why the API server did not take the node's labels, as it refuses a worker's node-role labels; nil if it did.
+// LabelError returns why the API server rejected the node's labels, such as a worker's node-role labels, or nil.
 func (n *Node) LabelError() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.labelError
 }
 
-// imageMatches tells whether a fault that names an image is about this one.
+// imageMatches reports whether a fault's image pattern matches this image.
 func imageMatches(image osImage, suffix string) bool {
 	return suffix != "" && (strings.HasSuffix(image.ref, suffix) || image.schematic == suffix)
 }
 
-// hasImage tells whether the image can be pulled.
+// hasImage reports whether the image can be pulled.
 func (w *World) hasImage(ref string) bool {
 	return !slices.Contains(w.options.MissingImages, ref)
 }

@@ -22,19 +22,19 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// orphanDirectory is set for the process that TestLostProcessLeavesNothing starts of itself: where its machines write.
+// orphanDirectory is set for the child process of TestKilledTestLeavesNoProcesses, and names its machines' directory.
 const orphanDirectory = "ICHOR_TALOSSIM_TEST_DIRECTORY"
 
-// TestLostProcessLeavesNothing ends a test that has machines of full fidelity in ways in which nobody closes their world.
-func TestLostProcessLeavesNothing(t *testing.T) {
+// A test process with real etcd members and API servers dies in several ways, without closing its simulation.
+func TestKilledTestLeavesNoProcesses(t *testing.T) {
 	tier.OnlyLong(t)
 
 	if dir := os.Getenv(orphanDirectory); dir != "" {
-		panicWhenTold(t, dir)
+		panicOnRequest(t, dir)
 	}
 	tests := map[string]struct {
 		end  func(g *WithT, child *exec.Cmd, input io.Writer)
-		said string
+		exit string
 	}{
 		"killed": {func(g *WithT, child *exec.Cmd, _ io.Writer) { g.Expect(child.Process.Kill()).To(Succeed()) }, "killed"},
 		"panics": {func(g *WithT, _ *exec.Cmd, input io.Writer) {
@@ -46,7 +46,7 @@ func TestLostProcessLeavesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
 			dir := t.TempDir()
-			child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestLostProcessLeavesNothing$")
+			child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestKilledTestLeavesNoProcesses$")
 			child.Env = append(os.Environ(), orphanDirectory+"="+dir)
 			input, err := child.StdinPipe()
 			g.Expect(err).NotTo(HaveOccurred())
@@ -54,14 +54,14 @@ func TestLostProcessLeavesNothing(t *testing.T) {
 			g.Eventually(func() ([]string, error) { return programsOf(dir) }, fullWait, "200ms").
 				Should(Equal([]string{"etcd", "kube-apiserver", "kube-controller-manager"}))
 			tt.end(g, child, input)
-			g.Expect(child.Wait()).To(MatchError(ContainSubstring(tt.said)))
+			g.Expect(child.Wait()).To(MatchError(ContainSubstring(tt.exit)))
 			g.Eventually(func() ([]string, error) { return programsOf(dir) }, wait, "50ms").Should(BeEmpty())
 		})
 	}
 }
 
-// panicWhenTold is a test that does so while a control-plane machine runs.
-func panicWhenTold(t *testing.T, dir string) {
+// panicOnRequest runs a control-plane machine and panics on request.
+func panicOnRequest(t *testing.T, dir string) {
 	world := talossim.ForTest(t, talossim.Options{Full: true, Dir: dir})
 	s := &subject{WithT: NewWithT(t), ctx: t.Context(), world: world}
 	endpoint, err := world.NewEndpoint("6443")
@@ -73,7 +73,7 @@ func panicWhenTold(t *testing.T, dir string) {
 	panic("as a test does that has a fault")
 }
 
-// programsOf are the processes whose arguments name a directory.
+// programsOf returns the processes whose arguments name a directory.
 func programsOf(dir string) ([]string, error) {
 	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {
@@ -83,7 +83,7 @@ func programsOf(dir string) ([]string, error) {
 	for _, file := range files {
 		content, err := os.ReadFile(file)
 		if err != nil {
-			continue // The process has ended since.
+			continue // The process has exited.
 		}
 		program, arguments, _ := strings.Cut(string(content), "\x00")
 		if strings.Contains(arguments, dir) {

@@ -12,8 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// A machine that is destroyed is off for good, and nobody is at its address any more.
-func TestDestroy(t *testing.T) {
+func TestDestroyedMachineStaysOffAndUnreachable(t *testing.T) {
 	g := NewWithT(t)
 	world := talossim.ForTest(t, talossim.Options{})
 
@@ -41,8 +40,7 @@ func TestDestroy(t *testing.T) {
 	g.Expect(again.BootID()).NotTo(BeEmpty())
 }
 
-// A machine that does not boot says so until one boot succeeds.
-func TestBootError(t *testing.T) {
+func TestBootErrorLastsUntilABootSucceeds(t *testing.T) {
 	g := NewWithT(t)
 	world := talossim.ForTest(t, talossim.Options{})
 
@@ -58,8 +56,7 @@ func TestBootError(t *testing.T) {
 	g.Expect(n.BootError()).NotTo(HaveOccurred())
 }
 
-// An endpoint comes back where it was.
-func TestEndpointAt(t *testing.T) {
+func TestEndpointCanRestartAtTheSameAddress(t *testing.T) {
 	g := NewWithT(t)
 	world := talossim.ForTest(t, talossim.Options{})
 

@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// leave ends the boot after the call is answered, by a sequence that an actor asked for. What fails before the services
-// are stopped ends the sequence, and the node reboots. Nothing comes of it while another sequence runs that this one may not take over:
-// the caller is answered all the same, and only the events tell. Source: Talos, v1alpha1 controller, Run, and its priority lock.
+// leave ends the boot with the requested sequence, after the call has returned. A failure before the services stop ends the sequence, and
+// the node reboots. If a sequence is running that this one may not take over, nothing happens: the call still succeeds, and only the events
+// show it. Source: Talos, v1alpha1 controller, Run, and its priority lock.
 func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func(context.Context) error) (actor string) {
 	actor = newActor()
 	ctx, free := b.takeOver(s)
@@ -31,7 +31,7 @@ func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func
 		if first != nil {
 			err := first(ctx)
 			if ctx.Err() != nil {
-				return ctx.Err() // another goes on with the node, or its power went
+				return ctx.Err() // another sequence took over, or the power was cut
 			}
 			if err != nil {
 				b.end(actor, s, err)
@@ -56,8 +56,8 @@ func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func
 	return actor
 }
 
-// takeOver makes a sequence the one that runs, in place of one that it may end; it says whether it may. The context ends with the boot, or when
-// another takes over.
+// takeOver makes a reboot, shutdown or reset sequence the running one, preempting another if Talos allows it, and reports whether it
+// succeeded. The context ends with the boot or the next takeover.
 func (b *boot) takeOver(s sequence) (ctx context.Context, free bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -72,13 +72,13 @@ func (b *boot) takeOver(s sequence) (ctx context.Context, free bool) {
 	return ctx, true
 }
 
-// leaving is the sequence by which a boot ends.
+// leaving is the reboot, shutdown or reset sequence that ends a boot.
 type leaving struct {
 	name string
 	end  context.CancelFunc
 }
 
-// takenOver are by a sequence those that it may end. Source: Talos, internal/app/machined/pkg/runtime, CanTakeOver.
+// takenOver maps each sequence to those that it may preempt. Source: Talos, internal/app/machined/pkg/runtime, CanTakeOver.
 var takenOver = map[string][]string{rebootSequence.name: {rebootSequence.name, resetSequence.name}}
 
 // stopWorkloads stops pods, the kubelet and etcd. The Talos API stays up. Source: Talos, v1alpha1 sequencer, StopServicesEphemeral.
@@ -116,7 +116,7 @@ func (s *machineService) Shutdown(_ context.Context, request *machine.ShutdownRe
 	return &machine.ShutdownResponse{Messages: []*machine.Shutdown{{ActorId: actor}}}, nil
 }
 
-// turnOff is the end of a shutdown.
+// turnOff powers the machine off at the end of a shutdown.
 func (n *Node) turnOff(context.Context) error {
 	n.mu.Lock()
 	n.on = false
@@ -143,13 +143,13 @@ func (s *machineService) Rollback(context.Context, *machine.RollbackRequest) (*m
 	return &machine.RollbackResponse{Messages: []*machine.Rollback{{}}}, nil
 }
 
-// MetaWrite sets a key of the META partition. What an installer has written there since the boot, the way back from a
-// system that does not boot, is lost by it: machined writes what it read when it booted.
+// MetaWrite sets a key in the META partition. Machined writes back what it read at boot, so this loses the upgrade fallback that an
+// installer has written since.
 func (s *machineService) MetaWrite(_ context.Context, request *machine.MetaWriteRequest) (*machine.MetaWriteResponse, error) {
 	return &machine.MetaWriteResponse{Messages: []*machine.MetaWrite{{}}}, s.boot.setMeta(request.GetKey(), request.GetValue())
 }
 
-// MetaDelete removes a key of the META partition; the same care as for MetaWrite.
+// MetaDelete removes a key from the META partition, with the same side effect as MetaWrite.
 func (s *machineService) MetaDelete(_ context.Context, request *machine.MetaDeleteRequest) (*machine.MetaDeleteResponse, error) {
 	n := s.boot.node
 	n.mu.Lock()

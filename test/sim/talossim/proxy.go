@@ -29,20 +29,19 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 )
 
-// What one node tells another when it passes a call on. Source: Talos, pkg/grpc/middleware/authz and
-// internal/app/apid/pkg/backend.
+// Metadata that a node adds to a proxied call. Source: Talos, pkg/grpc/middleware/authz and internal/app/apid/pkg/backend.
 const (
-	// roleKey has the roles of the one who called first.
+	// roleKey holds the original caller's roles.
 	roleKey = "talos-role"
-	// passedOnKey says that the call has found its node.
+	// passedOnKey marks a call that has reached its target node.
 	passedOnKey = "proxyfrom"
 )
 
-// manyServices are those whose calls may go to several nodes at once. Source: Talos, internal/app/apid/pkg/director.
+// manyServices are the gRPC services whose calls may go to several nodes at once. Source: Talos, internal/app/apid/pkg/director.
 var manyServices = []string{"machine.MachineService", "cluster.ClusterService", "storage.StorageService", "time.TimeService"}
 
-// route says to which nodes a call is to be passed on, none for this one, and whether the answer is that of many. Only a
-// control-plane node passes calls on, since only it has a certificate to speak for others; it dials itself like any other.
+// route returns the nodes to proxy a call to, or none for a local call, and whether the response aggregates several. Only a control-plane
+// node proxies, because only it has an impersonator certificate. It dials itself like any other node.
 func (b *boot) route(ctx context.Context, method string) (targets []string, many bool, err error) {
 	sent, _ := metadata.FromIncomingContext(ctx)
 	if len(sent.Get(passedOnKey)) > 0 {
@@ -81,7 +80,7 @@ func (b *boot) isLocal(target string) bool {
 	return target == b.node.address
 }
 
-// connections are those of a node to others.
+// connections holds a node's connections to other nodes.
 type connections struct {
 	mu     sync.Mutex
 	conns  map[string]*grpc.ClientConn
@@ -120,7 +119,7 @@ func (b *boot) connect(target string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// clientTLS is what the node shows to another: a certificate that lets it speak for its callers.
+// clientTLS returns the node's client certificate, which lets it impersonate its callers.
 func (b *boot) clientTLS() (*tls.Config, error) {
 	config := b.config()
 	if config == nil || config.Machine().Security().IssuingCA() == nil {
@@ -146,7 +145,7 @@ func (b *boot) clientTLS() (*tls.Config, error) {
 	}, nil
 }
 
-// close ends all connections and lets none come.
+// close closes all connections and prevents new ones.
 func (c *connections) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -157,7 +156,7 @@ func (c *connections) close() {
 	c.conns = nil
 }
 
-// resolve finds the address of a node by its name; what is no name is an address.
+// resolve returns the address of the named node. Any other string is treated as an address.
 func (w *World) resolve(target string) string {
 	for _, n := range w.Nodes() {
 		b := n.current()
@@ -168,7 +167,7 @@ func (w *World) resolve(target string) string {
 	return target
 }
 
-// dial reaches the nodes of the world and nothing else.
+// dial connects only to simulated nodes.
 func (w *World) dial(ctx context.Context, address string) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(address)
 	if !slices.ContainsFunc(w.Nodes(), func(n *Node) bool { return n.address == host }) {
@@ -182,7 +181,7 @@ func passedOn(ctx context.Context, roles role.Set) context.Context {
 	return metadata.NewOutgoingContext(ctx, metadata.MD{roleKey: roles.Strings(), passedOnKey: []string{"apid"}})
 }
 
-// method is what the registry knows of a call.
+// method returns the registry's descriptor for a call.
 type method struct {
 	protoreflect.MethodDescriptor
 
@@ -209,7 +208,7 @@ func describe(full string) (method, error) {
 	return m, nil
 }
 
-// forward passes a call on to one node. What that node answers comes back unchanged.
+// forward proxies a call to one node and returns its response unchanged.
 func (b *boot) forward(ctx context.Context, target, full string, roles role.Set, request any) (proto.Message, error) {
 	m, err := describe(full)
 	if err != nil {
@@ -226,8 +225,7 @@ func (b *boot) forward(ctx context.Context, target, full string, roles role.Set,
 	return answer, nil
 }
 
-// forwardMany passes a call on to several nodes. The answer has a message of each, with the node's name; an error is a
-// message too.
+// forwardMany proxies a call to several nodes. The response has one message per node, with the node's name and any error.
 func (b *boot) forwardMany(ctx context.Context, targets []string, full string, roles role.Set, request any) (proto.Message, error) {
 	m, err := describe(full)
 	if err != nil {
@@ -261,7 +259,7 @@ func (b *boot) forwardMany(ctx context.Context, targets []string, full string, r
 	return merged.Interface(), nil
 }
 
-// mark says which node a message is of, and what went wrong there.
+// mark adds the responding node's name and error to a proxied response.
 func mark(message protoreflect.Message, target string, err error) {
 	field := message.Descriptor().Fields().ByName("metadata")
 	if field == nil {
@@ -274,7 +272,7 @@ func mark(message protoreflect.Message, target string, err error) {
 	message.Set(field, protoreflect.ValueOfMessage(of.ProtoReflect()))
 }
 
-// forwardStream passes a stream on, in both directions.
+// forwardStream proxies a stream in both directions.
 func (b *boot) forwardStream(stream grpc.ServerStream, targets []string, many bool, full string, roles role.Set) error {
 	m, err := describe(full)
 	if err != nil {
@@ -323,7 +321,7 @@ func (b *boot) forwardStream(stream grpc.ServerStream, targets []string, many bo
 	return errors.Join(errs...)
 }
 
-// passRequests gives every node what the caller sends. It ends with the caller's stream.
+// passRequests copies the caller's messages to every node until the caller's stream ends.
 func passRequests(from grpc.ServerStream, to []grpc.ClientStream, m method, cancel context.CancelFunc) {
 	for {
 		message := m.in.New().Interface()
@@ -333,7 +331,7 @@ func passRequests(from grpc.ServerStream, to []grpc.ClientStream, m method, canc
 			return
 		}
 		for _, upstream := range to {
-			// An error shows where the answers are read.
+			// Errors surface when the responses are read.
 			switch {
 			case upstream == nil:
 			case err != nil:

@@ -10,9 +10,9 @@ import (
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 )
 
-// booted ends the sequence of the boot, unless another has begun. It ends when all services are up: a control-plane node is
-// booting for as long as it waits for its etcd to be bootstrapped, and any node while the service of an extension waits, or its kubelet is not healthy. See Elapse
-// for the timeout. Source: Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
+// booted ends the boot sequence once all services are up, unless another sequence has begun. A control-plane node keeps booting until its
+// etcd is bootstrapped, and any node while an extension's service waits or its kubelet is unhealthy. See Elapse for the timeout. Source:
+// Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
 func (b *boot) booted() {
 	b.mu.Lock()
 	b.started = true
@@ -20,7 +20,7 @@ func (b *boot) booted() {
 	b.publish()
 }
 
-// seeBooted tells whether the boot ends now, since all services are up that it has started.
+// seeBooted reports whether the boot finishes now, because all its services are up.
 func (b *boot) seeBooted() bool {
 	for _, s := range b.services() {
 		if s.state != "Finished" && (!s.running || !s.healthy) {
@@ -36,7 +36,7 @@ func (b *boot) seeBooted() bool {
 	return true
 }
 
-// unmet are the conditions that keep the node from being ready. Source of the names: Talos,
+// unmet returns the conditions that keep the node from being ready. Source of the names: Talos,
 // internal/app/machined/pkg/controllers/runtime, MachineStatusController.
 func (b *boot) unmet() []runtimeres.UnmetCondition {
 	var unmet []runtimeres.UnmetCondition
@@ -44,7 +44,7 @@ func (b *boot) unmet() []runtimeres.UnmetCondition {
 	if config == nil {
 		return nil
 	}
-	if b.node.Faults().TimeUnsynced {
+	if !b.timeSynced() {
 		unmet = append(unmet, runtimeres.UnmetCondition{Name: "time", Reason: "not synchronized yet"})
 	}
 	var down []string
@@ -72,7 +72,7 @@ func (b *boot) unmet() []runtimeres.UnmetCondition {
 	return unmet
 }
 
-// unreadyPods checks only the pods that Talos has a status of. Without delays, a missing one stands for a pod that is starting.
+// unreadyPods returns the unready static pods among those that Talos has a status for. Without delays, a missing status counts as starting.
 func (b *boot) unreadyPods(config *nodeConfig) []runtimeres.UnmetCondition {
 	var unmet []runtimeres.UnmetCondition
 	pods := b.reportedPods()
@@ -84,7 +84,7 @@ func (b *boot) unreadyPods(config *nodeConfig) []runtimeres.UnmetCondition {
 	return unmet
 }
 
-// nodeNotReady tells whether the kubelet finds its Node not ready.
+// nodeNotReady reports whether the kubelet considers its Node not ready.
 func (b *boot) nodeNotReady() bool {
 	faults := b.node.Faults()
 	return faults.NodeNotReady || imageMatches(b.image, faults.NeverReady)

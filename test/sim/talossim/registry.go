@@ -6,6 +6,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
 )
 
 // Registry is a container registry that requires a password.
@@ -45,6 +48,9 @@ type storedImage struct {
 	age time.Duration
 }
 
+// absentDigest is a digest that no image has.
+var absentDigest = "@sha256:" + strings.Repeat("0", 64)
+
 // storeOf validates the containerd instance of a request. Source: Talos, internal/app/internal/ctrhelper.
 func storeOf(instance *common.ContainerdInstance) (imageStore, error) {
 	store := imageStore{instance.GetDriver(), instance.GetNamespace()}
@@ -71,6 +77,7 @@ func pinned(ref string) string {
 
 // pull stores an image under its tag and its digest, using the registry credentials of config. It skips images that are present.
 func (n *Node) pull(store imageStore, ref string, config *nodeConfig) error {
+	unreachable := n.dialRegistry(config, ref)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {
@@ -78,7 +85,9 @@ func (n *Node) pull(store imageStore, ref string, config *nodeConfig) error {
 		return status.Error(codes.InvalidArgument, "image reference is empty")
 	case n.images[imageKey{store, ref}] != nil:
 		return nil
-	case !n.world.hasImage(ref), n.faults.ImageMissing != "" && strings.Contains(ref, n.faults.ImageMissing):
+	case unreachable != nil:
+		return status.Errorf(codes.Unknown, "failed to resolve reference %q: %v", ref, unreachable)
+	case !n.world.hasImage(ref), strings.HasSuffix(ref, absentDigest), n.faults.ImageMissing != "" && strings.Contains(ref, n.faults.ImageMissing):
 		return status.Errorf(codes.NotFound, "error pulling image: failed to resolve reference %q: not found", ref)
 	case n.faults.PullFails != "":
 		return status.Error(codes.Unknown, n.faults.PullFails)
@@ -158,6 +167,39 @@ func (s *imageService) Pull(request *machine.ImageServicePullRequest, stream mac
 		return err
 	}
 	return stream.Send(&machine.ImageServicePullResponse{Response: &machine.ImageServicePullResponse_Name{Name: pinned(ref)}})
+}
+
+// Remove deletes one name of an image.
+func (s *imageService) Remove(_ context.Context, request *machine.ImageServiceRemoveRequest) (*emptypb.Empty, error) {
+	store, err := storeOf(request.GetContainerd())
+	if err != nil {
+		return nil, err
+	}
+	n, key := s.boot.node, imageKey{store, request.GetImageRef()}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.images[key] == nil {
+		return nil, status.Errorf(codes.NotFound, "image %s not found", key.name)
+	}
+	delete(n.images, key)
+	return &emptypb.Empty{}, nil
+}
+
+// ImageList lists the names in a namespace of the CRI's containerd.
+func (s *machineService) ImageList(request *machine.ImageListRequest, stream machine.MachineService_ImageListServer) error {
+	n := s.boot.node
+	n.mu.Lock()
+	keys := slices.Collect(maps.Keys(n.images))
+	n.mu.Unlock()
+	for _, key := range keys {
+		if key.store != (imageStore{common.ContainerDriver_CRI, request.GetNamespace()}) {
+			continue
+		}
+		if err := stream.Send(&machine.ImageListResponse{Name: key.name}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ImagePull is the only pull API of Talos 1.12. It always uses the CRI's containerd.

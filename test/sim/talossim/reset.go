@@ -15,8 +15,8 @@ import (
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 )
 
-// Reset wipes what it is told to and turns the machine off, or boots it again. Source: Talos,
-// internal/app/machined/internal/server/v1alpha1, Reset, and the sequence of the same name.
+// Reset wipes the requested targets, then powers off or reboots. Source: Talos, internal/app/machined/internal/server/v1alpha1, Reset, and
+// the sequence of the same name.
 func (s *machineService) Reset(ctx context.Context, request *machine.ResetRequest) (*machine.ResetResponse, error) {
 	b, n := s.boot, s.boot.node
 	if err := b.mustBeConfigured("reset"); err != nil {
@@ -57,7 +57,7 @@ func (s *machineService) Reset(ctx context.Context, request *machine.ResetReques
 	return &machine.ResetResponse{Messages: []*machine.Reset{{ActorId: actor}}}, nil
 }
 
-// leaveGracefully drains the Node and leaves etcd, without which there is no reset.
+// leaveGracefully drains the Node and leaves etcd. If that fails, there is no reset.
 func (b *boot) leaveGracefully(ctx context.Context) error {
 	if err := b.cordonAndDrain(ctx); err != nil {
 		return err
@@ -68,7 +68,7 @@ func (b *boot) leaveGracefully(ctx context.Context) error {
 	return nil
 }
 
-// systemTargets are the labels of the system's partitions that are to be wiped; none means the whole disk.
+// systemTargets returns the labels of the system's partitions that are to be wiped; none means the whole disk.
 func (b *boot) systemTargets(request *machine.ResetRequest) (map[string]bool, error) {
 	if len(request.GetSystemPartitionsToWipe()) > 0 && request.GetMode() == machine.ResetRequest_USER_DISKS {
 		return nil, errors.New("reset failed: invalid input, wipe mode USER_DISKS doesn't support SystemPartitionsToWipe parameter")
@@ -92,7 +92,7 @@ func (b *boot) systemTargets(request *machine.ResetRequest) (map[string]bool, er
 	return labels, nil
 }
 
-// userTargets are the disks that are to be wiped beside the system's, by name.
+// userTargets returns the names of the non-system disks to wipe.
 func (n *Node) userTargets(request *machine.ResetRequest) (map[string]bool, error) {
 	if len(request.GetUserDisksToWipe()) > 0 && request.GetMode() == machine.ResetRequest_SYSTEM_DISK {
 		return nil, errors.New("reset failed: invalid input, wipe mode SYSTEM_DISK doesn't support UserDisksToWipe parameter")
@@ -111,7 +111,7 @@ func (n *Node) userTargets(request *machine.ResetRequest) (map[string]bool, erro
 	return disks, nil
 }
 
-// wipe is what a reset does to the machine's disks.
+// wipe erases the machine's disks as a reset does.
 func (n *Node) wipe(config *nodeConfig, mode machine.ResetRequest_WipeMode, labels, disks map[string]bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -130,7 +130,7 @@ func (n *Node) wipe(config *nodeConfig, mode machine.ResetRequest_WipeMode, labe
 	}
 }
 
-// dedicatedEtcd tells whether etcd's data has a partition of its own, which 1.14 can give it.
+// dedicatedEtcd reports whether etcd's data has its own partition, which 1.14 supports.
 func (c *nodeConfig) dedicatedEtcd() bool {
 	if c == nil {
 		return false

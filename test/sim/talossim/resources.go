@@ -24,7 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/schematic"
 )
 
-// resources are what the node shows now, but for the static pods.
+// resources returns the node's current resources, except the static pods.
 func (b *boot) resources(stage runtime.MachineStage, unmet []runtime.UnmetCondition) []resource.Resource {
 	machineStatus := runtime.NewMachineStatus()
 	machineStatus.TypedSpec().Stage = stage
@@ -44,7 +44,7 @@ func (b *boot) resources(stage runtime.MachineStage, unmet []runtime.UnmetCondit
 	all = append(all, b.hardware()...)
 	all = append(all, b.networkResources()...)
 	all = append(all, b.storageResources()...)
-	// Of a service that does not run there is no resource. Source: Talos, internal/app/machined/pkg/controllers/v1alpha1, ServiceController.
+	// A service that is not running has no resource. Source: Talos, internal/app/machined/pkg/controllers/v1alpha1, ServiceController.
 	for _, service := range b.services() {
 		if !service.running {
 			continue
@@ -59,14 +59,14 @@ func (b *boot) resources(stage runtime.MachineStage, unmet []runtime.UnmetCondit
 	return all
 }
 
-// confirmBoot drops what a failed boot would go back to. Source: Talos, DropUpgradeFallbackController.
+// confirmBoot drops the upgrade fallback. Source: Talos, DropUpgradeFallbackController.
 func (n *Node) confirmBoot() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.disk.fallback = -1
 }
 
-// hardware is what the machine is, and what its META partition holds.
+// hardware returns the resources for the machine's identity and its META partition.
 func (b *boot) hardware() []resource.Resource {
 	n := b.node
 	system := hardware.NewSystemInformation(hardware.SystemInformationID)
@@ -86,13 +86,13 @@ func (b *boot) hardware() []resource.Resource {
 	return all
 }
 
-// configured are the resources that a node in maintenance mode does not have.
+// configured returns the resources that a node in maintenance mode does not have.
 func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	n := b.node
 	machineType := config.NewMachineType()
 	machineType.SetMachineType(c.Machine().Type())
 	clock := time.NewStatus()
-	clock.TypedSpec().Synced = !n.Faults().TimeUnsynced
+	clock.TypedSpec().Synced, clock.TypedSpec().SyncDisabled = b.timeSynced(), c.timeSyncDisabled()
 
 	all := []resource.Resource{machineType, clock, config.NewMachineConfig(c.Provider)}
 	if stored, err := parseStored(n.Config()); err == nil && n.persisted.Load() {
@@ -105,6 +105,7 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	}
 	all = append(all, b.nodeResources(c)...)
 	all = append(all, b.configResources(c)...)
+	all = append(all, c.settingResources()...)
 	all = append(all, b.kernel(c)...)
 	all = append(all, b.vipResources(c)...)
 	for _, manifest := range c.manifests() {
@@ -126,7 +127,7 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	return all
 }
 
-// kernel are the parameters and modules that the configuration sets, which take effect at once.
+// kernel returns the configured kernel parameters and modules, which take effect immediately.
 func (b *boot) kernel(c *nodeConfig) []resource.Resource {
 	var all []resource.Resource
 	sysctls := c.SysctlConfig()
@@ -148,7 +149,7 @@ func (b *boot) kernel(c *nodeConfig) []resource.Resource {
 	return all
 }
 
-// secretResources are for administrators.
+// secretResources returns the resources that only admins may read.
 func (b *boot) secretResources(c *nodeConfig) []resource.Resource {
 	var all []resource.Resource
 	if security := c.Machine().Security(); security != nil {
@@ -165,7 +166,7 @@ func (b *boot) secretResources(c *nodeConfig) []resource.Resource {
 	return all
 }
 
-// extensions are those of the image's schematic, which itself shows as one.
+// extensions returns the extensions of the image's schematic, plus one for the schematic itself.
 func (b *boot) extensions() []resource.Resource {
 	id := b.image.schematic
 	if id == "" {

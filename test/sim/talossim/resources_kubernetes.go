@@ -3,6 +3,7 @@
 package talossim
 
 import (
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -13,21 +14,21 @@ import (
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 )
 
-// component is a static pod of a control-plane node, as its configuration wants it.
+// component is a control-plane node's static pod, as configured.
 type component struct {
 	id    string
 	image string
 	args  map[string][]string
-	// config is the resource that says so, and version its version, which the pod carries.
+	// config is the component's config resource, and version its version, which the pod carries.
 	config  resource.Resource
 	version string
 	// filesVersion and secretsVersion are those of the config files and the secrets.
 	filesVersion, secretsVersion string
-	// refused is why Talos does not make it with its arguments.
+	// refused is the error with which Talos rejects the component's arguments.
 	refused error
 }
 
-// components are the static pods that a control-plane node is to run.
+// components returns the static pods that a control-plane node is to run.
 func (c *nodeConfig) components(b *boot) []component {
 	if !c.controlPlane() {
 		return nil
@@ -80,9 +81,9 @@ func prefixes(list []netip.Prefix) []string {
 	return all
 }
 
-// configResources are the components' configurations. From 1.14 on there are two of each: what the machine configuration
-// says, and what comes of it with Talos' own settings, whose version the pods carry. Source: Talos,
-// internal/app/machined/pkg/controllers/k8s, ControlPlaneAPIServerFinalController and ControlPlaneStaticPodController.
+// configResources returns the components' config resources. From 1.14 on each has two: one from the machine config, and a final one with
+// Talos' own settings, whose version the pods carry. Source: Talos, internal/app/machined/pkg/controllers/k8s,
+// ControlPlaneAPIServerFinalController and ControlPlaneStaticPodController.
 func (b *boot) configResources(c *nodeConfig) []resource.Resource {
 	var all []resource.Resource
 	for _, one := range c.components(b) {
@@ -92,7 +93,7 @@ func (b *boot) configResources(c *nodeConfig) []resource.Resource {
 		}
 		final := one.final()
 		if one.refused != nil {
-			final = b.published[identity(final)] // it stays what it was, if there was one
+			final = b.published[identity(final)] // keep the previous one, if any
 		}
 		if final != nil {
 			all = append(all, final)
@@ -101,7 +102,7 @@ func (b *boot) configResources(c *nodeConfig) []resource.Resource {
 	return all
 }
 
-// final is the configuration of a component with Talos' own settings.
+// final returns a component's configuration including Talos' own settings.
 func (c component) final() resource.Resource {
 	args := flags(withExtra(c.id, ownArgs(c.id), c.args))
 	switch spec := c.config.(type) {
@@ -125,9 +126,9 @@ func (c component) final() resource.Resource {
 	}
 }
 
-// wantedPods are the static pods that Talos wants, with the versions that the state has given their configurations. It makes them when etcd is
-// healthy, since the API server uses the node's own member. From 1.14 on it takes them away when that is over; before, when the service has ended.
-// Source: Talos, internal/app/machined/pkg/controllers/k8s, ControlPlaneStaticPodController.
+// wantedPods returns Talos' desired static pods, with their config resources' versions. Talos creates them once etcd is healthy, because
+// the API server uses the local member. From 1.14 on it removes them when etcd becomes unhealthy; before, when the service ends. Source:
+// Talos, internal/app/machined/pkg/controllers/k8s, ControlPlaneStaticPodController.
 func (b *boot) wantedPods(c *nodeConfig) []component {
 	member := b.node.member()
 	switch {
@@ -146,7 +147,7 @@ func (b *boot) wantedPods(c *nodeConfig) []component {
 			all = append(all, one)
 		}
 	}
-	// What Talos refuses to change stays as it is, if it is there.
+	// An existing pod whose change Talos rejects stays as it is.
 	for _, one := range b.podsBefore() {
 		if !slices.ContainsFunc(all, func(other component) bool { return other.id == one.id }) && c.refuses(b, one.id) {
 			all = append(all, one)
@@ -155,12 +156,12 @@ func (b *boot) wantedPods(c *nodeConfig) []component {
 	return all
 }
 
-// refuses tells whether the configuration wants a component in a way that Talos refuses.
+// refuses reports whether Talos rejects a component's configured arguments.
 func (c *nodeConfig) refuses(b *boot, id string) bool {
 	return slices.ContainsFunc(c.components(b), func(one component) bool { return one.id == id && one.refused != nil })
 }
 
-// configVersion is the version of the configuration that a component's pod is made of.
+// configVersion returns the version of the config resource from which a component's pod is built.
 func (b *boot) configVersion(one component) string {
 	id := one.id
 	if b.image.version.Contract().AtLeast(14) {
@@ -174,7 +175,7 @@ func (b *boot) configVersion(one component) string {
 	return found.Metadata().Version().String()
 }
 
-// podsBefore are the static pods as they are.
+// podsBefore returns the static pods that are currently published, before an update.
 func (b *boot) podsBefore() []component {
 	pods := b.runningPods()
 	var all []component
@@ -184,7 +185,7 @@ func (b *boot) podsBefore() []component {
 	return all
 }
 
-// pod is a static pod that runs.
+// pod is a running static pod.
 type pod struct {
 	component
 
@@ -193,16 +194,16 @@ type pod struct {
 
 	containerID string
 	restarts    int
-	// log is the container's last line.
+	// log is the last line of the container's log.
 	log string
 
-	// crashes is true of one whose process does not start, or ends at once.
+	// crashes is true if the process fails to start or exits immediately.
 	crashes bool
 	// noImage is set if the image cannot be pulled.
 	noImage bool
 }
 
-// container is what a kubelet says of the pod's only one.
+// container returns the kubelet's status for the pod's only container.
 func (p pod) container() map[string]any {
 	status := map[string]any{"name": p.id, "image": p.image, "ready": p.ready, "restartCount": p.restarts, "containerID": p.containerURL()}
 	if p.noImage {
@@ -217,7 +218,7 @@ func (p pod) container() map[string]any {
 
 func (p pod) containerURL() string { return "containerd://" + p.containerID }
 
-// podResources show the static pods: what is wanted, and what runs. Without a real API server a pod runs what is wanted.
+// podResources returns the resources for the desired and running static pods. Without a real API server, the two always match.
 func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 	if !c.controlPlane() {
 		return nil
@@ -225,6 +226,10 @@ func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 	wanted := b.wantedPods(c)
 	var all []resource.Resource
 	for _, one := range wanted {
+		command := []any{"/usr/local/bin/" + one.id}
+		if server, ok := one.config.(*k8s.APIServerConfig); ok {
+			command = append(command, fmt.Sprint("--secure-port=", server.TypedSpec().LocalPort))
+		}
 		static := k8s.NewStaticPod(k8s.NamespaceName, one.id)
 		static.TypedSpec().Pod = map[string]any{
 			"apiVersion": "v1", "kind": "Pod",
@@ -233,7 +238,7 @@ func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 			},
 			"spec": map[string]any{
 				"hostNetwork": true, "priorityClassName": "system-cluster-critical",
-				"containers": []any{map[string]any{"name": one.id, "image": one.image}},
+				"containers": []any{map[string]any{"name": one.id, "image": one.image, "command": command}},
 			},
 		}
 		all = append(all, static)
@@ -299,7 +304,7 @@ func boolWord(value bool) string {
 	return "False"
 }
 
-// runningPods are the static pods that run, by component. An API server is not ready without etcd.
+// runningPods returns the static pods that run, by component. An API server is not ready without etcd.
 func (b *boot) runningPods() map[string]pod {
 	member := b.node.member()
 	serves := member != nil && member.consents()
@@ -313,7 +318,7 @@ func (b *boot) runningPods() map[string]pod {
 	return pods
 }
 
-// setPod notes what a static pod has become.
+// setPod records a static pod's state.
 func (b *boot) setPod(p pod) {
 	b.mu.Lock()
 	if b.pods == nil {
@@ -324,7 +329,7 @@ func (b *boot) setPod(p pod) {
 	b.publish()
 }
 
-// dropPod forgets a static pod that the configuration wants no more.
+// dropPod forgets a static pod that is no longer configured.
 func (b *boot) dropPod(id string) {
 	b.mu.Lock()
 	delete(b.pods, id)
@@ -332,7 +337,7 @@ func (b *boot) dropPod(id string) {
 	b.publish()
 }
 
-// nodeResources are what the node shows of its kubelet and its Node.
+// nodeResources returns the resources for the node's kubelet and Node.
 func (b *boot) nodeResources(c *nodeConfig) []resource.Resource {
 	n := b.node
 	nodename := k8s.NewNodename(k8s.NamespaceName, k8s.NodenameID)
@@ -348,7 +353,7 @@ func (b *boot) nodeResources(c *nodeConfig) []resource.Resource {
 	}
 	spec := k8s.NewKubeletSpec(k8s.NamespaceName, k8s.KubeletID)
 	spec.TypedSpec().Image, spec.TypedSpec().ExpectedNodename = kubelet.Image(), c.nodename(n)
-	spec.TypedSpec().Args, spec.TypedSpec().Config = flags(kubelet.ExtraArgs()), kubelet.ExtraConfig()
+	spec.TypedSpec().Args, spec.TypedSpec().Config = flags(kubelet.ExtraArgs()), merged(map[string]any{"protectKernelDefaults": true}, kubelet.ExtraConfig())
 	spec.TypedSpec().ExtraMounts = kubelet.ExtraMounts()
 	all = append(all, spec)
 	if running := b.serviceRuns("kubelet"); running && b.image.version.Contract().AtLeast(14) {
@@ -362,8 +367,7 @@ func (b *boot) nodeResources(c *nodeConfig) []resource.Resource {
 	return all
 }
 
-// nodeStatus is the Node as the node itself sees it, nil if it does not yet; of a node without Kubernetes, what the Node
-// would be.
+// nodeStatus returns the node's own view of its Node, or nil if it has none yet. Without Kubernetes, it is what the Node would be.
 func (b *boot) nodeStatus(c *nodeConfig) *k8s.NodeStatus {
 	status := k8s.NewNodeStatus(k8s.NamespaceName, c.nodename(b.node))
 	b.mu.Lock()
@@ -383,7 +387,7 @@ func (b *boot) nodeStatus(c *nodeConfig) *k8s.NodeStatus {
 	return status
 }
 
-// nodeLabels are the labels and annotations that Talos sets on the Node.
+// nodeLabels returns the labels and annotations that Talos sets on the Node.
 func (b *boot) nodeLabels(c *nodeConfig) (labels, annotations map[string]string) {
 	labels, annotations = map[string]string{}, map[string]string{}
 	if settings := c.K8sNodeConfig(); settings != nil {

@@ -9,13 +9,14 @@ import (
 
 	"github.com/cosi-project/runtime/pkg/resource"
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
+	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 )
 
 // linkName is the machine's only network interface beside the loopback one.
 const linkName = "eth0"
 
-// networkResources are the machine's name, addresses and links. They are there in maintenance mode too.
+// networkResources returns the machine's hostname, addresses and links, which also exist in maintenance mode.
 func (b *boot) networkResources() []resource.Resource {
 	n := b.node
 	hostname := network.NewHostnameStatus(network.NamespaceName, network.HostnameID)
@@ -43,7 +44,8 @@ func (b *boot) networkResources() []resource.Resource {
 	address.TypedSpec().Address, address.TypedSpec().LinkName = prefix, linkName
 	address.TypedSpec().LinkIndex, address.TypedSpec().Family = 2, nethelpers.FamilyInet4
 	all = append(all, address)
-	for _, id := range []string{network.NodeAddressDefaultID, network.NodeAddressCurrentID, network.NodeAddressRoutedID} {
+	outsideKubernetes := network.FilteredNodeAddressID(network.NodeAddressRoutedID, k8s.NodeAddressFilterNoK8s)
+	for _, id := range []string{network.NodeAddressDefaultID, network.NodeAddressCurrentID, network.NodeAddressRoutedID, outsideKubernetes} {
 		node := network.NewNodeAddress(network.NamespaceName, id)
 		node.TypedSpec().Addresses = []netip.Prefix{prefix}
 		all = append(all, node)
@@ -51,7 +53,7 @@ func (b *boot) networkResources() []resource.Resource {
 	return all
 }
 
-// hardwareAddress is made of the address, so that it is the machine's own and stays.
+// hardwareAddress is derived from the IP address, so that it is unique and stable.
 func (n *Node) hardwareAddress() nethelpers.HardwareAddr {
 	ip := net.ParseIP(n.address).To4()
 	if ip == nil {

@@ -9,7 +9,7 @@ import (
 
 const sectorSize = 512
 
-// storageResources are the disks and partitions of a machine, and the volumes of one that has a configuration.
+// storageResources returns the disks and partitions of a machine, and the volumes of one that has a configuration.
 func (b *boot) storageResources() []resource.Resource {
 	n := b.node
 	var volumes []volume
@@ -24,10 +24,14 @@ func (b *boot) storageResources() []resource.Resource {
 		spec.SetSize(disk.Size)
 		spec.IOSize, spec.SectorSize = sectorSize, sectorSize
 		spec.Model, spec.Serial, spec.Transport, spec.Rotational = disk.Model, disk.Serial, disk.Transport, disk.Rotational
+		spec.BusPath = disk.BusPath
 		if disk.Serial != "" {
 			spec.Symlinks = []string{"/dev/disk/by-id/" + disk.Transport + "-" + disk.Serial}
 		}
-		all = append(all, r, discoveredDisk(disk))
+		all = append(all, r, discoveredDisk(disk), kernelDevice(disk.Name, ""))
+		if disk.MBR {
+			all = append(all, kernelDevice(disk.Name+"1", disk.Name))
+		}
 	}
 	n.mu.Lock()
 	installed, partitions := n.disk.installed, append([]partition(nil), n.disk.partitions...)
@@ -38,7 +42,7 @@ func (b *boot) storageResources() []resource.Resource {
 		all = append(all, system)
 	}
 	for _, p := range partitions {
-		all = append(all, p.discovered())
+		all = append(all, p.discovered(), kernelDevice(p.device(), p.disk))
 	}
 	for _, v := range volumes {
 		all = append(all, v.status())
@@ -49,12 +53,25 @@ func (b *boot) storageResources() []resource.Resource {
 	return all
 }
 
+// kernelDevice returns a disk, or a partition of parent. Source: Talos, internal/app/machined/pkg/controllers/block/devices.go.
+func kernelDevice(name, parent string) resource.Resource {
+	r := block.NewDevice(block.NamespaceName, name)
+	r.TypedSpec().Type, r.TypedSpec().Parent = block.DeviceTypeDisk, parent
+	if parent != "" {
+		r.TypedSpec().Type = block.DeviceTypePartition
+	}
+	return r
+}
+
 func discoveredDisk(disk Disk) resource.Resource {
 	r := block.NewDiscoveredVolume(block.NamespaceName, disk.Name)
 	spec := r.TypedSpec()
 	spec.DevPath, spec.Type = "/dev/"+disk.Name, "disk"
 	spec.SetSize(disk.Size)
 	spec.Name, spec.SectorSize, spec.IOSize = "gpt", sectorSize, sectorSize
+	if disk.MBR {
+		spec.Name = ""
+	}
 	if disk.ISO {
 		spec.Name, spec.Label = "iso9660", "TALOS"
 	}
@@ -78,7 +95,7 @@ func (p partition) discovered() resource.Resource {
 	return r
 }
 
-// encryption is what an encrypted volume is encrypted with.
+// encryption returns the provider of an encrypted volume.
 func (p partition) encryption() block.EncryptionProviderType {
 	if p.encrypted() {
 		return block.EncryptionProviderLUKS2
@@ -86,7 +103,7 @@ func (p partition) encryption() block.EncryptionProviderType {
 	return block.EncryptionProviderNone
 }
 
-// mountDevice is what is mounted: of an encrypted volume, the device that shows its plain content.
+// mountDevice returns the mounted device, which for an encrypted volume is the decrypted mapping.
 func (p partition) mountDevice() string {
 	if p.encrypted() {
 		return "/dev/mapper/luks2-" + p.volume

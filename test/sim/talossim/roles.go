@@ -15,8 +15,8 @@ var (
 	etcdReader = role.MakeSet(role.Admin, role.Operator, role.Reader, role.EtcdBackup)
 )
 
-// allowedRoles are those of which a caller needs one, by the method's full name. A method that is not here needs an
-// administrator. Source: Talos, internal/app/machined/pkg/system/services/machined.go.
+// allowedRoles maps full method names to the roles that may call them. Unlisted methods require admin. Source: Talos,
+// internal/app/machined/pkg/system/services/machined.go.
 var allowedRoles = methods(map[string]map[string]role.Set{
 	"/machine.MachineService/": {
 		// A reader may apply a configuration in maintenance mode, which the method itself checks.
@@ -39,13 +39,13 @@ var allowedRoles = methods(map[string]map[string]role.Set{
 		"Pull":   operators,
 		"Verify": role.MakeSet(role.Admin, role.Operator, role.Reader, role.ImageVerifier),
 	},
-	// Each type of resource has a say of its own, in accessRule.
+	// accessRule applies further rules for each resource type.
 	"/cosi.resource.State/": {
 		"Get List Watch": readers,
 	},
 	"/storage.StorageService/": {
 		"Disks": readers,
-		// In maintenance mode a reader may, which the service itself checks.
+		// A reader may call this in maintenance mode, which the service itself checks.
 		"BlockDeviceWipe": role.MakeSet(role.Admin, role.Reader),
 	},
 	"/time.TimeService/": {

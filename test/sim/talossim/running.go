@@ -9,8 +9,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
 
-// Running identifies the run of a Node's machine in which its pods run: from when its kubelet has registered after a boot until the machine goes
-// down, or loses its power. It is empty while none runs. Kubernetes hears of that later, or not at all.
+// Running returns an ID for the boot in which a Node's pods run: from the kubelet's registration until shutdown or power loss. It is empty
+// at other times. Kubernetes learns of these changes later, or never.
 func (w *World) Running(node string) string {
 	if b := w.bootOf(node); b != nil && b.podsRun() {
 		return b.id
@@ -18,7 +18,7 @@ func (w *World) Running(node string) string {
 	return ""
 }
 
-// Mounted says what is at a path of a Node's machine: a partition's UUID and size. The device of a raw volume is known by its label.
+// Mounted returns the UUID and size of the partition at a path on a Node's machine. A raw volume's device is identified by its label.
 func (w *World) Mounted(node, at string) (id string, size int64, there bool) {
 	b := w.bootOf(node)
 	if b == nil {
@@ -27,7 +27,7 @@ func (w *World) Mounted(node, at string) (id string, size int64, there bool) {
 	var found volume
 	for _, v := range b.node.provision(b.config()) {
 		if v.kind == block.VolumeTypeDirectory {
-			continue // it is on the volume above
+			continue // it is on the parent volume
 		}
 		holds := v.target != "" && strings.HasPrefix(at+"/", v.target+"/") || at == "/dev/disk/by-partlabel/"+v.id
 		if holds && len(v.target) >= len(found.target) {
@@ -40,35 +40,35 @@ func (w *World) Mounted(node, at string) (id string, size int64, there bool) {
 	return found.on.uuid, int64(found.on.size), true
 }
 
-// OnRunning has look called whenever pods have begun to run on a machine, or have ended there with it. Nothing else happens to the machine until it
-// has looked. The function that is returned ends that.
-func (w *World) OnRunning(look func()) (stop func()) {
+// OnRunning calls observer whenever pods start running on a machine or stop with it. The machine waits until observer returns. The returned
+// function unregisters it.
+func (w *World) OnRunning(observer func()) (stop func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.looked++
-	id := w.looked
-	w.lookers[id] = look
+	w.observerCount++
+	id := w.observerCount
+	w.observers[id] = observer
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		delete(w.lookers, id)
+		delete(w.observers, id)
 	}
 }
 
-// runningChanged has those who look see where pods run. The caller holds no lock but power.
+// runningChanged runs the OnRunning observers. The caller holds no lock except power.
 func (w *World) runningChanged() {
 	w.mu.Lock()
-	looks := make([]func(), 0, len(w.lookers))
-	for _, look := range w.lookers {
-		looks = append(looks, look)
+	current := make([]func(), 0, len(w.observers))
+	for _, observer := range w.observers {
+		current = append(current, observer)
 	}
 	w.mu.Unlock()
-	for _, look := range looks {
-		look()
+	for _, observer := range current {
+		observer()
 	}
 }
 
-// bootOf is the boot of the machine that a Node is of, or nil.
+// bootOf returns the current boot of a Node's machine, or nil.
 func (w *World) bootOf(node string) *boot {
 	for _, n := range w.Nodes() {
 		if b := n.current(); b != nil && b.config() != nil && b.config().nodename(n) == node {
@@ -84,7 +84,7 @@ func (b *boot) podsRun() bool {
 	return b.ctx.Err() == nil && !b.podsEnded && (b.registered || !b.node.world.kubernetes())
 }
 
-// endPods is what each sequence does that ends a boot, once the Node is drained. Source: Talos, v1alpha1 sequencer, StopAllPods.
+// endPods stops all pods, as every sequence that ends a boot does after the drain. Source: Talos, v1alpha1 sequencer, StopAllPods.
 func (b *boot) endPods() {
 	b.mu.Lock()
 	b.podsEnded = true

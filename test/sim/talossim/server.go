@@ -24,7 +24,7 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// newServer has the services of the boot's version.
+// newServer returns a server with the services of the boot's Talos version.
 func (b *boot) newServer() *grpc.Server {
 	server := grpc.NewServer(
 		grpc.Creds(credentials.NewTLS(&tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: b.handshake})),
@@ -46,17 +46,17 @@ func (b *boot) newServer() *grpc.Server {
 func (b *boot) serve() {
 	listener := b.node.gate.start()
 	b.tasks.Go(func() {
-		// Serve returns when the boot ends, with nothing to say.
+		// Serve returns when the boot ends, and its error is irrelevant.
 		_ = b.server.Serve(listener)
 	})
 }
 
-// now is the node's own time.
+// now returns the node's own time.
 func (b *boot) now() time.Time {
 	return time.Now().Add(b.node.Faults().ClockSkew)
 }
 
-// serveMaintenance opens the API with a certificate of the node's own making.
+// serveMaintenance opens the API with a self-signed certificate.
 func (b *boot) serveMaintenance() error {
 	ca, err := x509.NewSelfSignedCertificateAuthority(x509.Organization("maintenance"))
 	if err != nil {
@@ -69,8 +69,8 @@ func (b *boot) serveMaintenance() error {
 	return nil
 }
 
-// serveConfigured opens the API once there is a certificate of the cluster's authority. A control-plane node has the key
-// and signs its own; a worker asks a control-plane node.
+// serveConfigured opens the API once it has a certificate from the cluster's CA. A control-plane node signs its own; a worker requests one
+// from a control-plane node.
 func (b *boot) serveConfigured() error {
 	config := b.config()
 	if issuing := config.Machine().Security().IssuingCA(); config.controlPlane() && issuing != nil {
@@ -107,7 +107,7 @@ func (b *boot) serveConfigured() error {
 	return nil
 }
 
-// acceptedCAs are those whose client certificates the node takes, its own cluster's first.
+// acceptedCAs returns the CAs whose client certificates the node accepts, starting with its own cluster's.
 func (c *nodeConfig) acceptedCAs() [][]byte {
 	var all [][]byte
 	if ca := c.Machine().Security().IssuingCA(); ca != nil && len(ca.Crt) > 0 {
@@ -142,6 +142,8 @@ func (b *boot) sign(ca *x509.CertificateAuthority) (*tls.Certificate, error) {
 				names = append(names, san)
 			}
 		}
+	} else {
+		names = append(names, constants.MaintenanceServiceCommonName)
 	}
 	pair, err := x509.NewKeyPair(ca,
 		x509.CommonName(names[len(names)-1]), x509.DNSNames(names), x509.IPAddresses(ips),
@@ -155,7 +157,7 @@ func (b *boot) sign(ca *x509.CertificateAuthority) (*tls.Certificate, error) {
 	return pair.Certificate, nil
 }
 
-// handshake decides for each connection what the node shows and whom it lets in.
+// handshake selects the serving certificate and client authentication for each connection.
 func (b *boot) handshake(*tls.ClientHelloInfo) (*tls.Config, error) {
 	result := &tls.Config{
 		MinVersion:   tls.VersionTLS13,
@@ -194,7 +196,7 @@ func (b *boot) handshake(*tls.ClientHelloInfo) (*tls.Config, error) {
 	return result, nil
 }
 
-// reissue signs the certificate by the node's clock of this moment.
+// reissue signs the certificate using the node's current clock.
 func (b *boot) reissue(to *tls.Config) error {
 	config := b.config()
 	if config == nil {

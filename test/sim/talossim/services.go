@@ -27,18 +27,18 @@ type service struct {
 	healthy bool
 }
 
-// extensionServices are the services that known system extensions bring along.
+// extensionServices lists the services of known system extensions.
 var extensionServices = map[string]string{"iscsi-tools": "ext-iscsid", "qemu-guest-agent": "ext-qemu-guest-agent", "tailscale": "ext-tailscale"}
 
-// serviceHistory is what happened to the services. Its zero value is empty.
+// serviceHistory records the services' events. Its zero value is empty.
 type serviceHistory struct {
 	mu      sync.Mutex
 	entries map[string][]*machine.ServiceEvent
-	// stopped are those that a caller stopped.
+	// stopped holds the services that a caller has stopped.
 	stopped map[string]bool
 }
 
-// services are the ones that a node runs.
+// services returns the services that the node runs.
 func (b *boot) services() []service {
 	ids := []string{"apid", "auditd", "containerd", "machined", "syslogd", "udevd"}
 	c := b.config()
@@ -69,7 +69,7 @@ func (b *boot) service(id string, c *nodeConfig) service {
 		s = service{id: id, state: b.etcdState()}
 	case id == "etcd":
 		s.healthy = member.consents()
-	case b.waits(id), id == "kubelet" && b.kubeletError() != "":
+	case b.waits(id), id == "kubelet" && b.kubeletDown():
 		s = service{id: id, state: "Waiting"}
 	case id == "kubelet" && (b.stalled || !b.hasKubeletImage(c)):
 		s = service{id: id, state: "Preparing"}
@@ -81,13 +81,13 @@ func (b *boot) service(id string, c *nodeConfig) service {
 	return s
 }
 
-// waits tells whether a service waits for what is not there.
+// waits reports whether a service is waiting for something that is missing.
 func (b *boot) waits(id string) bool {
 	name := b.node.Faults().ServiceWaits
 	return name != "" && id == extensionServices[name]
 }
 
-// requiredServices are those without which Talos does not find a control-plane node ready. Source: Talos,
+// requiredServices must be up for Talos to consider a control-plane node ready. Source: Talos,
 // internal/app/machined/pkg/controllers/runtime, MachineStatusController.
 var requiredServices = []string{"apid", "etcd", "kubelet", "machined", "trustd"}
 
@@ -104,7 +104,7 @@ func (b *boot) etcdState() string {
 		return b.etcdService
 	}
 	if etcd, ok := b.node.member().(*realEtcd); ok && etcd.started() {
-		return "Waiting" // to be started again
+		return "Waiting" // waiting for a restart
 	}
 	return "Preparing"
 }
@@ -115,7 +115,7 @@ func (b *boot) stopped(id string) bool {
 	return b.history.stopped[id]
 }
 
-// serviceRuns tells whether a service runs.
+// serviceRuns reports whether a service is running.
 func (b *boot) serviceRuns(id string) bool {
 	return slices.ContainsFunc(b.services(), func(s service) bool { return s.id == id && s.running })
 }
@@ -127,7 +127,7 @@ var serviceStates = map[machine.ServiceStateEvent_Action]string{
 	machine.ServiceStateEvent_FAILED: "Failed",
 }
 
-// serviceIs notes what a service does now, in its history, its log and the node's events.
+// serviceIs records a service's state in its history, its log and the node's events.
 func (b *boot) serviceIs(id string, action machine.ServiceStateEvent_Action, message string) {
 	b.history.mu.Lock()
 	if b.history.entries == nil {
@@ -142,9 +142,10 @@ func (b *boot) serviceIs(id string, action machine.ServiceStateEvent_Action, mes
 	})
 }
 
-// restarted notes that a service stopped and runs again.
+// restarted records that a service stopped and started again.
 func (b *boot) restarted(id string) {
 	if id == "kubelet" {
+		b.met.sysctls.Store(b.config().wrongSysctl() == "")
 		b.forgetPodStatus()
 	}
 	for _, step := range []struct {
@@ -178,8 +179,8 @@ func (s *machineService) ServiceList(context.Context, *emptypb.Empty) (*machine.
 	return &machine.ServiceListResponse{Messages: []*machine.ServiceList{list}}, nil
 }
 
-// controllable says which services a caller may start, stop and restart: the kubelet and those of extensions. Source:
-// Talos, internal/app/machined/pkg/system, APIStart and its like; services/kubelet.go, services/extension.go.
+// controllable reports whether a caller may start, stop and restart a service: only the kubelet and extension services. Source: Talos,
+// internal/app/machined/pkg/system, APIStart and similar; services/kubelet.go, services/extension.go.
 func (b *boot) controllable(id, operation string) error {
 	if !slices.ContainsFunc(b.services(), func(s service) bool { return s.id == id }) {
 		return status.Errorf(codes.Unknown, "service %q not defined", id)
@@ -228,8 +229,8 @@ func (s *machineService) ServiceRestart(_ context.Context, request *machine.Serv
 	return &machine.ServiceRestartResponse{Messages: []*machine.ServiceRestart{{Resp: fmt.Sprintf("Service %q restarted", request.GetId())}}}, nil
 }
 
-// Logs are what the service's history says, a line for each entry. A static pod has only its last error: the logs of real components
-// are in the world's directory.
+// Logs streams one line for each entry in the service's history. A static pod has only its last error; the logs of real components are in
+// the world's directory.
 func (s *machineService) Logs(request *machine.LogsRequest, stream machine.MachineService_LogsServer) error {
 	b := s.boot
 	if request.GetDriver() == common.ContainerDriver_CRI && request.GetId() != "kubelet" {
@@ -249,7 +250,7 @@ func (s *machineService) Logs(request *machine.LogsRequest, stream machine.Machi
 	}, request.GetFollow(), int(request.GetTailLines()))
 }
 
-// Dmesg is the kernel's log, in which machined writes too.
+// Dmesg streams the kernel log, which machined also writes to.
 func (s *machineService) Dmesg(request *machine.DmesgRequest, stream machine.MachineService_DmesgServer) error {
 	b := s.boot
 	tail := -1
@@ -264,13 +265,13 @@ func (s *machineService) Dmesg(request *machine.DmesgRequest, stream machine.Mac
 	}, request.GetFollow(), tail)
 }
 
-// dataStream is one that sends bytes.
+// dataStream is a stream of bytes.
 type dataStream interface {
 	Send(data *common.Data) error
 	Context() context.Context
 }
 
-// follow sends lines, only the last of them if tail is not negative, and, if asked to, those that come.
+// follow sends lines, limited to the last tail unless that is negative, and then new lines if requested.
 func (b *boot) follow(stream dataStream, lines func() []string, onwards bool, tail int) error {
 	sent := 0
 	if tail >= 0 {
@@ -305,7 +306,7 @@ func (s *machineService) LogsContainers(context.Context, *emptypb.Empty) (*machi
 	return &machine.LogsContainersResponse{Messages: []*machine.LogsContainer{list}}, nil
 }
 
-// Containers are the static pods' in the namespace of Kubernetes, and the services' in Talos' own.
+// Containers lists the static pods' containers in the Kubernetes namespace, and the services' in the system namespace.
 func (s *machineService) Containers(_ context.Context, request *machine.ContainersRequest) (*machine.ContainersResponse, error) {
 	list := &machine.Container{}
 	if request.GetNamespace() == "k8s.io" {
@@ -328,7 +329,7 @@ func (s *machineService) Containers(_ context.Context, request *machine.Containe
 	return &machine.ContainersResponse{Messages: []*machine.Container{list}}, nil
 }
 
-// signal wakes one who waits, and is not lost if he does not wait yet.
+// signal wakes a waiter, or the next one if none is waiting yet.
 type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }
@@ -340,7 +341,7 @@ func (s signal) send() {
 	}
 }
 
-// The figures of a machine that does nothing.
+// The statistics of an idle machine.
 const (
 	memoryKiB = 8 << 20
 	freeKiB   = 6 << 20

@@ -27,8 +27,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// resourceKinds are the kinds that a node has, with the minor of Talos 1 that they came with. Source: machinery 1.12.0,
-// 1.13.0 and 1.14.1, pkg/machinery/resources.
+// resourceKinds lists a node's resource kinds, with the Talos minor that added each. Source: machinery 1.12.0, 1.13.0 and 1.14.1,
+// pkg/machinery/resources.
 var resourceKinds = []struct {
 	kind  meta.ResourceDefinitionProvider
 	minor int
@@ -51,6 +51,8 @@ var resourceKinds = []struct {
 	{kind: etcd.NewMember("", "")},
 	{kind: k8s.NewNodename("", "")},
 	{kind: k8s.NewNodeIP("", "")},
+	{kind: k8s.NewNodeIPConfig("", "")},
+	{kind: k8s.NewKubePrismConfig("", "")},
 	{kind: k8s.NewNodeStatus("", "")},
 	{kind: k8s.NewKubeletSpec("", "")},
 	{kind: k8s.NewKubeletStatus("", ""), minor: 14},
@@ -66,6 +68,9 @@ var resourceKinds = []struct {
 	{kind: network.NewAddressStatus("", "")},
 	{kind: network.NewOperatorSpec("", "")},
 	{kind: network.NewLinkStatus("", "")},
+	{kind: block.NewDevice("", "")},
+	{kind: network.NewNfTablesChain("", "")},
+	{kind: network.NewTimeServerStatus("", "")},
 	{kind: block.NewDisk("", "")},
 	{kind: block.NewSystemDisk("", "")},
 	{kind: block.NewDiscoveredVolume("", "")},
@@ -78,15 +83,15 @@ var resourceKinds = []struct {
 	{kind: v1alpha1.NewService("")},
 }
 
-// prepareState makes an empty state.
+// prepareState creates an empty state.
 func (b *boot) prepareState() { b.state = state.WrapCore(namespaced.NewState(inmem.Build)) }
 
-// show fills the state when it is asked for the first time. Most nodes of a large world are never asked.
+// show creates the node's resources on the first query, because most nodes of a large simulation are never queried.
 func (b *boot) show() error {
 	b.showing.Lock()
 	defer b.showing.Unlock()
 	if b.shown.Load() {
-		// Who saw a part of what is being published sees all of it when he asks again.
+		// Wait for an update in progress, so that a caller that saw part of it sees all of it on its next query.
 		b.publishing.Lock()
 		defer b.publishing.Unlock()
 		return nil
@@ -108,7 +113,7 @@ func (b *boot) show() error {
 	return nil
 }
 
-// accessRule is who may touch which resource: readers what is not sensitive, administrators what is, and nobody writes.
+// accessRule lets readers read non-sensitive resources and admins all of them. No caller may write.
 func (b *boot) accessRule(ctx context.Context, access state.Access) error {
 	roles := rolesOf(ctx)
 	if !access.Verb.Readonly() {
@@ -126,10 +131,10 @@ func (b *boot) accessRule(ctx context.Context, access state.Access) error {
 	return nil
 }
 
-// publish brings what the node shows, its state and its events, in line with what it is.
+// publish updates the node's Talos resources and events to match its state.
 func (b *boot) publish() {
 	if b.seeBooted() {
-		defer b.end(b.actor, bootSequence, nil) // when the running node is shown
+		defer b.end(b.actor, bootSequence, nil) // after the running state is published
 	}
 	b.publishing.Lock()
 	defer b.publishing.Unlock()
@@ -151,12 +156,12 @@ func (b *boot) publish() {
 	wanted := map[string]resource.Resource{}
 	b.putAll(wanted, b.resources(stage, unmet))
 	if c := b.config(); c != nil {
-		// The pods carry the versions that their configurations have been given by now.
+		// The pods carry the versions that their config resources have just received.
 		b.putAll(wanted, b.podResources(c))
 	}
 	for key, old := range b.published {
 		if wanted[key] == nil {
-			// Only an error about a finalizer or the context is possible here, and nobody sets one.
+			// Only a finalizer or context error is possible here, and no finalizer is ever set.
 			_ = b.state.Destroy(b.ctx, old.Metadata())
 			delete(b.published, key)
 		}

@@ -55,7 +55,7 @@ func (n *Node) ServesAPI() bool {
 
 // run is the kubelet's record of one static pod.
 type run struct {
-	// print identifies the pod's spec.
+	// print is a fingerprint of the pod's spec.
 	print string
 
 	// starts counts the containers that were started. The last one has ended if exited is set.
@@ -95,7 +95,7 @@ func (b *boot) runKubernetes() {
 	}
 }
 
-// refreshPodStatus takes the status that Talos shows until the next refresh.
+// refreshPodStatus records the static pod status that Talos reports until the next refresh.
 func (b *boot) refreshPodStatus() {
 	pods := b.runningPods()
 
@@ -105,9 +105,9 @@ func (b *boot) refreshPodStatus() {
 	b.publish()
 }
 
-// reportedPods are the static pods as Talos reports them. It has their status only from a running kubelet.
+// reportedPods returns the static pods as Talos reports them. It has their status only from a running kubelet.
 func (b *boot) reportedPods() map[string]pod {
-	if b.kubeletError() != "" {
+	if b.kubeletDown() {
 		return nil
 	}
 
@@ -138,7 +138,7 @@ func (b *boot) fetchPods() {
 // syncPods stops the pods that are no longer wanted, and advances the others. Without a kubelet, they all stay as they are.
 func (b *boot) syncPods() {
 	p := b.control
-	if b.kubeletError() != "" {
+	if b.kubeletDown() {
 		return
 	}
 
@@ -191,7 +191,7 @@ func (b *boot) syncPod(one component) {
 	b.advanceContainer(one, r)
 }
 
-// crashBackoff is the delay after the given number of exits. The first restart is immediate.
+// crashBackoff returns the delay after the given number of exits. The first restart is immediate.
 func (b *boot) crashBackoff(exits int) time.Duration {
 	if exits == 1 {
 		return 0
@@ -255,7 +255,7 @@ func (b *boot) podOf(one component, r *run) pod {
 	return pod{component: one, restarts: r.starts - 1, containerID: fmt.Sprintf("%x", fingerprint([]byte(b.id+r.print+strconv.Itoa(r.starts))))}
 }
 
-// print identifies a pod's spec.
+// print returns a fingerprint of a pod's spec.
 func (p *controlPlane) print(one component) string {
 	return fmt.Sprint(one.id, one.annotations(), one.id == k8s.ControllerManagerID && p.leads.Load())
 }
@@ -287,7 +287,11 @@ func (b *boot) sharedVersions(c *nodeConfig) (files, secrets string) {
 	}
 
 	if server := c.K8sAPIServerConfig(); server != nil {
-		secretInputs = append(secretInputs, server.CertSANs())
+		secretInputs = append(secretInputs, server.CertSANs(), server.APIPort())
+	}
+
+	if account := c.K8sServiceAccountConfig(); account != nil {
+		secretInputs = append(secretInputs, account.IssuerURL(), account.AcceptedIssuers(), account.APIAudiences())
 	}
 
 	if ca := c.K8sAPIServerCAConfig(); ca != nil {

@@ -17,39 +17,43 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
 
-// Disk is a disk of a machine. The first one of a machine is the one that Talos is on.
+// Disk is a machine's disk. The first is the system disk.
 type Disk struct {
-	// Name is the device's, without /dev/: vda, nvme0n1.
+	// Name is the device name without /dev/, such as vda or nvme0n1.
 	Name string
 	// Size is in bytes.
 	Size uint64
 
-	// What selectors of configurations go by; all may be empty.
+	// Attributes for disk selectors. All may be empty.
 	Transport  string
 	Model      string
 	Serial     string
+	BusPath    string
 	Rotational bool
 
 	// ISO is true for a disk that holds Talos' ISO image, such as a USB stick.
 	ISO bool
+
+	// MBR is true for a disk with one partition in an MBR, which the kernel reads and Talos does not.
+	MBR bool
 }
 
-// gib is 2 to the power of 30.
+// gib is the number of bytes in a GiB.
 const gib = 1 << 30
 
-// defaultDisk is that of a machine whose options name none.
+// defaultDisk is used if the options list no disks.
 var defaultDisk = Disk{Name: "vda", Size: 20 * gib, Transport: "virtio"}
 
-// Sizes of the partitions that Talos makes for itself. Source: Talos, pkg/machinery/constants and internal/pkg/partition.
+// Sizes of Talos' system partitions. Source: Talos, pkg/machinery/constants and internal/pkg/partition.
 const (
 	efiSize   = 2200 << 20
 	metaSize  = 1 << 20
 	stateSize = 100 << 20
-	// minimumSize is what a volume has at least if its configuration says nothing.
+	// minimumSize is a volume's default minimum size.
 	minimumSize = 2 * gib
 )
 
-// partition is one of a disk.
+// partition is a partition of a disk.
 type partition struct {
 	// volume is the volume's ID, which is also the partition's label: EPHEMERAL, u-longhorn.
 	volume     string
@@ -72,14 +76,14 @@ func (p partition) device() string {
 	return p.disk + strconv.Itoa(p.index)
 }
 
-// volume is one that the configuration asks for and what became of it.
+// volume is a configured volume and its provisioning result.
 type volume struct {
 	id string
-	// target is where it is mounted; empty for one that is not.
+	// target is its mount point, or empty if it is not mounted.
 	target string
 	kind   block.VolumeType
 	on     *partition
-	// failed is why there is none.
+	// failed is the error with which provisioning failed.
 	failed error
 }
 
@@ -90,8 +94,7 @@ func (n *Node) disks() []Disk {
 	return n.options.Disks
 }
 
-// provision finds or makes the volumes that a configuration asks for. What was made once stays where it is, whatever a
-// later configuration says, until it is wiped.
+// provision finds or creates the configured volumes. An existing volume stays in place until it is wiped, regardless of later configs.
 func (n *Node) provision(c *nodeConfig) []volume {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -117,7 +120,7 @@ func (n *Node) provision(c *nodeConfig) []volume {
 		provisioning: ephemeral.Provisioning(), keys: c.systemKeys(constants.EphemeralPartitionLabel), system: true,
 	}))
 	if c.controlPlane() {
-		// A directory of the volume above, unless 1.14 gives it a partition of its own.
+		// A directory on the parent volume, unless 1.14 gives it its own partition.
 		etcd, _ := c.Volumes().ByName(constants.EtcdDataVolumeID)
 		asked := request{id: constants.EtcdDataVolumeID, target: constants.EtcdDataPath, kind: block.VolumeTypeDirectory}
 		if c.dedicatedEtcd() {
@@ -146,18 +149,18 @@ func (n *Node) provision(c *nodeConfig) []volume {
 	return all
 }
 
-// request is what a configuration says of a volume.
+// request is a volume's configured settings.
 type request struct {
 	id, target   string
 	kind         block.VolumeType
 	filesystem   block.FilesystemType
 	provisioning config.VolumeProvisioningConfig
 	keys         keySlots
-	// system is a volume of Talos, which is on the system disk unless it says otherwise.
+	// system marks a Talos system volume, which defaults to the system disk.
 	system bool
 }
 
-// place finds a volume, or makes it on the first disk that it may be on and that has room. The caller holds the lock.
+// place finds a volume, or creates it on the first matching disk with enough space. The caller holds the lock.
 func (n *Node) place(r request) volume {
 	v := volume{id: r.id, target: r.target, kind: r.kind}
 	if r.kind == block.VolumeTypeDirectory {
@@ -215,7 +218,7 @@ func maximum(p config.VolumeProvisioningConfig, whole, free uint64) (uint64, boo
 	return most, limited
 }
 
-// selected tells whether a volume may be on the disk.
+// selected reports whether a volume may be placed on the disk.
 func (d Disk) selected(r request, system bool) (bool, error) {
 	selector, found := r.provisioning.DiskSelector().Get()
 	if !found || selector.IsZero() {
@@ -227,7 +230,7 @@ func (d Disk) selected(r request, system bool) (bool, error) {
 func (d Disk) matches(selector cel.Expression, system bool) (bool, error) {
 	return selector.EvalBool(celenv.DiskLocator(), map[string]any{
 		"disk": &blockapi.DiskSpec{
-			DevPath: "/dev/" + d.Name, Size: d.Size, Transport: d.Transport, Model: d.Model, Serial: d.Serial, Rotational: d.Rotational,
+			DevPath: "/dev/" + d.Name, Size: d.Size, Transport: d.Transport, Model: d.Model, Serial: d.Serial, BusPath: d.BusPath, Rotational: d.Rotational,
 		},
 		"system_disk": system,
 	})
@@ -242,7 +245,7 @@ func (d *disk) partition(volume string) *partition {
 	return &found
 }
 
-// add makes a partition behind those that are there.
+// add appends a partition after the existing ones.
 func (d *disk) add(p partition) {
 	p.index = 1
 	for _, other := range d.partitions {
@@ -254,7 +257,7 @@ func (d *disk) add(p partition) {
 	d.partitions = append(d.partitions, p)
 }
 
-// free is what is left of a disk for another partition.
+// free returns a disk's unpartitioned space.
 func (d *disk) free(of Disk) uint64 {
 	left := of.Size
 	for _, p := range d.partitions {

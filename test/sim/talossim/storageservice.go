@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
-// storageService answers the calls of StorageService.
+// storageService implements StorageService.
 type storageService struct {
 	storage.UnimplementedStorageServiceServer
 
@@ -31,8 +31,8 @@ func (s *storageService) Disks(context.Context, *emptypb.Empty) (*storage.DisksR
 	return &storage.DisksResponse{Messages: []*storage.Disks{list}}, nil
 }
 
-// BlockDeviceWipe wipes disks and partitions that no volume of the configuration is on. All devices are looked at before
-// the first is wiped. Source: Talos, internal/app/storaged.
+// BlockDeviceWipe wipes disks and partitions that hold no configured volume. It checks all devices before it wipes any. Source: Talos,
+// internal/app/storaged.
 func (s *storageService) BlockDeviceWipe(ctx context.Context, request *storage.BlockDeviceWipeRequest) (*storage.BlockDeviceWipeResponse, error) {
 	b := s.boot
 	if b.config() != nil && !rolesOf(ctx).Includes(role.Admin) {
@@ -55,7 +55,7 @@ func (s *storageService) BlockDeviceWipe(ctx context.Context, request *storage.B
 	return &storage.BlockDeviceWipeResponse{Messages: []*storage.BlockDeviceWipe{{}}}, nil
 }
 
-// wipeable says why a device may not be wiped.
+// wipeable returns an error if a device must not be wiped.
 func (b *boot) wipeable(device *storage.BlockDeviceWipeDescriptor) error {
 	n, name := b.node, device.GetDevice()
 	var volumes []volume

@@ -13,13 +13,13 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/role"
 )
 
-// transcript is what happened in a world, in order. Its zero value is empty.
+// transcript is the ordered log of what happened to the simulated nodes. Its zero value is empty.
 type transcript struct {
 	mu      sync.Mutex
 	entries []entry
 }
 
-// entry is one line. A call that changes nothing is a read.
+// entry is one line of the transcript. A call that changes nothing is marked as a read.
 type entry struct {
 	text string
 	read bool
@@ -31,14 +31,12 @@ func (t *transcript) add(e entry) {
 	t.entries = append(t.entries, e)
 }
 
-// Transcript tells what happened to the machines, a line for each boot, installation, fault and call that could change
-// something, in the order in which it happened; a call is there when it ends. Nodes go by the names of their machines.
-// There are no addresses, times, identifiers or values of a configuration in it, so that the same scenario gives the same
-// text.
+// Transcript returns one line for each boot, installation, fault and mutating call, in order. A call is recorded when it ends, and nodes
+// are identified by machine name. It has no addresses, times, IDs or config values, so the same scenario always gives the same text.
 func (w *World) Transcript() string { return w.transcript.text(false) }
 
-// FullTranscript is the Transcript with the calls that only read; of equal lines that follow each other it has one, since
-// how often a caller polls depends on the time.
+// FullTranscript is like Transcript, but includes read-only calls. Consecutive equal lines are collapsed, because the number of polls
+// depends on timing.
 func (w *World) FullTranscript() string { return w.transcript.text(true) }
 
 func (t *transcript) text(reads bool) string {
@@ -58,22 +56,22 @@ func (t *transcript) text(reads bool) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// note adds a line about the machine.
+// note adds a line about the machine to the transcript.
 func (n *Node) note(format string, args ...any) {
 	n.world.transcript.add(entry{text: n.Name() + ": " + fmt.Sprintf(format, args...)})
 }
 
 type remarksKey struct{}
 
-// remarks are what a call adds to its line.
+// remarks are the details that a call adds to its line in the transcript.
 type remarks struct {
 	mu    sync.Mutex
 	words []string
-	// reads is set by a call that changed nothing, though others of its method do.
+	// reads is set by a call that changed nothing, although its method can change the node.
 	reads bool
 }
 
-// remark is where a call says more about itself.
+// remark adds detail to the current call's line in the transcript.
 func remark(ctx context.Context) *remarks {
 	if r, ok := ctx.Value(remarksKey{}).(*remarks); ok {
 		return r
@@ -87,13 +85,13 @@ func (r *remarks) say(format string, args ...any) {
 	r.words = append(r.words, fmt.Sprintf(format, args...))
 }
 
-// readOnly are the methods that change nothing although they are not for readers.
+// readOnly lists the methods that change nothing but require more than the reader role.
 var readOnly = []string{
 	"/machine.MachineService/Read", "/machine.MachineService/Copy", "/machine.MachineService/Kubeconfig",
 	"/machine.MachineService/EtcdSnapshot", "/machine.MachineService/GenerateClientConfiguration",
 }
 
-// changes tells whether calls of a method can change something.
+// changes reports whether a method can change anything.
 func changes(full string) bool {
 	if slices.Contains(readOnly, full) {
 		return false
@@ -106,7 +104,7 @@ func changes(full string) bool {
 	return !known || !allowed.Includes(role.Reader)
 }
 
-// noteCall adds a call's line.
+// noteCall adds a line for a call to the transcript.
 func (n *Node) noteCall(full string, roles role.Set, r *remarks, code string) {
 	r.mu.Lock()
 	words := slices.Concat([]string{shortMethod(full)}, r.words)
@@ -116,7 +114,7 @@ func (n *Node) noteCall(full string, roles role.Set, r *remarks, code string) {
 	n.world.transcript.add(entry{text: text, read: read})
 }
 
-// describe names the faults that are set, without what they say.
+// describe names the faults that are set, without their values.
 func (f Faults) describe() string {
 	var names []string
 	value := reflect.ValueOf(f)

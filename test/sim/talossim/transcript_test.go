@@ -36,8 +36,7 @@ w1: boots v1.14.1 into maintenance mode
 w1: power off
 `
 
-// TestTranscript has the same scenario give the same text, without what differs from run to run, and without secrets.
-func TestTranscript(t *testing.T) {
+func TestSimulatorTranscriptIsDeterministicAndHasNoSecrets(t *testing.T) {
 	for run := range 2 {
 		s := newSubject(t, workerBehind)
 		_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeWorker, hostnamePatch))

@@ -22,15 +22,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// drainTimeout is how long a node waits for the pods that it evicts; it goes on whether they have gone or not. Source:
-// Talos, pkg/kubernetes, Drain.
+// drainTimeout is how long a node waits for evicted pods before it continues regardless. Source: Talos, pkg/kubernetes, Drain.
 const drainTimeout = 5 * time.Minute
 
-// drainInterval is how often an eviction that a disruption budget refuses is tried again.
+// drainInterval is the retry interval for an eviction that a disruption budget blocks.
 const drainInterval = 100 * time.Millisecond
 
-// Upgrade is the legacy call: it validates, and then does everything by itself. Data is always kept; Preserve only skips the
-// etcd check, as Force does.
+// Upgrade is the legacy call, which validates and then performs the whole upgrade. Data is always kept; Preserve only skips the etcd check,
+// as Force does.
 func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRequest) (*machine.UpgradeResponse, error) {
 	b, n := s.boot, s.boot.node
 	remark(ctx).say("image=%s", request.GetImage())
@@ -75,8 +74,8 @@ func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRe
 	return &machine.UpgradeResponse{Messages: []*machine.Upgrade{{Ack: "Upgrade request received", ActorId: actor}}}, nil
 }
 
-// preflight is what an installer checks before it touches the disk: that it may follow the Talos that runs, and accepts the active
-// configuration. A staged one runs before there is any. Source: Talos, cmd/installer/pkg/install, PreflightChecks.
+// preflight runs the installer's checks before it touches the disk: the upgrade path from the running Talos, and the active config. A
+// staged upgrade runs before there is one. Source: Talos, cmd/installer/pkg/install, PreflightChecks.
 func (n *Node) preflight(ctx context.Context, image osImage, from *boot) error {
 	n.mu.Lock()
 	runs := n.disk.slots[n.disk.next]
@@ -133,11 +132,9 @@ func (n *Node) installUpgrade(ctx context.Context, image osImage, from *boot) (c
 	return 0, nil
 }
 
-// validateEtcdForUpgrade is what the legacy upgrade asks of a control-plane node's cluster, under a lock that the cluster has
-// for this: all members must have started and be healthy, and there must not be two. The lock is held for the questions
-// alone, and whoever does not get it at once is refused: it keeps two nodes from asking at the same time, and not from
-// going down at the same time. Source: Talos, internal/app/machined/internal/server, Upgrade; internal/pkg/etcd,
-// ValidateForUpgrade.
+// validateEtcdForUpgrade is the legacy upgrade's etcd check: all members must be started and healthy, and there must not be exactly two. It
+// holds a cluster-wide lock only during the check, and fails if the lock is taken. That prevents concurrent checks, but not concurrent
+// reboots. Source: Talos, internal/app/machined/internal/server, Upgrade; internal/pkg/etcd, ValidateForUpgrade.
 func (b *boot) validateEtcdForUpgrade(ctx context.Context) error {
 	etcd := b.node.member()
 	if etcd == nil {
@@ -175,9 +172,8 @@ func (b *boot) validateEtcdForUpgrade(ctx context.Context) error {
 	return nil
 }
 
-// cordonAndDrain is what the legacy upgrade and a graceful reset do with the Node before anything else: cordon it, with an
-// annotation by which the next boot knows that it may undo that, and evict its pods but for mirror pods, those of
-// DaemonSets and those that nobody manages. Source: Talos, pkg/kubernetes, CordonAndDrain.
+// cordonAndDrain is the first step of a legacy upgrade or graceful reset. It cordons the Node, with an annotation that lets the next boot
+// uncordon it, and evicts its pods except mirror, DaemonSet and unmanaged ones. Source: Talos, pkg/kubernetes, CordonAndDrain.
 func (b *boot) cordonAndDrain(ctx context.Context) error {
 	if fault := b.node.Faults().DrainFails; fault != "" {
 		return errors.New(fault)
@@ -230,7 +226,7 @@ func (k *kubelet) evictAll(ctx context.Context) {
 	}
 }
 
-// evict tells whether a pod is one to wait for.
+// evict evicts a pod and reports whether to wait for it.
 func (k *kubelet) evict(ctx context.Context, pod *corev1.Pod) bool {
 	owner := metav1.GetControllerOf(pod)
 	if pod.Annotations[corev1.MirrorPodAnnotationKey] != "" || owner == nil || owner.Kind == "DaemonSet" {
@@ -244,7 +240,7 @@ func (k *kubelet) evict(ctx context.Context, pod *corev1.Pod) bool {
 	return true
 }
 
-// uncordon undoes what cordonAndDrain did before this boot, and no one else's cordon.
+// uncordon reverts a cordon from cordonAndDrain before this boot, but no other.
 func (k *kubelet) uncordon(ctx context.Context) {
 	node, err := k.nodes.Get(ctx, k.name, metav1.GetOptions{})
 	if err != nil || node.Annotations[constants.AnnotationCordonedKey] == "" {

@@ -39,7 +39,7 @@ func (w *World) publishVIP() {
 	}
 }
 
-// VIPHolder returns the node that holds the virtual IP, or nil. Only the election is simulated, not the traffic. A holder that leaves etcd
+// VIPHolder returns the node that holds the virtual IP, or nil. A holder that leaves etcd
 // cannot resign, and blocks the queue until it goes down.
 func (w *World) VIPHolder() *Node {
 	var first *boot
@@ -52,6 +52,19 @@ func (w *World) VIPHolder() *Node {
 		return nil
 	}
 	return first.node
+}
+
+// UseVIPAsEndpoint makes the endpoint of the node's cluster lead only to the holder of the virtual IP.
+func (n *Node) UseVIPAsEndpoint() { n.world.vipEndpoint.Store(true) }
+
+func (w *World) endpointServers() []string {
+	if !w.vipEndpoint.Load() {
+		return w.ControlPlanes()
+	}
+	if holder := w.VIPHolder(); holder != nil {
+		return []string{holder.address}
+	}
+	return nil
 }
 
 // HoldsVIP reports whether the node holds the virtual IP.

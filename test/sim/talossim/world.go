@@ -21,79 +21,80 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 )
 
-// Options are what the nodes of a world have in common. The zero value is right for most tests.
+// Options are the settings shared by a world's nodes. The zero value suits most tests.
 type Options struct {
-	// Schematics are the schematics of the image factory: by ID, the names of the system extensions that an image built
-	// from it has, as siderolabs/iscsi-tools. An image of a schematic that is not here has none.
+	// Schematics maps Image Factory schematic IDs to their system extensions, such as siderolabs/iscsi-tools. An unlisted schematic has
+	// none.
 	Schematics map[string][]string
 
 	// MissingImages are references that no registry has: pulling one fails with NotFound.
 	MissingImages []string
 
-	// Full gives control-plane nodes a real etcd member and a real API server, clusters a controller manager, and all nodes
-	// a stand-in for the kubelet. Without it, etcd is a model and there is no Kubernetes.
+	// Full gives control-plane nodes a real etcd member and API server, clusters a controller manager, and all nodes a fake kubelet.
+	// Without it, etcd is a model and there is no Kubernetes.
 	Full bool
 
-	// Kubernetes gives light clusters a Kubernetes API in memory: Cluster API's own, of its provider for tests. Each control-plane
-	// node serves it while its etcd has a quorum, and each node has a stand-in for the kubelet. memory.go says what it lacks.
+	// Kubernetes gives light clusters the in-memory Kubernetes API of Cluster API's test provider. Each control-plane node serves it while
+	// its etcd has quorum, and each node has a fake kubelet. memory.go lists its limits.
 	Kubernetes bool
 
-	// NodeMonitorGrace is how long a Kubernetes in memory waits for a kubelet before its Node's conditions become unknown. Default:
+	// NodeMonitorGrace is how long the in-memory Kubernetes waits for a kubelet before its Node's conditions become Unknown. Default:
 	// Kubernetes' 50 seconds.
 	NodeMonitorGrace time.Duration
 
-	// DrainTimeout is how long a node of full fidelity waits for the pods that it evicts by itself before it goes on.
-	// Default: Talos' five minutes.
+	// DrainTimeout is how long a full-fidelity node waits for the pods that it evicts. Default: Talos' five minutes.
 	DrainTimeout time.Duration
 
-	// Dir holds what the components of full fidelity write, logs too: a directory for each node. Default: a temporary
-	// directory that Close removes.
+	// Dir holds the data and logs of full-fidelity components, in one directory per node. Default: a temporary directory that Close
+	// removes.
 	Dir string
 
 	// Hosts limits the number of machines. A new machine reuses the address and system UUID of a destroyed one. Zero means no limit.
 	Hosts int
 
-	// Keep has each machine written down in Dir, so that Restore brings it back when the process has ended. The data of a real etcd
-	// member are there anyway; those of the model are gone.
+	// Keep stores each machine in Dir, so that Restore can recreate it in a later process. A real etcd member's data survives too; the
+	// model's does not.
 	Keep bool
 }
 
-// World is a network of simulated nodes. Its methods may be called from several goroutines.
+// World is a simulation: a network of simulated Talos nodes. It is safe for concurrent use.
 type World struct {
 	options   Options
 	addresses loopback.Reservations
-	ca        *x509.CertificateAuthority // nobody knows it
+	ca        *x509.CertificateAuthority // trusted by no client
 	temporary bool
 
 	transcript transcript
-	// bootstraps counts the etcd clusters that were made.
+	// bootstraps counts the etcd clusters created.
 	bootstraps atomic.Int64
-	// tickets counts the campaigns for the virtual IP.
+	// tickets counts how often nodes have entered the election for the virtual IP.
 	tickets atomic.Int64
+	// vipEndpoint is set if the endpoint is the virtual IP.
+	vipEndpoint atomic.Bool
 
 	mu    sync.Mutex
 	nodes []*Node
 	// released are the hosts that are free for reuse.
 	released []host
-	// clusters are the etcd clusters, by the authority that their members have in common.
+	// clusters holds the etcd clusters, by etcd CA.
 	clusters map[string]*etcdCluster
-	// authorities are the Talos authorities whose key a running control-plane node has, by certificate. A worker gets
-	// its own certificate from such a node, so it has no API before there is one.
+	// authorities holds the Talos CAs whose key a running control-plane node has, by certificate. A worker gets its certificate from such a
+	// node, so it has no API until one exists.
 	authorities map[string]*x509.CertificateAuthority
-	// upgradeLocks are those of the etcd clusters under which nodes ask whether they may upgrade.
+	// upgradeLocks holds each etcd cluster's lock for upgrade checks.
 	upgradeLocks map[string]*sync.Mutex
-	// managers are the boots on which a cluster's controller manager runs, by the cluster's authority.
+	// managers holds the boot that runs each cluster's controller manager, by cluster CA.
 	managers map[string]*boot
-	// memory has the Kubernetes of light clusters, nil if there is none.
+	// memory is the Kubernetes of light clusters, or nil.
 	memory  *memory
 	changed chan struct{}
 	closed  bool
-	// lookers see where pods run, looked counts them.
-	lookers map[int]func()
-	looked  int
+	// observers are the OnRunning observers, and observerCount counts them.
+	observers     map[int]func()
+	observerCount int
 }
 
-// New makes an empty world. Close it.
+// New returns a simulation without nodes. The caller must close it.
 func New(options Options) (*World, error) {
 	ca, err := x509.NewSelfSignedCertificateAuthority(x509.Organization("nobody knows"))
 	if err != nil {
@@ -101,7 +102,7 @@ func New(options Options) (*World, error) {
 	}
 	w := &World{
 		options: options, ca: ca, changed: make(chan struct{}), managers: map[string]*boot{}, upgradeLocks: map[string]*sync.Mutex{},
-		clusters: map[string]*etcdCluster{}, authorities: map[string]*x509.CertificateAuthority{}, lookers: map[int]func(){},
+		clusters: map[string]*etcdCluster{}, authorities: map[string]*x509.CertificateAuthority{}, observers: map[int]func(){},
 	}
 	if options.Keep && options.Dir == "" {
 		return nil, errors.New("simulated nodes: Options.Keep wants Options.Dir, a directory that outlives the process")
@@ -120,10 +121,10 @@ func New(options Options) (*World, error) {
 	return w, nil
 }
 
-// kubernetes tells whether the nodes have a Kubernetes, a real one or one in memory.
+// kubernetes reports whether the nodes have Kubernetes, real or in memory.
 func (w *World) kubernetes() bool { return w.options.Full || w.memory != nil }
 
-// ForTest makes a world that ends with the test.
+// ForTest returns a simulation that is closed when the test ends.
 func ForTest(t testing.TB, options Options) *World {
 	t.Helper()
 	w, err := New(options)
@@ -138,7 +139,7 @@ func ForTest(t testing.TB, options Options) *World {
 	return w
 }
 
-// NewNode makes a machine with an address of its own and leaves it off.
+// NewNode creates a machine with its own address, without powering it on.
 func (w *World) NewNode(options NodeOptions) (*Node, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -151,7 +152,7 @@ func (w *World) NewNode(options NodeOptions) (*Node, error) {
 	}
 	n, err := newNode(w, claimed, options)
 	if err == nil && w.options.Keep {
-		// Another machine of that name was there before.
+		// Remove the files of an earlier machine with the same name.
 		err = os.RemoveAll(n.dir())
 	}
 	if err != nil {
@@ -161,7 +162,7 @@ func (w *World) NewNode(options NodeOptions) (*Node, error) {
 	return n, nil
 }
 
-// Start makes a machine and boots it with user data, which may be nil. It returns when the node has booted, as PowerOn.
+// Start creates a machine and boots it with user data, which may be nil. Like PowerOn, it returns when the node has booted.
 func (w *World) Start(ctx context.Context, options NodeOptions, userData []byte) (*Node, error) {
 	n, err := w.NewNode(options)
 	if err != nil {
@@ -171,15 +172,14 @@ func (w *World) Start(ctx context.Context, options NodeOptions, userData []byte)
 	return n, n.PowerOn(ctx)
 }
 
-// Nodes returns all machines, in the order in which they were made.
+// Nodes returns all machines in creation order.
 func (w *World) Nodes() []*Node {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.nodes)
 }
 
-// AuditLogs are the files in which the API servers of machines of full fidelity note who asked them for what. Those of machines that
-// are gone stay, as if they had been shipped elsewhere.
+// AuditLogs returns the audit log files of the full-fidelity API servers. Those of destroyed machines are kept, as if shipped elsewhere.
 func (w *World) AuditLogs() ([]string, error) {
 	if !w.options.Full {
 		return nil, nil
@@ -187,7 +187,7 @@ func (w *World) AuditLogs() ([]string, error) {
 	return filepath.Glob(filepath.Join(w.auditDir(), "*.log"))
 }
 
-// auditDir cannot be the directory of a node.
+// auditDir returns the directory for audit logs. No node can have this name.
 func (w *World) auditDir() string { return filepath.Join(w.options.Dir, ".audit") }
 
 func (w *World) auditLog(n *Node) string { return filepath.Join(w.auditDir(), n.Name()+".log") }
@@ -215,10 +215,10 @@ func (w *World) Close() error {
 	return err
 }
 
-// Dir is where the components of full fidelity write, a directory for each node.
+// Dir returns the directory for full-fidelity components, with one subdirectory per node.
 func (w *World) Dir() string { return w.options.Dir }
 
-// claimManager makes a boot the one that runs its cluster's controller manager, or waits until it may or ctx is done.
+// claimManager makes a boot run its cluster's controller manager, waiting until that is possible or ctx is done.
 func (w *World) claimManager(ctx context.Context, key string, b *boot) bool {
 	for {
 		w.mu.Lock()
@@ -250,7 +250,7 @@ func (w *World) releaseManager(b *boot) {
 	w.wake()
 }
 
-// cluster is the etcd cluster of an authority.
+// cluster returns the etcd cluster for a CA.
 func (w *World) cluster(ca []byte) *etcdCluster {
 	key := fingerprint(ca)
 	w.mu.Lock()
@@ -261,7 +261,7 @@ func (w *World) cluster(ca []byte) *etcdCluster {
 	return w.clusters[key]
 }
 
-// upgradeLock is the lock of an etcd cluster, by the authority that its members have in common.
+// upgradeLock returns the upgrade lock of the etcd cluster for a CA.
 func (w *World) upgradeLock(key string) *sync.Mutex {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -271,7 +271,7 @@ func (w *World) upgradeLock(key string) *sync.Mutex {
 	return w.upgradeLocks[key]
 }
 
-// wake lets everyone who waits look again.
+// wake wakes all goroutines that wait for a change in the simulation.
 func (w *World) wake() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -284,7 +284,7 @@ func (w *World) wake() {
 	}
 }
 
-// announce makes an authority's key known, as a control-plane node's trustd does.
+// announce publishes a CA's key, as a control-plane node's trustd does.
 func (w *World) announce(ca *x509.CertificateAuthority) {
 	w.mu.Lock()
 	w.authorities[fingerprint(ca.CrtPEM)] = ca
@@ -292,14 +292,14 @@ func (w *World) announce(ca *x509.CertificateAuthority) {
 	w.wake()
 }
 
-// knows tells whether a certificate's key is known.
+// knows reports whether a control-plane node has published the key of a CA certificate.
 func (w *World) knows(certificate []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.authorities[fingerprint(certificate)] != nil
 }
 
-// authority waits for the key of an authority.
+// authority waits until a control-plane node has published a CA's key.
 func (w *World) authority(ctx context.Context, certificate []byte) (*x509.CertificateAuthority, error) {
 	for {
 		w.mu.Lock()

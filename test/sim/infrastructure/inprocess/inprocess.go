@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package inprocess installs the infrastructure provider sim into a management cluster of the test world, and runs its manager in
-// this process, with the rights of the installation and no more. It is not pure, and only packages under test/ may import it.
+// Package inprocess installs the sim infrastructure provider in a test management cluster, and runs its manager in this process with only
+// its installed RBAC permissions. It is not pure, and only packages under test/ may import it.
 package inprocess
 
 import (
@@ -11,6 +11,7 @@ import (
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
+	"github.com/maesh-dev/ichor/test/framework/graceful"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
@@ -32,7 +33,7 @@ func Read(ctx context.Context, root string) (installation.Components, error) {
 	return installation.Read(ctx, root, "test/sim/infrastructure/config")
 }
 
-// Provider is a provider that runs.
+// Provider is a running provider.
 type Provider struct {
 	// Machines are the simulated machines.
 	Machines *machines.Farm
@@ -42,8 +43,7 @@ type Provider struct {
 	ended  chan error
 }
 
-// Start installs the components into the management cluster, starts a manager in this process, and waits until it works. Its
-// machines end with it.
+// Start installs the components, starts an in-process manager, and waits until it is running. Its machines stop with it.
 func Start(ctx context.Context, components installation.Components, cluster *harness.ManagementCluster, options machines.Options) (*Provider, error) {
 	farm := machines.New(options)
 
@@ -57,10 +57,10 @@ func Start(ctx context.Context, components installation.Components, cluster *har
 	return p, nil
 }
 
-// StartWith is Start with machines that there are already, and that outlive the provider: whoever has made them closes them.
+// StartWith is like Start, with existing machines that outlive the provider. The caller closes them.
 func StartWith(ctx context.Context, components installation.Components, cluster *harness.ManagementCluster, farm *machines.Farm) (*Provider, error) {
 	for _, object := range components.Others {
-		// Applying fills in what the API server adds.
+		// Apply a copy, because the API server's response overwrites the object.
 		if err := cluster.Apply(ctx, object.DeepCopy()); err != nil {
 			return nil, err
 		}
@@ -81,7 +81,7 @@ func StartWith(ctx context.Context, components installation.Components, cluster 
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
 	mgr, _, err := setup.NewManager(ctx, config, settings, func(o *ctrl.Options) {
-		// Managers of several management clusters in one process have controllers of one name.
+		// Controller names repeat when one process runs managers for several management clusters.
 		o.Controller.SkipNameValidation = new(true)
 	})
 	if err != nil {
@@ -91,7 +91,7 @@ func StartWith(ctx context.Context, components installation.Components, cluster 
 	}
 
 	p := &Provider{Machines: farm, cancel: cancel, ended: make(chan error, 1)}
-	go func() { p.ended <- mgr.Start(ctx) }()
+	go func() { p.ended <- graceful.Run(ctx, mgr) }()
 
 	synced, stop := context.WithTimeout(ctx, syncTimeout)
 	defer stop()
@@ -103,7 +103,7 @@ func StartWith(ctx context.Context, components installation.Components, cluster 
 	return p, nil
 }
 
-// Stop ends the manager, and its machines if they are its own.
+// Stop stops the manager, and its machines if it owns them.
 func (p *Provider) Stop() error {
 	p.cancel()
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package machines holds the simulated machines of the infrastructure provider sim, and the load balancers of their clusters.
-// They live in this process, and may outlive the provider's manager in it: a manager finds them by their provider IDs. When the
-// process ends, they lose their power; what is on their disks is gone with it, unless it is kept in a directory (Options.Keep).
+// Package machines holds the sim provider's simulated machines and their clusters' load balancers. They run in this process and may outlive
+// the provider's manager, which finds them by provider ID. When the process exits they lose power, and also their disks unless Options.Keep
+// is set.
 //
-// It is not pure. The provider's reconcilers import it, and tests that want to reach into a machine.
+// It is not pure. The provider's reconcilers import it, as do tests that access a machine directly.
 package machines

@@ -19,34 +19,33 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// DefaultPort is that of control-plane endpoints.
+// DefaultPort is the default port of control-plane endpoints.
 const DefaultPort = 6443
 
-// Options are what all machines of a provider have in common.
+// Options are the settings shared by all machines of a provider.
 type Options struct {
-	// Full gives control-plane machines a real etcd member and a real API server, and all machines a Node: see
-	// talossim.Options. Without it there is no Kubernetes on the machines. A Cluster may differ.
+	// Full gives control-plane machines a real etcd member and API server, and all machines a Node; see talossim.Options. Without it the
+	// machines run no Kubernetes. A Cluster can override it.
 	Full bool
 
-	// Kubernetes gives the clusters of light machines a Kubernetes API in memory: see talossim.Options. A Cluster may differ.
+	// Kubernetes gives clusters of light machines an in-memory Kubernetes API; see talossim.Options. A Cluster can override it.
 	Kubernetes bool
 
-	// Dir holds what the programs of machines of full fidelity write, logs too: NAMESPACE/CLUSTER/MACHINE. What an earlier
-	// run has left there of a cluster is removed when its first machine is made. Default: temporary directories that are
-	// removed with their clusters.
+	// Dir holds the data and logs of full-fidelity machines, in NAMESPACE/CLUSTER/MACHINE. A cluster's files from an earlier run are
+	// removed when its first machine is created. The default is a temporary directory per cluster.
 	Dir string
 
-	// Keep has the machines of full fidelity outlive the process: another one with the same Dir finds them by Restore, and what an
-	// earlier run has left is not removed.
+	// Keep preserves full-fidelity machines across processes. Files from an earlier run are not removed, and Restore finds them in the same
+	// Dir.
 	Keep bool
 
-	// NodeMonitorGrace, Schematics and MissingImages are those of talossim.Options.
+	// NodeMonitorGrace, Schematics and MissingImages are passed to talossim.Options.
 	NodeMonitorGrace time.Duration
 	Schematics       map[string][]string
 	MissingImages    []string
 }
 
-// Farm holds machines. Its methods may be called from several goroutines.
+// Farm holds the simulated machines of all clusters. It is safe for concurrent use.
 type Farm struct {
 	options Options
 
@@ -59,14 +58,13 @@ type Farm struct {
 type Cluster struct {
 	client.ObjectKey
 
-	// Full says whether its machines are of full fidelity; nil leaves it to the farm's options. It counts when the farm first
-	// hears of the Cluster.
+	// Full selects full fidelity; nil uses the farm's options. It is read only when the farm first sees the Cluster.
 	Full *bool
 
-	// Kubernetes says whether its light machines have a Kubernetes API in memory; nil leaves it to the farm's options.
+	// Kubernetes gives light machines an in-memory Kubernetes API; nil uses the farm's options.
 	Kubernetes *bool
 
-	// Hosts is that of talossim.Options.
+	// Hosts is passed to talossim.Options.
 	Hosts int
 }
 
@@ -77,12 +75,12 @@ type cluster struct {
 	dir      string
 }
 
-// New makes a farm without machines. Close it.
+// New returns an empty farm. The caller must call Close.
 func New(options Options) *Farm {
 	return &Farm{options: options, clusters: map[client.ObjectKey]*cluster{}, machines: map[string]*Machine{}}
 }
 
-// Close cuts the power of all machines and ends all load balancers.
+// Close powers off all machines and stops all load balancers.
 func (f *Farm) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -95,14 +93,14 @@ func (f *Farm) Close() error {
 	return errors.Join(errs...)
 }
 
-// CloseCluster ends a cluster's load balancer, and what is left of its machines.
+// CloseCluster stops a cluster's load balancer and any remaining machines.
 func (f *Farm) CloseCluster(key client.ObjectKey) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
 	err := f.closeCluster(key)
 	if f.options.Dir != "" {
-		// Machines that were kept and never came back have their files there too.
+		// Removing the directory also deletes stored machines that were never restored.
 		err = errors.Join(err, os.RemoveAll(f.dir(key)))
 	}
 
@@ -131,12 +129,12 @@ func (f *Farm) closeCluster(key client.ObjectKey) error {
 	return errors.Join(err, c.world.Close())
 }
 
-// dir is a cluster's directory.
+// dir returns a cluster's directory.
 func (f *Farm) dir(key client.ObjectKey) string {
 	return filepath.Join(f.options.Dir, key.Namespace, key.Name)
 }
 
-// cluster is the network of a Cluster, which is made when it is first asked for. The caller holds the lock.
+// cluster returns a Cluster's network, creating it on first use. The caller holds the lock.
 func (f *Farm) cluster(of Cluster) (*cluster, error) {
 	key := of.ObjectKey
 	if c := f.clusters[key]; c != nil {
@@ -174,8 +172,8 @@ func (f *Farm) cluster(of Cluster) (*cluster, error) {
 	return c, nil
 }
 
-// Balance starts the load balancer of a cluster's API servers, unless it runs already, and returns where it listens. An empty host
-// is any free loopback address, port zero is DefaultPort.
+// Balance starts the load balancer for a cluster's API servers if necessary, and returns its address. An empty host selects a free loopback
+// address, and port zero selects DefaultPort.
 func (f *Farm) Balance(of Cluster, host string, port int32) (string, int32, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -210,7 +208,7 @@ func (f *Farm) Balance(of Cluster, host string, port int32) (string, int32, erro
 	return at, port, nil
 }
 
-// World is the network that a cluster's machines share, or nil before there is one. It may be looked at after its end.
+// World returns the network of a cluster's machines, or nil before it exists. It can still be inspected after it is closed.
 func (f *Farm) World(key client.ObjectKey) *talossim.World {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -222,7 +220,7 @@ func (f *Farm) World(key client.ObjectKey) *talossim.World {
 	return nil
 }
 
-// Machine is the machine of that provider ID, or nil.
+// Machine returns the machine with the provider ID, or nil.
 func (f *Farm) Machine(providerID string) *Machine {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -230,7 +228,7 @@ func (f *Farm) Machine(providerID string) *Machine {
 	return f.machines[providerID]
 }
 
-// Below are the machines whose provider IDs begin so, by provider ID.
+// Below returns the machines whose provider IDs have the prefix, by provider ID.
 func (f *Farm) Below(prefix string) map[string]*Machine {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -246,7 +244,7 @@ func (f *Farm) Below(prefix string) map[string]*Machine {
 	return found
 }
 
-// Machines are all machines of a cluster.
+// Machines returns all machines of a cluster.
 func (f *Farm) Machines(key client.ObjectKey) []*Machine {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -262,7 +260,7 @@ func (f *Farm) Machines(key client.ObjectKey) []*Machine {
 	return machines
 }
 
-// Make makes a machine of a cluster, and leaves it off. The options must have a provider ID.
+// Make creates a machine in a cluster without powering it on. The options must have a provider ID.
 func (f *Farm) Make(of Cluster, options talossim.NodeOptions) (*Machine, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -287,8 +285,8 @@ func (f *Farm) Make(of Cluster, options talossim.NodeOptions) (*Machine, error) 
 	return machine, nil
 }
 
-// Restore brings back a machine that an earlier process has kept, as after a power failure: what is on its disk is there, and it boots. It
-// is nil if there is no machine of that name and provider ID.
+// Restore boots a machine that an earlier process kept, with its disk intact, as after a power failure. It returns nil if no machine has
+// that name and provider ID.
 func (f *Farm) Restore(ctx context.Context, of Cluster, name, providerID string) (*Machine, error) {
 	if !f.options.Keep {
 		return nil, nil //nolint:nilnil // there is none
@@ -316,7 +314,7 @@ func (f *Farm) Restore(ctx context.Context, of Cluster, name, providerID string)
 	return machine, err
 }
 
-// Destroy cuts a machine's power and removes it with its disk. One that is not there is gone.
+// Destroy powers a machine off and removes it with its disk. A missing machine is not an error.
 func (f *Farm) Destroy(providerID string) error {
 	machine := f.Machine(providerID)
 	if machine == nil {
@@ -332,7 +330,7 @@ func (f *Farm) Destroy(providerID string) error {
 	return err
 }
 
-// Start keeps the farm until ctx is done, and then closes it: it makes the farm a part of a manager.
+// Start waits until ctx is done and then closes the farm, which ties the farm to a manager's lifetime.
 func (f *Farm) Start(ctx context.Context) error {
 	<-ctx.Done()
 

@@ -16,14 +16,13 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// ErrRefused is what Provision returns for a config that the node does not take. What the node says may quote the config, so it
-// is left out; Node.Maintenance has it if the config was user data.
+// ErrRefused is returned by Provision if the node rejects the config. It omits the node's message, which may quote the config;
+// Node.Maintenance has it if the config was user data.
 var ErrRefused = errors.New("the node refuses the machine config")
 
-// Machine is a machine of a farm.
+// Machine is a simulated machine in a Farm.
 type Machine struct {
-	// Node is the simulated node. A test may do with it what it likes; the provider changes its faults only when the faults of
-	// the SimMachine change.
+	// Node is the simulated node. Tests may change it freely: the provider sets its faults only when the SimMachine's faults change.
 	Node *talossim.Node
 
 	cluster *cluster
@@ -33,7 +32,7 @@ type Machine struct {
 	provisioned bool
 }
 
-// Provisioned tells whether the machine has been handed its config.
+// Provisioned reports whether the machine has received its config.
 func (m *Machine) Provisioned() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -41,7 +40,7 @@ func (m *Machine) Provisioned() bool {
 	return m.provisioned
 }
 
-// SetFaults sets the node's faults if they are others than those that were set so before.
+// SetFaults sets the node's faults if they differ from those of the previous call.
 func (m *Machine) SetFaults(faults talossim.Faults) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -52,8 +51,8 @@ func (m *Machine) SetFaults(faults talossim.Faults) {
 	}
 }
 
-// Provision hands the machine its config, once: as user data, before it boots, or, with maintenance, through the Talos API after
-// it has booted without one. It returns when the machine has booted, as talossim's PowerOn.
+// Provision gives the machine its config, once: as user data before boot or, with maintenance, through the Talos API after booting without
+// one. Like talossim's PowerOn, it returns when the machine has booted.
 func (m *Machine) Provision(ctx context.Context, config []byte, maintenance bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -82,7 +81,7 @@ func (m *Machine) Provision(ctx context.Context, config []byte, maintenance bool
 	return nil
 }
 
-// applyTimeout bounds the call of a node in maintenance mode.
+// applyTimeout bounds the call to a node in maintenance mode.
 const applyTimeout = 30 * time.Second
 
 func (m *Machine) apply(ctx context.Context, config []byte) error {

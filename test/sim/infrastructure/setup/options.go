@@ -15,14 +15,14 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 )
 
-// Fidelities of the machines.
+// Values of the flag that selects how much of a machine is real.
 const (
 	FidelityLight    = "light"
 	FidelityInMemory = "in-memory"
 	FidelityFull     = "full"
 )
 
-// noDirectory stands for an empty --data-dir where a variable of a manifest must have a default.
+// noDirectory is a value of --data-dir that means none, because a manifest variable needs a non-empty default.
 const noDirectory = "none"
 
 // Options are the manager's settings. NewOptions gives the defaults.
@@ -30,23 +30,22 @@ type Options struct {
 	// Fidelity of the machines: FidelityLight, FidelityInMemory or FidelityFull.
 	Fidelity string
 
-	// Machines are further settings of the machines. Full and Kubernetes are set by Fidelity.
+	// Machines holds further machine settings. Fidelity sets its Full and Kubernetes.
 	Machines machines.Options
 
-	// Farm has the machines, which outlive the manager; Fidelity and Machines are its own then. Nil: the manager makes one, which
-	// ends with it.
+	// Farm holds machines that outlive the manager, and overrides Fidelity and Machines. If it is nil, the manager creates and owns one.
 	Farm *machines.Farm
 
-	// Namespace that is watched. Empty: all.
+	// Namespace is the namespace to watch. Empty means all.
 	Namespace string
 
-	// WatchFilter is the value of the label cluster.x-k8s.io/watch-filter on what is reconciled. Empty: everything.
+	// WatchFilter limits reconciliation to objects with this cluster.x-k8s.io/watch-filter label. Empty means all.
 	WatchFilter string
 
 	// Concurrency is how many SimMachines are reconciled at once.
 	Concurrency int
 
-	// LeaderElect lets one manager wait until another ends. Machines do not outlive the manager that has made them.
+	// LeaderElect makes a manager wait until the leader exits. Machines do not outlive the manager that created them.
 	LeaderElect bool
 
 	// HealthAddress serves /healthz and /readyz.
@@ -82,7 +81,7 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 	flags.AddManagerOptions(set, &o.Diagnostics)
 }
 
-// Validate says which settings make no sense, by the names of their flags.
+// Validate reports invalid settings by their flag names.
 func (o *Options) Validate() error {
 	var faults []error
 

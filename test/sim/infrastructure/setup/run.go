@@ -83,8 +83,8 @@ func NewScheme() *runtime.Scheme {
 	return scheme
 }
 
-// NewManager returns a manager with all reconcilers, ready to be started, and its machines, which end with it unless the options have them. Each of change may
-// alter what controller-runtime is given.
+// NewManager returns an unstarted manager with all reconcilers, and its machines, which stop with it unless the options supply them. Each
+// change function may modify the controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, *machines.Farm, error) {
 	if err := options.Validate(); err != nil {
 		return nil, nil, err

@@ -12,29 +12,29 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// VolumeSpec describes a volume that has been there for a while.
+// VolumeSpec describes a pre-existing volume.
 type VolumeSpec struct {
 	Name string
 	Spec lh.VolumeSpec
 	// Used is how many bytes are in use.
 	Used int64
-	// On are the places of replicas, or of shards: NODE/DISK, or NODE for its first disk. None: they are scheduled.
+	// On lists the locations of replicas or shards: NODE/DISK, or NODE for its first disk. If it is empty, they are scheduled.
 	On []string
-	// Failed are the nodes of On whose replicas have failed.
+	// Failed lists the nodes in On whose replicas have failed.
 	Failed []string
-	// NeverUsed replicas have no data.
+	// NeverUsed is true if the replicas have no data.
 	NeverUsed bool
-	// Tickets are who wants the volume attached.
+	// Tickets are the attachment requests.
 	Tickets []lh.AttachmentTicket
 	// MigratingTo is the node of a second engine.
 	MigratingTo string
-	// LinkedTo is the volume whose replicas these depend on.
+	// LinkedTo is the source volume of a linked clone, on whose replicas this volume's depend.
 	LinkedTo string
-	// Status changes the status at the end.
+	// Status is a function that modifies the volume's status after everything else is set.
 	Status []func(*lh.VolumeStatus)
 }
 
-// AddVolume adds a volume as it was described. The webhook has its say.
+// AddVolume adds the described volume, subject to the webhook's rules.
 func (s *State) AddVolume(spec VolumeSpec) error {
 	if s.Volumes[spec.Name] != nil {
 		return fmt.Errorf("there is one of this name already")
@@ -126,7 +126,7 @@ func (s *State) addReplicaAt(v *lh.Volume, e *lh.Engine, spec VolumeSpec, i int,
 	return nil
 }
 
-// placeNamed finds NODE/DISK, or the first disk of NODE.
+// placeNamed finds a disk by NODE/DISK, or the first disk of NODE.
 func (s *State) placeNamed(place string) (node, uuid, at string, err error) {
 	node, name, named := strings.Cut(place, "/")
 
@@ -166,7 +166,7 @@ func (s *State) addShards(v *lh.Volume, places []string) error {
 	return nil
 }
 
-// AddBackingImage adds an image with a complete file at each place.
+// AddBackingImage adds a backing image with a complete copy on each of the given disks.
 func (s *State) AddBackingImage(name string, size int64, places []string) error {
 	image := &lh.BackingImage{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace},

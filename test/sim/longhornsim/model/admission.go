@@ -12,9 +12,9 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// RefusalError is why Longhorn's webhook refuses a request.
+// RefusalError is a rejection by Longhorn's webhook.
 type RefusalError struct {
-	// Later is whether the same request may be granted later: the answer is Forbidden then, and Invalid otherwise.
+	// Later is true if a retry may succeed. The response is then Forbidden, and otherwise Invalid.
 	Later   bool
 	Message string
 }
@@ -25,7 +25,7 @@ func refuse(format string, args ...any) error {
 	return &RefusalError{Message: fmt.Sprintf(format, args...)}
 }
 
-// CheckNodeCreation is what the webhook says of a new Longhorn node. Source: webhook/resources/node/validator.go, Create.
+// CheckNodeCreation validates a new Longhorn node. Source: webhook/resources/node/validator.go, Create.
 func (s *State) CheckNodeCreation(n *lh.Node) error {
 	if n.Spec.InstanceManagerCPURequest < 0 {
 		return refuse("instanceManagerCPURequest should be greater than or equal to 0")
@@ -34,7 +34,7 @@ func (s *State) CheckNodeCreation(n *lh.Node) error {
 	return s.checkDisks(n)
 }
 
-// CheckNodeUpdate is what the webhook says of a change. Source: webhook/resources/node/validator.go, Update.
+// CheckNodeUpdate validates an update of a Longhorn node. Source: webhook/resources/node/validator.go, Update.
 func (s *State) CheckNodeUpdate(old, n *lh.Node) error {
 	if n.Spec.InstanceManagerCPURequest < 0 {
 		return refuse("instanceManagerCPURequest should be greater than or equal to 0")
@@ -115,8 +115,7 @@ func disksSynced(n *lh.Node) bool {
 	return true
 }
 
-// CheckNodeDeletion is what the webhook says of the end of a Longhorn node. Source: webhook/resources/node/validator.go,
-// Delete (1.12.1).
+// CheckNodeDeletion validates the deletion of a Longhorn node. Source: webhook/resources/node/validator.go, Delete (1.12.1).
 func (s *State) CheckNodeDeletion(n *lh.Node) error {
 	ready := lh.FindCondition(n.Status.Conditions, lh.ConditionReady)
 	gone := ready.Status != lh.ConditionTrue &&
@@ -144,8 +143,7 @@ func (s *State) CheckNodeDeletion(n *lh.Node) error {
 	return nil
 }
 
-// CheckReplica is what the webhook says of a new replica, and of a change; old is nil for a new one. Source:
-// webhook/resources/replica/validator.go.
+// CheckReplica validates a new or updated replica; old is nil for a new one. Source: webhook/resources/replica/validator.go.
 func (s *State) CheckReplica(old, r *lh.Replica) error {
 	if old == nil {
 		return s.checkEngineEnabled(r.Spec.DataEngine)
@@ -158,7 +156,7 @@ func (s *State) CheckReplica(old, r *lh.Replica) error {
 	return nil
 }
 
-// CheckReplicaDeletion keeps the last healthy replica that is not evicted. Source: validateReplicaDeletion.
+// CheckReplicaDeletion protects the last healthy replica that is not being evicted. Source: validateReplicaDeletion.
 func (s *State) CheckReplicaDeletion(r *lh.Replica) error {
 	v := s.Volumes[r.Spec.VolumeName]
 	if v == nil || !v.DeletionTimestamp.IsZero() {
@@ -186,8 +184,7 @@ func (s *State) CheckReplicaDeletion(r *lh.Replica) error {
 	return nil
 }
 
-// CheckVolume is what the webhook says of a new volume, and of a change; old is nil for a new one. Source:
-// webhook/resources/volume/validator.go.
+// CheckVolume validates a new or updated volume; old is nil for a new one. Source: webhook/resources/volume/validator.go.
 func (s *State) CheckVolume(old, v *lh.Volume) error {
 	if v.Spec.NumberOfReplicas < 1 || v.Spec.NumberOfReplicas > 20 {
 		return refuse("value should be between 1 to 20: number of replicas of volume %s is %d", v.Name, v.Spec.NumberOfReplicas)
@@ -269,8 +266,7 @@ func (s *State) checkEngineEnabled(engine lh.DataEngine) error {
 	return nil
 }
 
-// CheckAttachment is what the webhook says of tickets; old is nil for new ones. Source:
-// webhook/resources/volumeattachment/validator.go.
+// CheckAttachment validates tickets; old is nil for new ones. Source: webhook/resources/volumeattachment/validator.go.
 func (s *State) CheckAttachment(old, va *lh.VolumeAttachment) error {
 	for _, id := range sortedKeys(va.Spec.AttachmentTickets) {
 		if ticket := va.Spec.AttachmentTickets[id]; ticket.ID != id {
@@ -305,7 +301,7 @@ func (s *State) CheckAttachment(old, va *lh.VolumeAttachment) error {
 	return nil
 }
 
-// CheckInstanceManager is what the webhook says of an instance manager. Source: webhook/resources/instancemanager/validator.go.
+// CheckInstanceManager validates an instance manager. Source: webhook/resources/instancemanager/validator.go.
 func (s *State) CheckInstanceManager(im *lh.InstanceManager) error {
 	switch {
 	case len(im.Labels) == 0:
@@ -319,7 +315,7 @@ func (s *State) CheckInstanceManager(im *lh.InstanceManager) error {
 	return nil
 }
 
-// CheckSetting is what the webhook says of a new value. Source: webhook/resources/setting/validator.go.
+// CheckSetting validates a setting's new value. Source: webhook/resources/setting/validator.go.
 func (s *State) CheckSetting(name, value string, isNew bool) error {
 	if definitions[name].readOnly && !isNew {
 		return refuse("setting %s is read-only", name)
@@ -332,7 +328,7 @@ func (s *State) CheckSetting(name, value string, isNew bool) error {
 	return nil
 }
 
-// CheckSettingDeletion refuses what Longhorn knows. Source: webhook/resources/setting/validator.go, Delete.
+// CheckSettingDeletion rejects deleting a known setting. Source: webhook/resources/setting/validator.go, Delete.
 func (s *State) CheckSettingDeletion(name string) error {
 	if _, known := definitions[name]; known {
 		return refuse("setting %s can be modified but not deleted", name)
@@ -341,8 +337,7 @@ func (s *State) CheckSettingDeletion(name string) error {
 	return nil
 }
 
-// CheckKubernetesNode keeps the v2 engine of a node from being switched off while it is used. Source:
-// webhook/resources/kubernetesnode/validator.go.
+// CheckKubernetesNode rejects disabling a node's v2 engine while it is in use. Source: webhook/resources/kubernetesnode/validator.go.
 func (s *State) CheckKubernetesNode(old, kube *corev1.Node) error {
 	if !s.on(SettingV2DataEngine) || old.Labels[LabelDisableV2] == kube.Labels[LabelDisableV2] || kube.Labels[LabelDisableV2] != "true" {
 		return nil

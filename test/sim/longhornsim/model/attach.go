@@ -12,13 +12,13 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// priorities of tickets, by who wants them. Source: k8s/pkg/apis/longhorn/v1beta2/volumeattachment.go.
+// priorities ranks tickets by attacher type. Source: k8s/pkg/apis/longhorn/v1beta2/volumeattachment.go.
 var priorities = map[string]int{
 	lh.AttacherAPI: 1000, lh.AttacherCSI: 900, lh.AttacherShareManager: 900,
 	lh.AttacherEviction: 800, lh.AttacherRebuilding: 800, lh.AttacherBackup: 800, lh.AttacherSnapshot: 800,
 }
 
-// salvageWindow is how far apart replicas may have failed that are salvaged together (AutoSalvageTimeLimit).
+// salvageWindow is the maximum time between the failures of replicas that are salvaged together (AutoSalvageTimeLimit).
 const salvageWindow = time.Minute
 
 func (s *State) ensureAttachment(v *lh.Volume) {
@@ -38,8 +38,8 @@ func setTicket(va *lh.VolumeAttachment, ticket lh.AttachmentTicket) {
 	va.Spec.AttachmentTickets[ticket.ID] = ticket
 }
 
-// syncAttachments decides where each volume shall be attached: where it is, as long as somebody wants that and nobody with a
-// higher priority wants another place. Source: controller/volume_attachment_controller.go.
+// syncAttachments chooses each volume's node. A volume stays attached while a ticket requests that node and no higher-priority ticket
+// requests another. Source: controller/volume_attachment_controller.go.
 func (s *State) syncAttachments() {
 	for _, va := range sorted(s.VolumeAttachments) {
 		v := s.Volumes[va.Spec.Volume]
@@ -80,7 +80,7 @@ func (s *State) syncAttachments() {
 	}
 }
 
-// ranked returns the ticket with the highest priority, and the priority of the best that wants the volume where it is.
+// ranked returns the highest-priority ticket, and the highest priority among the tickets for the current node.
 func (s *State) ranked(v *lh.Volume, va *lh.VolumeAttachment) (best *lh.AttachmentTicket, here int) {
 	for _, id := range sortedKeys(va.Spec.AttachmentTickets) {
 		ticket := va.Spec.AttachmentTickets[id]
@@ -100,7 +100,7 @@ func (s *State) ranked(v *lh.Volume, va *lh.VolumeAttachment) (best *lh.Attachme
 	return best, here
 }
 
-// dropManualTickets detaches what a user has attached to a node that is cordoned, if the setting says so (longhorn#9183).
+// dropManualTickets detaches manually attached volumes from a cordoned node, if the setting is enabled (longhorn#9183).
 func (s *State) dropManualTickets(va *lh.VolumeAttachment) {
 	if !s.on(SettingDetachManuallyAttached) {
 		return
@@ -133,8 +133,8 @@ func (s *State) syncState(v *lh.Volume, e *lh.Engine) {
 	}
 }
 
-// stillAttached is whether an attached volume shall stay so. An engine of which nothing is known is left alone; one that died
-// is started again after the volume was detached.
+// stillAttached reports whether an attached volume should stay attached. An engine in an unknown state is left alone; a dead one is
+// restarted after a detach.
 func (s *State) stillAttached(v *lh.Volume, e *lh.Engine) bool {
 	if v.Spec.NodeID != v.Status.CurrentNodeID {
 		return false
@@ -167,7 +167,7 @@ func (s *State) open(v *lh.Volume, e *lh.Engine) {
 		}
 
 		if !s.runs(r.Name) {
-			return // it starts
+			return // still starting
 		}
 
 		if r.Spec.HealthyAt != "" || first {
@@ -176,7 +176,7 @@ func (s *State) open(v *lh.Volume, e *lh.Engine) {
 	}
 
 	if len(modes) == 0 {
-		return // salvage has the next word
+		return // salvage decides next
 	}
 
 	e.Spec.NodeID, e.Spec.DesireState = v.Spec.NodeID, lh.InstanceRunning
@@ -192,8 +192,7 @@ func (s *State) open(v *lh.Volume, e *lh.Engine) {
 	}
 }
 
-// startReplicas has the replicas run that can. One whose node or disk is not there has failed. Source:
-// openVolumeDependentResources.
+// startReplicas starts the replicas that can run. One whose node or disk is missing fails. Source: openVolumeDependentResources.
 func (s *State) startReplicas(v *lh.Volume, replicas []*lh.Replica) {
 	for _, r := range replicas {
 		if r.Spec.NodeID == "" || r.Spec.FailedAt != "" || s.runs(r.Name) {
@@ -216,7 +215,7 @@ func (s *State) launchable(r *lh.Replica) bool {
 		s.instanceManagerReady(r.Spec.NodeID, r.Spec.DataEngine)
 }
 
-// close stops the engine, then the replicas.
+// close stops a volume's engine, and then its replicas.
 func (s *State) close(v *lh.Volume, e *lh.Engine) {
 	if s.runs(e.Name) && s.Reality.Faults.EngineStuck[v.Name] {
 		return
@@ -230,7 +229,7 @@ func (s *State) close(v *lh.Volume, e *lh.Engine) {
 	for _, r := range s.replicasOf(v.Name) {
 		r.Spec.DesireState = lh.InstanceStopped
 
-		// A copy that was being made has no use.
+		// Discard a replica whose rebuild has not finished.
 		if _, making := s.Reality.rebuilds[r.Name]; making && r.Spec.HealthyAt == "" {
 			s.failReplica(r)
 		}
@@ -246,8 +245,8 @@ func (s *State) close(v *lh.Volume, e *lh.Engine) {
 	}
 }
 
-// salvage brings a volume back whose replicas have all failed: those that failed last, as soon as their nodes and disks are
-// there again. Source: ReconcileVolumeState, isAutoSalvageNeeded.
+// salvage recovers a volume whose replicas have all failed, from those that failed last, once their nodes and disks are back. Source:
+// ReconcileVolumeState, isAutoSalvageNeeded.
 func (s *State) salvage(v *lh.Volume, e *lh.Engine) {
 	replicas := s.replicasOf(v.Name)
 	failed := slices.ContainsFunc(replicas, func(r *lh.Replica) bool { return r.Spec.FailedAt != "" })
@@ -277,7 +276,7 @@ func (s *State) salvage(v *lh.Volume, e *lh.Engine) {
 	}
 }
 
-// revive takes the mark of failure from the replicas that can be salvaged.
+// revive clears the failure mark from the replicas that can be salvaged.
 func (s *State) revive(replicas []*lh.Replica) bool {
 	var (
 		usable []*lh.Replica
@@ -320,7 +319,7 @@ func firstAttachment(replicas []*lh.Replica) bool {
 	return !slices.ContainsFunc(replicas, func(r *lh.Replica) bool { return r.Spec.HealthyAt != "" })
 }
 
-// syncRebuildingTickets attaches volumes that are detached and lack copies, if that is wanted. Source: Longhorn 1.12
+// syncRebuildingTickets attaches detached volumes that lack replicas, if offline rebuilding is enabled. Source: Longhorn 1.12
 // documentation, offline replica rebuilding; controller/volume_rebuilding_controller.go.
 func (s *State) syncRebuildingTickets() {
 	for _, v := range sorted(s.Volumes) {

@@ -8,7 +8,7 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// bringHome makes a replica on the node of the engine, for a volume that wants its data near (best-effort).
+// bringHome creates a replica on the engine's node, for a volume with best-effort data locality.
 func (s *State) bringHome(v *lh.Volume, e *lh.Engine) {
 	if v.Status.State != lh.VolumeAttached || !bestEffortLocal(v) || e.Spec.NodeID == "" {
 		return
@@ -23,8 +23,7 @@ func (s *State) bringHome(v *lh.Volume, e *lh.Engine) {
 	s.replenish(v, e, e.Spec.NodeID)
 }
 
-// removeRemote takes one replica away of a volume that has one too many, since it has got one near its engine. Source:
-// cleanupDataLocalityReplicas.
+// removeRemote deletes the surplus replica once a volume has one on its engine's node. Source: cleanupDataLocalityReplicas.
 func (s *State) removeRemote(v *lh.Volume, e *lh.Engine) bool {
 	if !bestEffortLocal(v) {
 		return false
@@ -46,7 +45,7 @@ func (s *State) removeRemote(v *lh.Volume, e *lh.Engine) bool {
 	return false
 }
 
-// autoBalance is how a volume's replicas are spread after the fact. Source: getAutoBalancedReplicasSetting.
+// autoBalance returns a volume's effective replica auto-balance setting. Source: getAutoBalancedReplicasSetting.
 func (s *State) autoBalance(v *lh.Volume) string {
 	if v.Spec.ReplicaAutoBalance != "" && v.Spec.ReplicaAutoBalance != lh.Ignored {
 		return v.Spec.ReplicaAutoBalance
@@ -61,7 +60,7 @@ func (s *State) balance(v *lh.Volume, e *lh.Engine) {
 	}
 }
 
-// unbalanced is how many replicas shall be made on nodes without one, because others have several. Source:
+// unbalanced returns how many replicas to create on unused nodes because other nodes have several. Source:
 // getReplicaCountForAutoBalanceNode, and the same for zones.
 func (s *State) unbalanced(v *lh.Volume) int {
 	if s.autoBalance(v) == lh.AutoBalanceDisabled || v.Status.Robustness != lh.RobustnessHealthy {
@@ -102,8 +101,8 @@ func (s *State) nodeReadyAndSchedulable(n *lh.Node) bool {
 	return isTrue(n.Status.Conditions, lh.ConditionReady) && isTrue(n.Status.Conditions, lh.ConditionSchedulable)
 }
 
-// removeCrowded takes one replica away of a volume that has one too many, where most are. Without auto-balance a volume keeps
-// what it has. Source: cleanupAutoBalancedReplicas.
+// removeCrowded deletes a surplus replica from the most crowded location. Without auto-balance, a volume keeps its replicas. Source:
+// cleanupAutoBalancedReplicas.
 func (s *State) removeCrowded(v *lh.Volume) {
 	if s.autoBalance(v) == lh.AutoBalanceDisabled {
 		return
@@ -114,8 +113,8 @@ func (s *State) removeCrowded(v *lh.Volume) {
 	}
 }
 
-// preferredToGo returns the healthy replicas of which a volume can spare one: those that share a disk, else those that share a
-// node, else those that share a zone, else all. Source: getPreferredReplicaCandidatesForDeletion.
+// preferredToGo returns the healthy replicas that are candidates for deletion: those that share a disk, else a node, else a zone, else all.
+// Source: getPreferredReplicaCandidatesForDeletion.
 func (s *State) preferredToGo(replicas []*lh.Replica) []*lh.Replica {
 	healthy := slices.DeleteFunc(slices.Clone(replicas), func(r *lh.Replica) bool { return !availableHealthy(r) })
 

@@ -10,10 +10,10 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// sidecars of the CSI driver whose pods are protected while any volume is not detached.
+// sidecars lists the CSI sidecars whose pods are protected unless all volumes are detached.
 var sidecars = []string{"csi-attacher", "csi-provisioner"}
 
-// syncBudgets keeps the disruption budgets. Source: controller/instance_manager_controller.go, syncInstanceManagerPDB;
+// syncBudgets maintains the disruption budgets. Source: controller/instance_manager_controller.go, syncInstanceManagerPDB;
 // controller/volume_controller.go and controller/kubernetes_pdb_controller.go for the sidecars'.
 func (s *State) syncBudgets() {
 	for _, im := range sorted(s.InstanceManagers) {
@@ -48,8 +48,8 @@ func (s *State) syncBudget(im *lh.InstanceManager) {
 	}
 }
 
-// mayDeleteBudget is whether the pod of an instance manager may go: no engine runs on the node, under any policy, and what the
-// policy wants of the replicas holds. Source: canDeleteInstanceManagerPDB.
+// mayDeleteBudget reports whether an instance manager's pod may be evicted: no engine runs on the node, and the replicas satisfy the drain
+// policy. Source: canDeleteInstanceManagerPDB.
 func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 	node := im.Spec.NodeID
 

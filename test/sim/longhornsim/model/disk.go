@@ -9,11 +9,11 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// Longhorn rounds what a disk has left down to so many bytes.
+// Longhorn rounds a disk's available space down to a multiple of this many bytes.
 const roundAvailable = 100 << 20
 
-// syncDisks keeps the status of a node's disks. Only the manager of the node itself does that, so that the disks of a node
-// that is down look as they last did. Source: controller/node_controller.go, syncDiskStatus.
+// syncDisks updates the status of a node's disks. Only the node's own manager does that, so the status is frozen while the node is down.
+// Source: controller/node_controller.go, syncDiskStatus.
 func (s *State) syncDisks(n *lh.Node) {
 	if s.Reality.Faults.DisksUnsynced[n.Name] {
 		return
@@ -77,7 +77,7 @@ func (s *State) syncDisk(n *lh.Node, name string, status *lh.DiskStatus) {
 	}
 }
 
-// account says what is scheduled to a disk. A replica follows the UUID of its disk, wherever that turns up.
+// account sums up the replicas scheduled to a disk. A replica belongs to the disk with its UUID, on whichever node that appears.
 func (s *State) account(n *lh.Node, spec lh.DiskSpec, status *lh.DiskStatus) {
 	status.StorageScheduled, status.ScheduledReplica, status.ScheduledBackingImage = 0, nil, nil
 
@@ -152,7 +152,7 @@ func engineOfDisk(spec lh.DiskSpec) lh.DataEngine {
 	return lh.DataEngineV1
 }
 
-// space is what the scheduler goes by.
+// space holds the disk figures that the scheduler uses.
 type space struct {
 	maximum, available, scheduled, reserved int64
 	overProvisioning, minimalAvailable      int64
@@ -165,8 +165,8 @@ func (s *State) space(spec lh.DiskSpec, status *lh.DiskStatus) space {
 	}
 }
 
-// refuses says why a replica of a size, of which so much is used, has no place; nothing if it has. Source:
-// scheduler/replica_scheduler.go, IsSchedulableToDisk.
+// refuses returns why a replica with the given size and usage does not fit, or nothing if it does. Source: scheduler/replica_scheduler.go,
+// IsSchedulableToDisk.
 func (d space) refuses(size, used int64) string {
 	switch left, minimum := d.available-used, d.maximum*d.minimalAvailable/100; {
 	case d.maximum <= 0:

@@ -6,9 +6,9 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// syncEvictionRequests hands the wishes of nodes and disks, and of the drain policy, down to the replicas and the files of
-// backing images. Each node's own manager does it: on a node that does not run they stay as they are. Source:
-// controller/node_controller.go, syncReplicaEvictionRequested and syncBackingImageEvictionRequested.
+// syncEvictionRequests propagates eviction requests from nodes, disks and the drain policy to replicas and backing image files. Each node's
+// own manager does that, so nothing changes on a node that is down. Source: controller/node_controller.go, syncReplicaEvictionRequested and
+// syncBackingImageEvictionRequested.
 func (s *State) syncEvictionRequests() {
 	for _, n := range sorted(s.Nodes) {
 		if !s.managerUp(n.Name) {
@@ -38,7 +38,7 @@ func (s *State) syncEvictionRequests() {
 	}
 }
 
-// shouldEvict is whether a replica shall leave its disk. Source: controller/node_controller.go, shouldEvictReplica.
+// shouldEvict reports whether a replica must leave its disk. Source: controller/node_controller.go, shouldEvictReplica.
 func (s *State) shouldEvict(n *lh.Node, requested bool, r *lh.Replica) bool {
 	if s.downOrDeleted(n.Name) {
 		return false
@@ -73,10 +73,9 @@ func (s *State) requestFileEviction(uuid string, requested bool) {
 	}
 }
 
-// protectedElsewhere is whether a volume has a healthy replica on another node that is not cordoned, whose instance manager
-// runs and has a disruption budget. It is not known if a Kubernetes Node is missing that a healthy replica names: Longhorn
-// returns an error then, and whoever asked goes no further (longhorn#10833). Source: datastore/longhorn.go,
-// ListVolumePDBProtectedHealthyReplicasRO.
+// protectedElsewhere reports whether a volume has a healthy replica on another uncordoned node whose instance manager runs and has a
+// disruption budget. The result is unknown if a healthy replica's Kubernetes Node is missing: Longhorn then returns an error, and the
+// caller stops (longhorn#10833). Source: datastore/longhorn.go, ListVolumePDBProtectedHealthyReplicasRO.
 func (s *State) protectedElsewhere(volume, node string) (elsewhere, known bool) {
 	for _, r := range s.replicasOf(volume) {
 		if r.Spec.HealthyAt == "" || r.Spec.FailedAt != "" {
@@ -101,8 +100,8 @@ func (s *State) protectedElsewhere(volume, node string) (elsewhere, known bool) 
 	return elsewhere, true
 }
 
-// syncEvictionTickets attaches volumes that are detached and have a replica to evict, if each such replica has a disk to go
-// to; if one has none, the volume stays detached, and nothing says so. Source: controller/volume_eviction_controller.go.
+// syncEvictionTickets attaches detached volumes that have replicas to evict, if each has a target disk. Otherwise the volume silently stays
+// detached. Source: controller/volume_eviction_controller.go.
 func (s *State) syncEvictionTickets() {
 	for _, v := range sorted(s.Volumes) {
 		va := s.VolumeAttachments[v.Name]
@@ -144,12 +143,12 @@ func (s *State) wantsEvictionTicket(v *lh.Volume) bool {
 	return evicting && v.Status.OwnerID != ""
 }
 
-// evictionIsUseless is whether a volume's replica cannot move: a strict-local one is where its engine is.
+// evictionIsUseless reports whether a volume's replica cannot move, because strict-local binds it to the engine's node.
 func evictionIsUseless(v *lh.Volume) bool {
 	return v.Spec.DataLocality == lh.DataLocalityStrictLocal
 }
 
-// hasPendingReplica is whether a new replica is being made already.
+// hasPendingReplica reports whether a new replica is already being built.
 func (s *State) hasPendingReplica(replicas []*lh.Replica) bool {
 	for _, r := range replicas {
 		if r.Spec.HealthyAt == "" && r.Spec.FailedAt == "" && r.Spec.NodeID != "" {
@@ -160,8 +159,7 @@ func (s *State) hasPendingReplica(replicas []*lh.Replica) bool {
 	return false
 }
 
-// evict makes one more replica for a volume that is healthy and has some to evict. Source: controller/volume_controller.go,
-// EvictReplicas.
+// evict adds a replica to a healthy volume that has replicas to evict. Source: controller/volume_controller.go, EvictReplicas.
 func (s *State) evict(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica, healthy int) {
 	if evictionIsUseless(v) && v.Spec.DataEngine == lh.DataEngineV2 {
 		return
@@ -188,8 +186,8 @@ func (s *State) evict(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica, health
 	}
 }
 
-// removeEvicted deletes one replica that shall go, of a volume that has one more than it needs. One healthy replica always
-// stays. Source: controller/volume_controller.go, cleanupEvictionRequestedReplicas.
+// removeEvicted deletes one evicted replica once the volume has a surplus. One healthy replica always remains. Source:
+// controller/volume_controller.go, cleanupEvictionRequestedReplicas.
 func (s *State) removeEvicted(replicas []*lh.Replica) bool {
 	last := ""
 
@@ -218,7 +216,7 @@ func (s *State) removeEvicted(replicas []*lh.Replica) bool {
 	return false
 }
 
-// availableHealthy is Longhorn's own word for a replica with all data (datastore/longhorn.go, IsAvailableHealthyReplica).
+// availableHealthy is Longhorn's term for a replica with all data (datastore/longhorn.go, IsAvailableHealthyReplica).
 func availableHealthy(r *lh.Replica) bool {
 	return r.DeletionTimestamp.IsZero() && r.Spec.FailedAt == "" && r.Spec.HealthyAt != ""
 }

@@ -4,24 +4,24 @@ package model
 
 import "maps"
 
-// Faults are what is wrong, until it is mended. Make them with NewFaults; set and delete entries.
+// Faults holds the injected faults, which last until their entries are deleted. Create it with NewFaults.
 type Faults struct {
-	// RebuildStalls has the volumes whose new copies make no progress. "*" is all of them.
+	// RebuildStalls lists the volumes whose rebuilds make no progress. "*" matches all.
 	RebuildStalls map[string]bool
-	// RebuildFails has the volumes whose new copies fail half way.
+	// RebuildFails lists the volumes whose rebuilds fail halfway.
 	RebuildFails map[string]bool
-	// RebuildSlow has, by volume, by how much new copies are slower: 10 takes ten times as long.
+	// RebuildSlow holds a slowdown factor for each volume's rebuilds: 10 takes ten times as long.
 	RebuildSlow map[string]int64
-	// RebuildSlotsTaken has, by node, the places for rebuilding that are taken and never given back (longhorn#8535, #13629).
+	// RebuildSlotsTaken holds the number of leaked rebuild slots per node (longhorn#8535, #13629).
 	RebuildSlotsTaken map[string]int64
 
-	// EngineStuck has the volumes whose engine does not stop: they detach for ever.
+	// EngineStuck lists the volumes whose engine does not stop, so that they never finish detaching.
 	EngineStuck map[string]bool
 	// OrphanEngine has the nodes with an engine that belongs to no volume (longhorn#6552).
 	OrphanEngine map[string]bool
 	// AttachStuck has the volumes that never finish attaching.
 	AttachStuck map[string]bool
-	// TicketStays has the volumes whose ticket of the eviction stays when it is over (longhorn#9781).
+	// TicketStays lists the volumes whose eviction ticket remains after the eviction (longhorn#9781).
 	TicketStays map[string]bool
 
 	// ManagerDown has the nodes whose longhorn-manager does not run.
@@ -33,7 +33,7 @@ type Faults struct {
 	NoISCSI map[string]bool
 	// DisksUnsynced has the nodes whose disks' status never follows their spec (longhorn#13494, #6487).
 	DisksUnsynced map[string]bool
-	// NoEngineImage has the nodes that the engine's program never gets to.
+	// NoEngineImage lists the nodes on which the engine image is never deployed.
 	NoEngineImage map[string]bool
 
 	// StatusLags pauses Longhorn's controllers, so that their objects keep describing the past, as they do just after a reboot.

@@ -10,7 +10,7 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// syncEngineImages deploys the engine's program to every node that works. Source: controller/engine_image_controller.go.
+// syncEngineImages deploys the engine image to every working node. Source: controller/engine_image_controller.go.
 func (s *State) syncEngineImages() {
 	name := "ei-" + digest("engine-image", DefaultImage)[:8]
 
@@ -36,7 +36,7 @@ func (s *State) syncEngineImages() {
 	}
 }
 
-// imageReady is whether a volume's engine can run on a node. The v2 engine is part of its instance manager.
+// imageReady reports whether a volume's engine can run on a node. The v2 engine is part of its instance manager.
 func (s *State) imageReady(node string, v *lh.Volume) bool {
 	if v.Spec.DataEngine == lh.DataEngineV2 {
 		return true
@@ -51,8 +51,8 @@ func (s *State) imageReady(node string, v *lh.Volume) bool {
 	return false
 }
 
-// syncBackingImages keeps the copies of backing images: as many as wanted, beside those that shall go, and one on each disk
-// with a replica that needs it. Source: controller/backing_image_controller.go.
+// syncBackingImages maintains the copies of backing images: the minimum number, not counting evicted ones, and one on each disk with a
+// replica that needs it. Source: controller/backing_image_controller.go.
 func (s *State) syncBackingImages() {
 	for _, image := range sorted(s.BackingImages) {
 		if image.Status.DiskFileStatusMap == nil {
@@ -80,7 +80,7 @@ func (s *State) syncBackingImages() {
 	}
 }
 
-// copyFiles brings the image to the disks that want it, from one that has it.
+// copyFiles copies the image to the disks that need it, from one that has it.
 func (s *State) copyFiles(image *lh.BackingImage) {
 	ready := false
 	for uuid, file := range image.Status.DiskFileStatusMap {
@@ -116,7 +116,7 @@ func (s *State) copyTime(bytes int64) time.Duration {
 	return time.Duration(float64(bytes) / float64(max(1, s.Reality.Pace.RebuildBytes)) * float64(time.Second))
 }
 
-// evictFiles takes files from disks that shall have none, when there are enough others and no replica of the disk needs it.
+// evictFiles deletes files from evicted disks, once there are enough other copies and no replica on the disk needs them.
 func (s *State) evictFiles(image *lh.BackingImage, needed map[string]bool) {
 	staying, ready, evicting := 0, 0, ""
 

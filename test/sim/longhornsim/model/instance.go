@@ -26,7 +26,7 @@ const (
 	instanceManagerImage = "longhornio/longhorn-instance-manager:v1.12.1"
 )
 
-// InstanceManagerName is the name of a node's instance manager, of its pod and of its disruption budget.
+// InstanceManagerName returns the name of a node's instance manager, of its pod and of its disruption budget.
 func InstanceManagerName(node string, engine lh.DataEngine) string {
 	return "instance-manager-" + digest("instance-manager", node, string(engine))[:32]
 }
@@ -104,7 +104,7 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 		im.Status.CurrentState = lh.ManagerError
 		delete(s.Pods, im.Name)
 	default:
-		// What runs in a pod ends with it.
+		// The engines and replicas in an instance manager end with its pod.
 		s.crash(im)
 
 		im.Status.CurrentState = lh.ManagerError
@@ -112,7 +112,7 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 			return
 		}
 
-		// A pod that names its node would be started on a cordoned one too, so that no drain would ever end.
+		// A pod with a nodeName would start on a cordoned node too, and no drain would ever finish.
 		if !s.cordoned(im.Spec.NodeID) && s.managerUp(im.Spec.NodeID) {
 			s.Pods[im.Name] = s.newPod(im.Name, im.Spec.NodeID, instanceManagerImage, instanceManagerLabels(im.Spec.NodeID, im.Spec.DataEngine))
 			im.Status.CurrentState = lh.ManagerStarting
@@ -143,17 +143,17 @@ func (s *State) newPod(name, node, image string, labels map[string]string) *core
 	}
 }
 
-// ServiceAccount is that of Longhorn's pods, and who Longhorn itself is.
+// ServiceAccount is the identity of Longhorn's pods and of Longhorn's own requests.
 const ServiceAccount = "longhorn-service-account"
 
-// instanceManagerReady is whether engines and replicas can be started on a node.
+// instanceManagerReady reports whether engines and replicas can start on a node.
 func (s *State) instanceManagerReady(node string, engine lh.DataEngine) bool {
 	im := s.instanceManager(node, engine)
 
 	return im != nil && im.Status.CurrentState == lh.ManagerRunning
 }
 
-// syncInstances starts and ends processes as their objects want it, and lists what runs where.
+// syncInstances starts and stops processes to match their objects, and records where each runs.
 func (s *State) syncInstances() {
 	for _, r := range sorted(s.Replicas) {
 		if s.Volumes[r.Spec.VolumeName] == nil {
@@ -206,7 +206,7 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 	case s.runs(r.Name):
 		r.Status.CurrentState = lh.InstanceRunning
 	case r.Status.CurrentState == lh.InstanceRunning:
-		r.Status.CurrentState = lh.InstanceError // it ran, and nobody has stopped it
+		r.Status.CurrentState = lh.InstanceError // it was running and was not asked to stop
 	case r.Status.CurrentState != lh.InstanceError && s.instanceManagerReady(r.Spec.NodeID, r.Spec.DataEngine):
 		s.Reality.processes[r.Name] = process{node: r.Spec.NodeID, engine: r.Spec.DataEngine}
 		r.Status.CurrentState = lh.InstanceRunning
@@ -218,7 +218,7 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 	}
 }
 
-// listInstances fills in the instance manager's lists. Those of one of which nothing is known stay as they are.
+// listInstances fills in the instance managers' lists, except for a manager in an unknown state.
 func (s *State) listInstances(im *lh.InstanceManager) {
 	if im.Status.CurrentState == lh.ManagerUnknown || !s.alive(im.Spec.NodeID) {
 		return

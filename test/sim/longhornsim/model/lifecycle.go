@@ -13,7 +13,7 @@ import (
 // labelImage tells the pods and budgets of coexisting instance managers apart.
 const labelImage = "longhorn.io/instance-manager-image"
 
-// OldInstanceManagerName is the name of the V1 instance manager that UpgradeLonghorn leaves on a node.
+// OldInstanceManagerName returns the name of the V1 instance manager that UpgradeLonghorn leaves on a node.
 func OldInstanceManagerName(node string) string {
 	return InstanceManagerName(node+"/old", lh.DataEngineV1)
 }

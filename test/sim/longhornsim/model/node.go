@@ -18,7 +18,7 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// What a Kubernetes Node says about its disks.
+// Labels and annotations with which a Kubernetes Node configures its disks.
 const (
 	LabelCreateDefaultDisk = "node.longhorn.io/create-default-disk"
 	LabelDisableV2         = "node.longhorn.io/disable-v2-data-engine"
@@ -26,7 +26,7 @@ const (
 	AnnotationTags         = "node.longhorn.io/default-node-tags"
 )
 
-// notReadyGrace is how long a kubelet that says it is not ready is given to mend (longhorn#7302; node_controller.go,
+// notReadyGrace is how long a kubelet may report NotReady before Longhorn reacts (longhorn#7302; node_controller.go,
 // ignoreKubeletNotReadyTime).
 const notReadyGrace = 10 * time.Second
 
@@ -45,7 +45,7 @@ func (s *State) syncNodes() {
 			s.setNode(n, lh.ConditionReady, lh.ConditionFalse, lh.ReasonKubernetesNodeGone,
 				fmt.Sprintf("Kubernetes node missing: node %s has been removed from the cluster", n.Name))
 
-			// The controller of Kubernetes nodes deletes it; the webhook has a say in that too.
+			// Longhorn's Kubernetes node controller deletes the Longhorn node, subject to the webhook.
 			if s.CheckNodeDeletion(n) == nil {
 				s.deleteNode(n.Name)
 			}
@@ -64,7 +64,7 @@ func (s *State) syncNodes() {
 	}
 }
 
-// deleteNode takes the instance managers along, which the Longhorn node owns.
+// deleteNode also deletes the instance managers, which the Longhorn node owns.
 func (s *State) deleteNode(name string) {
 	delete(s.Nodes, name)
 
@@ -128,8 +128,8 @@ func (s *State) syncDefaults(n *lh.Node, kube *corev1.Node) {
 	}
 }
 
-// annotatedDisks reads the annotation. What is wrong with one disk makes Longhorn ignore all of it, and only log that.
-// Source: types/types.go, CreateDisksFromAnnotation.
+// annotatedDisks parses the annotation. If one disk is invalid, Longhorn ignores the whole annotation and only logs that. Source:
+// types/types.go, CreateDisksFromAnnotation.
 func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
 	var listed []struct {
 		Name string `json:"name"`
@@ -217,7 +217,7 @@ func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
 	}
 }
 
-// notReadyForgiven is whether a kubelet that has just become not ready is still taken for ready. One that says nothing is not.
+// notReadyForgiven reports whether a kubelet that just became NotReady still counts as ready. An unresponsive kubelet does not.
 func (s *State) notReadyForgiven(node string, status corev1.ConditionStatus) bool {
 	since := s.Reality.machines[node].notReady
 	if status != corev1.ConditionFalse || since.IsZero() {
@@ -234,7 +234,7 @@ func (s *State) setNode(n *lh.Node, conditionType string, status lh.ConditionSta
 		lh.Condition{Type: conditionType, Status: status, Reason: reason, Message: message}, s.stamp())
 }
 
-// selects is whether tags have everything that a selector wants. Source: types/types.go, IsSelectorsInTags.
+// selects reports whether the tags include everything in the selector. Source: types/types.go, IsSelectorsInTags.
 func (s *State) selects(selector, tags []string, allowEmpty bool) bool {
 	if len(selector) == 0 {
 		return allowEmpty || len(tags) == 0

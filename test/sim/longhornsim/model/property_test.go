@@ -22,7 +22,7 @@ const (
 	steps = 30
 )
 
-// world is a model without an API server.
+// world is a simulated Longhorn without an API server.
 type world struct {
 	*State
 
@@ -108,7 +108,7 @@ func (w *world) settle() {
 	}
 }
 
-// pass lets time pass, with what happens on the way.
+// pass advances the simulated time and runs the events that become due.
 func (w *world) pass(d time.Duration, check func()) {
 	for until := w.Now.Add(d); w.Now.Before(until); {
 		next := until
@@ -122,7 +122,7 @@ func (w *world) pass(d time.Duration, check func()) {
 	}
 }
 
-// gentle is what operators do, and what must never cost a copy.
+// gentle performs a random routine operation, which must never lose a replica.
 func (w *world) gentle() (string, func()) {
 	node, volume := w.anyNode(), w.anyVolume()
 
@@ -151,7 +151,7 @@ func (w *world) gentle() (string, func()) {
 	return "policy " + policy, func() { w.Settings[SettingNodeDrainPolicy] = policy }
 }
 
-// rough is what breaks.
+// rough injects a random failure.
 func (w *world) rough() (string, func()) {
 	node := w.anyNode()
 	at := "/var/lib/longhorn/"
@@ -182,7 +182,7 @@ func (w *world) rough() (string, func()) {
 	}
 }
 
-// eachSeed tries many worlds. A failure names its seed: go test ./test/sim/longhornsim/model -seed N does the same again.
+// eachSeed runs a test for many seeds. To replay a failure, run go test ./test/sim/longhornsim/model -seed N.
 func eachSeed(t *testing.T, try func(t *testing.T, seed uint64)) {
 	t.Helper()
 
@@ -197,8 +197,8 @@ func eachSeed(t *testing.T, try func(t *testing.T, seed uint64)) {
 	}
 }
 
-// TestGentle does what operators do, in any order: as long as nothing breaks, no volume ever has fewer copies than it wants.
-func TestGentle(t *testing.T) {
+// Without failures, no order of operations leaves a volume with fewer copies than desired.
+func TestRoutineOperationsNeverLoseACopy(t *testing.T) {
 	t.Parallel()
 
 	moved := 0
@@ -239,9 +239,9 @@ func TestGentle(t *testing.T) {
 	}
 }
 
-// TestRough breaks machines and disks too: the model comes to an end each time, and never contradicts itself; when all is mended,
-// every volume that has a copy left is well.
-func TestRough(t *testing.T) {
+// With machine and disk failures, the model always settles and stays consistent. After the repairs, every volume with a surviving copy is
+// healthy.
+func TestModelStaysConsistentAndRecoversFromFailures(t *testing.T) {
 	t.Parallel()
 
 	faulted := 0
@@ -273,12 +273,12 @@ func TestRough(t *testing.T) {
 			w.pass(time.Duration(w.random.IntN(60))*time.Second, check)
 		}
 
-		w.mend()
+		w.fix()
 		w.pass(time.Hour, check)
 
 		for _, v := range sorted(w.Volumes) {
 			if robustness := v.Status.Robustness; v.Status.State == lh.VolumeAttached && robustness != lh.RobustnessHealthy {
-				t.Errorf("seed %d: volume %s is %s when all is mended, after %v", seed, v.Name, robustness, w.history)
+				t.Errorf("seed %d: volume %s is %s after all failures are fixed, after %v", seed, v.Name, robustness, w.history)
 			}
 		}
 	})
@@ -288,8 +288,8 @@ func TestRough(t *testing.T) {
 	}
 }
 
-// mend makes everything work again.
-func (w *world) mend() {
+// fix clears all injected failures.
+func (w *world) fix() {
 	for name, kube := range w.KubeNodes {
 		w.Reality.Power(name, true)
 		w.Reality.Pull(name, "/var/lib/longhorn/", false)

@@ -14,11 +14,11 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// Pace is how fast things go.
+// Pace sets the simulated speeds.
 type Pace struct {
-	// RebuildBytes are copied in a second, for each copy that is made.
+	// RebuildBytes is the bytes per second that each rebuild copies.
 	RebuildBytes int64
-	// DeltaPercent is how much of a volume is copied when a copy that failed is used again.
+	// DeltaPercent is the share of a volume that is copied when a failed replica is reused.
 	DeltaPercent int64
 	// Attach is how long attaching takes.
 	Attach time.Duration
@@ -26,7 +26,7 @@ type Pace struct {
 	ManagerStart time.Duration
 }
 
-// Reality is what is behind the objects: machines, disks, processes, and what is wrong with them.
+// Reality is the simulated physical state behind Longhorn's objects: machines, disks, processes and their faults.
 type Reality struct {
 	Pace   Pace
 	Faults Faults
@@ -34,11 +34,11 @@ type Reality struct {
 	// SidecarReplicas is the number of pods of each CSI sidecar.
 	SidecarReplicas int
 
-	// Mounted says what is at a path of a node: an ID that it loses when it is wiped, its size, and whether there is anything. The ID may be
-	// empty: what was there once is there as long as the machine is the same.
+	// Mounted returns the disk at a path on a node: an ID that changes when it is wiped, its size, and whether it exists. With an empty ID,
+	// the disk lasts as long as the machine.
 	Mounted func(node, path string) (id string, size int64, there bool)
-	// Running identifies the run of a node's machine in which its pods run, and is empty while they do not. Nil: nobody knows, and the
-	// Kubernetes Node has to do.
+	// Running returns an ID for the boot in which a node's pods are running, or an empty string if they are not. If it is nil, the
+	// Kubernetes Node is used instead.
 	Running func(node string) string
 
 	machines  map[string]machine
@@ -51,36 +51,36 @@ type Reality struct {
 	names     int
 }
 
-// backoff is until when a failed replica is not used again.
+// backoff holds the time before which each failed replica is not reused.
 type backoff struct {
 	until time.Time
 	wait  time.Duration
 }
 
-// diskKey is where a disk is, and what makes it this one.
+// diskKey is a disk's location and identity.
 type diskKey struct{ node, path, id string }
 
-// machine is a node's computer.
+// machine is the simulated hardware behind a Node.
 type machine struct {
 	off bool
-	// id is the machine's own, which another one of its name does not have; run tells one run of it from another.
+	// id distinguishes machines with the same name, and run distinguishes their boots.
 	id, run string
-	// dead is since when it has not run, notReady since when its kubelet has said that it is not well. Zero: it is not so.
+	// dead is when the machine stopped, and notReady when its kubelet became NotReady. Zero means neither.
 	dead, notReady time.Time
 	// booted is when the current run was first seen with a Node. managerStarted is true once longhorn-manager has started in that run.
 	booted         time.Time
 	managerStarted bool
 }
 
-// disk is what is at a path.
+// disk is the disk mounted at a path.
 type disk struct {
-	// other is what others have stored there.
+	// other is the space that non-Longhorn data occupies.
 	other  int64
 	wiped  int
 	broken bool
 }
 
-// process is an engine or a replica that runs.
+// process is a running engine or replica.
 type process struct {
 	node   string
 	engine lh.DataEngine
@@ -88,7 +88,7 @@ type process struct {
 	old bool
 }
 
-// rebuild is a copy that is being made.
+// rebuild is a replica rebuild in progress.
 type rebuild struct {
 	volume      string
 	from        string
@@ -96,7 +96,7 @@ type rebuild struct {
 	at          time.Time
 }
 
-// NewReality returns a world in which nothing has happened.
+// NewReality returns an empty Reality.
 func NewReality(pace Pace, mounted func(node, path string) (string, int64, bool)) *Reality {
 	return &Reality{
 		Pace: pace, Mounted: mounted, Faults: NewFaults(),
@@ -116,7 +116,7 @@ func (r *Reality) clone() *Reality {
 	return &c
 }
 
-// changing is what a step may change, in a form that can be compared.
+// changing returns the part of the physical state that a step may change, in a comparable form.
 func (r *Reality) changing() map[string]any {
 	return map[string]any{
 		"machines": len(r.machines), "processes": keys(r.processes), "rebuilds": keys(r.rebuilds),
@@ -159,7 +159,7 @@ func (r *Reality) physical(node, at string) (d disk, uuid string, size int64, th
 	return d, h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:32], size, there && !d.broken
 }
 
-// at is what is at a path of a node. What nobody has an ID for is the machine's.
+// at returns the disk at a path on a node. A disk without an ID takes the machine's.
 func (r *Reality) at(node, at string) (key diskKey, size int64, there bool) {
 	at = path.Clean(at)
 
@@ -171,7 +171,7 @@ func (r *Reality) at(node, at string) (key diskKey, size int64, there bool) {
 	return diskKey{node, at, id}, size, there
 }
 
-// change changes the disk at a path.
+// change applies a function to the disk at a path on a node.
 func (r *Reality) change(node, at string, change func(*disk)) {
 	key, _, _ := r.at(node, at)
 	d := r.disks[key]
@@ -179,17 +179,17 @@ func (r *Reality) change(node, at string, change func(*disk)) {
 	r.disks[key] = d
 }
 
-// Fill has others use so many bytes of a disk.
+// Fill sets how many bytes non-Longhorn data occupies on a disk.
 func (r *Reality) Fill(node, at string, bytes int64) {
 	r.change(node, at, func(d *disk) { d.other = bytes })
 }
 
-// Wipe makes the disk empty: it has another UUID, and what was on it is gone.
+// Wipe erases the disk, which gets a new UUID.
 func (r *Reality) Wipe(node, at string) {
 	r.change(node, at, func(d *disk) { d.wiped++ })
 }
 
-// Pull takes the disk out, or puts it back.
+// Pull removes or reinserts the disk.
 func (r *Reality) Pull(node, at string, out bool) {
 	r.change(node, at, func(d *disk) { d.broken = out })
 }
@@ -201,7 +201,7 @@ func (r *Reality) Power(node string, on bool) {
 	r.machines[node] = m
 }
 
-// Crash ends every process of a node's instance manager of a data engine, as its pod does that crashes.
+// Crash kills every process in a node's instance manager for a data engine, as a pod crash does.
 func (r *Reality) Crash(node string, engine lh.DataEngine) {
 	for name, p := range r.processes {
 		if p.node == node && p.engine == engine {
@@ -210,10 +210,10 @@ func (r *Reality) Crash(node string, engine lh.DataEngine) {
 	}
 }
 
-// Kill ends one process: an engine or a replica.
+// Kill kills one engine or replica process.
 func (r *Reality) Kill(name string) { delete(r.processes, name) }
 
-// syncReality follows the machines, and lets copies grow.
+// syncReality tracks the machines' state and advances the rebuilds.
 func (s *State) syncReality() {
 	r := s.Reality
 
@@ -254,7 +254,7 @@ func (s *State) followMachine(name string, kube *corev1.Node) {
 		m.notReady = s.Now
 	}
 
-	// A kubelet that says nothing is a machine that does not run, where nobody knows better; one that is not well says so.
+	// Without better information, an unresponsive kubelet means that the machine is down. An unhealthy one reports NotReady.
 	runs, run := ready != corev1.ConditionUnknown, ""
 	if kube != nil {
 		m.id, run = kube.Status.NodeInfo.SystemUUID, kube.Status.NodeInfo.BootID
@@ -311,7 +311,7 @@ func (s *State) startManager(node string) {
 	r.machines[node] = m
 }
 
-// endProcesses is what a node loses when it stops. Its pods start no more, so that others take their places.
+// endProcesses ends a stopped node's processes. Its pods do not restart, so that others replace them.
 func (s *State) endProcesses(node string) {
 	for name, p := range s.Reality.processes {
 		if p.node == node {
@@ -319,7 +319,7 @@ func (s *State) endProcesses(node string) {
 		}
 	}
 
-	// Those of a machine that is known to stand are there until it comes back.
+	// The pods of a machine that is known to be down remain until it is back.
 	m := s.Reality.machines[node]
 	if m.off || (s.Reality.Running != nil && !m.dead.IsZero()) || s.KubeNodes[node] == nil {
 		return
@@ -332,8 +332,7 @@ func (s *State) endProcesses(node string) {
 	}
 }
 
-// sinceThen is what has become of a machine since the last step: whether it runs at this moment, and whether it is still the same run, in which
-// the processes are that were there.
+// sinceThen reports whether a machine is running, and whether it has not rebooted since the last step, so that its processes survive.
 func (r *Reality) sinceThen(node string) (runs, same bool) {
 	if r.Running == nil {
 		return true, true
@@ -344,24 +343,24 @@ func (r *Reality) sinceThen(node string) (runs, same bool) {
 	return now != "", now == r.machines[node].run
 }
 
-// alive is whether the node's machine runs.
+// alive reports whether the node's machine is running.
 func (s *State) alive(node string) bool {
 	m, known := s.Reality.machines[node]
 
 	return known && m.dead.IsZero() && s.KubeNodes[node] != nil
 }
 
-// Alive is whether the node's machine runs.
+// Alive reports whether the node's machine is running.
 func (s *State) Alive(node string) bool { return s.alive(node) }
 
-// managerUp is whether the longhorn-manager of a node works. What it alone does stays undone otherwise.
+// managerUp reports whether a node's longhorn-manager is working. Otherwise its node-local work is not done.
 func (s *State) managerUp(node string) bool {
 	r := s.Reality
 
 	return s.alive(node) && r.machines[node].managerStarted && !r.Faults.ManagerDown[node] && !r.Faults.ManagerMissing[node]
 }
 
-// downOrDeleted is Longhorn's own judgement of a node (datastore, IsNodeDownOrDeleted): it goes by the Ready condition.
+// downOrDeleted is Longhorn's own view of a node, based on the Ready condition (datastore, IsNodeDownOrDeleted).
 func (s *State) downOrDeleted(node string) bool {
 	n := s.Nodes[node]
 	if n == nil {

@@ -8,10 +8,10 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// progressSteps is in how many steps the progress of a copy is shown.
+// progressSteps is the number of steps in which rebuild progress is reported.
 const progressSteps = 4
 
-// rate is how many bytes of a volume's new copy are made in a second; none if it stalls.
+// rate returns a volume's rebuild speed in bytes per second, or zero if it is stalled.
 func (s *State) rate(volume string) int64 {
 	f := s.Reality.Faults
 	if f.RebuildStalls[volume] || f.RebuildStalls["*"] {
@@ -21,7 +21,7 @@ func (s *State) rate(volume string) int64 {
 	return max(1, s.Reality.Pace.RebuildBytes/max(1, f.RebuildSlow[volume]))
 }
 
-// grow lets a copy grow by what the time since the last step allows, and notes when to look again.
+// grow advances a rebuild by the time since the last step, and schedules the next wake-up.
 func (s *State) grow(copying rebuild) rebuild {
 	rate := s.rate(copying.volume)
 	elapsed := s.Now.Sub(copying.at)
@@ -37,12 +37,12 @@ func (s *State) grow(copying rebuild) rebuild {
 	return copying
 }
 
-// failsHalfWay is whether the fault RebuildFails has its moment.
+// failsHalfWay reports whether the RebuildFails fault triggers now.
 func (s *State) failsHalfWay(copying rebuild) bool {
 	return s.Reality.Faults.RebuildFails[copying.volume] && copying.done*2 >= copying.total
 }
 
-// slotFree is whether a node may begin to make one more copy (setting concurrent-replica-rebuild-per-node-limit).
+// slotFree reports whether a node may start another rebuild (setting concurrent-replica-rebuild-per-node-limit).
 func (s *State) slotFree(node string) bool {
 	taken := s.Reality.Faults.RebuildSlotsTaken[node]
 
@@ -55,7 +55,7 @@ func (s *State) slotFree(node string) bool {
 	return taken < s.number(SettingConcurrentRebuildPerNode)
 }
 
-// beginRebuild starts to make a copy from another one. A replica that had failed keeps most of its data.
+// beginRebuild starts rebuilding a replica from another. A previously failed replica keeps most of its data.
 func (s *State) beginRebuild(v *lh.Volume, r, from *lh.Replica) {
 	total := v.Status.ActualSize
 	if r.Spec.LastHealthyAt != "" {
@@ -66,8 +66,7 @@ func (s *State) beginRebuild(v *lh.Volume, r, from *lh.Replica) {
 	s.Reality.rebuilds[r.Name] = s.grow(s.Reality.rebuilds[r.Name])
 }
 
-// syncRebuilds moves the copies that are made: they begin when their node has a place for them, and become RW when they are
-// complete.
+// syncRebuilds advances the rebuilds. Each starts when its node has a free slot, and becomes RW when it is complete.
 func (s *State) syncRebuilds(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica) {
 	source := s.source(e, replicas)
 	e.Status.RebuildStatus = map[string]lh.RebuildStatus{}
@@ -122,7 +121,7 @@ func (s *State) isRebuilding(volume string) bool {
 	return false
 }
 
-// source is a complete copy, which a new one is made from.
+// source returns a complete replica to rebuild from.
 func (s *State) source(e *lh.Engine, replicas []*lh.Replica) *lh.Replica {
 	for _, r := range replicas {
 		if e.Status.ReplicaModeMap[r.Name] == lh.ModeRW && s.runs(r.Name) {

@@ -9,7 +9,7 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// replenish makes one more replica, or uses one again that failed, if the volume has too few. Source: replenishReplicas.
+// replenish adds a replica or reuses a failed one, if the volume has too few. Source: replenishReplicas.
 func (s *State) replenish(v *lh.Volume, e *lh.Engine, affinity string) {
 	replicas := s.replicasOf(v.Name)
 	if s.number(SettingConcurrentRebuildPerNode) == 0 || v.Status.State != lh.VolumeAttached ||
@@ -35,18 +35,18 @@ func (s *State) replenish(v *lh.Volume, e *lh.Engine, affinity string) {
 	}
 
 	r := s.addReplica(v, e, affinity)
-	// One that fails before it has any data is of no use, and not tried again.
+	// A replica that fails before it has any data is not retried.
 	r.Spec.RebuildRetryCount = maxRebuildRetries
 	s.schedule(r, v)
 }
 
-// Between two attempts with one replica lies a time that grows to this (volume_controller.go, backoff).
+// The backoff between attempts to reuse one replica, and its maximum (volume_controller.go, backoff).
 const (
 	firstBackoff = time.Minute
 	maxBackoff   = 3 * time.Minute
 )
 
-// retry is whether a failed replica may be tried again now.
+// retry reports whether a failed replica may be retried now.
 func (s *State) retry(name string) bool {
 	b := s.Reality.backoffs[name]
 	if s.Now.Before(b.until) {
@@ -62,7 +62,7 @@ func (s *State) retry(name string) bool {
 	return true
 }
 
-// missing is how many replicas the volume lacks; those that shall go do not count. Source: getReplenishReplicasCount.
+// missing returns how many replicas the volume lacks, not counting those being evicted. Source: getReplenishReplicasCount.
 func (s *State) missing(v *lh.Volume, replicas []*lh.Replica) int {
 	usable := 0
 
@@ -79,7 +79,7 @@ func (s *State) missing(v *lh.Volume, replicas []*lh.Replica) int {
 	return v.Spec.NumberOfReplicas - usable
 }
 
-// cleanUp takes away what a volume no longer needs. Source: cleanupReplicas.
+// cleanUp deletes the replicas that a volume no longer needs. Source: cleanupReplicas.
 func (s *State) cleanUp(v *lh.Volume, e *lh.Engine) {
 	if migrating(v) {
 		return
@@ -109,7 +109,7 @@ func (s *State) cleanUp(v *lh.Volume, e *lh.Engine) {
 	}
 }
 
-// removeUnplaced takes replicas away that found no disk, of a volume that has enough without them.
+// removeUnplaced deletes unscheduled replicas if the volume has enough without them.
 func (s *State) removeUnplaced(v *lh.Volume, replicas []*lh.Replica) {
 	if slices.ContainsFunc(replicas, func(r *lh.Replica) bool { return r.Spec.EvictionRequested }) {
 		return
@@ -122,7 +122,7 @@ func (s *State) removeUnplaced(v *lh.Volume, replicas []*lh.Replica) {
 	}
 }
 
-// useless is whether a replica can be of no use any more. Source: cleanupCorruptedOrStaleReplicas.
+// useless reports whether a replica can never be used again. Source: cleanupCorruptedOrStaleReplicas.
 func (s *State) useless(v *lh.Volume, r *lh.Replica, healthy int) bool {
 	if !r.Spec.Active {
 		return true

@@ -9,24 +9,23 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// maxRebuildRetries is how often a failed replica is used again (scheduler, FailedReplicaMaxRetryCount).
+// maxRebuildRetries is how often a failed replica is reused (scheduler, FailedReplicaMaxRetryCount).
 const maxRebuildRetries = 5
 
-// place is a disk that a replica may go to.
+// place is a candidate disk for a replica.
 type place struct {
 	node, disk, uuid, path, zone string
 	room                         int64
 }
 
-// usage is how a volume's replicas lie on the nodes that may take more.
+// usage is the distribution of a volume's replicas over the schedulable nodes.
 type usage struct {
 	nodes, zones                   map[string]bool
 	onlyEvictingNode, onlyEvicting map[string]bool
 }
 
-// candidates returns the disks that a replica of a volume may go to, best first: on an unused node of an unused zone if there
-// is one; else what the anti-affinity of zones, nodes and disks lets through. Source: scheduler/replica_scheduler.go,
-// FindDiskCandidates and getDiskCandidates.
+// candidates returns the disks for a volume's new replica, best first: on an unused node in an unused zone if possible, else whatever zone,
+// node and disk anti-affinity allow. Source: scheduler/replica_scheduler.go, FindDiskCandidates and getDiskCandidates.
 func (s *State) candidates(r *lh.Replica, replicas []*lh.Replica, v *lh.Volume) []place {
 	places := s.places(r, replicas, v)
 	used := s.usage(replicas, places, s.replenishing(v), false)
@@ -67,8 +66,7 @@ func (s *State) choose(places []place, used usage, replicas []*lh.Replica, v *lh
 	return nil
 }
 
-// places are the disks with room on the nodes that work. Source: ListSchedulableNodes, getNodeCandidates,
-// filterNodeDisksForReplica.
+// places returns the disks with free space on working nodes. Source: ListSchedulableNodes, getNodeCandidates, filterNodeDisksForReplica.
 func (s *State) places(r *lh.Replica, replicas []*lh.Replica, v *lh.Volume) []place {
 	var places []place
 
@@ -93,7 +91,7 @@ func (s *State) places(r *lh.Replica, replicas []*lh.Replica, v *lh.Volume) []pl
 		}
 	}
 
-	// Longhorn spreads what is in use evenly; the disk with most room left does that.
+	// Longhorn balances usage by choosing the disk with the most free space.
 	slices.SortStableFunc(places, func(a, b place) int {
 		switch {
 		case a.room > b.room:
@@ -116,7 +114,7 @@ func (s *State) nodeTakes(n *lh.Node, r *lh.Replica, v *lh.Volume) bool {
 		s.selects(v.Spec.NodeSelector, n.Spec.Tags, s.on(SettingAllowEmptyNodeSelector))
 }
 
-// nodeSchedulable is whether a node takes new replicas at all.
+// nodeSchedulable reports whether a node accepts new replicas.
 func (s *State) nodeSchedulable(n *lh.Node) bool {
 	return n.DeletionTimestamp.IsZero() && n.Spec.AllowScheduling &&
 		isTrue(n.Status.Conditions, lh.ConditionReady) && isTrue(n.Status.Conditions, lh.ConditionSchedulable)
@@ -142,8 +140,7 @@ func (s *State) diskTakes(n *lh.Node, name string, replicas []*lh.Replica, v *lh
 	return room.refuses(v.Spec.Size, v.Status.ActualSize) == ""
 }
 
-// usage counts the nodes and zones of a volume's replicas. Failed replicas count while they may be used again. Source:
-// getCurrentNodesAndZones.
+// usage counts the nodes and zones of a volume's replicas. Failed replicas count while they are reusable. Source: getCurrentNodesAndZones.
 func (s *State) usage(replicas []*lh.Replica, places []place, replenishing, ignoreFailed bool) usage {
 	used := usage{
 		nodes: map[string]bool{}, zones: map[string]bool{}, onlyEvictingNode: map[string]bool{}, onlyEvicting: map[string]bool{},
@@ -185,7 +182,7 @@ func (s *State) usage(replicas []*lh.Replica, places []place, replenishing, igno
 	return used
 }
 
-// spread leaves the disks without a replica of the volume, if there are any, or if the disks must differ. Source:
+// spread keeps only the disks without a replica of the volume, if there are any or disk anti-affinity is hard. Source:
 // filterDisksWithMatchingReplicas.
 func (s *State) spread(places []place, replicas []*lh.Replica, v *lh.Volume, ignoreFailed bool) []place {
 	onDisk := map[string]bool{}
@@ -204,7 +201,7 @@ func (s *State) spread(places []place, replicas []*lh.Replica, v *lh.Volume, ign
 	return places
 }
 
-// schedule puts a new replica on a disk, and says whether it could.
+// schedule places a new replica on a disk, and reports whether it succeeded.
 func (s *State) schedule(r *lh.Replica, v *lh.Volume) bool {
 	replicas := s.replicasOf(v.Name)
 	places := s.candidates(r, replicas, v)
@@ -225,14 +222,13 @@ func (s *State) schedule(r *lh.Replica, v *lh.Volume) bool {
 	return true
 }
 
-// reusable is whether a failed replica may be used again some day. Source: IsPotentiallyReusableReplica.
+// reusable reports whether a failed replica may eventually be reused. Source: IsPotentiallyReusableReplica.
 func reusable(r *lh.Replica) bool {
 	return r.Spec.FailedAt != "" && r.Spec.NodeID != "" && r.Spec.DiskID != "" &&
 		r.Spec.RebuildRetryCount < maxRebuildRetries && !r.Spec.EvictionRequested
 }
 
-// reuse returns the failed replica to use again, the latest to fail, or nil. Source: CheckAndReuseFailedReplica,
-// isFailedReplicaReusable.
+// reuse returns the most recently failed replica that can be reused, or nil. Source: CheckAndReuseFailedReplica, isFailedReplicaReusable.
 func (s *State) reuse(v *lh.Volume, affinity string) *lh.Replica {
 	if v.Spec.DataEngine == lh.DataEngineV2 && s.setting(SettingV2FastRebuild, lh.DataEngineV2) != "true" {
 		return nil
@@ -274,7 +270,7 @@ func (s *State) reusableNow(r *lh.Replica, v *lh.Volume, affinity string) bool {
 	spec, status := n.Spec.Disks[name], n.Status.DiskStatus[name]
 	schedulable := lh.FindCondition(status.Conditions, lh.ConditionSchedulable)
 
-	// A disk that has too much scheduled, and still has room, keeps what it had.
+	// An overcommitted disk that still has free space keeps its replica.
 	if schedulable.Status != lh.ConditionTrue &&
 		(schedulable.Reason != lh.ReasonDiskPressure || status.StorageAvailable <= status.StorageMaximum*s.number(SettingMinimalAvailable)/100) {
 		return false
@@ -285,7 +281,7 @@ func (s *State) reusableNow(r *lh.Replica, v *lh.Volume, affinity string) bool {
 		s.instanceManagerReady(n.Name, r.Spec.DataEngine) && s.imageReady(n.Name, v)
 }
 
-// replenishing is whether a degraded volume has waited long enough for its failed replicas.
+// replenishing reports whether a degraded volume has waited long enough for its failed replicas.
 func (s *State) replenishing(v *lh.Volume) bool {
 	return v.Status.Robustness == lh.RobustnessDegraded && s.replenishIn(v) <= 0
 }
@@ -294,8 +290,7 @@ func (s *State) replenishIn(v *lh.Volume) time.Duration {
 	return s.seconds(SettingReplenishmentWait) - s.since(v.Status.LastDegradedAt)
 }
 
-// mayAdd is whether a new replica may be made now. A degraded volume waits for a replica that may be used again. Source:
-// RequireNewReplica.
+// mayAdd reports whether a new replica may be created now. A degraded volume first waits for a reusable replica. Source: RequireNewReplica.
 func (s *State) mayAdd(v *lh.Volume, affinity string) bool {
 	if v.Status.Robustness != lh.RobustnessDegraded || affinity != "" ||
 		(v.Spec.DataEngine == lh.DataEngineV2 && s.setting(SettingV2FastRebuild, lh.DataEngineV2) != "true") ||

@@ -50,7 +50,7 @@ const (
 	DrainBlockForEvictionIfLastR = "block-for-eviction-if-contains-last-replica"
 )
 
-// kind says which values a setting takes.
+// kind is the type of a setting's values.
 type kind int
 
 const (
@@ -59,7 +59,7 @@ const (
 	kindText
 )
 
-// definition is a setting with its default, and what it may be.
+// definition is a setting's default and its allowed values.
 type definition struct {
 	value   string
 	kind    kind
@@ -105,7 +105,7 @@ var definitions = map[string]definition{
 	SettingV2DataEngine:            {value: "false"},
 	SettingV2FastRebuild:           {value: "false", perEngine: true},
 
-	// These change nothing here; the product reads them.
+	// These settings have no effect in the simulation, but Ichor reads them.
 	"auto-delete-pod-when-volume-detached-unexpectedly": {value: "true"},
 	"current-longhorn-version":                          {value: "v1.12.1", kind: kindText, readOnly: true},
 	"node-down-pod-deletion-policy": {
@@ -169,7 +169,7 @@ func (s *State) override(name, volume string) bool {
 	return s.on(name)
 }
 
-// checkSetting is what Longhorn's webhook says of a setting.
+// checkSetting validates a setting as Longhorn's webhook does.
 func checkSetting(name, value string) error {
 	d, known := definitions[name]
 	if !known {

@@ -10,7 +10,7 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// syncShardedVolume goes by the pieces, since such a volume has no replicas (1.12.1, experimental).
+// syncShardedVolume derives the volume's state from its shards, because it has no replicas (1.12.1, experimental).
 func (s *State) syncShardedVolume(v *lh.Volume) {
 	group := s.ShardGroups[v.Name]
 	if group == nil {
@@ -38,8 +38,8 @@ func (s *State) syncShardedVolume(v *lh.Volume) {
 	}
 }
 
-// syncShards follows the nodes of the pieces, and moves those that shall go. No disruption budget protects a shard; only the
-// policy block-for-eviction, and a user's wish, has them leave.
+// syncShards tracks the shards' nodes and moves evicted shards. No disruption budget protects a shard; only the block-for-eviction policy
+// or a user's request evicts one.
 func (s *State) syncShards() {
 	for _, shard := range sorted(s.Shards) {
 		n := s.Nodes[shard.Spec.NodeID]
@@ -107,7 +107,7 @@ func (s *State) judgeShards(group *lh.ShardGroup) {
 	group.Status = status
 }
 
-// moveShard makes the piece anew on a node without one of the group, if there is any; it stays where it is until then.
+// moveShard rebuilds the shard on a node that has none of its group. Until such a node exists, the shard stays.
 func (s *State) moveShard(shard *lh.Shard) {
 	node, uuid := s.placeForShard(shard)
 	if node == "" {

@@ -10,13 +10,13 @@ import (
 
 func shareManagerPod(volume string) string { return "share-manager-" + volume }
 
-// served is whether a volume is attached to a share manager, and its users are clients of that.
+// served reports whether a volume is attached to a share manager, whose clients are the workloads.
 func served(v *lh.Volume) bool {
 	return v.Spec.AccessMode == lh.AccessReadWriteMany && !v.Spec.Migratable
 }
 
-// syncShareManagers runs an NFS server for each volume that many may write and somebody uses. When its pod is evicted, it goes
-// to another node, and the volume with it. Source: controller/share_manager_controller.go.
+// syncShareManagers runs an NFS server for each ReadWriteMany volume in use. If its pod is evicted, it moves to another node with the
+// volume. Source: controller/share_manager_controller.go.
 func (s *State) syncShareManagers() {
 	for _, v := range sorted(s.Volumes) {
 		if !served(v) || s.VolumeAttachments[v.Name] == nil {
@@ -65,7 +65,7 @@ func (s *State) syncShareManager(v *lh.Volume, sm *lh.ShareManager) {
 		return
 	}
 
-	// A server that lost its pod is started where there is room for it; a cordoned node takes none.
+	// A server that lost its pod restarts on a schedulable node, never on a cordoned one.
 	if pod == nil || !pod.DeletionTimestamp.IsZero() || !s.alive(sm.Status.OwnerID) {
 		if pod != nil && !s.alive(sm.Status.OwnerID) && s.downOrDeleted(sm.Status.OwnerID) {
 			delete(s.Pods, shareManagerPod(v.Name))

@@ -16,7 +16,7 @@ import (
 
 // State is everything that Longhorn reads and writes, by name.
 type State struct {
-	// Now is the time of the step.
+	// Now is the simulated time of the current step.
 	Now time.Time
 	// Namespace that Longhorn is installed in.
 	Namespace string
@@ -36,19 +36,19 @@ type State struct {
 	Volumes           map[string]*lh.Volume
 	VolumeAttachments map[string]*lh.VolumeAttachment
 
-	// Pods and Budgets are Longhorn's own.
+	// Pods and Budgets are Longhorn's own pods and PodDisruptionBudgets.
 	Pods    map[string]*corev1.Pod
 	Budgets map[string]*policyv1.PodDisruptionBudget
 
-	// KubeNodes are only read.
+	// KubeNodes are the Kubernetes Nodes, which the model only reads.
 	KubeNodes map[string]*corev1.Node
-	// Claims say who uses a volume; they are only read.
+	// Claims lists the users of each volume. They are only read.
 	Claims map[string]lh.KubernetesStatus
 
-	// Reality is what no object says. It is kept from step to step.
+	// Reality is the state that no object records. It persists between steps.
 	Reality *Reality
 
-	// Wake is when something will happen without anybody doing anything. Zero: never.
+	// Wake is the time of the next timed event, or zero if there is none.
 	Wake time.Time
 }
 
@@ -68,11 +68,11 @@ func NewState(namespace string, reality *Reality, now time.Time) *State {
 	}
 }
 
-// maxSteps bounds Settle. A step moves every object on by one, so that the longest chain of consequences is far shorter; more
-// is a rule that undoes another.
+// maxSteps bounds Settle. Each step advances every object, so real chains of consequences are far shorter. Reaching the limit means that
+// two rules undo each other.
 const maxSteps = 200
 
-// Settle steps until nothing changes, and says whether it got there. Wake is then when to come back.
+// Settle steps until nothing changes, and reports whether it converged. Wake is then the time of the next event.
 func (s *State) Settle() bool {
 	for range maxSteps {
 		before := s.clone()
@@ -88,7 +88,7 @@ func (s *State) Settle() bool {
 	return false
 }
 
-// step lets each of Longhorn's controllers look once.
+// step runs each of Longhorn's controllers once.
 func (s *State) step() {
 	if s.Reality.Faults.StatusLags {
 		return
@@ -115,17 +115,17 @@ func (s *State) step() {
 	s.syncBudgets()
 }
 
-// wakeAt notes that something happens at a time to come.
+// wakeAt schedules a future event.
 func (s *State) wakeAt(t time.Time) {
 	if t.After(s.Now) && (s.Wake.IsZero() || t.Before(s.Wake)) {
 		s.Wake = t
 	}
 }
 
-// stamp is the time of the step as Longhorn writes it.
+// stamp returns the current simulated time in Longhorn's format.
 func (s *State) stamp() string { return s.Now.UTC().Format(time.RFC3339) }
 
-// since is how long ago a time in Longhorn's form was.
+// since returns the time elapsed since a timestamp in Longhorn's format.
 func (s *State) since(stamp string) time.Duration {
 	t, err := time.Parse(time.RFC3339, stamp)
 	if err != nil {
@@ -181,7 +181,7 @@ func (s *State) disk(uuid string) (node *lh.Node, name string) {
 	return nil, ""
 }
 
-// diskReady is whether the disk of a UUID works.
+// diskReady reports whether the disk with the UUID is ready.
 func (s *State) diskReady(uuid string) bool {
 	node, name := s.disk(uuid)
 
@@ -201,7 +201,7 @@ func sorted[T any](all map[string]T) []T {
 	return values
 }
 
-// same compares what Settle may change.
+// same reports whether two states are equal in the fields that Settle may change.
 func (s *State) same(o *State) bool {
 	return equality.Semantic.DeepEqual(s.BackingImages, o.BackingImages) &&
 		equality.Semantic.DeepEqual(s.Engines, o.Engines) &&
@@ -231,7 +231,7 @@ func (s *State) clone() *State {
 	return &c
 }
 
-// Clone returns a copy whose objects are its own.
+// Clone returns a deep copy of the objects.
 func (s *State) Clone() *State { return s.clone() }
 
 func copied[T interface{ DeepCopy() T }](all map[string]T) map[string]T {

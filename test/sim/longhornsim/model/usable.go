@@ -9,8 +9,8 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// UsableCopies returns the nodes that have a complete copy of a volume which can be read now: the machine runs, the disk is
-// there, and what is on it is the copy. It goes by what is so, not by what objects say of it.
+// UsableCopies returns the nodes with a complete, currently readable copy of a volume: the machine runs, the disk is present, and it holds
+// the data. It uses the physical state, not the objects.
 func (s *State) UsableCopies(volume string) []string {
 	var nodes []string
 
@@ -40,12 +40,12 @@ func (s *State) UsableCopies(volume string) []string {
 	return nodes
 }
 
-// Used is whether a volume has ever had data.
+// Used reports whether a volume has ever had data.
 func (s *State) Used(volume string) bool {
 	return slices.ContainsFunc(s.replicasOf(volume), func(r *lh.Replica) bool { return r.Spec.LastHealthyAt != "" })
 }
 
-// Unusable returns the volumes that have data and no copy of them that can be read.
+// Unusable returns the volumes that have data but no readable copy.
 func (s *State) Unusable() []string {
 	var volumes []string
 
@@ -66,7 +66,7 @@ func (s *State) Unusable() []string {
 	return volumes
 }
 
-// Inconsistent returns what cannot be, if the rules of this package are right.
+// Inconsistent returns the states that this package's rules should make impossible.
 func (s *State) Inconsistent() []string {
 	faults := slices.Concat(s.wrongEngines(), s.wrongModes(), s.overfullDisks())
 

@@ -15,7 +15,7 @@ import (
 // DefaultImage is the image of the engine.
 const DefaultImage = "longhornio/longhorn-engine:v1.12.1"
 
-// syncVolume takes a volume one step further. Source: controller/volume_controller.go, syncVolume.
+// syncVolume advances a volume by one step. Source: controller/volume_controller.go, syncVolume.
 func (s *State) syncVolume(v *lh.Volume) {
 	v.Status.OwnerID = s.owner(v)
 	v.Status.KubernetesStatus = s.Claims[v.Name]
@@ -46,7 +46,7 @@ func (s *State) syncVolume(v *lh.Volume) {
 	s.cleanUp(v, e)
 }
 
-// owner is the node whose manager is responsible for a volume: where it is attached, or the first that works.
+// owner returns the node whose manager is responsible for a volume: the attached node, or else the first working one.
 func (s *State) owner(v *lh.Volume) string {
 	for _, node := range []string{v.Spec.NodeID, v.Status.OwnerID} {
 		if n := s.Nodes[node]; n != nil && s.managerUp(node) && isTrue(n.Status.Conditions, lh.ConditionReady) {
@@ -63,7 +63,7 @@ func (s *State) owner(v *lh.Volume) string {
 	return ""
 }
 
-// removeVolume takes everything of a volume away, and lets it go.
+// removeVolume deletes a volume and all its objects.
 func (s *State) removeVolume(v *lh.Volume) {
 	v.Status.State = lh.VolumeDeleting
 
@@ -84,7 +84,7 @@ func (s *State) removeVolume(v *lh.Volume) {
 	delete(s.Volumes, v.Name)
 }
 
-// newVolume makes the engine and all replicas.
+// newVolume creates the engine and all replicas.
 func (s *State) newVolume(v *lh.Volume) *lh.Engine {
 	v.Status.State, v.Status.Robustness, v.Status.CurrentImage = lh.VolumeCreating, lh.RobustnessUnknown, v.Spec.Image
 	e := s.newVolumeEngine(v)
@@ -112,7 +112,7 @@ func (s *State) newVolumeEngine(v *lh.Volume) *lh.Engine {
 	return e
 }
 
-// addReplica makes a replica that has no disk yet.
+// addReplica creates an unscheduled replica.
 func (s *State) addReplica(v *lh.Volume, e *lh.Engine, affinity string) *lh.Replica {
 	r := newReplica(v, e, affinity)
 	r.Name, r.Namespace = v.Name+"-r-"+s.Reality.unique("replica", v.Name), s.Namespace
@@ -134,7 +134,7 @@ func newReplica(v *lh.Volume, e *lh.Engine, affinity string) *lh.Replica {
 	}
 }
 
-// scheduleReplicas finds disks for the replicas that have none, and says whether all have one.
+// scheduleReplicas places the unscheduled replicas, and reports whether all have a disk.
 func (s *State) scheduleReplicas(v *lh.Volume) {
 	missing := 0
 	replicas := s.replicasOf(v.Name)
@@ -164,10 +164,10 @@ func (s *State) setScheduled(v *lh.Volume, status lh.ConditionStatus, reason, me
 		lh.Condition{Type: lh.VolumeConditionScheduled, Status: status, Reason: reason, Message: message}, s.stamp())
 }
 
-// syncAttached looks after the replicas of a volume whose engine runs. Source: ReconcileEngineReplicaState.
+// syncAttached reconciles the replicas of a volume whose engine is running. Source: ReconcileEngineReplicaState.
 func (s *State) syncAttached(v *lh.Volume, e *lh.Engine) {
 	if v.Status.State == lh.VolumeAttached && !s.alive(v.Status.CurrentNodeID) {
-		// Until Kubernetes has noticed, everything looks as it did.
+		// Nothing changes until Kubernetes notices that the node is down.
 		if s.downOrDeleted(v.Status.CurrentNodeID) {
 			e.Status.CurrentState, v.Status.Robustness = lh.InstanceUnknown, lh.RobustnessUnknown
 		}
@@ -208,16 +208,16 @@ func (s *State) syncAttached(v *lh.Volume, e *lh.Engine) {
 		}
 	}
 
-	s.judge(v, e, healthy)
+	s.setRobustness(v, e, healthy)
 }
 
-// judge says how a volume is by the number of its complete replicas, and has the missing ones made.
-func (s *State) judge(v *lh.Volume, e *lh.Engine, healthy int) {
+// setRobustness sets a volume's robustness from its number of complete replicas, and replenishes missing ones.
+func (s *State) setRobustness(v *lh.Volume, e *lh.Engine, healthy int) {
 	busy := migrating(v) || v.Status.RestoreRequired || v.Status.ExpansionRequired || cloning(v)
 
 	switch {
 	case healthy == 0:
-		// The engine has died with its last replica.
+		// The engine dies when its last replica fails.
 		s.Reality.Kill(e.Name)
 		v.Status.Robustness = lh.RobustnessFaulted
 	case healthy >= v.Spec.NumberOfReplicas:
@@ -239,7 +239,7 @@ func (s *State) judge(v *lh.Volume, e *lh.Engine, healthy int) {
 	}
 }
 
-// failBeforeRunning marks replicas that fail while the volume is attached, before there is an engine to say so.
+// failBeforeRunning marks replicas that fail during attachment, before an engine can report it.
 func (s *State) failBeforeRunning(v *lh.Volume, e *lh.Engine) {
 	e.Status.ReplicaModeMap, e.Status.RebuildStatus, e.Status.CurrentReplicaAddressMap = nil, nil, nil
 
@@ -270,8 +270,8 @@ func (s *State) deleteReplica(r *lh.Replica) {
 	}
 }
 
-// syncModes says what the engine sees of its replicas. A connection that is closed fails a replica at once; a machine that
-// is gone fails it after engine-replica-timeout.
+// syncModes updates the engine's view of its replicas. A closed connection fails a replica immediately; an unreachable machine fails it
+// after engine-replica-timeout.
 func (s *State) syncModes(e *lh.Engine, replicas []*lh.Replica) {
 	if e.Status.ReplicaModeMap == nil {
 		e.Status.ReplicaModeMap = map[string]lh.ReplicaMode{}

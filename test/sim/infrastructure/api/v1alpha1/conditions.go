@@ -4,11 +4,11 @@ package v1alpha1
 
 import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-// ReadyCondition tells whether what an object stands for is there and works. Cluster API mirrors it, as InfrastructureReady, to
-// the Cluster or the Machine.
+// ReadyCondition reports whether the simulated infrastructure exists and works. Cluster API mirrors it to the Cluster or the Machine as
+// InfrastructureReady.
 const ReadyCondition = clusterv1.ReadyCondition
 
-// Reasons of Ready of a SimCluster.
+// Reasons for a SimCluster's Ready condition.
 const (
 	// ServingReason: the load balancer listens at the control-plane endpoint.
 	ServingReason = "Serving"
@@ -16,19 +16,19 @@ const (
 	// EndpointUnavailableReason: the load balancer cannot listen at the endpoint that the spec names.
 	EndpointUnavailableReason = "EndpointUnavailable"
 
-	// DeletingReason, of both kinds: the object is on its way out.
+	// DeletingReason: the SimCluster or SimMachine is being deleted.
 	DeletingReason = clusterv1.DeletingReason
 )
 
-// Reasons of Ready of a SimMachine.
+// Reasons for a SimMachine's Ready condition.
 const (
-	// RunningReason: the machine is on and its node has taken its config.
+	// RunningReason: the machine is powered on and its node has accepted its config.
 	RunningReason = "Running"
 
 	// WaitingForClusterInfrastructureReason: the Cluster's infrastructure is not provisioned yet.
 	WaitingForClusterInfrastructureReason = clusterv1.WaitingForClusterInfrastructureReadyReason
 
-	// WaitingForBootstrapDataReason: Cluster API has not handed over the Secret with the machine config yet.
+	// WaitingForBootstrapDataReason: Cluster API has not set the Machine's bootstrap data Secret yet.
 	WaitingForBootstrapDataReason = clusterv1.WaitingForBootstrapDataReason
 
 	// BootstrapDataUnusableReason: the Secret with the machine config has no value.
@@ -37,27 +37,27 @@ const (
 	// WaitingForHostReason means that all hosts of the SimCluster are in use.
 	WaitingForHostReason = "WaitingForHost"
 
-	// InvalidSpecReason: the machine cannot be made from the spec.
+	// InvalidSpecReason: the machine cannot be created from the spec.
 	InvalidSpecReason = "InvalidSpec"
 
-	// ConfigNotAppliedReason: the node in maintenance mode does not answer the provider, which tries again.
+	// ConfigNotAppliedReason: the node in maintenance mode is unreachable, and the provider retries.
 	ConfigNotAppliedReason = "ConfigNotApplied"
 
-	// ConfigRefusedReason: the node does not take the machine config, and stays in maintenance mode.
+	// ConfigRefusedReason: the node rejects the machine config, and stays in maintenance mode.
 	ConfigRefusedReason = "ConfigRefused"
 
 	// BootFailedReason: the machine does not boot.
 	BootFailedReason = "BootFailed"
 
-	// ComponentFailedReason: a program of a node of full fidelity did not start.
+	// ComponentFailedReason: a real component of the node, such as etcd, did not start.
 	ComponentFailedReason = "ComponentFailed"
 
-	// PoweredOffReason: the machine is off, because spec.power says so or somebody shut it down.
+	// PoweredOffReason: the machine is off, because of spec.power or a shutdown.
 	PoweredOffReason = "PoweredOff"
 
-	// MachineLostReason: the machine was in a provider that has ended since without keeping it, and is gone with all that it held.
+	// MachineLostReason: the provider process that ran the machine exited without storing it, so the machine and its data are gone.
 	MachineLostReason = "MachineLost"
 
-	// MachinesNotRunningReason, of a SimMachinePool: some of its machines are off, or have not taken their config.
+	// MachinesNotRunningReason: some machines of a SimMachinePool are off, or have not accepted their config.
 	MachinesNotRunningReason = "MachinesNotRunning"
 )

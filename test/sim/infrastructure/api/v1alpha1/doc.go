@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package v1alpha1 holds the kinds of the infrastructure provider sim: SimCluster, SimMachine, their templates, and SimMachinePool. They keep
-// Cluster API's contract v1beta2 for infrastructure providers. What they stand for is simulated by package talossim.
+// Package v1alpha1 holds the kinds of the simulated infrastructure provider: SimCluster, SimMachine, their templates, and SimMachinePool.
+// They follow Cluster API's v1beta2 contract. Package talossim simulates the machines.
 //
 // Packages under test/ and programs that start the test world may import it.
 //

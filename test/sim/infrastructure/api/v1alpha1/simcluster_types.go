@@ -25,15 +25,16 @@ const (
 	FidelityLight Fidelity = "Light"
 )
 
-// SimClusterSpec is what a cluster's machines have in common.
+// SimClusterSpec holds the settings that a cluster's machines share.
 type SimClusterSpec struct {
-	// controlPlaneEndpoint is where the cluster's API server answers: a load balancer of the provider, at a loopback address.
-	// Unset: the provider picks an address, and port 6443. What is set is there for life.
+	// controlPlaneEndpoint is the loopback address of the provider's load balancer for the API servers. By default the provider picks an
+	// address and uses port 6443. It is immutable once set.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="(!has(oldSelf.host) || (has(self.host) && self.host == oldSelf.host)) && (!has(oldSelf.port) || (has(self.port) && self.port == oldSelf.port))",message="the endpoint of a cluster cannot be changed"
 	ControlPlaneEndpoint APIEndpoint `json:"controlPlaneEndpoint,omitempty,omitzero"`
 
-	// fidelity of the cluster's machines. Unset: that of the provider's flag. It counts when the first machine is made.
+	// fidelity selects how much of the cluster's machines is real. It defaults to the provider's flag, and is read when the first machine
+	// is created.
 	// +optional
 	Fidelity Fidelity `json:"fidelity,omitempty"`
 
@@ -43,7 +44,7 @@ type SimClusterSpec struct {
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="hosts is immutable"
 	Hosts int32 `json:"hosts,omitempty"`
 
-	// failureDomains are those that machines can be placed in.
+	// failureDomains lists the failure domains in which machines can be placed.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -52,7 +53,7 @@ type SimClusterSpec struct {
 	FailureDomains []clusterv1.FailureDomain `json:"failureDomains,omitempty"`
 }
 
-// APIEndpoint is where an API server answers.
+// APIEndpoint is the address of an API server.
 // +kubebuilder:validation:MinProperties=1
 type APIEndpoint struct {
 	// host is a loopback address, such as 127.1.2.3.
@@ -78,11 +79,11 @@ type SimClusterStatus struct {
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// initialization provides observations of the initial provisioning, as the Cluster API contract wants them.
+	// initialization reports the initial provisioning, as the Cluster API contract requires.
 	// +optional
 	Initialization InitializationStatus `json:"initialization,omitempty,omitzero"`
 
-	// failureDomains are those of the spec.
+	// failureDomains is copied from the spec.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -94,7 +95,7 @@ type SimClusterStatus struct {
 // InitializationStatus provides observations of the initial provisioning.
 // +kubebuilder:validation:MinProperties=1
 type InitializationStatus struct {
-	// provisioned is true when the infrastructure is there. It never becomes false again.
+	// provisioned is true once the infrastructure exists. It never becomes false again.
 	// +optional
 	Provisioned *bool `json:"provisioned,omitempty"`
 }
@@ -141,14 +142,14 @@ type SimClusterList struct {
 	Items           []SimCluster `json:"items"`
 }
 
-// SimClusterTemplateSpec is what SimClusters are made from. It cannot be changed.
+// SimClusterTemplateSpec is the immutable spec of a SimClusterTemplate.
 type SimClusterTemplateSpec struct {
 	// template of the SimCluster.
 	// +required
 	Template SimClusterTemplateResource `json:"template,omitempty,omitzero"`
 }
 
-// SimClusterTemplateResource is the metadata and spec of a SimCluster made from a template.
+// SimClusterTemplateResource is the metadata and spec of a SimCluster created from a template.
 type SimClusterTemplateResource struct {
 	// metadata is the labels and annotations of the SimCluster.
 	// +optional
@@ -159,7 +160,7 @@ type SimClusterTemplateResource struct {
 	Spec SimClusterSpec `json:"spec"`
 }
 
-// SimClusterTemplate is the template from which cluster classes make SimClusters.
+// SimClusterTemplate is the template from which a ClusterClass creates SimClusters.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=simclustertemplates,scope=Namespaced,categories=cluster-api
@@ -173,7 +174,7 @@ type SimClusterTemplate struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what SimClusters are made from.
+	// spec holds the template for SimClusters.
 	// +required
 	Spec SimClusterTemplateSpec `json:"spec,omitempty,omitzero"`
 }

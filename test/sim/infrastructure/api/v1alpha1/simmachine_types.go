@@ -10,15 +10,15 @@ import (
 // MachineFinalizer keeps a SimMachine until its machine is off and wiped.
 const MachineFinalizer = "simmachine.infrastructure.ichor.maesh.dev"
 
-// Platform is what Talos takes a machine for.
+// Platform is the type of platform that Talos detects.
 // +kubebuilder:validation:Enum=Cloud;Metal
 type Platform string
 
 const (
-	// PlatformCloud is a machine whose platform names it and hands its config over as user data.
+	// PlatformCloud is a machine whose platform provides its hostname, and its config as user data.
 	PlatformCloud Platform = "Cloud"
 
-	// PlatformMetal is a machine whose config must say where Talos is installed.
+	// PlatformMetal is a machine whose config must specify the install disk.
 	PlatformMetal Platform = "Metal"
 )
 
@@ -27,7 +27,7 @@ const (
 type FirstBoot string
 
 const (
-	// FirstBootUserData hands the config over as the platform's user data, before the machine boots.
+	// FirstBootUserData passes the config as the platform's user data, before the machine boots.
 	FirstBootUserData FirstBoot = "UserData"
 
 	// FirstBootMaintenance boots the machine without a config; the provider then applies it through the Talos API of
@@ -47,7 +47,7 @@ const (
 	ProvisionedWhenNodeRegistered ProvisionedWhen = "NodeRegistered"
 )
 
-// Disk is what is on a machine's disk when it is made.
+// Disk is the initial content of a machine's disk.
 // +kubebuilder:validation:Enum=Image;Blank
 type Disk string
 
@@ -55,11 +55,11 @@ const (
 	// DiskImage is a disk with Talos on it.
 	DiskImage Disk = "Image"
 
-	// DiskBlank is an empty disk. The machine is booted from a medium, installs what its config says, and reboots.
+	// DiskBlank is an empty disk. The machine boots from a medium, installs the configured image, and reboots.
 	DiskBlank Disk = "Blank"
 )
 
-// Power is whether a machine gets power.
+// Power is a machine's power state.
 // +kubebuilder:validation:Enum=On;Off
 type Power string
 
@@ -71,26 +71,26 @@ const (
 	PowerOff Power = "Off"
 )
 
-// SimMachineSpec is a simulated machine. What is not said otherwise counts when the machine is made, and changes nothing later.
+// SimMachineSpec describes a simulated machine. Unless noted otherwise, its fields are read only when the machine is created.
 type SimMachineSpec struct {
-	// providerID is sim:///NAMESPACE/NAME/ID, set by the provider. Each machine has another, also one of the same name.
+	// providerID is sim:///NAMESPACE/NAME/ID, set by the provider. It is unique even among machines with the same name.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
 	ProviderID string `json:"providerID,omitempty"`
 
-	// image is the Talos that the machine starts with, as an installer image: its tag is the version, v1.12.0 to v1.14.x, and
-	// a schematic's ID in it has that schematic's extensions. Unset: ghcr.io/siderolabs/installer:v1.14.1.
+	// image is the installer image of the machine's initial Talos. Its tag is the version, v1.12.0 to v1.14.x, and a schematic ID in it
+	// selects the extensions. Default: ghcr.io/siderolabs/installer:v1.14.1.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
 	Image string `json:"image,omitempty"`
 
-	// platform is what Talos takes the machine for. Unset: Cloud.
+	// platform is the type of platform that Talos detects. Default: Cloud.
 	// +optional
 	Platform Platform `json:"platform,omitempty"`
 
-	// disk is what is on the disk. Unset: Image.
+	// disk is the initial content of the disk. Default: Image.
 	// +optional
 	Disk Disk `json:"disk,omitempty"`
 
@@ -102,34 +102,34 @@ type SimMachineSpec struct {
 	// +optional
 	ProvisionedWhen ProvisionedWhen `json:"provisionedWhen,omitempty"`
 
-	// power is whether the machine gets power. It may be changed at any time: Off cuts it, On boots the machine again from its
-	// disk. Unset: On when the machine is made, and left alone after that, so that a machine which was shut down stays off.
+	// power is the desired power state, and can change at any time: Off cuts the power, and On boots the machine from its disk. If it is
+	// unset, the machine is powered on once, and stays off after a shutdown.
 	// +optional
 	Power Power `json:"power,omitempty"`
 
-	// faults are what is wrong with the machine. They may be changed at any time, and hold until they are.
+	// faults are the faults to inject into the machine. They can change at any time.
 	// +optional
 	Faults Faults `json:"faults,omitempty,omitzero"`
 }
 
-// Faults are what is wrong with a machine, beginning before it boots.
+// Faults are the faults injected into a machine, starting before it boots.
 // +kubebuilder:validation:MinProperties=1
 type Faults struct {
-	// unreachable has the Talos API refuse connections and cut those that exist.
+	// unreachable makes the Talos API refuse new connections and close existing ones.
 	// +optional
 	Unreachable bool `json:"unreachable,omitempty"`
 
-	// blackHole has the Talos API accept connections and never answer.
+	// blackHole makes the Talos API accept connections and never respond.
 	// +optional
 	BlackHole bool `json:"blackHole,omitempty"`
 
-	// delayMilliseconds come before each call of the Talos API.
+	// delayMilliseconds delays each call of the Talos API.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=600000
 	DelayMilliseconds int32 `json:"delayMilliseconds,omitempty"`
 
-	// wrongCA has the node show a certificate of an authority that nobody knows.
+	// wrongCA makes the node present a certificate from an unknown CA.
 	// +optional
 	WrongCA bool `json:"wrongCA,omitempty"`
 
@@ -137,24 +137,24 @@ type Faults struct {
 	// +optional
 	ClockSkewSeconds int32 `json:"clockSkewSeconds,omitempty"`
 
-	// hostname is what the node calls itself, whatever its config says.
+	// hostname overrides the hostname in the node's config.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Hostname string `json:"hostname,omitempty"`
 
-	// noAddress keeps the platform from reporting the machine's address, as one does that needs a guest agent for it.
+	// noAddress keeps the platform from reporting the machine's address, like a platform that needs a guest agent.
 	// +optional
 	NoAddress bool `json:"noAddress,omitempty"`
 
-	// virtualAddress is reported beside the machine's own, first: one that several machines may have, and at which any of them answers,
-	// or none.
+	// virtualAddress is reported before the machine's own address. Several machines may share it, and any or none of them may respond at
+	// it.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	VirtualAddress string `json:"virtualAddress,omitempty"`
 
-	// timeUnsynced keeps the node from knowing the time.
+	// timeUnsynced prevents the node's time synchronization.
 	// +optional
 	TimeUnsynced bool `json:"timeUnsynced,omitempty"`
 
@@ -178,31 +178,31 @@ type Faults struct {
 	// +kubebuilder:validation:MaxLength=512
 	PullFails string `json:"pullFails,omitempty"`
 
-	// installExitCode is what the installer ends with.
+	// installExitCode is the installer's exit code.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=255
 	InstallExitCode int32 `json:"installExitCode,omitempty"`
 
-	// bootFails is the end of the reference of an image that does not boot, for example :v1.14.1.
+	// bootFails is the suffix of an image reference that fails to boot, for example :v1.14.1.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
 	BootFails string `json:"bootFails,omitempty"`
 
-	// neverReady is the end of the reference of an image on which the node is never ready.
+	// neverReady is the suffix of an image reference with which the node never becomes ready.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
 	NeverReady string `json:"neverReady,omitempty"`
 
-	// serviceWaits is the extension whose service waits for ever for what the machine does not have, for example qemu-guest-agent.
+	// serviceWaits names an extension whose service waits forever for missing hardware, for example qemu-guest-agent.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	ServiceWaits string `json:"serviceWaits,omitempty"`
 
-	// nodeNotReady has the kubelet find its Node not ready, as without a network plugin.
+	// nodeNotReady makes the kubelet report its Node as not ready, as without a network plugin.
 	// +optional
 	NodeNotReady bool `json:"nodeNotReady,omitempty"`
 }
@@ -217,18 +217,17 @@ type SimMachineStatus struct {
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// initialization provides observations of the initial provisioning, as the Cluster API contract wants them.
+	// initialization reports the initial provisioning, as the Cluster API contract requires.
 	// +optional
 	Initialization InitializationStatus `json:"initialization,omitempty,omitzero"`
 
-	// addresses of the machine: one InternalIP, where the Talos API answers on port 50000, and a Hostname; and what spec.faults makes of
-	// them.
+	// addresses are a Hostname and one InternalIP, at which the Talos API listens on port 50000. spec.faults can change them.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16
 	Addresses []clusterv1.MachineAddress `json:"addresses,omitempty"`
 
-	// failureDomain is the Machine's.
+	// failureDomain is copied from the Machine.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
@@ -279,14 +278,14 @@ type SimMachineList struct {
 	Items           []SimMachine `json:"items"`
 }
 
-// SimMachineTemplateSpec is what SimMachines are made from. It cannot be changed.
+// SimMachineTemplateSpec is the immutable spec of a SimMachineTemplate.
 type SimMachineTemplateSpec struct {
 	// template of the SimMachine.
 	// +required
 	Template SimMachineTemplateResource `json:"template,omitempty,omitzero"`
 }
 
-// SimMachineTemplateResource is the metadata and spec of a SimMachine made from a template.
+// SimMachineTemplateResource is the metadata and spec of a SimMachine created from a template.
 type SimMachineTemplateResource struct {
 	// metadata is the labels and annotations of the SimMachine.
 	// +optional
@@ -297,7 +296,7 @@ type SimMachineTemplateResource struct {
 	Spec SimMachineSpec `json:"spec"`
 }
 
-// SimMachineTemplate is the template that MachineDeployments and control planes make SimMachines from.
+// SimMachineTemplate is the template from which MachineDeployments and control planes create SimMachines.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=simmachinetemplates,scope=Namespaced,categories=cluster-api
@@ -311,7 +310,7 @@ type SimMachineTemplate struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what SimMachines are made from.
+	// spec holds the template for SimMachines.
 	// +required
 	Spec SimMachineTemplateSpec `json:"spec,omitempty,omitzero"`
 }

@@ -13,12 +13,11 @@ const MachinePoolFinalizer = "simmachinepool.infrastructure.ichor.maesh.dev"
 // SimMachinePoolSpec is the desired pool.
 // +kubebuilder:validation:XValidation:rule="!has(self.machine) || (!has(self.machine.providerID) && !has(self.machine.power))",message="the machines of a pool have their provider IDs from the provider, and are all on"
 type SimMachinePoolSpec struct {
-	// machine is what each machine of the pool is like. What is changed counts for machines that are made from then on, but for
-	// faults, which hold for all at once.
+	// machine is the spec of each machine in the pool. Changes apply only to new machines, except for faults, which apply to all at once.
 	// +optional
 	Machine SimMachineSpec `json:"machine,omitempty,omitzero"`
 
-	// providerIDList are the machines that there are, set by the provider: sim:///NAMESPACE/POOL/POOL-ID/NAME.
+	// providerIDList lists the existing machines as sim:///NAMESPACE/POOL/POOL-ID/NAME. The provider sets it.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MinItems=1
@@ -38,19 +37,19 @@ type SimMachinePoolStatus struct {
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// initialization provides observations of the initial provisioning, as the Cluster API contract wants them.
+	// initialization reports the initial provisioning, as the Cluster API contract requires.
 	// +optional
 	Initialization InitializationStatus `json:"initialization,omitempty,omitzero"`
 
-	// ready is what Cluster API's core manager looks at of pools in place of initialization.
+	// ready is the field that Cluster API's core manager reads for pools instead of initialization.
 	// +optional
 	Ready *bool `json:"ready,omitempty"`
 
-	// replicas is how many machines there are.
+	// replicas is the number of existing machines.
 	// +optional
 	Replicas *int32 `json:"replicas,omitempty"`
 
-	// instances are the machines that there are, sorted by name.
+	// instances lists the existing machines, sorted by name.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -61,13 +60,13 @@ type SimMachinePoolStatus struct {
 
 // SimMachinePoolInstance is a machine of a pool.
 type SimMachinePoolInstance struct {
-	// name of the machine, and of its host unless its config says another.
+	// name is the machine's name, and its hostname unless its config sets another.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name,omitempty"`
 
-	// addresses of the machine: one InternalIP, where the Talos API answers on port 50000.
+	// addresses has one InternalIP, at which the Talos API listens on port 50000.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package bootstrapdata reads what machines boot from. It is not pure.
+// Package bootstrapdata reads a machine's bootstrap data. It is not pure.
 package bootstrapdata
 
 import (
@@ -15,16 +15,16 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// key is where bootstrap data is in its Secret.
+// key is the Secret key that holds bootstrap data.
 const key = "value"
 
-// Missing is why there is nothing to boot from: a reason of Ready, and a message.
+// Missing explains why there is no bootstrap data, as a reason and message for the Ready condition.
 type Missing struct {
 	Reason, Message string
 }
 
-// Read reads the Secret that Cluster API names in the bootstrap of a Machine or a MachinePool. When it is not there yet, or of no use,
-// Missing says why; an error comes with it if nothing that changes leads back here.
+// Read reads the bootstrap Secret of a Machine or MachinePool. If it is absent or unusable, Missing explains why, together with an error if
+// no watch event would trigger a retry.
 func Read(ctx context.Context, secrets client.Reader, cluster *clusterv1.Cluster, namespace string, bootstrap clusterv1.Bootstrap) ([]byte, Missing, error) {
 	if !ptr.Deref(cluster.Status.Initialization.InfrastructureProvisioned, false) {
 		return nil, Missing{Reason: infrav1.WaitingForClusterInfrastructureReason}, nil

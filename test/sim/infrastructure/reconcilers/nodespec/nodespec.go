@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package nodespec says what a simulated node is like by the spec of its object. It is pure.
+// Package nodespec converts an object's spec into the settings of a simulated node. It is pure.
 package nodespec
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// Options are those of a node of that name and provider ID.
+// Options returns the options for a node with the given name and provider ID.
 func Options(name, providerID string, spec infrav1.SimMachineSpec) talossim.NodeOptions {
 	return talossim.NodeOptions{
 		Name: name, ProviderID: providerID, Image: spec.Image,
@@ -18,7 +18,7 @@ func Options(name, providerID string, spec infrav1.SimMachineSpec) talossim.Node
 	}
 }
 
-// Faults are those of the spec.
+// Faults returns the spec's faults.
 func Faults(f infrav1.Faults) talossim.Faults {
 	return talossim.Faults{
 		Unreachable: f.Unreachable, BlackHole: f.BlackHole, Delay: time.Duration(f.DelayMilliseconds) * time.Millisecond,

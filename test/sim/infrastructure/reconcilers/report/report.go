@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package report writes what the provider's reconcilers have to say of an object. It is not pure.
+// Package report writes the status of the provider's objects. It is not pure.
 package report
 
 import (
@@ -16,8 +16,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// Patch writes what has changed in an object since helper was made. An object that is being deleted may be gone already: a cache
-// shows it for a moment after its last finalizer went.
+// Patch writes an object's changes since helper was created. A deleting object may already be gone, because the cache still shows it
+// briefly after its last finalizer is removed.
 func Patch(ctx context.Context, helper *patch.Helper, object client.Object) error {
 	err := helper.Patch(ctx, object, patch.WithOwnedConditions{Conditions: []string{infrav1.ReadyCondition, clusterv1.PausedCondition}})
 	if err == nil || object.GetDeletionTimestamp().IsZero() {

@@ -41,7 +41,7 @@ type Reconciler struct {
 	Client client.Client
 	Farm   *machines.Farm
 
-	// WatchFilter is the value of the label cluster.x-k8s.io/watch-filter on what is reconciled. Empty: everything.
+	// WatchFilter limits reconciliation to objects with this cluster.x-k8s.io/watch-filter label. Empty means all.
 	WatchFilter string
 }
 
@@ -69,7 +69,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// ofMachine leads from a machine or a pool that is going to its cluster, which may wait for that and whose Cluster may be gone.
+// ofMachine maps a deleting machine or pool to its SimCluster, which may be waiting for it after the Cluster is gone.
 func (r *Reconciler) ofMachine(ctx context.Context, machine client.Object) []ctrl.Request {
 	name := machine.GetLabels()[clusterv1.ClusterNameLabel]
 	if machine.GetDeletionTimestamp() == nil || name == "" {
@@ -92,11 +92,10 @@ func (r *Reconciler) ofMachine(ctx context.Context, machine client.Object) []ctr
 	return requests
 }
 
-// retry is how soon a SimCluster is looked at again whose Cluster is not there, since nothing else tells of one that comes, and one that goes
-// before its machines.
+// retry is the requeue delay for a SimCluster whose Cluster is missing or whose machines still exist. No watch event covers those cases.
 const retry = time.Second
 
-// Reconcile runs the load balancer, or ends it.
+// Reconcile starts or stops the load balancer.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (_ ctrl.Result, reterr error) {
 	object := &infrav1.SimCluster{}
 	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
@@ -108,12 +107,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (_ ctr
 		return ctrl.Result{}, fmt.Errorf("owner of SimCluster: %w", err)
 	}
 
-	// It has an owner that the cache has not seen yet, or that is gone.
+	// The SimCluster's owner is not in the cache yet, or is gone.
 	if err != nil && object.DeletionTimestamp.IsZero() {
 		return ctrl.Result{RequeueAfter: retry}, nil
 	}
 
-	// Cluster API has not taken it over yet, or somebody else is responsible. What is deleted goes all the same.
+	// No Cluster owns the SimCluster yet, or it is externally managed. Deletion proceeds regardless.
 	if cluster == nil && object.DeletionTimestamp.IsZero() || annotations.IsExternallyManaged(object) {
 		return ctrl.Result{}, nil
 	}
@@ -149,7 +148,7 @@ func (r *Reconciler) balance(cluster *clusterv1.Cluster, object *infrav1.SimClus
 	if err != nil {
 		setReady(object, metav1.ConditionFalse, infrav1.EndpointUnavailableReason, err.Error())
 
-		// Whoever has the address may leave it.
+		// Return an error to retry, because the address may become free later.
 		return fmt.Errorf("control-plane endpoint: %w", err)
 	}
 
@@ -161,8 +160,8 @@ func (r *Reconciler) balance(cluster *clusterv1.Cluster, object *infrav1.SimClus
 	return nil
 }
 
-// delete ends the load balancer after the last machine. The Cluster may be gone already. It looks again by itself: a SimMachine that has never had
-// a Machine has no finalizer, and so it is gone without having said that it goes.
+// delete stops the load balancer after the last machine is gone. The Cluster may already be gone. It polls, because a SimMachine that never
+// had a Machine has no finalizer and disappears without a deletion event.
 func (r *Reconciler) delete(ctx context.Context, object *infrav1.SimCluster) (ctrl.Result, error) {
 	key, known := clusterKey(object)
 	if !known {
@@ -198,7 +197,7 @@ func (r *Reconciler) delete(ctx context.Context, object *infrav1.SimCluster) (ct
 	return ctrl.Result{}, nil
 }
 
-// clusterKey names the Cluster that the object belongs to, or has belonged to; false if nobody has ever taken it over.
+// clusterKey returns the Cluster that owns or owned the object, or false if none ever did.
 func clusterKey(object *infrav1.SimCluster) (client.ObjectKey, bool) {
 	key := client.ObjectKey{Namespace: object.Namespace, Name: object.Labels[clusterv1.ClusterNameLabel]}
 
@@ -211,7 +210,7 @@ func clusterKey(object *infrav1.SimCluster) (client.ObjectKey, bool) {
 	return key, key.Name != ""
 }
 
-// ClusterOf is how the farm knows a cluster. object is its infrastructure, or nil.
+// ClusterOf returns the simulation settings of a Cluster. object is its SimCluster, or nil.
 func ClusterOf(cluster *clusterv1.Cluster, object *infrav1.SimCluster) machines.Cluster {
 	of := machines.Cluster{ObjectKey: client.ObjectKeyFromObject(cluster)}
 	if object != nil {
@@ -226,7 +225,7 @@ func ClusterOf(cluster *clusterv1.Cluster, object *infrav1.SimCluster) machines.
 	return of
 }
 
-// Find is how the farm knows a cluster whose infrastructure may be of another provider.
+// Find returns the simulation settings of a Cluster whose infrastructure may belong to another provider.
 func Find(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (machines.Cluster, error) {
 	object := &infrav1.SimCluster{}
 

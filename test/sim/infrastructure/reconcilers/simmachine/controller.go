@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package simmachine reconciles SimMachines: it makes a simulated machine, boots it with the bootstrap data of its Machine, tells
-// what becomes of it, and takes it away. It is not pure.
+// Package simmachine reconciles SimMachines: it creates a simulated machine, boots it with its Machine's bootstrap data, reports its state,
+// and deletes it. It is not pure.
 package simmachine
 
 import (
@@ -37,8 +37,8 @@ import (
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machines,verbs=list;watch
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get
 
-// look is how often a machine is looked at: what happens on it, for instance that somebody shuts it down, is no event of the API server.
-const look = 2 * time.Second
+// pollInterval is the poll interval for a machine, because changes such as a shutdown cause no watch event.
+const pollInterval = 2 * time.Second
 
 // Reconciler reconciles SimMachines.
 type Reconciler struct {
@@ -47,7 +47,7 @@ type Reconciler struct {
 	APIReader client.Reader
 	Farm      *machines.Farm
 
-	// WatchFilter is the value of the label cluster.x-k8s.io/watch-filter on what is reconciled. Empty: everything.
+	// WatchFilter limits reconciliation to objects with this cluster.x-k8s.io/watch-filter label. Empty means all.
 	WatchFilter string
 }
 
@@ -76,7 +76,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	return nil
 }
 
-// Reconcile makes the machine, looks at it, or takes it away.
+// Reconcile creates, observes or deletes the machine.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (result ctrl.Result, reterr error) {
 	object := &infrav1.SimMachine{}
 	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
@@ -89,7 +89,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (resul
 	}
 
 	if object.DeletionTimestamp.IsZero() && (machine == nil || cluster == nil) {
-		return ctrl.Result{}, nil // Cluster API has not taken it over yet
+		return ctrl.Result{}, nil // Cluster API does not own it yet
 	}
 
 	if stop, changed, err := paused.EnsurePausedCondition(ctx, r.Client, cluster, object); err != nil || stop || changed {
@@ -116,7 +116,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (resul
 	return r.reconcile(ctx, cluster, machine, object)
 }
 
-// owners are the Machine and the Cluster that the object belongs to, nil if there is none.
+// owners returns the object's Machine and Cluster, or nil.
 func (r *Reconciler) owners(ctx context.Context, object *infrav1.SimMachine) (*clusterv1.Machine, *clusterv1.Cluster, error) {
 	machine, err := util.GetOwnerMachine(ctx, r.Client, object.ObjectMeta)
 	if client.IgnoreNotFound(err) != nil {
@@ -133,7 +133,7 @@ func (r *Reconciler) owners(ctx context.Context, object *infrav1.SimMachine) (*c
 
 func isNotFound(err error) bool { return apierrors.IsNotFound(err) }
 
-// delete cuts the machine's power and wipes it. A machine that is gone already is no obstacle.
+// delete powers the machine off and wipes it. A machine that is already gone is not an error.
 func (r *Reconciler) delete(object *infrav1.SimMachine) error {
 	setReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
 

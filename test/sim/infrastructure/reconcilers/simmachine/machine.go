@@ -21,12 +21,12 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// idOf is the provider ID that the machine has, or gets.
+// idOf returns the machine's current or future provider ID.
 func idOf(object *infrav1.SimMachine) string {
 	return cmp.Or(object.Spec.ProviderID, fmt.Sprintf("sim:///%s/%s/%s", object.Namespace, object.Name, object.UID))
 }
 
-// reconcile brings the machine to what the spec wants, one step after the other.
+// reconcile creates and boots the simulated machine to match its spec.
 func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, owner *clusterv1.Machine, object *infrav1.SimMachine) (ctrl.Result, error) {
 	machine := r.Farm.Machine(idOf(object))
 
@@ -36,16 +36,16 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 			return ctrl.Result{}, err
 		}
 
-		// One that does not boot is there, and says so.
+		// A machine that fails to boot still exists, and reports the failure.
 		if machine, err = r.Farm.Restore(ctx, of, object.Name, idOf(object)); machine == nil && err != nil {
 			setReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
 
-			return ctrl.Result{RequeueAfter: look}, nil
+			return ctrl.Result{RequeueAfter: pollInterval}, nil
 		}
 	}
 
-	// The provider ID is written when the machine has booted. A machine is never made a second time: it would be another one,
-	// without what was on its disk, and whoever counts on its etcd member or its volumes must be told.
+	// The provider ID is written once the machine has booted. A lost machine is never recreated: its disk would be empty, and controllers
+	// that rely on its etcd member or volumes must learn of the loss.
 	if machine == nil && object.Spec.ProviderID != "" {
 		setReady(object, metav1.ConditionFalse, infrav1.MachineLostReason,
 			"the machine and all that it held are gone, as when a provider that keeps its machines in memory (no --data-dir) has been restarted; "+
@@ -71,7 +71,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 			if machine, err = r.Farm.Make(of, nodespec.Options(object.Name, idOf(object), object.Spec)); err != nil {
 				setReady(object, metav1.ConditionFalse, creationFailure(err), err.Error())
 
-				return ctrl.Result{RequeueAfter: look}, nil
+				return ctrl.Result{RequeueAfter: pollInterval}, nil
 			}
 		}
 
@@ -90,7 +90,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 
 	r.observe(ctx, owner, object, machine)
 
-	return ctrl.Result{RequeueAfter: look}, nil
+	return ctrl.Result{RequeueAfter: pollInterval}, nil
 }
 
 func creationFailure(err error) string {
@@ -101,7 +101,7 @@ func creationFailure(err error) string {
 	return infrav1.InvalidSpecReason
 }
 
-// notProvisioned tells why a machine did not get its config. It is there all the same.
+// notProvisioned reports why an existing machine did not get its config.
 func (r *Reconciler) notProvisioned(object *infrav1.SimMachine, machine *machines.Machine, owner *clusterv1.Machine, err error) (ctrl.Result, error) {
 	setProvisioned(object, owner, machine)
 
@@ -114,10 +114,10 @@ func (r *Reconciler) notProvisioned(object *infrav1.SimMachine, machine *machine
 		setReady(object, metav1.ConditionFalse, infrav1.ConfigNotAppliedReason, err.Error())
 	}
 
-	return ctrl.Result{RequeueAfter: look}, nil
+	return ctrl.Result{RequeueAfter: pollInterval}, nil
 }
 
-// observe brings faults and power of a machine to what the spec wants, and tells what the machine does.
+// observe applies the spec's faults and power state, and reports the machine's state.
 func (r *Reconciler) observe(ctx context.Context, owner *clusterv1.Machine, object *infrav1.SimMachine, machine *machines.Machine) {
 	node := machine.Node
 	machine.SetFaults(nodespec.Faults(object.Spec.Faults))
@@ -126,7 +126,7 @@ func (r *Reconciler) observe(ctx context.Context, owner *clusterv1.Machine, obje
 	case infrav1.PowerOff:
 		node.PowerOff()
 	case infrav1.PowerOn:
-		// A boot that fails is in BootError.
+		// Ignore the error: BootError reports a failed boot.
 		_ = node.PowerOn(ctx)
 	}
 
@@ -148,12 +148,12 @@ func (r *Reconciler) observe(ctx context.Context, owner *clusterv1.Machine, obje
 	}
 }
 
-// refused does not repeat what the node says, which may quote the config.
+// refused reports that the node rejected its config. It omits the node's message, which may quote the config.
 func refused(owner *clusterv1.Machine) string {
 	return fmt.Sprintf("the node stays in maintenance mode: it refuses the machine config in Secret %s", ptr.Deref(owner.Spec.Bootstrap.DataSecretName, ""))
 }
 
-// setProvisioned says that the machine is there, and where.
+// setProvisioned reports that the machine exists, with its addresses.
 func setProvisioned(object *infrav1.SimMachine, owner *clusterv1.Machine, machine *machines.Machine) {
 	if object.Spec.ProvisionedWhen != infrav1.ProvisionedWhenNodeRegistered || machine.Node.Registered() {
 		object.Spec.ProviderID = idOf(object)
@@ -164,7 +164,7 @@ func setProvisioned(object *infrav1.SimMachine, owner *clusterv1.Machine, machin
 	object.Status.Addresses = addresses(object.Spec.Faults, machine)
 }
 
-// addresses are what the platform knows of the machine's.
+// addresses returns the machine's addresses as the platform knows them.
 func addresses(faults infrav1.Faults, machine *machines.Machine) []clusterv1.MachineAddress {
 	var all []clusterv1.MachineAddress
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package simmachinepool reconciles SimMachinePools: it makes as many simulated machines as the MachinePool wants, boots them with its
-// bootstrap data, and takes away those that are too many. It is not pure.
+// Package simmachinepool reconciles SimMachinePools: it creates or deletes simulated machines to match the MachinePool's replicas, and
+// boots them with its bootstrap data. It is not pure.
 package simmachinepool
 
 import (
@@ -36,8 +36,8 @@ import (
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machinepools,verbs=list;watch
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get
 
-// look is how often a pool is looked at: what happens on its machines is no event of the API server.
-const look = 2 * time.Second
+// pollInterval is the poll interval for a pool, because changes on its machines cause no watch event.
+const pollInterval = 2 * time.Second
 
 // Reconciler reconciles SimMachinePools.
 type Reconciler struct {
@@ -46,7 +46,7 @@ type Reconciler struct {
 	APIReader client.Reader
 	Farm      *machines.Farm
 
-	// WatchFilter is the value of the label cluster.x-k8s.io/watch-filter on what is reconciled. Empty: everything.
+	// WatchFilter limits reconciliation to objects with this cluster.x-k8s.io/watch-filter label. Empty means all.
 	WatchFilter string
 }
 
@@ -75,7 +75,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// Reconcile brings the pool to the number of machines that is wanted, or takes it away.
+// Reconcile scales the pool to the desired replicas, or deletes it.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (result ctrl.Result, reterr error) {
 	object := &infrav1.SimMachinePool{}
 	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
@@ -88,7 +88,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (resul
 	}
 
 	if object.DeletionTimestamp.IsZero() && (pool == nil || cluster == nil) {
-		return ctrl.Result{}, nil // Cluster API has not taken it over yet
+		return ctrl.Result{}, nil // Cluster API does not own it yet
 	}
 
 	if stop, changed, err := paused.EnsurePausedCondition(ctx, r.Client, cluster, object); err != nil || stop || changed {
@@ -115,7 +115,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (resul
 	return r.reconcile(ctx, cluster, pool, object)
 }
 
-// owners are the MachinePool and the Cluster that the object belongs to, nil if there is none.
+// owners returns the object's MachinePool and Cluster, or nil.
 func (r *Reconciler) owners(ctx context.Context, object *infrav1.SimMachinePool) (*clusterv1.MachinePool, *clusterv1.Cluster, error) {
 	pool, err := util.GetOwnerMachinePool(ctx, r.Client, object.ObjectMeta)
 	if client.IgnoreNotFound(err) != nil {
@@ -130,7 +130,7 @@ func (r *Reconciler) owners(ctx context.Context, object *infrav1.SimMachinePool)
 	return pool, cluster, nil
 }
 
-// delete takes all machines away.
+// delete destroys all machines.
 func (r *Reconciler) delete(object *infrav1.SimMachinePool) error {
 	setReady(object, metav1.ConditionFalse, infrav1.DeletingReason, "")
 

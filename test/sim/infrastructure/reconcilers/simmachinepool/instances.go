@@ -29,13 +29,13 @@ type instance struct {
 	machine *machines.Machine
 }
 
-// below is how the provider IDs of all machines of a pool begin.
+// below returns the common prefix of a pool's provider IDs.
 func below(object *infrav1.SimMachinePool) string {
 	return fmt.Sprintf("sim:///%s/%s/%s/", object.Namespace, object.Name, object.UID)
 }
 
-// instances are the machines that there are, by name. What the object says of them is an account: a machine that the platform has and
-// that nobody has written down yet is one all the same, and one that it has lost is none.
+// instances returns the existing machines, by name. The platform is the source of truth, not the object: an unrecorded machine counts, and
+// a lost one does not.
 func (r *Reconciler) instances(object *infrav1.SimMachinePool) []instance {
 	found := r.Farm.Below(below(object))
 
@@ -47,7 +47,7 @@ func (r *Reconciler) instances(object *infrav1.SimMachinePool) []instance {
 	return all
 }
 
-// reconcile makes the machines that are missing, or takes away those that are too many, and tells what there is.
+// reconcile creates missing machines or deletes surplus ones, and updates the status.
 func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, pool *clusterv1.MachinePool, object *infrav1.SimMachinePool) (ctrl.Result, error) {
 	config, missing, err := bootstrapdata.Read(ctx, r.APIReader, cluster, pool.Namespace, pool.Spec.Template.Spec.Bootstrap)
 	if config == nil {
@@ -78,7 +78,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 			if err != nil {
 				setReady(object, metav1.ConditionFalse, infrav1.InvalidSpecReason, err.Error())
 
-				return ctrl.Result{RequeueAfter: look}, nil
+				return ctrl.Result{RequeueAfter: pollInterval}, nil
 			}
 
 			all = append(all, made)
@@ -88,10 +88,10 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 	slices.SortFunc(all, func(a, b instance) int { return strings.Compare(a.id, b.id) })
 	r.run(ctx, object, all, config)
 
-	return ctrl.Result{RequeueAfter: look}, nil
+	return ctrl.Result{RequeueAfter: pollInterval}, nil
 }
 
-// make makes another machine, and leaves it off.
+// make creates a machine of the pool without powering it on.
 func (r *Reconciler) make(of machines.Cluster, object *infrav1.SimMachinePool) (instance, error) {
 	name := object.Name + "-" + rand.String(5)
 	id := below(object) + name
@@ -101,7 +101,7 @@ func (r *Reconciler) make(of machines.Cluster, object *infrav1.SimMachinePool) (
 	return instance{id: id, machine: machine}, err
 }
 
-// run boots the machines that have not run yet, and tells how all are.
+// run boots the machines that have never run, and reports the state of all.
 func (r *Reconciler) run(ctx context.Context, object *infrav1.SimMachinePool, all []instance, config []byte) {
 	var ill []string
 
@@ -112,7 +112,7 @@ func (r *Reconciler) run(ctx context.Context, object *infrav1.SimMachinePool, al
 
 		err := each.machine.Provision(ctx, config, object.Spec.Machine.FirstBoot == infrav1.FirstBootMaintenance)
 		if err != nil || each.machine.Node.State() == talossim.NodeWaiting || !each.machine.Node.On() || each.machine.Node.Failure() != nil {
-			// What a node says of its config may quote it.
+			// Omit the node's message, which may quote its config.
 			ill = append(ill, each.machine.Node.Name())
 		}
 

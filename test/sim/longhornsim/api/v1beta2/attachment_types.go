@@ -4,7 +4,7 @@ package v1beta2
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// Who wants a volume attached.
+// The types of client that can request a volume attachment.
 const (
 	AttacherCSI          = "csi-attacher"
 	AttacherAPI          = "longhorn-api"
@@ -15,13 +15,13 @@ const (
 	AttacherSnapshot     = "snapshot-controller"
 )
 
-// AttachmentTicket is somebody's wish that a volume be attached to a node.
+// AttachmentTicket is a request to attach a volume to a node.
 type AttachmentTicket struct {
-	// ID is the key of the ticket too.
+	// ID is also the ticket's key in the map.
 	ID string `json:"id"`
-	// Type is who wants it.
+	// Type is the type of client that requests the attachment.
 	Type string `json:"type"`
-	// NodeID is where.
+	// NodeID is the node to attach the volume to.
 	NodeID string `json:"nodeID"`
 	// +optional
 	Parameters map[string]string `json:"parameters,omitempty"`
@@ -29,7 +29,7 @@ type AttachmentTicket struct {
 	Generation int64 `json:"generation,omitempty"`
 }
 
-// AttachmentTicketStatus is whether a wish is fulfilled.
+// AttachmentTicketStatus reports whether an attachment request is satisfied.
 type AttachmentTicketStatus struct {
 	ID string `json:"id"`
 	// +optional
@@ -40,20 +40,20 @@ type AttachmentTicketStatus struct {
 	Generation int64 `json:"generation,omitempty"`
 }
 
-// VolumeAttachmentSpec holds the wishes.
+// VolumeAttachmentSpec holds the attachment requests.
 type VolumeAttachmentSpec struct {
 	// +optional
 	AttachmentTickets map[string]AttachmentTicket `json:"attachmentTickets,omitempty"`
 	Volume            string                      `json:"volume"`
 }
 
-// VolumeAttachmentStatus is what came of them.
+// VolumeAttachmentStatus holds the status of each attachment request.
 type VolumeAttachmentStatus struct {
 	// +optional
 	AttachmentTicketStatuses map[string]AttachmentTicketStatus `json:"attachmentTicketStatuses,omitempty"`
 }
 
-// VolumeAttachment says where a volume, of the same name, is wanted.
+// VolumeAttachment holds the attachment requests for the volume with the same name.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:shortName=lhva
 // +kubebuilder:subresource:status
@@ -82,7 +82,7 @@ const (
 	FileUnknown    = "unknown"
 )
 
-// BackingImageDiskFileSpec is one file that should be on a disk.
+// BackingImageDiskFileSpec requests a copy of a backing image on one disk.
 type BackingImageDiskFileSpec struct {
 	// +optional
 	EvictionRequested bool `json:"evictionRequested,omitempty"`
@@ -90,7 +90,7 @@ type BackingImageDiskFileSpec struct {
 	DataEngine DataEngine `json:"dataEngine,omitempty"`
 }
 
-// BackingImageSpec is what a backing image should be. The disks are known by their UUIDs.
+// BackingImageSpec is the desired state of a backing image. Disks are identified by their UUIDs.
 type BackingImageSpec struct {
 	// +optional
 	SourceType string `json:"sourceType,omitempty"`
@@ -107,7 +107,7 @@ type BackingImageSpec struct {
 	DataEngine DataEngine `json:"dataEngine,omitempty"`
 }
 
-// BackingImageDiskFileStatus is how one file does.
+// BackingImageDiskFileStatus is the observed state of a backing image's copy on one disk.
 type BackingImageDiskFileStatus struct {
 	// +optional
 	State string `json:"state,omitempty"`
@@ -117,7 +117,7 @@ type BackingImageDiskFileStatus struct {
 	LastStateTransitionTime string `json:"lastStateTransitionTime,omitempty"`
 }
 
-// BackingImageStatus is what a backing image is.
+// BackingImageStatus is the observed state of a backing image.
 type BackingImageStatus struct {
 	// +nullable
 	// +optional
@@ -130,7 +130,7 @@ type BackingImageStatus struct {
 	OwnerID string `json:"ownerID,omitempty"`
 }
 
-// BackingImage is an image from which volumes are made, with its copies.
+// BackingImage is an image from which volumes are created, with its copies.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:shortName=lhbi
 // +kubebuilder:subresource:status

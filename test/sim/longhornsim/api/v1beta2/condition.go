@@ -2,7 +2,7 @@
 
 package v1beta2
 
-// Condition is Longhorn's own form of a condition: times are strings.
+// Condition is Longhorn's own condition type, in which times are strings.
 type Condition struct {
 	// Type of the condition.
 	Type string `json:"type"`
@@ -12,9 +12,9 @@ type Condition struct {
 	LastProbeTime string `json:"lastProbeTime"`
 	// LastTransitionTime is a time as RFC 3339.
 	LastTransitionTime string `json:"lastTransitionTime"`
-	// Reason in one word.
+	// Reason is a one-word cause of the status.
 	Reason string `json:"reason"`
-	// Message for people.
+	// Message is a human-readable explanation.
 	Message string `json:"message"`
 }
 
@@ -39,7 +39,7 @@ func FindCondition(conditions []Condition, conditionType string) Condition {
 	return Condition{Type: conditionType, Status: ConditionUnknown}
 }
 
-// SetCondition sets a condition; the time of its transition changes with its status alone.
+// SetCondition sets a condition. Its transition time changes only with its status.
 func SetCondition(conditions []Condition, condition Condition, now string) []Condition {
 	condition.LastTransitionTime = now
 

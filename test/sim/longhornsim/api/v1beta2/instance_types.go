@@ -18,10 +18,10 @@ const (
 	InstanceUnknown  InstanceState = "unknown"
 )
 
-// ReplicaMode is what an engine does with a replica.
+// ReplicaMode is how an engine uses a replica.
 type ReplicaMode string
 
-// Modes: read and write, write only (it is rebuilt), failed.
+// Replica modes: read-write, write-only (during a rebuild), and failed.
 const (
 	ModeRW  ReplicaMode = "RW"
 	ModeWO  ReplicaMode = "WO"
@@ -70,18 +70,18 @@ type InstanceStatus struct {
 	Conditions []Condition `json:"conditions,omitempty"`
 }
 
-// ReplicaSpec is what a copy should be.
+// ReplicaSpec is the desired state of a replica.
 type ReplicaSpec struct {
 	InstanceSpec `json:",inline"`
 
 	// +optional
 	EngineName string `json:"engineName,omitempty"`
-	// HealthyAt is when the copy became complete; empty while it is made.
+	// HealthyAt is when the replica became complete. It is empty during a rebuild.
 	// +optional
 	HealthyAt string `json:"healthyAt,omitempty"`
 	// +optional
 	LastHealthyAt string `json:"lastHealthyAt,omitempty"`
-	// FailedAt is when the copy failed; empty if it has not.
+	// FailedAt is when the replica failed, or empty.
 	// +optional
 	FailedAt string `json:"failedAt,omitempty"`
 	// +optional
@@ -103,12 +103,12 @@ type ReplicaSpec struct {
 	RebuildRetryCount int `json:"rebuildRetryCount,omitempty"`
 	// +optional
 	EvictionRequested bool `json:"evictionRequested,omitempty"`
-	// LinkedCloneSrcReplicaName is new in 1.12.1.
+	// LinkedCloneSrcReplicaName is the source replica of a linked clone. It was added in Longhorn 1.12.1.
 	// +optional
 	LinkedCloneSrcReplicaName string `json:"linkedCloneSrcReplicaName,omitempty"`
 }
 
-// ReplicaStatus is what a copy is.
+// ReplicaStatus is the observed state of a replica.
 type ReplicaStatus struct {
 	InstanceStatus `json:",inline"`
 }
@@ -137,7 +137,7 @@ type ReplicaList struct {
 	Items []Replica `json:"items"`
 }
 
-// EngineSpec is what an engine should be.
+// EngineSpec is the desired state of an engine.
 type EngineSpec struct {
 	InstanceSpec `json:",inline"`
 
@@ -151,7 +151,7 @@ type EngineSpec struct {
 	Active bool `json:"active,omitempty"`
 }
 
-// RebuildStatus is the progress of one copy that is being made.
+// RebuildStatus is the progress of one replica's rebuild.
 type RebuildStatus struct {
 	// +optional
 	Error string `json:"error,omitempty"`
@@ -166,7 +166,7 @@ type RebuildStatus struct {
 	FromReplicaAddress string `json:"fromReplicaAddress,omitempty"`
 }
 
-// EngineStatus is what an engine is.
+// EngineStatus is the observed state of an engine.
 type EngineStatus struct {
 	InstanceStatus `json:",inline"`
 
@@ -181,7 +181,7 @@ type EngineStatus struct {
 	ReplicaModeMap map[string]ReplicaMode `json:"replicaModeMap,omitempty"`
 	// +optional
 	Endpoint string `json:"endpoint,omitempty"`
-	// RebuildStatus by the address of the copy.
+	// RebuildStatus holds the progress of each rebuild, by replica address.
 	// +nullable
 	// +optional
 	RebuildStatus map[string]RebuildStatus `json:"rebuildStatus,omitempty"`

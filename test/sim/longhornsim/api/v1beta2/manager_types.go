@@ -16,10 +16,10 @@ const (
 	ManagerUnknown  InstanceManagerState = "unknown"
 )
 
-// InstanceManagerAllInOne is the type of the instance managers of today.
+// InstanceManagerAllInOne is the type of current instance managers, which run both engines and replicas.
 const InstanceManagerAllInOne = "aio"
 
-// InstanceManagerSpec is what an instance manager should be.
+// InstanceManagerSpec is the desired state of an instance manager.
 type InstanceManagerSpec struct {
 	// +optional
 	Image string `json:"image,omitempty"`
@@ -32,7 +32,7 @@ type InstanceManagerSpec struct {
 	DataEngine DataEngine `json:"dataEngine,omitempty"`
 }
 
-// InstanceProcess is an engine or a replica that runs.
+// InstanceProcess is a running engine or replica.
 type InstanceProcess struct {
 	// +optional
 	Spec InstanceProcessSpec `json:"spec,omitempty"`
@@ -48,7 +48,7 @@ type InstanceProcessSpec struct {
 	DataEngine DataEngine `json:"dataEngine,omitempty"`
 }
 
-// InstanceProcessStatus is how a process does.
+// InstanceProcessStatus is the observed state of an engine or replica process.
 type InstanceProcessStatus struct {
 	// +optional
 	State InstanceState `json:"state,omitempty"`
@@ -58,7 +58,7 @@ type InstanceProcessStatus struct {
 	Type string `json:"type,omitempty"`
 }
 
-// InstanceManagerStatus is what an instance manager is.
+// InstanceManagerStatus is the observed state of an instance manager.
 type InstanceManagerStatus struct {
 	// +optional
 	OwnerID string `json:"ownerID,omitempty"`
@@ -101,13 +101,13 @@ type InstanceManagerList struct {
 	Items []InstanceManager `json:"items"`
 }
 
-// EngineImageSpec names the image of the engine's program.
+// EngineImageSpec names the image with the engine binary.
 type EngineImageSpec struct {
 	// +kubebuilder:validation:MinLength=1
 	Image string `json:"image"`
 }
 
-// EngineImageStatus is where the program is.
+// EngineImageStatus reports the nodes on which the engine binary is deployed.
 type EngineImageStatus struct {
 	// +optional
 	OwnerID string `json:"ownerID,omitempty"`
@@ -118,7 +118,7 @@ type EngineImageStatus struct {
 	NodeDeploymentMap map[string]bool `json:"nodeDeploymentMap,omitempty"`
 }
 
-// EngineImage is a version of the engine's program.
+// EngineImage is a version of the engine binary.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:shortName=lhei
 // +kubebuilder:subresource:status
@@ -146,9 +146,9 @@ type ShareManagerSpec struct {
 	Image string `json:"image,omitempty"`
 }
 
-// ShareManagerStatus is how the NFS server does.
+// ShareManagerStatus is the observed state of the NFS server.
 type ShareManagerStatus struct {
-	// OwnerID is the node on which it runs.
+	// OwnerID is the node on which the NFS server runs.
 	// +optional
 	OwnerID string `json:"ownerID,omitempty"`
 	// +optional

@@ -28,7 +28,7 @@ const (
 	ReasonDiskNotReady          = "DiskNotReady"
 )
 
-// DiskSpec is what a disk should be used for.
+// DiskSpec is the desired state of a disk.
 type DiskSpec struct {
 	// +kubebuilder:validation:Enum=filesystem;block
 	// +optional
@@ -49,7 +49,7 @@ type DiskSpec struct {
 	DiskDriver string `json:"diskDriver,omitempty"`
 }
 
-// DiskStatus is what a disk is.
+// DiskStatus is the observed state of a disk.
 type DiskStatus struct {
 	// +nullable
 	// +optional
@@ -60,7 +60,7 @@ type DiskStatus struct {
 	StorageScheduled int64 `json:"storageScheduled"`
 	// +optional
 	StorageMaximum int64 `json:"storageMaximum"`
-	// ScheduledReplica has the size of each copy on the disk.
+	// ScheduledReplica holds the size of each replica on the disk.
 	// +nullable
 	// +optional
 	ScheduledReplica map[string]int64 `json:"scheduledReplica,omitempty"`
@@ -83,16 +83,16 @@ type DiskStatus struct {
 	InstanceManagerName string `json:"instanceManagerName,omitempty"`
 }
 
-// NodeSpec is what a node should be used for.
+// NodeSpec is the desired state of a Longhorn node.
 type NodeSpec struct {
 	// +optional
 	Name string `json:"name,omitempty"`
 	// +optional
 	Disks map[string]DiskSpec `json:"disks,omitempty"`
-	// AllowScheduling lets new copies come.
+	// AllowScheduling permits new replicas on the node.
 	// +optional
 	AllowScheduling bool `json:"allowScheduling"`
-	// EvictionRequested lets the copies of all disks go.
+	// EvictionRequested moves the replicas off all of the node's disks.
 	// +optional
 	EvictionRequested bool `json:"evictionRequested"`
 	// +optional
@@ -101,7 +101,7 @@ type NodeSpec struct {
 	InstanceManagerCPURequest int `json:"instanceManagerCPURequest,omitempty"`
 }
 
-// NodeStatus is what a node is.
+// NodeStatus is the observed state of a Longhorn node.
 type NodeStatus struct {
 	// +nullable
 	// +optional
@@ -113,12 +113,12 @@ type NodeStatus struct {
 	Region string `json:"region,omitempty"`
 	// +optional
 	Zone string `json:"zone,omitempty"`
-	// AutoEvicting is whether the drain policy, and no user, has copies evicted.
+	// AutoEvicting is true if replicas are being evicted because of the drain policy rather than a user's request.
 	// +optional
 	AutoEvicting bool `json:"autoEvicting,omitempty"`
 }
 
-// Node is a Kubernetes Node, of the same name, on which Longhorn runs.
+// Node is Longhorn's record of the Kubernetes Node with the same name.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:shortName=lhn
 // +kubebuilder:subresource:status
@@ -142,7 +142,7 @@ type NodeList struct {
 	Items []Node `json:"items"`
 }
 
-// SettingStatus is whether a setting is in effect.
+// SettingStatus reports whether a setting has taken effect.
 type SettingStatus struct {
 	// +optional
 	Applied bool `json:"applied,omitempty"`

@@ -17,7 +17,7 @@ const (
 	ShardGroupGrowing    = "growing"
 )
 
-// ShardSpec is one piece of a sharded volume (1.12.1, experimental).
+// ShardSpec is the desired state of one shard of an erasure-coded volume (Longhorn 1.12.1, experimental).
 type ShardSpec struct {
 	// +optional
 	NodeID string `json:"nodeID,omitempty"`
@@ -31,7 +31,7 @@ type ShardSpec struct {
 	EvictionRequested bool `json:"evictionRequested,omitempty"`
 }
 
-// ShardStatus is how a piece does.
+// ShardStatus is the observed state of a shard.
 type ShardStatus struct {
 	// +optional
 	State string `json:"state,omitempty"`
@@ -58,7 +58,7 @@ type ShardList struct {
 	Items []Shard `json:"items"`
 }
 
-// ShardGroupSpec is the pieces of a volume together.
+// ShardGroupSpec is the desired state of a volume's shards.
 type ShardGroupSpec struct {
 	// +optional
 	VolumeName string `json:"volumeName,omitempty"`
@@ -68,7 +68,7 @@ type ShardGroupSpec struct {
 	ParityChunks int `json:"parityChunks,omitempty"`
 }
 
-// ShardGroupStatus is how they do.
+// ShardGroupStatus is the observed state of a volume's shards.
 type ShardGroupStatus struct {
 	// +optional
 	State string `json:"state,omitempty"`
@@ -80,7 +80,7 @@ type ShardGroupStatus struct {
 	RebuildInProgress bool `json:"rebuildInProgress,omitempty"`
 }
 
-// ShardGroup is the pieces of a sharded volume.
+// ShardGroup is the set of shards of an erasure-coded volume.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:shortName=lhsg
 // +kubebuilder:subresource:status

@@ -4,7 +4,7 @@ package v1beta2
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// DataEngine carries a volume's data.
+// DataEngine is the version of Longhorn's data path that a volume uses.
 // +kubebuilder:validation:Enum=v1;v2
 type DataEngine string
 
@@ -27,10 +27,10 @@ const (
 	VolumeDeleting  VolumeState = "deleting"
 )
 
-// Robustness says how a volume is.
+// Robustness is the health of a volume.
 type Robustness string
 
-// Robustness of volumes. A detached volume's is unknown, however many copies it has.
+// Values of Robustness. That of a detached volume is unknown, however many replicas it has.
 const (
 	RobustnessHealthy  Robustness = "healthy"
 	RobustnessDegraded Robustness = "degraded"
@@ -70,7 +70,7 @@ const (
 	ReasonLocalReplicaSchedulingFailure = "LocalReplicaSchedulingFailure"
 )
 
-// DataLayout says how a volume's data lie on the nodes (1.12.1, experimental).
+// DataLayout describes how a volume's data is distributed over the nodes (Longhorn 1.12.1, experimental).
 type DataLayout struct {
 	// +kubebuilder:validation:Enum=replicated;sharded
 	// +optional
@@ -81,7 +81,7 @@ type DataLayout struct {
 	ParityChunks int `json:"parityChunks,omitempty"`
 }
 
-// VolumeSpec is what a volume should be.
+// VolumeSpec is the desired state of a volume.
 type VolumeSpec struct {
 	// Size in bytes.
 	// +kubebuilder:validation:Type=string
@@ -103,19 +103,19 @@ type VolumeSpec struct {
 	// StaleReplicaTimeout in minutes.
 	// +optional
 	StaleReplicaTimeout int `json:"staleReplicaTimeout,omitempty"`
-	// NodeID is where the volume shall be attached. The attachment controller writes it.
+	// NodeID is the node to attach the volume to. The attachment controller writes it.
 	// +optional
 	NodeID string `json:"nodeID,omitempty"`
 	// +optional
 	MigrationNodeID string `json:"migrationNodeID,omitempty"`
-	// EngineNodeID is new in 1.12.
+	// EngineNodeID was added in Longhorn 1.12.
 	// +optional
 	EngineNodeID string `json:"engineNodeID,omitempty"`
 	// +optional
 	Image string `json:"image,omitempty"`
 	// +optional
 	BackingImage string `json:"backingImage,omitempty"`
-	// Standby really is written with a capital letter.
+	// Standby's JSON name starts with a capital letter in Longhorn's API too.
 	// +optional
 	Standby bool `json:"Standby,omitempty"` //nolint:tagliatelle // the name of Longhorn's field
 	// +optional
@@ -166,7 +166,7 @@ type WorkloadStatus struct {
 	WorkloadType string `json:"workloadType,omitempty"`
 }
 
-// KubernetesStatus is what Kubernetes knows of a volume.
+// KubernetesStatus holds a volume's PersistentVolume, claim and workloads.
 type KubernetesStatus struct {
 	// +optional
 	PVName string `json:"pvName,omitempty"`
@@ -194,7 +194,7 @@ type VolumeCloneStatus struct {
 	State string `json:"state,omitempty"`
 }
 
-// VolumeStatus is what a volume is.
+// VolumeStatus is the observed state of a volume.
 type VolumeStatus struct {
 	// +optional
 	OwnerID string `json:"ownerID,omitempty"`
@@ -206,7 +206,7 @@ type VolumeStatus struct {
 	CurrentNodeID string `json:"currentNodeID,omitempty"`
 	// +optional
 	CurrentMigrationNodeID string `json:"currentMigrationNodeID,omitempty"`
-	// CurrentEngineNodeID is new in 1.12.
+	// CurrentEngineNodeID was added in Longhorn 1.12.
 	// +optional
 	CurrentEngineNodeID string `json:"currentEngineNodeID,omitempty"`
 	// +optional
@@ -239,7 +239,7 @@ type VolumeStatus struct {
 	ShareState string `json:"shareState,omitempty"`
 }
 
-// Volume is a block device with copies on several nodes.
+// Volume is a block device with replicas on several nodes.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:shortName=lhv
 // +kubebuilder:subresource:status

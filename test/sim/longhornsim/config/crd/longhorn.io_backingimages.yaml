@@ -19,8 +19,8 @@ spec:
   - name: v1beta2
     schema:
       openAPIV3Schema:
-        description: BackingImage is an image from which volumes are made, with its
-          copies.
+        description: BackingImage is an image from which volumes are created, with
+          its copies.
         properties:
           apiVersion:
             description: |-
@@ -40,22 +40,24 @@ spec:
           metadata:
             type: object
           spec:
-            description: BackingImageSpec is what a backing image should be. The disks
-              are known by their UUIDs.
+            description: BackingImageSpec is the desired state of a backing image.
+              Disks are identified by their UUIDs.
             properties:
               dataEngine:
-                description: DataEngine carries a volume's data.
+                description: DataEngine is the version of Longhorn's data path that
+                  a volume uses.
                 enum:
                 - v1
                 - v2
                 type: string
               diskFileSpecMap:
                 additionalProperties:
-                  description: BackingImageDiskFileSpec is one file that should be
-                    on a disk.
+                  description: BackingImageDiskFileSpec requests a copy of a backing
+                    image on one disk.
                   properties:
                     dataEngine:
-                      description: DataEngine carries a volume's data.
+                      description: DataEngine is the version of Longhorn's data path
+                        that a volume uses.
                       enum:
                       - v1
                       - v2
@@ -79,11 +81,12 @@ spec:
                 type: string
             type: object
           status:
-            description: BackingImageStatus is what a backing image is.
+            description: BackingImageStatus is the observed state of a backing image.
             properties:
               diskFileStatusMap:
                 additionalProperties:
-                  description: BackingImageDiskFileStatus is how one file does.
+                  description: BackingImageDiskFileStatus is the observed state of
+                    a backing image's copy on one disk.
                   properties:
                     lastStateTransitionTime:
                       type: string

@@ -23,7 +23,7 @@ spec:
     name: v1beta2
     schema:
       openAPIV3Schema:
-        description: EngineImage is a version of the engine's program.
+        description: EngineImage is a version of the engine binary.
         properties:
           apiVersion:
             description: |-
@@ -43,7 +43,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: EngineImageSpec names the image of the engine's program.
+            description: EngineImageSpec names the image with the engine binary.
             properties:
               image:
                 minLength: 1
@@ -52,7 +52,8 @@ spec:
             - image
             type: object
           status:
-            description: EngineImageStatus is where the program is.
+            description: EngineImageStatus reports the nodes on which the engine binary
+              is deployed.
             properties:
               nodeDeploymentMap:
                 additionalProperties:

@@ -47,12 +47,13 @@ spec:
           metadata:
             type: object
           spec:
-            description: EngineSpec is what an engine should be.
+            description: EngineSpec is the desired state of an engine.
             properties:
               active:
                 type: boolean
               dataEngine:
-                description: DataEngine carries a volume's data.
+                description: DataEngine is the version of Longhorn's data path that
+                  a volume uses.
                 enum:
                 - v1
                 - v2
@@ -90,12 +91,12 @@ spec:
                 type: string
             type: object
           status:
-            description: EngineStatus is what an engine is.
+            description: EngineStatus is the observed state of an engine.
             properties:
               conditions:
                 items:
-                  description: 'Condition is Longhorn''s own form of a condition:
-                    times are strings.'
+                  description: Condition is Longhorn's own condition type, in which
+                    times are strings.
                   properties:
                     lastProbeTime:
                       description: LastProbeTime is empty, or a time as RFC 3339.
@@ -104,10 +105,10 @@ spec:
                       description: LastTransitionTime is a time as RFC 3339.
                       type: string
                     message:
-                      description: Message for people.
+                      description: Message is a human-readable explanation.
                       type: string
                     reason:
-                      description: Reason in one word.
+                      description: Reason is a one-word cause of the status.
                       type: string
                     status:
                       description: Status is True, False or Unknown.
@@ -159,8 +160,7 @@ spec:
                 type: integer
               rebuildStatus:
                 additionalProperties:
-                  description: RebuildStatus is the progress of one copy that is being
-                    made.
+                  description: RebuildStatus is the progress of one replica's rebuild.
                   properties:
                     error:
                       type: string
@@ -174,12 +174,13 @@ spec:
                     state:
                       type: string
                   type: object
-                description: RebuildStatus by the address of the copy.
+                description: RebuildStatus holds the progress of each rebuild, by
+                  replica address.
                 nullable: true
                 type: object
               replicaModeMap:
                 additionalProperties:
-                  description: ReplicaMode is what an engine does with a replica.
+                  description: ReplicaMode is how an engine uses a replica.
                   type: string
                 nullable: true
                 type: object

@@ -50,10 +50,11 @@ spec:
           metadata:
             type: object
           spec:
-            description: InstanceManagerSpec is what an instance manager should be.
+            description: InstanceManagerSpec is the desired state of an instance manager.
             properties:
               dataEngine:
-                description: DataEngine carries a volume's data.
+                description: DataEngine is the version of Longhorn's data path that
+                  a volume uses.
                 enum:
                 - v1
                 - v2
@@ -70,20 +71,22 @@ spec:
                 type: string
             type: object
           status:
-            description: InstanceManagerStatus is what an instance manager is.
+            description: InstanceManagerStatus is the observed state of an instance
+              manager.
             properties:
               currentState:
                 description: InstanceManagerState is the state of an instance manager.
                 type: string
               instanceEngineFrontends:
                 additionalProperties:
-                  description: InstanceProcess is an engine or a replica that runs.
+                  description: InstanceProcess is a running engine or replica.
                   properties:
                     spec:
                       description: InstanceProcessSpec names a process.
                       properties:
                         dataEngine:
-                          description: DataEngine carries a volume's data.
+                          description: DataEngine is the version of Longhorn's data
+                            path that a volume uses.
                           enum:
                           - v1
                           - v2
@@ -92,7 +95,8 @@ spec:
                           type: string
                       type: object
                     status:
-                      description: InstanceProcessStatus is how a process does.
+                      description: InstanceProcessStatus is the observed state of
+                        an engine or replica process.
                       properties:
                         portStart:
                           type: integer
@@ -116,13 +120,14 @@ spec:
                 type: object
               instanceEngines:
                 additionalProperties:
-                  description: InstanceProcess is an engine or a replica that runs.
+                  description: InstanceProcess is a running engine or replica.
                   properties:
                     spec:
                       description: InstanceProcessSpec names a process.
                       properties:
                         dataEngine:
-                          description: DataEngine carries a volume's data.
+                          description: DataEngine is the version of Longhorn's data
+                            path that a volume uses.
                           enum:
                           - v1
                           - v2
@@ -131,7 +136,8 @@ spec:
                           type: string
                       type: object
                     status:
-                      description: InstanceProcessStatus is how a process does.
+                      description: InstanceProcessStatus is the observed state of
+                        an engine or replica process.
                       properties:
                         portStart:
                           type: integer
@@ -155,13 +161,14 @@ spec:
                 type: object
               instanceReplicas:
                 additionalProperties:
-                  description: InstanceProcess is an engine or a replica that runs.
+                  description: InstanceProcess is a running engine or replica.
                   properties:
                     spec:
                       description: InstanceProcessSpec names a process.
                       properties:
                         dataEngine:
-                          description: DataEngine carries a volume's data.
+                          description: DataEngine is the version of Longhorn's data
+                            path that a volume uses.
                           enum:
                           - v1
                           - v2
@@ -170,7 +177,8 @@ spec:
                           type: string
                       type: object
                     status:
-                      description: InstanceProcessStatus is how a process does.
+                      description: InstanceProcessStatus is the observed state of
+                        an engine or replica process.
                       properties:
                         portStart:
                           type: integer

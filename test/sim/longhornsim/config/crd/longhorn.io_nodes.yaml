@@ -29,8 +29,8 @@ spec:
     name: v1beta2
     schema:
       openAPIV3Schema:
-        description: Node is a Kubernetes Node, of the same name, on which Longhorn
-          runs.
+        description: Node is Longhorn's record of the Kubernetes Node with the same
+          name.
         properties:
           apiVersion:
             description: |-
@@ -50,14 +50,14 @@ spec:
           metadata:
             type: object
           spec:
-            description: NodeSpec is what a node should be used for.
+            description: NodeSpec is the desired state of a Longhorn node.
             properties:
               allowScheduling:
-                description: AllowScheduling lets new copies come.
+                description: AllowScheduling permits new replicas on the node.
                 type: boolean
               disks:
                 additionalProperties:
-                  description: DiskSpec is what a disk should be used for.
+                  description: DiskSpec is the desired state of a disk.
                   properties:
                     allowScheduling:
                       type: boolean
@@ -88,7 +88,8 @@ spec:
                   type: object
                 type: object
               evictionRequested:
-                description: EvictionRequested lets the copies of all disks go.
+                description: EvictionRequested moves the replicas off all of the node's
+                  disks.
                 type: boolean
               instanceManagerCPURequest:
                 type: integer
@@ -100,16 +101,16 @@ spec:
                 type: array
             type: object
           status:
-            description: NodeStatus is what a node is.
+            description: NodeStatus is the observed state of a Longhorn node.
             properties:
               autoEvicting:
-                description: AutoEvicting is whether the drain policy, and no user,
-                  has copies evicted.
+                description: AutoEvicting is true if replicas are being evicted because
+                  of the drain policy rather than a user's request.
                 type: boolean
               conditions:
                 items:
-                  description: 'Condition is Longhorn''s own form of a condition:
-                    times are strings.'
+                  description: Condition is Longhorn's own condition type, in which
+                    times are strings.
                   properties:
                     lastProbeTime:
                       description: LastProbeTime is empty, or a time as RFC 3339.
@@ -118,10 +119,10 @@ spec:
                       description: LastTransitionTime is a time as RFC 3339.
                       type: string
                     message:
-                      description: Message for people.
+                      description: Message is a human-readable explanation.
                       type: string
                     reason:
-                      description: Reason in one word.
+                      description: Reason is a one-word cause of the status.
                       type: string
                     status:
                       description: Status is True, False or Unknown.
@@ -141,12 +142,12 @@ spec:
                 type: array
               diskStatus:
                 additionalProperties:
-                  description: DiskStatus is what a disk is.
+                  description: DiskStatus is the observed state of a disk.
                   properties:
                     conditions:
                       items:
-                        description: 'Condition is Longhorn''s own form of a condition:
-                          times are strings.'
+                        description: Condition is Longhorn's own condition type, in
+                          which times are strings.
                         properties:
                           lastProbeTime:
                             description: LastProbeTime is empty, or a time as RFC
@@ -156,10 +157,10 @@ spec:
                             description: LastTransitionTime is a time as RFC 3339.
                             type: string
                           message:
-                            description: Message for people.
+                            description: Message is a human-readable explanation.
                             type: string
                           reason:
-                            description: Reason in one word.
+                            description: Reason is a one-word cause of the status.
                             type: string
                           status:
                             description: Status is True, False or Unknown.
@@ -201,8 +202,8 @@ spec:
                       additionalProperties:
                         format: int64
                         type: integer
-                      description: ScheduledReplica has the size of each copy on the
-                        disk.
+                      description: ScheduledReplica holds the size of each replica
+                        on the disk.
                       nullable: true
                       type: object
                     storageAvailable:

@@ -49,7 +49,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: ReplicaSpec is what a copy should be.
+            description: ReplicaSpec is the desired state of a replica.
             properties:
               active:
                 type: boolean
@@ -58,7 +58,8 @@ spec:
               dataDirectoryName:
                 type: string
               dataEngine:
-                description: DataEngine carries a volume's data.
+                description: DataEngine is the version of Longhorn's data path that
+                  a volume uses.
                 enum:
                 - v1
                 - v2
@@ -85,13 +86,13 @@ spec:
               evictionRequested:
                 type: boolean
               failedAt:
-                description: FailedAt is when the copy failed; empty if it has not.
+                description: FailedAt is when the replica failed, or empty.
                 type: string
               hardNodeAffinity:
                 type: string
               healthyAt:
-                description: HealthyAt is when the copy became complete; empty while
-                  it is made.
+                description: HealthyAt is when the replica became complete. It is
+                  empty during a rebuild.
                 type: string
               image:
                 type: string
@@ -100,7 +101,8 @@ spec:
               lastHealthyAt:
                 type: string
               linkedCloneSrcReplicaName:
-                description: LinkedCloneSrcReplicaName is new in 1.12.1.
+                description: LinkedCloneSrcReplicaName is the source replica of a
+                  linked clone. It was added in Longhorn 1.12.1.
                 type: string
               nodeID:
                 type: string
@@ -115,12 +117,12 @@ spec:
                 type: string
             type: object
           status:
-            description: ReplicaStatus is what a copy is.
+            description: ReplicaStatus is the observed state of a replica.
             properties:
               conditions:
                 items:
-                  description: 'Condition is Longhorn''s own form of a condition:
-                    times are strings.'
+                  description: Condition is Longhorn's own condition type, in which
+                    times are strings.
                   properties:
                     lastProbeTime:
                       description: LastProbeTime is empty, or a time as RFC 3339.
@@ -129,10 +131,10 @@ spec:
                       description: LastTransitionTime is a time as RFC 3339.
                       type: string
                     message:
-                      description: Message for people.
+                      description: Message is a human-readable explanation.
                       type: string
                     reason:
-                      description: Reason in one word.
+                      description: Reason is a one-word cause of the status.
                       type: string
                     status:
                       description: Status is True, False or Unknown.

@@ -46,7 +46,7 @@ spec:
           metadata:
             type: object
           status:
-            description: SettingStatus is whether a setting is in effect.
+            description: SettingStatus reports whether a setting has taken effect.
             properties:
               applied:
                 type: boolean

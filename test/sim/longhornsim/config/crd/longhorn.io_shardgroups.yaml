@@ -19,7 +19,7 @@ spec:
   - name: v1beta2
     schema:
       openAPIV3Schema:
-        description: ShardGroup is the pieces of a sharded volume.
+        description: ShardGroup is the set of shards of an erasure-coded volume.
         properties:
           apiVersion:
             description: |-
@@ -39,7 +39,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: ShardGroupSpec is the pieces of a volume together.
+            description: ShardGroupSpec is the desired state of a volume's shards.
             properties:
               dataChunks:
                 type: integer
@@ -49,7 +49,7 @@ spec:
                 type: string
             type: object
           status:
-            description: ShardGroupStatus is how they do.
+            description: ShardGroupStatus is the observed state of a volume's shards.
             properties:
               evictingSlots:
                 items:

@@ -39,7 +39,8 @@ spec:
           metadata:
             type: object
           spec:
-            description: ShardSpec is one piece of a sharded volume (1.12.1, experimental).
+            description: ShardSpec is the desired state of one shard of an erasure-coded
+              volume (Longhorn 1.12.1, experimental).
             properties:
               diskUUID:
                 type: string
@@ -53,7 +54,7 @@ spec:
                 type: integer
             type: object
           status:
-            description: ShardStatus is how a piece does.
+            description: ShardStatus is the observed state of a shard.
             properties:
               state:
                 type: string

@@ -52,12 +52,12 @@ spec:
                 type: string
             type: object
           status:
-            description: ShareManagerStatus is how the NFS server does.
+            description: ShareManagerStatus is the observed state of the NFS server.
             properties:
               endpoint:
                 type: string
               ownerID:
-                description: OwnerID is the node on which it runs.
+                description: OwnerID is the node on which the NFS server runs.
                 type: string
               state:
                 description: InstanceManagerState is the state of an instance manager.

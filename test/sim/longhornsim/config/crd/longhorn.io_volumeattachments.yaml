@@ -19,7 +19,8 @@ spec:
   - name: v1beta2
     schema:
       openAPIV3Schema:
-        description: VolumeAttachment says where a volume, of the same name, is wanted.
+        description: VolumeAttachment holds the attachment requests for the volume
+          with the same name.
         properties:
           apiVersion:
             description: |-
@@ -39,28 +40,28 @@ spec:
           metadata:
             type: object
           spec:
-            description: VolumeAttachmentSpec holds the wishes.
+            description: VolumeAttachmentSpec holds the attachment requests.
             properties:
               attachmentTickets:
                 additionalProperties:
-                  description: AttachmentTicket is somebody's wish that a volume be
-                    attached to a node.
+                  description: AttachmentTicket is a request to attach a volume to
+                    a node.
                   properties:
                     generation:
                       format: int64
                       type: integer
                     id:
-                      description: ID is the key of the ticket too.
+                      description: ID is also the ticket's key in the map.
                       type: string
                     nodeID:
-                      description: NodeID is where.
+                      description: NodeID is the node to attach the volume to.
                       type: string
                     parameters:
                       additionalProperties:
                         type: string
                       type: object
                     type:
-                      description: Type is who wants it.
+                      description: Type is the type of client that requests the attachment.
                       type: string
                   required:
                   - id
@@ -74,16 +75,18 @@ spec:
             - volume
             type: object
           status:
-            description: VolumeAttachmentStatus is what came of them.
+            description: VolumeAttachmentStatus holds the status of each attachment
+              request.
             properties:
               attachmentTicketStatuses:
                 additionalProperties:
-                  description: AttachmentTicketStatus is whether a wish is fulfilled.
+                  description: AttachmentTicketStatus reports whether an attachment
+                    request is satisfied.
                   properties:
                     conditions:
                       items:
-                        description: 'Condition is Longhorn''s own form of a condition:
-                          times are strings.'
+                        description: Condition is Longhorn's own condition type, in
+                          which times are strings.
                         properties:
                           lastProbeTime:
                             description: LastProbeTime is empty, or a time as RFC
@@ -93,10 +96,10 @@ spec:
                             description: LastTransitionTime is a time as RFC 3339.
                             type: string
                           message:
-                            description: Message for people.
+                            description: Message is a human-readable explanation.
                             type: string
                           reason:
-                            description: Reason in one word.
+                            description: Reason is a one-word cause of the status.
                             type: string
                           status:
                             description: Status is True, False or Unknown.

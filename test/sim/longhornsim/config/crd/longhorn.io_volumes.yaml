@@ -32,7 +32,7 @@ spec:
     name: v1beta2
     schema:
       openAPIV3Schema:
-        description: Volume is a block device with copies on several nodes.
+        description: Volume is a block device with replicas on several nodes.
         properties:
           apiVersion:
             description: |-
@@ -52,10 +52,11 @@ spec:
           metadata:
             type: object
           spec:
-            description: VolumeSpec is what a volume should be.
+            description: VolumeSpec is the desired state of a volume.
             properties:
               Standby:
-                description: Standby really is written with a capital letter.
+                description: Standby's JSON name starts with a capital letter in Longhorn's
+                  API too.
                 type: boolean
               accessMode:
                 enum:
@@ -72,14 +73,15 @@ spec:
                 - linked-clone
                 type: string
               dataEngine:
-                description: DataEngine carries a volume's data.
+                description: DataEngine is the version of Longhorn's data path that
+                  a volume uses.
                 enum:
                 - v1
                 - v2
                 type: string
               dataLayout:
-                description: DataLayout says how a volume's data lie on the nodes
-                  (1.12.1, experimental).
+                description: DataLayout describes how a volume's data is distributed
+                  over the nodes (Longhorn 1.12.1, experimental).
                 properties:
                   dataChunks:
                     type: integer
@@ -108,7 +110,7 @@ spec:
               encrypted:
                 type: boolean
               engineNodeID:
-                description: EngineNodeID is new in 1.12.
+                description: EngineNodeID was added in Longhorn 1.12.
                 type: string
               fromBackup:
                 type: string
@@ -127,7 +129,7 @@ spec:
               migrationNodeID:
                 type: string
               nodeID:
-                description: NodeID is where the volume shall be attached. The attachment
+                description: NodeID is the node to attach the volume to. The attachment
                   controller writes it.
                 type: string
               nodeSelector:
@@ -176,7 +178,7 @@ spec:
                 type: integer
             type: object
           status:
-            description: VolumeStatus is what a volume is.
+            description: VolumeStatus is the observed state of a volume.
             properties:
               actualSize:
                 description: ActualSize is how many bytes of the volume are in use.
@@ -194,8 +196,8 @@ spec:
                 type: object
               conditions:
                 items:
-                  description: 'Condition is Longhorn''s own form of a condition:
-                    times are strings.'
+                  description: Condition is Longhorn's own condition type, in which
+                    times are strings.
                   properties:
                     lastProbeTime:
                       description: LastProbeTime is empty, or a time as RFC 3339.
@@ -204,10 +206,10 @@ spec:
                       description: LastTransitionTime is a time as RFC 3339.
                       type: string
                     message:
-                      description: Message for people.
+                      description: Message is a human-readable explanation.
                       type: string
                     reason:
-                      description: Reason in one word.
+                      description: Reason is a one-word cause of the status.
                       type: string
                     status:
                       description: Status is True, False or Unknown.
@@ -226,7 +228,7 @@ spec:
                 nullable: true
                 type: array
               currentEngineNodeID:
-                description: CurrentEngineNodeID is new in 1.12.
+                description: CurrentEngineNodeID was added in Longhorn 1.12.
                 type: string
               currentImage:
                 type: string
@@ -241,7 +243,8 @@ spec:
               isStandby:
                 type: boolean
               kubernetesStatus:
-                description: KubernetesStatus is what Kubernetes knows of a volume.
+                description: KubernetesStatus holds a volume's PersistentVolume, claim
+                  and workloads.
                 properties:
                   lastPVCRefAt:
                     type: string
@@ -279,7 +282,7 @@ spec:
               restoreRequired:
                 type: boolean
               robustness:
-                description: Robustness says how a volume is.
+                description: Robustness is the health of a volume.
                 type: string
               shareEndpoint:
                 type: string

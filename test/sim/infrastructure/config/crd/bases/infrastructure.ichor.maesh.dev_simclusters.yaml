@@ -63,8 +63,8 @@ spec:
             properties:
               controlPlaneEndpoint:
                 description: |-
-                  controlPlaneEndpoint is where the cluster's API server answers: a load balancer of the provider, at a loopback address.
-                  Unset: the provider picks an address, and port 6443. What is set is there for life.
+                  controlPlaneEndpoint is the loopback address of the provider's load balancer for the API servers. By default the provider picks an
+                  address and uses port 6443. It is immutable once set.
                 minProperties: 1
                 properties:
                   host:
@@ -85,8 +85,8 @@ spec:
                   rule: (!has(oldSelf.host) || (has(self.host) && self.host == oldSelf.host))
                     && (!has(oldSelf.port) || (has(self.port) && self.port == oldSelf.port))
               failureDomains:
-                description: failureDomains are those that machines can be placed
-                  in.
+                description: failureDomains lists the failure domains in which machines
+                  can be placed.
                 items:
                   description: |-
                     FailureDomain is the Schema for Cluster API failure domains.
@@ -117,8 +117,9 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               fidelity:
-                description: 'fidelity of the cluster''s machines. Unset: that of
-                  the provider''s flag. It counts when the first machine is made.'
+                description: |-
+                  fidelity selects how much of the cluster's machines is real. It defaults to the provider's flag, and is read when the first machine
+                  is created.
                 enum:
                 - Full
                 - InMemory
@@ -201,7 +202,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failureDomains:
-                description: failureDomains are those of the spec.
+                description: failureDomains is copied from the spec.
                 items:
                   description: |-
                     FailureDomain is the Schema for Cluster API failure domains.
@@ -232,12 +233,12 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               initialization:
-                description: initialization provides observations of the initial provisioning,
-                  as the Cluster API contract wants them.
+                description: initialization reports the initial provisioning, as the
+                  Cluster API contract requires.
                 minProperties: 1
                 properties:
                   provisioned:
-                    description: provisioned is true when the infrastructure is there.
+                    description: provisioned is true once the infrastructure exists.
                       It never becomes false again.
                     type: boolean
                 type: object

@@ -27,8 +27,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: SimClusterTemplate is the template from which cluster classes
-          make SimClusters.
+        description: SimClusterTemplate is the template from which a ClusterClass
+          creates SimClusters.
         properties:
           apiVersion:
             description: |-
@@ -48,7 +48,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is what SimClusters are made from.
+            description: spec holds the template for SimClusters.
             properties:
               template:
                 description: template of the SimCluster.
@@ -81,8 +81,8 @@ spec:
                     properties:
                       controlPlaneEndpoint:
                         description: |-
-                          controlPlaneEndpoint is where the cluster's API server answers: a load balancer of the provider, at a loopback address.
-                          Unset: the provider picks an address, and port 6443. What is set is there for life.
+                          controlPlaneEndpoint is the loopback address of the provider's load balancer for the API servers. By default the provider picks an
+                          address and uses port 6443. It is immutable once set.
                         minProperties: 1
                         properties:
                           host:
@@ -104,8 +104,8 @@ spec:
                             == oldSelf.host)) && (!has(oldSelf.port) || (has(self.port)
                             && self.port == oldSelf.port))
                       failureDomains:
-                        description: failureDomains are those that machines can be
-                          placed in.
+                        description: failureDomains lists the failure domains in which
+                          machines can be placed.
                         items:
                           description: |-
                             FailureDomain is the Schema for Cluster API failure domains.
@@ -136,9 +136,9 @@ spec:
                         - name
                         x-kubernetes-list-type: map
                       fidelity:
-                        description: 'fidelity of the cluster''s machines. Unset:
-                          that of the provider''s flag. It counts when the first machine
-                          is made.'
+                        description: |-
+                          fidelity selects how much of the cluster's machines is real. It defaults to the provider's flag, and is read when the first machine
+                          is created.
                         enum:
                         - Full
                         - InMemory

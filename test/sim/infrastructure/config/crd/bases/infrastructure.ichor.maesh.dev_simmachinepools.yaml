@@ -68,28 +68,29 @@ spec:
             description: spec is the desired pool.
             properties:
               machine:
-                description: |-
-                  machine is what each machine of the pool is like. What is changed counts for machines that are made from then on, but for
-                  faults, which hold for all at once.
+                description: machine is the spec of each machine in the pool. Changes
+                  apply only to new machines, except for faults, which apply to all
+                  at once.
                 properties:
                   disk:
-                    description: 'disk is what is on the disk. Unset: Image.'
+                    description: 'disk is the initial content of the disk. Default:
+                      Image.'
                     enum:
                     - Image
                     - Blank
                     type: string
                   faults:
-                    description: faults are what is wrong with the machine. They may
-                      be changed at any time, and hold until they are.
+                    description: faults are the faults to inject into the machine.
+                      They can change at any time.
                     minProperties: 1
                     properties:
                       blackHole:
-                        description: blackHole has the Talos API accept connections
-                          and never answer.
+                        description: blackHole makes the Talos API accept connections
+                          and never respond.
                         type: boolean
                       bootFails:
-                        description: bootFails is the end of the reference of an image
-                          that does not boot, for example :v1.14.1.
+                        description: bootFails is the suffix of an image reference
+                          that fails to boot, for example :v1.14.1.
                         maxLength: 512
                         minLength: 1
                         type: string
@@ -98,8 +99,8 @@ spec:
                         format: int32
                         type: integer
                       delayMilliseconds:
-                        description: delayMilliseconds come before each call of the
-                          Talos API.
+                        description: delayMilliseconds delays each call of the Talos
+                          API.
                         format: int32
                         maximum: 600000
                         minimum: 0
@@ -113,13 +114,13 @@ spec:
                           added and not started.
                         type: boolean
                       hostname:
-                        description: hostname is what the node calls itself, whatever
-                          its config says.
+                        description: hostname overrides the hostname in the node's
+                          config.
                         maxLength: 253
                         minLength: 1
                         type: string
                       installExitCode:
-                        description: installExitCode is what the installer ends with.
+                        description: installExitCode is the installer's exit code.
                         format: int32
                         maximum: 255
                         minimum: 0
@@ -131,19 +132,18 @@ spec:
                         minLength: 1
                         type: string
                       neverReady:
-                        description: neverReady is the end of the reference of an
-                          image on which the node is never ready.
+                        description: neverReady is the suffix of an image reference
+                          with which the node never becomes ready.
                         maxLength: 512
                         minLength: 1
                         type: string
                       noAddress:
                         description: noAddress keeps the platform from reporting the
-                          machine's address, as one does that needs a guest agent
-                          for it.
+                          machine's address, like a platform that needs a guest agent.
                         type: boolean
                       nodeNotReady:
-                        description: nodeNotReady has the kubelet find its Node not
-                          ready, as without a network plugin.
+                        description: nodeNotReady makes the kubelet report its Node
+                          as not ready, as without a network plugin.
                         type: boolean
                       pullFails:
                         description: pullFails is the message with which pulling an
@@ -152,30 +152,28 @@ spec:
                         minLength: 1
                         type: string
                       serviceWaits:
-                        description: serviceWaits is the extension whose service waits
-                          for ever for what the machine does not have, for example
-                          qemu-guest-agent.
+                        description: serviceWaits names an extension whose service
+                          waits forever for missing hardware, for example qemu-guest-agent.
                         maxLength: 63
                         minLength: 1
                         type: string
                       timeUnsynced:
-                        description: timeUnsynced keeps the node from knowing the
-                          time.
+                        description: timeUnsynced prevents the node's time synchronization.
                         type: boolean
                       unreachable:
-                        description: unreachable has the Talos API refuse connections
-                          and cut those that exist.
+                        description: unreachable makes the Talos API refuse new connections
+                          and close existing ones.
                         type: boolean
                       virtualAddress:
                         description: |-
-                          virtualAddress is reported beside the machine's own, first: one that several machines may have, and at which any of them answers,
-                          or none.
+                          virtualAddress is reported before the machine's own address. Several machines may share it, and any or none of them may respond at
+                          it.
                         maxLength: 253
                         minLength: 1
                         type: string
                       wrongCA:
-                        description: wrongCA has the node show a certificate of an
-                          authority that nobody knows.
+                        description: wrongCA makes the node present a certificate
+                          from an unknown CA.
                         type: boolean
                     type: object
                   firstBoot:
@@ -187,29 +185,29 @@ spec:
                     type: string
                   image:
                     description: |-
-                      image is the Talos that the machine starts with, as an installer image: its tag is the version, v1.12.0 to v1.14.x, and
-                      a schematic's ID in it has that schematic's extensions. Unset: ghcr.io/siderolabs/installer:v1.14.1.
+                      image is the installer image of the machine's initial Talos. Its tag is the version, v1.12.0 to v1.14.x, and a schematic ID in it
+                      selects the extensions. Default: ghcr.io/siderolabs/installer:v1.14.1.
                     maxLength: 512
                     minLength: 1
                     type: string
                   platform:
-                    description: 'platform is what Talos takes the machine for. Unset:
-                      Cloud.'
+                    description: 'platform is the type of platform that Talos detects.
+                      Default: Cloud.'
                     enum:
                     - Cloud
                     - Metal
                     type: string
                   power:
                     description: |-
-                      power is whether the machine gets power. It may be changed at any time: Off cuts it, On boots the machine again from its
-                      disk. Unset: On when the machine is made, and left alone after that, so that a machine which was shut down stays off.
+                      power is the desired power state, and can change at any time: Off cuts the power, and On boots the machine from its disk. If it is
+                      unset, the machine is powered on once, and stays off after a shutdown.
                     enum:
                     - "On"
                     - "Off"
                     type: string
                   providerID:
                     description: providerID is sim:///NAMESPACE/NAME/ID, set by the
-                      provider. Each machine has another, also one of the same name.
+                      provider. It is unique even among machines with the same name.
                     maxLength: 512
                     minLength: 1
                     type: string
@@ -222,8 +220,8 @@ spec:
                     type: string
                 type: object
               providerIDList:
-                description: 'providerIDList are the machines that there are, set
-                  by the provider: sim:///NAMESPACE/POOL/POOL-ID/NAME.'
+                description: providerIDList lists the existing machines as sim:///NAMESPACE/POOL/POOL-ID/NAME.
+                  The provider sets it.
                 items:
                   maxLength: 512
                   minLength: 1
@@ -303,24 +301,23 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               initialization:
-                description: initialization provides observations of the initial provisioning,
-                  as the Cluster API contract wants them.
+                description: initialization reports the initial provisioning, as the
+                  Cluster API contract requires.
                 minProperties: 1
                 properties:
                   provisioned:
-                    description: provisioned is true when the infrastructure is there.
+                    description: provisioned is true once the infrastructure exists.
                       It never becomes false again.
                     type: boolean
                 type: object
               instances:
-                description: instances are the machines that there are, sorted by
-                  name.
+                description: instances lists the existing machines, sorted by name.
                 items:
                   description: SimMachinePoolInstance is a machine of a pool.
                   properties:
                     addresses:
-                      description: 'addresses of the machine: one InternalIP, where
-                        the Talos API answers on port 50000.'
+                      description: addresses has one InternalIP, at which the Talos
+                        API listens on port 50000.
                       items:
                         description: MachineAddress contains information for the node's
                           address.
@@ -348,8 +345,8 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     name:
-                      description: name of the machine, and of its host unless its
-                        config says another.
+                      description: name is the machine's name, and its hostname unless
+                        its config sets another.
                       maxLength: 253
                       minLength: 1
                       type: string
@@ -363,11 +360,11 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               ready:
-                description: ready is what Cluster API's core manager looks at of
-                  pools in place of initialization.
+                description: ready is the field that Cluster API's core manager reads
+                  for pools instead of initialization.
                 type: boolean
               replicas:
-                description: replicas is how many machines there are.
+                description: replicas is the number of existing machines.
                 format: int32
                 type: integer
             type: object

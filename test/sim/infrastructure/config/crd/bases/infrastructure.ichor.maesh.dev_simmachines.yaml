@@ -71,23 +71,23 @@ spec:
             description: spec is the desired machine.
             properties:
               disk:
-                description: 'disk is what is on the disk. Unset: Image.'
+                description: 'disk is the initial content of the disk. Default: Image.'
                 enum:
                 - Image
                 - Blank
                 type: string
               faults:
-                description: faults are what is wrong with the machine. They may be
-                  changed at any time, and hold until they are.
+                description: faults are the faults to inject into the machine. They
+                  can change at any time.
                 minProperties: 1
                 properties:
                   blackHole:
-                    description: blackHole has the Talos API accept connections and
-                      never answer.
+                    description: blackHole makes the Talos API accept connections
+                      and never respond.
                     type: boolean
                   bootFails:
-                    description: bootFails is the end of the reference of an image
-                      that does not boot, for example :v1.14.1.
+                    description: bootFails is the suffix of an image reference that
+                      fails to boot, for example :v1.14.1.
                     maxLength: 512
                     minLength: 1
                     type: string
@@ -96,8 +96,7 @@ spec:
                     format: int32
                     type: integer
                   delayMilliseconds:
-                    description: delayMilliseconds come before each call of the Talos
-                      API.
+                    description: delayMilliseconds delays each call of the Talos API.
                     format: int32
                     maximum: 600000
                     minimum: 0
@@ -111,13 +110,12 @@ spec:
                       and not started.
                     type: boolean
                   hostname:
-                    description: hostname is what the node calls itself, whatever
-                      its config says.
+                    description: hostname overrides the hostname in the node's config.
                     maxLength: 253
                     minLength: 1
                     type: string
                   installExitCode:
-                    description: installExitCode is what the installer ends with.
+                    description: installExitCode is the installer's exit code.
                     format: int32
                     maximum: 255
                     minimum: 0
@@ -129,18 +127,18 @@ spec:
                     minLength: 1
                     type: string
                   neverReady:
-                    description: neverReady is the end of the reference of an image
-                      on which the node is never ready.
+                    description: neverReady is the suffix of an image reference with
+                      which the node never becomes ready.
                     maxLength: 512
                     minLength: 1
                     type: string
                   noAddress:
                     description: noAddress keeps the platform from reporting the machine's
-                      address, as one does that needs a guest agent for it.
+                      address, like a platform that needs a guest agent.
                     type: boolean
                   nodeNotReady:
-                    description: nodeNotReady has the kubelet find its Node not ready,
-                      as without a network plugin.
+                    description: nodeNotReady makes the kubelet report its Node as
+                      not ready, as without a network plugin.
                     type: boolean
                   pullFails:
                     description: pullFails is the message with which pulling an image
@@ -149,28 +147,28 @@ spec:
                     minLength: 1
                     type: string
                   serviceWaits:
-                    description: serviceWaits is the extension whose service waits
-                      for ever for what the machine does not have, for example qemu-guest-agent.
+                    description: serviceWaits names an extension whose service waits
+                      forever for missing hardware, for example qemu-guest-agent.
                     maxLength: 63
                     minLength: 1
                     type: string
                   timeUnsynced:
-                    description: timeUnsynced keeps the node from knowing the time.
+                    description: timeUnsynced prevents the node's time synchronization.
                     type: boolean
                   unreachable:
-                    description: unreachable has the Talos API refuse connections
-                      and cut those that exist.
+                    description: unreachable makes the Talos API refuse new connections
+                      and close existing ones.
                     type: boolean
                   virtualAddress:
                     description: |-
-                      virtualAddress is reported beside the machine's own, first: one that several machines may have, and at which any of them answers,
-                      or none.
+                      virtualAddress is reported before the machine's own address. Several machines may share it, and any or none of them may respond at
+                      it.
                     maxLength: 253
                     minLength: 1
                     type: string
                   wrongCA:
-                    description: wrongCA has the node show a certificate of an authority
-                      that nobody knows.
+                    description: wrongCA makes the node present a certificate from
+                      an unknown CA.
                     type: boolean
                 type: object
               firstBoot:
@@ -182,29 +180,29 @@ spec:
                 type: string
               image:
                 description: |-
-                  image is the Talos that the machine starts with, as an installer image: its tag is the version, v1.12.0 to v1.14.x, and
-                  a schematic's ID in it has that schematic's extensions. Unset: ghcr.io/siderolabs/installer:v1.14.1.
+                  image is the installer image of the machine's initial Talos. Its tag is the version, v1.12.0 to v1.14.x, and a schematic ID in it
+                  selects the extensions. Default: ghcr.io/siderolabs/installer:v1.14.1.
                 maxLength: 512
                 minLength: 1
                 type: string
               platform:
-                description: 'platform is what Talos takes the machine for. Unset:
-                  Cloud.'
+                description: 'platform is the type of platform that Talos detects.
+                  Default: Cloud.'
                 enum:
                 - Cloud
                 - Metal
                 type: string
               power:
                 description: |-
-                  power is whether the machine gets power. It may be changed at any time: Off cuts it, On boots the machine again from its
-                  disk. Unset: On when the machine is made, and left alone after that, so that a machine which was shut down stays off.
+                  power is the desired power state, and can change at any time: Off cuts the power, and On boots the machine from its disk. If it is
+                  unset, the machine is powered on once, and stays off after a shutdown.
                 enum:
                 - "On"
                 - "Off"
                 type: string
               providerID:
                 description: providerID is sim:///NAMESPACE/NAME/ID, set by the provider.
-                  Each machine has another, also one of the same name.
+                  It is unique even among machines with the same name.
                 maxLength: 512
                 minLength: 1
                 type: string
@@ -221,9 +219,8 @@ spec:
             minProperties: 1
             properties:
               addresses:
-                description: |-
-                  addresses of the machine: one InternalIP, where the Talos API answers on port 50000, and a Hostname; and what spec.faults makes of
-                  them.
+                description: addresses are a Hostname and one InternalIP, at which
+                  the Talos API listens on port 50000. spec.faults can change them.
                 items:
                   description: MachineAddress contains information for the node's
                     address.
@@ -312,17 +309,17 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failureDomain:
-                description: failureDomain is the Machine's.
+                description: failureDomain is copied from the Machine.
                 maxLength: 256
                 minLength: 1
                 type: string
               initialization:
-                description: initialization provides observations of the initial provisioning,
-                  as the Cluster API contract wants them.
+                description: initialization reports the initial provisioning, as the
+                  Cluster API contract requires.
                 minProperties: 1
                 properties:
                   provisioned:
-                    description: provisioned is true when the infrastructure is there.
+                    description: provisioned is true once the infrastructure exists.
                       It never becomes false again.
                     type: boolean
                 type: object

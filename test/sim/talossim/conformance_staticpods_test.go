@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talossim_test
+
+import (
+	"testing"
+
+	"github.com/cosi-project/runtime/pkg/safe"
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/talos/pkg/machinery/api/machine"
+	machinetype "github.com/siderolabs/talos/pkg/machinery/config/machine"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
+	"github.com/siderolabs/talos/pkg/machinery/role"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+func apiServerVersions(s *subject) map[string]string {
+	var versions map[string]string
+
+	s.Eventually(func(g Gomega) {
+		pod, err := safe.StateGetByID[*k8s.StaticPod](s.ctx, s.as(role.Admin).COSI, k8s.APIServerID)
+		g.Expect(err).NotTo(HaveOccurred())
+
+		versions, _, err = unstructured.NestedStringMap(pod.TypedSpec().Pod, "metadata", "annotations")
+		g.Expect(err).NotTo(HaveOccurred())
+	}, wait).Should(Succeed())
+
+	return versions
+}
+
+// movesOnly returns a case in which a patch changes only one of the API server's three version annotations.
+func movesOnly(change, patch, annotation string) claim {
+	return claim{
+		behavior: change + " moves only " + annotation + " of the API server's pod",
+		source:   "Talos source: controllers/k8s/control_plane_static_pod.go, manageAPIServer",
+		options:  subjectOptions{image: image113, contract: "v1.13"},
+		check: func(_ *testing.T, s *subject) {
+			before := apiServerVersions(s)
+
+			_, err := apply(s, s.as(role.Admin), machine.ApplyConfigurationRequest_NO_REBOOT, s.config(machinetype.TypeControlPlane, patch))
+			s.Expect(err).NotTo(HaveOccurred())
+			s.Eventually(func() string { return apiServerVersions(s)[annotation] }, wait).ShouldNot(Equal(before[annotation]))
+
+			after := apiServerVersions(s)
+			before[annotation] = after[annotation]
+			s.Expect(after).To(And(HaveLen(3), Equal(before)))
+		},
+	}
+}
+
+var staticPodCases = []claim{
+	movesOnly("a flag", "{cluster: {apiServer: {extraArgs: {request-timeout: 2m}}}}", constants.AnnotationStaticPodConfigVersion),
+	movesOnly("an audit policy", "{cluster: {apiServer: {auditPolicy: {apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None}]}}}}",
+		constants.AnnotationStaticPodConfigFileVersion),
+	movesOnly("a scheduler flag", `{cluster: {scheduler: {extraArgs: {v: "2"}}}}`, constants.AnnotationStaticPodConfigFileVersion),
+	movesOnly("a certificate name", "{cluster: {apiServer: {certSANs: [api.example.com]}}}", constants.AnnotationStaticPodSecretsVersion),
+}
