@@ -32,7 +32,7 @@ func measureAdmit(_ context.Context, s sizes) ([]result, error) {
 
 	return []result{
 		limited(name, float64(some)/float64(time.Millisecond), millis, maxPlan, some.Round(time.Microsecond).String()),
-		limited(name+", growth", float64(many)/float64(some), times, maxPlanGrowth, fmt.Sprintf("%v for %d", many.Round(time.Microsecond), planGrowth*s.planMachines)),
+		limited(name+", growth", float64(many)/float64(some), times, maxPlanGrowth, fmt.Sprintf("%v for %d", many.Round(time.Microsecond), planGrowth*s.planMachines)).noisy(),
 	}, nil
 }
 

@@ -27,15 +27,15 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
-// bareLoop is the baseline for the manager. It performs the same renders and writes with no cache, watch, queue, events or
-// decisions. It copies the status and annotations from a machine that the manager has reconciled.
+// bareLoop is the baseline that the bootstrap manager is compared with. It performs the same renders and writes with no cache, watch,
+// queue, events or decisions. It copies the status and annotations from a machine that the manager has reconciled.
 type bareLoop struct {
 	admin, writer client.Client
 	status        bootstrapv1.TalosConfigStatus
 	annotations   map[string]string
 }
 
-// newBareLoop takes its sample objects from a namespace that a manager has already reconciled.
+// newBareLoop creates the baseline, taking its sample objects from a namespace that a manager has already reconciled.
 func newBareLoop(ctx context.Context, world *scale.World, namespace string) (*bareLoop, error) {
 	config, err := world.UserConfig(scale.BareUser, "system:masters")
 	if err != nil {
@@ -64,7 +64,7 @@ func newBareLoop(ctx context.Context, world *scale.World, namespace string) (*ba
 	return loop, nil
 }
 
-// run makes a fleet ready, with the manager's concurrency.
+// run renders and writes the bootstrap data of all machines, with the manager's concurrency.
 func (l *bareLoop) run(ctx context.Context, namespace string) (time.Duration, error) {
 	input, err := l.input(ctx, namespace)
 	if err != nil {
@@ -95,7 +95,7 @@ func (l *bareLoop) run(ctx context.Context, namespace string) (time.Duration, er
 	return time.Since(start), err
 }
 
-// input returns the render input shared by all machines of the fleet.
+// input returns the render input shared by all Machines of the benchmark cluster.
 func (l *bareLoop) input(ctx context.Context, namespace string) (machineconfig.Input, error) {
 	in := machineconfig.Input{Cluster: &clusterv1.Cluster{}, ClusterConfig: &bootstrapv1.TalosClusterConfig{}}
 

@@ -43,10 +43,10 @@ const (
 	healthInterval = time.Minute
 )
 
-// look is the Talos API method that each probe of a control-plane node calls once.
+// look is the Talos API method that each probe of a control-plane node calls once, which makes probes countable.
 const look = "EtcdStatus"
 
-// clusters is a test environment of light clusters, each with an in-memory Kubernetes API.
+// clusters is a test environment of many simulated clusters, each with an in-memory Kubernetes API.
 type clusters struct {
 	*stage.Stage
 
@@ -113,7 +113,7 @@ func (w *clusters) measure(ctx context.Context, s sizes) ([]result, error) {
 		return nil, err
 	}
 
-	available, noticed, err := w.newcomer(ctx)
+	available, delay, err := w.newcomer(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -127,19 +127,19 @@ func (w *clusters) measure(ctx context.Context, s sizes) ([]result, error) {
 	note := fmt.Sprintf("%d clusters, then %d", loads[1].clusters, loads[2].clusters)
 
 	return append([]result{
-		told("no cluster: resident", resident(loads[0]), mega, fmt.Sprintf("%d goroutines", loads[0].goroutines)),
-		told(name+"resident", resident(loads[2]), mega, fmt.Sprintf("peak %.0f MB", float64(loads[2].memory.Peak)/megabyte)),
-		told(name+"memory per added cluster", each(resident, loads[1], loads[2]), mega, note),
+		informational("no cluster: resident", resident(loads[0]), mega, fmt.Sprintf("%d goroutines", loads[0].goroutines)),
+		informational(name+"resident", resident(loads[2]), mega, fmt.Sprintf("peak %.0f MB", float64(loads[2].memory.Peak)/megabyte)),
+		informational(name+"memory per added cluster", each(resident, loads[1], loads[2]), mega, note),
 		limited(name+"goroutines per added cluster", each(goroutines, loads[1], loads[2]), units, maxGoroutines, note),
 		limited("a new cluster: Available after its first Node", available.Seconds(), second, maxAvailable, ""),
-		limited("a new cluster: longest detection delay", noticed.longest.Seconds(), second, maxNoticed, noticed.what),
+		limited("a new cluster: longest detection delay", delay.longest.Seconds(), second, maxNoticed, delay.what),
 	}, steady...), nil
 }
 
 // maxGoroutines is the limit per cluster. It covers Cluster API's connection and watches, and three node connections.
 const maxGoroutines = 150
 
-// grow creates clusters until there are n, and waits for all their control planes to settle.
+// grow creates clusters until there are n, and waits until all their control planes are up to date.
 func (w *clusters) grow(ctx context.Context, n int) error {
 	for ; w.made < n; w.made++ {
 		if err := w.create(ctx, clusterName(w.made)); err != nil {
@@ -211,7 +211,7 @@ func (w *clusters) quiet(ctx context.Context) error {
 	}
 }
 
-// load measures the manager once it is idle.
+// load measures the manager's resource usage once it is idle.
 func (w *clusters) load(ctx context.Context) (load, error) {
 	if err := w.quiet(ctx); err != nil {
 		return load{}, err
@@ -274,7 +274,7 @@ func (w *clusters) steady(ctx context.Context, intervals int) ([]result, error) 
 // shownWrites is the number of writes listed in the result's note.
 const shownWrites = 3
 
-// looks returns the probe count of each node.
+// looks returns how often the manager has probed each node.
 func (w *clusters) looks() map[string]int {
 	all := map[string]int{}
 
@@ -308,7 +308,7 @@ func (w *clusters) writes(since time.Time) ([]string, error) {
 
 // newcomer creates a cluster. It returns the time from the first Node to Available, and the manager's detection delays until
 // the control plane settles.
-func (w *clusters) newcomer(ctx context.Context) (time.Duration, *noticed, error) {
+func (w *clusters) newcomer(ctx context.Context) (time.Duration, *detectionDelay, error) {
 	name := clusterName(w.made)
 	if err := w.create(ctx, name); err != nil {
 		return 0, nil, err
@@ -317,7 +317,7 @@ func (w *clusters) newcomer(ctx context.Context) (time.Duration, *noticed, error
 	w.made++
 
 	key := client.ObjectKey{Namespace: w.namespace, Name: name}
-	seen := &noticed{world: w, key: key, nodes: map[string]*newNode{}}
+	seen := &detectionDelay{world: w, key: key, nodes: map[string]*newNode{}}
 
 	followed := make(chan error, 1)
 	go func() { followed <- seen.follow(ctx) }()

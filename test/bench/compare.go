@@ -40,7 +40,7 @@ func measureRender(_ context.Context, s sizes) ([]result, error) {
 
 		results = append(results,
 			ratio(each.name+": time", float64(subject.time)/float64(baseline.time), each.maxTime,
-				fmt.Sprintf("%v, bare machinery %v", subject.time.Round(time.Microsecond), baseline.time.Round(time.Microsecond))),
+				fmt.Sprintf("%v, bare machinery %v", subject.time.Round(time.Microsecond), baseline.time.Round(time.Microsecond))).noisy(),
 			ratio(each.name+": allocations", subject.allocs/baseline.allocs, each.maxAllocs,
 				fmt.Sprintf("%.0f, bare machinery %.0f", subject.allocs, baseline.allocs)))
 	}
@@ -50,7 +50,7 @@ func measureRender(_ context.Context, s sizes) ([]result, error) {
 
 func ratio(name string, measured, limit float64, note string) result {
 	if limit == 0 {
-		return told(name, measured, times, note)
+		return informational(name, measured, times, note)
 	}
 
 	return limited(name, measured, times, limit, note)

@@ -33,7 +33,7 @@ const (
 	digestion = 500 * time.Millisecond
 )
 
-// answer is the cost and status code of one request.
+// answer is the cost and HTTP status of one admission request.
 type answer struct {
 	took            time.Duration
 	processor       time.Duration // CPU time of both processes
@@ -91,7 +91,7 @@ func measureHostile(ctx context.Context, world *scale.World, s sizes) ([]result,
 	return append(hostileResults(plain, alone, whole, asked), kept...), manager.Stop()
 }
 
-// hostileResults returns the worst value of each figure and names the patch that caused it.
+// hostileResults returns the worst value of each measurement, and names the patch that caused it.
 func hostileResults(plain, alone, whole, asked map[string]answer) []result {
 	var own, slowest, server, busiest, manages, adds, serves, servesPlain result
 
@@ -103,13 +103,13 @@ func hostileResults(plain, alone, whole, asked map[string]answer) []result {
 		own = worst(own, limited("hostile patches: manager's slowest response", took(m), millis, float64(maxAnswer.Milliseconds()), name))
 		slowest = worst(slowest, limited("hostile patches: slowest response", took(w), millis, float64(maxAnswer.Milliseconds()),
 			fmt.Sprintf("%s, %.0f ms without the manager", note, took(a))))
-		server = worst(server, told("hostile patches: slowest response of the API server alone", took(a), millis, name))
-		busiest = worst(busiest, told("hostile patches: max CPU time", float64(w.processor.Milliseconds()), millis, note))
+		server = worst(server, informational("hostile patches: slowest response of the API server alone", took(a), millis, name))
+		busiest = worst(busiest, informational("hostile patches: max CPU time", float64(w.processor.Milliseconds()), millis, note))
 		manages = worst(manages, limited("hostile patches: manager's memory", max(w.manager, m.manager), mega, maxAnswerMemory, note))
 		adds = worst(adds, limited("hostile patches: API server memory added by the webhook", max(0, w.server-a.server), mega, maxAnswerMemory,
 			note))
-		serves = worst(serves, told("hostile patches: API server's memory", max(a.server, w.server), mega, note))
-		servesPlain = worst(servesPlain, told("hostile patches: API server's memory without a schema", p.server, mega, name))
+		serves = worst(serves, informational("hostile patches: API server's memory", max(a.server, w.server), mega, note))
+		servesPlain = worst(servesPlain, informational("hostile patches: API server's memory without a schema", p.server, mega, name))
 	}
 
 	return []result{own, slowest, server, busiest, manages, adds, serves, servesPlain}
@@ -123,7 +123,7 @@ func worst(a, b result) result {
 	return b
 }
 
-// hostileBench sends patches and measures the processes that handle them.
+// hostileBench submits worst-case patches and measures the API server and the manager.
 type hostileBench struct {
 	world         *scale.World
 	manager       *harness.Provider
@@ -180,7 +180,7 @@ func newHostileBench(ctx context.Context, world *scale.World, manager *harness.P
 	return b, nil
 }
 
-// rest waits for both processes to release the memory used by the previous patch, and records their idle usage.
+// rest waits for the API server and the manager to release the memory used by the previous patch, and records their idle usage.
 func (b *hostileBench) rest(ctx context.Context, settling time.Duration) (err error) {
 	if b.serverRest, err = b.world.SettledServerMemory(ctx, settling); err != nil {
 		return err
@@ -191,7 +191,7 @@ func (b *hostileBench) rest(ctx context.Context, settling time.Duration) (err er
 	return err
 }
 
-// kept reports how much the idle memory of both processes has grown over the run.
+// kept reports how much the idle memory of the API server and the manager has grown over the run.
 func (b *hostileBench) kept(ctx context.Context) ([]result, error) {
 	if err := b.rest(ctx, b.settling); err != nil {
 		return nil, err
@@ -203,7 +203,7 @@ func (b *hostileBench) kept(ctx context.Context) ([]result, error) {
 
 	return []result{
 		limited("hostile patches: manager's retained memory", more(b.managerFirst, b.managerRest), mega, maxAnswerMemory, "idle, after all patches"),
-		told("hostile patches: API server's retained memory", more(b.serverFirst, b.serverRest), mega, "idle, after all patches"),
+		informational("hostile patches: API server's retained memory", more(b.serverFirst, b.serverRest), mega, "idle, after all patches"),
 	}, nil
 }
 
@@ -232,7 +232,7 @@ func (b *hostileBench) waitForWebhooks(ctx context.Context) error {
 	return nil
 }
 
-// all measures every patch in the given way.
+// all measures every worst-case patch with the given submission method.
 func (b *hostileBench) all(ctx context.Context, by way, tries int) (map[string]answer, error) {
 	answers := map[string]answer{}
 
@@ -325,7 +325,7 @@ func (b *hostileBench) once(ctx context.Context, patch []byte, ask func(context.
 	return measured, b.remove(ctx, code)
 }
 
-// processorTime returns the combined CPU time of both processes.
+// processorTime returns the combined CPU time of the API server and the manager.
 func (b *hostileBench) processorTime() (time.Duration, error) {
 	manager, err := scale.ProcessorTime(b.manager.PID())
 	if err != nil {
@@ -337,7 +337,7 @@ func (b *hostileBench) processorTime() (time.Duration, error) {
 	return manager + server, err
 }
 
-// above returns the peak minus the idle memory, in MB.
+// above returns by how many MB the peak memory exceeds the idle memory.
 func above(peak uint64, rest scale.Memory) float64 {
 	return max(0, (float64(peak)-float64(rest.Own()))/megabyte)
 }

@@ -29,13 +29,13 @@ import (
 const (
 	maxClaimGrowth = 15
 
-	// hostRest covers two probes of every claimed host.
+	// hostRest is the idle period to observe, long enough for two probes of every claimed host.
 	hostRest = 25 * time.Second
 
 	claimTimeout = 10 * time.Minute
 )
 
-// claims is a management cluster with only the infrastructure manager, which has its default intervals.
+// claims is a management cluster for measuring host claims. Only the infrastructure manager runs, with its default intervals.
 type claims struct {
 	*harness.ManagementCluster
 

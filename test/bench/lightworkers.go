@@ -25,7 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// bootPoll is the longest delay between the boot of a light worker and the update of its Node.
+// bootPoll is the longest delay between the boot of a simulated worker and the update of its Node.
 const bootPoll = 50 * time.Millisecond
 
 // addLightWorkers adds workers that have a Talos API, a Machine and a Node, but no kubelet and no infrastructure machine, so that a
@@ -97,7 +97,7 @@ func readyStatus(bootID string) corev1.NodeStatus {
 	}
 }
 
-// reportBoots takes the place of the light workers' kubelets: it writes each new boot ID to the Node, until ctx ends.
+// reportBoots replaces the simulated workers' kubelets: it writes each new boot ID to the Node, until ctx ends.
 func reportBoots(ctx context.Context, workload client.Client, workers []*talossim.Node) error {
 	reported := make([]string, len(workers))
 	for i, worker := range workers {

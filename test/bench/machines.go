@@ -19,16 +19,16 @@ import (
 )
 
 const (
-	// The Secret and the status.
+	// Each machine needs two writes: its data Secret and its TalosConfig's status.
 	maxWritesPerMachine = 2
 
-	// Cluster-level writes: the other Secrets, and the status of the TalosClusterConfig and patches.
+	// The limit for writes per cluster: the cluster-wide Secrets, and the status of the TalosClusterConfig and patches.
 	maxClusterWrites = 50
 
-	// Cluster-level events.
+	// The limit for events per cluster.
 	maxClusterEvents = 5
 
-	// The manager's time as a multiple of the bare loop's.
+	// The limit for the manager's time, as a multiple of the baseline loop's.
 	maxLoopTime = 1.75
 
 	// quiet is the write-free period that ends a round once all Secrets exist. It is excluded from the measured time.
@@ -41,17 +41,17 @@ const (
 	roundTimeout = 10 * time.Minute
 )
 
-// round is the result of making one fleet ready.
+// round holds the measurements from rendering the bootstrap data of all Machines once.
 type round struct {
 	took   time.Duration
 	writes tally
 }
 
-// measureMachines compares the manager with the bare loop. The API server must have audit logging enabled.
+// measureMachines compares the bootstrap manager with a baseline loop that only renders and writes. It needs audit logging.
 func measureMachines(ctx context.Context, world *scale.World, s sizes) ([]result, error) {
 	b := &machinesBench{world: world, machines: s.machines}
 
-	// The first round is not counted. It warms up the API server and provides the bare loop's sample objects.
+	// The first round is not counted. It warms up the API server and provides the baseline loop's sample objects.
 	if _, err := b.manager(ctx, "warm-up"); err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ type machinesBench struct {
 	events          int
 }
 
-// rounds measures the manager and the bare loop n times, alternating which runs first.
+// rounds measures the manager and the baseline loop n times, alternating which runs first.
 func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	for i := range n {
 		manager := func() error {
@@ -115,7 +115,7 @@ func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	return nil
 }
 
-// note records the worst counts across rounds.
+// note records the highest request counts across rounds.
 func (b *machinesBench) note(measured round) {
 	if most := measured.writes.mostOfMachine(); len(most) > len(b.machine) {
 		b.machine = most
@@ -137,7 +137,7 @@ func (b *machinesBench) results() []result {
 	}
 }
 
-// manager creates a fleet and starts a manager to reconcile it. It measures from the first write to the last.
+// manager creates a Cluster with many Machines and starts a manager to reconcile it. It measures from the first write to the last.
 func (b *machinesBench) manager(ctx context.Context, namespace string) (measured round, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -166,7 +166,7 @@ func (b *machinesBench) manager(ctx context.Context, namespace string) (measured
 	return measured, errors.Join(process.Stop(), b.checkReady(ctx, namespace))
 }
 
-// fleet creates a fleet that no manager has reconciled.
+// fleet creates a Cluster with many Machines and TalosConfigs that no manager has reconciled yet.
 func (b *machinesBench) fleet(ctx context.Context, namespace string) error {
 	fleet, err := b.world.NewFleet(ctx, namespace)
 	if err != nil {
@@ -176,7 +176,7 @@ func (b *machinesBench) fleet(ctx context.Context, namespace string) error {
 	return b.world.AddMachines(ctx, fleet, b.machines)
 }
 
-// watch reads the requests until every machine has its Secret and nothing has been written for a while.
+// watch follows the audit log until every Machine has its Secret and nothing has been written for a while.
 func (r *round) watch(ctx context.Context, requests *harness.RequestReader, machines int) error {
 	var first, last time.Time
 
@@ -232,7 +232,7 @@ func (b *machinesBench) checkReady(ctx context.Context, namespace string) error 
 	return nil
 }
 
-// bare creates a fleet and times the bare loop on it.
+// bare creates a Cluster with many Machines, and times the baseline loop on it.
 func (b *machinesBench) bare(ctx context.Context, namespace string) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -244,7 +244,7 @@ func (b *machinesBench) bare(ctx context.Context, namespace string) (time.Durati
 	return b.loop.run(ctx, namespace)
 }
 
-// steady counts the writes and live reads of a newly started manager on a fleet that is already ready.
+// steady counts the writes and uncached reads of a newly started manager when all TalosConfigs are already ready.
 func (b *machinesBench) steady(ctx context.Context, namespace string, period time.Duration) (results []result, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -272,7 +272,7 @@ func (b *machinesBench) steady(ctx context.Context, namespace string, period tim
 		return err
 	}
 
-	// The first pass may read past the cache, but must not write.
+	// The first reconcile of each object may bypass the cache, but must not write.
 	if _, err = reconciled(ctx, b.world, process, b.machines); err != nil {
 		return nil, err
 	}

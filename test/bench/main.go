@@ -26,14 +26,14 @@ type sizes struct {
 
 	machines, machineRounds int
 
-	// steadyPeriod is how often each TalosConfig is reconciled while nothing changes.
+	// steadyPeriod is the interval at which each TalosConfig is reconciled while nothing changes.
 	steadyPeriod time.Duration
 
 	configs int
 
 	hostileTries int
 
-	// hostile selects patches by name for the "hostile" part. Nil selects all.
+	// hostile selects the worst-case patches to measure, by name. Nil selects all.
 	hostile *regexp.Regexp
 
 	// settling is how long a process must be inactive, or its memory stable, to count as idle.
@@ -55,6 +55,12 @@ type sizes struct {
 	// The "nodes" part starts lightNodes nodes nodeRounds times, and one full-fidelity cluster with fullControlPlanes
 	// control-plane nodes.
 	lightNodes, nodeRounds, fullControlPlanes int
+
+	// adoptFiles is the smaller number of config files in the "adopt" part.
+	adoptFiles int
+
+	// upNodes is the size of the cluster in the "up" part.
+	upNodes int
 
 	// scenarioRounds is the number of runs in the "scenario" part.
 	scenarioRounds int
@@ -85,11 +91,14 @@ var parts = []part{
 	{"snapshot", measureSnapshot},
 	{"clusters", measureClusters},
 	{"hosts", measureHosts},
+	{"adopt", measureAdopt},
 	{"nodes", measureNodes},
 	{"scenario", measureScenario},
+	{"ui", measureUI},
+	{"up", measureUp},
 }
 
-// inWorld runs a part in a dedicated management cluster.
+// inWorld runs a group of measurements in a dedicated management cluster.
 func inWorld(options scale.Options, measure func(context.Context, *scale.World, sizes) ([]result, error)) func(context.Context, sizes) ([]result, error) {
 	return func(ctx context.Context, s sizes) (results []result, err error) {
 		world, err := scale.Start(ctx, options)
@@ -107,7 +116,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, fleet, snapshot, clusters, hosts, nodes, scenario")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, fleet, snapshot, clusters, hosts, adopt, nodes, scenario, ui, up")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -119,18 +128,20 @@ func main() {
 	flag.DurationVar(&s.settling, "settling", 10*time.Second, "how long memory must be stable before a process counts as idle")
 	flag.StringVar(&s.profiles, "profiles", "", "memory, rollouts: directory to write pprof profiles to")
 	flag.IntVar(&s.planMachines, "plan-machines", 1000, "plan, admit: number of Machines")
+	flag.IntVar(&s.adoptFiles, "adopt-files", 50, "adopt: number of config files, which is compared with ten times as many")
 	flag.IntVar(&s.planRounds, "plan-rounds", 25, "plan, admit: number of rounds")
-	flag.IntVar(&s.volumes, "volumes", storageVolumes, "storage-reads, storage-dump: number of Longhorn volumes")
+	flag.IntVar(&s.volumes, "volumes", storageVolumes, "storage-reads, storage-dump, ui: number of Longhorn volumes")
 	flag.IntVar(&s.storageRounds, "storage-rounds", 3, "storage-reads: number of interleaved rounds")
 	flag.DurationVar(&s.storageWait, "storage-wait", healthInterval, "storage-reads: how long to observe the waiting controllers")
 	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
-	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, fleet, hosts: number of nodes")
+	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, fleet, hosts, ui: number of nodes")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")
 	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip)")
 	flag.IntVar(&s.lightNodes, "nodes", 200, "nodes: number of light nodes")
 	flag.IntVar(&s.nodeRounds, "node-rounds", 5, "nodes: number of times to start the light nodes")
 	flag.IntVar(&s.fullControlPlanes, "full-control-planes", 3, "nodes: number of full-fidelity control-plane nodes")
 	flag.IntVar(&s.scenarioRounds, "scenario-rounds", 3, "scenario: number of runs")
+	flag.IntVar(&s.upNodes, "up-nodes", 50, "up: number of nodes")
 	flag.Parse()
 	ctrl.SetLogger(harness.NewLogger(io.Discard))
 
@@ -157,37 +168,39 @@ func run(ctx context.Context, only string, s sizes) error {
 		return fmt.Errorf("-run: %w", err)
 	}
 
-	var results []result
+	var (
+		results  []result
+		failures []error
+	)
 
 	for _, each := range parts {
-		if !pattern.MatchString(each.name) {
+		if !pattern.MatchString(each.name) || ctx.Err() != nil {
 			continue
 		}
 
 		progress("%s", each.name)
 
+		// After an error the other measurements still run, because repeating the whole benchmark takes long.
 		measured, err := each.measure(ctx, s)
 		if err != nil {
-			return fmt.Errorf("%s: %w", each.name, err)
+			failures = append(failures, fmt.Errorf("%s: %w", each.name, err))
+
+			continue
 		}
 
 		results = append(results, measured...)
 	}
 
-	if len(results) == 0 {
+	if len(results) == 0 && len(failures) == 0 {
 		return fmt.Errorf("-run %q: no part matches", only)
 	}
 
 	failed, err := printResults(os.Stdout, results)
-	if err != nil {
-		return err
-	}
-
 	if failed > 0 {
-		return fmt.Errorf("%d of %d figures are above their limit", failed, len(results))
+		failures = append(failures, fmt.Errorf("%d of %d figures are above their limit", failed, len(results)))
 	}
 
-	return nil
+	return errors.Join(append(failures, err, ctx.Err())...)
 }
 
 // progress logs to stderr, separately from the results table.

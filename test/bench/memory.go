@@ -70,7 +70,7 @@ func measureMemory(ctx context.Context, world *scale.World, s sizes) ([]result, 
 	}
 
 	return []result{
-		told("no TalosConfig: resident", float64(empty.Resident)/megabyte, mega,
+		informational("no TalosConfig: resident", float64(empty.Resident)/megabyte, mega,
 			fmt.Sprintf("includes %.0f MB of executable pages", float64(empty.Program)/megabyte)),
 		limited(prefix+"resident after rendering", float64(rendered.Resident)/megabyte, mega, maxResident, each(rendered)),
 		limited(prefix+"resident after a restart", float64(restarted.Resident)/megabyte, mega, maxResident, each(restarted)),
@@ -86,7 +86,7 @@ func restartedMemory(ctx context.Context, s sizes, world *scale.World, name stri
 		return scale.Memory{}, err
 	}
 
-	// Every TalosConfig is reconciled once at the start.
+	// Wait for the initial reconcile of every TalosConfig to finish.
 	if err = untilQuiet(ctx, world, process, s.settling); err != nil {
 		return scale.Memory{}, err
 	}

@@ -50,7 +50,7 @@ func withOperations(ctx context.Context, workers int, measure func(*operations) 
 
 	o := &operations{key: client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "c"}}
 
-	// The Nodes of light workers have no heartbeat.
+	// The Nodes of these simulated workers have no kubelet to send heartbeats.
 	options := stage.Options{Audit: true, ControlPlaneProgram: program, Machines: machines.Options{NodeMonitorGrace: time.Hour}}
 	if o.Stage, err = stage.Start(ctx, options); err != nil {
 		return nil, err

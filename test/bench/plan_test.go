@@ -4,8 +4,8 @@ package main
 
 import "testing"
 
-// TestPlan goes through the part at a small size. Times are for make bench alone.
-func TestPlan(t *testing.T) {
+// The test checks only that the measurement works. make bench checks the times.
+func TestPlanBenchmarkRunsAtASmallSize(t *testing.T) {
 	t.Parallel()
 
 	results, err := measurePlan(t.Context(), small)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestRenderAllocations asserts of the speed of a render what does not depend on the machine.
-func TestRenderAllocations(t *testing.T) {
+// Unlike the duration of a render, its number of allocations does not depend on the hardware.
+func TestRenderStaysWithinItsAllocationLimit(t *testing.T) {
 	machines, err := renderMachines()
 	if err != nil {
 		t.Fatal(err)

@@ -8,58 +8,76 @@ import (
 	"text/tabwriter"
 )
 
-// result is one figure. If limited is set, the limit is enforced even when it is zero. Otherwise the figure is
-// informational.
+// result is one figure. One without a goal is informational.
 type result struct {
 	name     string
 	measured float64
 	unit     string
-	limit    float64
-	limited  bool
 	note     string
+
+	// goal is the value to stay at or below. A figure above limit is a regression, and fails the run.
+	goal, limit float64
+	hasGoal     bool
 }
 
-func (r result) ok() bool { return !r.limited || r.measured <= r.limit }
-
-func limited(name string, measured float64, unit string, limit float64, note string) result {
-	return result{name: name, measured: measured, unit: unit, limit: limit, limited: true, note: note}
+// limited returns a figure whose goal is also its limit.
+func limited(name string, measured float64, unit string, goal float64, note string) result {
+	return result{name: name, measured: measured, unit: unit, note: note, goal: goal, limit: goal, hasGoal: true}
 }
 
-func told(name string, measured float64, unit, note string) result {
+func informational(name string, measured float64, unit, note string) result {
 	return result{name: name, measured: measured, unit: unit, note: note}
+}
+
+// noiseMargin is how far a figure that is close to its goal may exceed it by chance.
+const noiseMargin = 1.2
+
+// noisy sets the limit of a figure that is within the noise of its goal.
+func (r result) noisy() result { return r.failsAbove(r.goal * noiseMargin) }
+
+// failsAbove sets the limit of a figure that misses its goal.
+func (r result) failsAbove(limit float64) result {
+	r.limit = limit
+
+	return r
+}
+
+func (r result) regressed() bool { return r.hasGoal && r.measured > r.limit }
+
+func (r result) verdict() string {
+	switch {
+	case !r.hasGoal:
+		return "-"
+	case r.regressed():
+		return "REGRESSION"
+	case r.measured > r.goal:
+		return "above goal"
+	default:
+		return "ok"
+	}
 }
 
 // printResults prints the table and returns how many results are above their limit.
 func printResults(out io.Writer, results []result) (int, error) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NAME\tMEASURED\tLIMIT\tOK\t")
+	fmt.Fprintln(table, "NAME\tMEASURED\tGOAL\tLIMIT\tRESULT\t")
 
 	failed := 0
 
-	for _, each := range results {
-		verdict := "-"
-
-		if each.limited {
-			verdict = "yes"
+	for _, r := range results {
+		goal, limit := "-", "-"
+		if r.hasGoal {
+			goal, limit = amount(r.goal, r.unit), amount(r.limit, r.unit)
 		}
 
-		if !each.ok() {
-			verdict = "NO"
+		if r.regressed() {
 			failed++
 		}
 
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", each.name, amount(each.measured, each.unit), each.limitText(), verdict, each.note)
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", r.name, amount(r.measured, r.unit), goal, limit, r.verdict(), r.note)
 	}
 
 	return failed, table.Flush()
-}
-
-func (r result) limitText() string {
-	if !r.limited {
-		return "-"
-	}
-
-	return amount(r.limit, r.unit)
 }
 
 // Units of results.

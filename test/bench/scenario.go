@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// lightScenario is the test in test/framework/scenario that creates a Cluster of five light machines, bootstraps it,
-	// waits for it to settle and deletes it.
-	lightScenario = "TestLightCluster"
+	// lightScenario is the test in test/framework/scenario that creates a Cluster of five simulated machines, bootstraps it, waits for it
+	// to settle and deletes it.
+	lightScenario = "TestLightClusterIsBootstrappedAndDeleted"
 
 	// The limit in seconds, excluding startup of the test environment.
 	maxScenario = 10

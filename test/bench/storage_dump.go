@@ -104,11 +104,7 @@ func checkDump(ctx context.Context, program, file string, format dumpFormat, vol
 
 	command := exec.CommandContext(ctx, program, "storage", "check", "--node", storageNode(0), "--for", "reboot", "-f", file)
 	command.Stdout, command.Stderr = &output, &output
-
-	// Users run the CLI with the default settings of the garbage collector.
-	command.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
-		return strings.HasPrefix(variable, "GOGC=") || strings.HasPrefix(variable, "GOMEMLIMIT=")
-	})
+	command.Env = withDefaultGC(os.Environ())
 
 	peak, err := runForPeakMemory(command)
 	if err != nil {
@@ -122,6 +118,13 @@ func checkDump(ctx context.Context, program, file string, format dumpFormat, vol
 		cpu:           cpu.Round(time.Millisecond),
 		peakMegabytes: float64(peak) / 1e6,
 	}, nil
+}
+
+// withDefaultGC removes the settings of the garbage collector from an environment, because users run the CLI without any.
+func withDefaultGC(environment []string) []string {
+	return slices.DeleteFunc(environment, func(variable string) bool {
+		return strings.HasPrefix(variable, "GOGC=") || strings.HasPrefix(variable, "GOMEMLIMIT=")
+	})
 }
 
 // runForPeakMemory polls the high-water mark, because the one in a child's resource usage includes the memory of its parent.

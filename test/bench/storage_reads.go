@@ -98,7 +98,7 @@ func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
 	return b.volumes.createVolumes(ctx, volumes)
 }
 
-// measureCheck compares the call that the controllers and the CLI make with the lists alone.
+// measureCheck compares the storage check that the controllers and the CLI run with its list requests alone.
 func (b *storageBench) measureCheck(ctx context.Context, s sizes) ([]result, error) {
 	source, size := longhorn.Source{Reader: b.volumes.client, Config: b.volumes.config}, 0
 	request := storage.Request{Node: "w1", Policy: storage.PolicyOf(nil)}
@@ -155,7 +155,7 @@ func (b *storageBench) measureControllers(ctx context.Context, s sizes) ([]resul
 
 	return []result{
 		limited(prefix+"lists while waiting", waiting, units, 0, "a reboot, a deletion and the TalosStorage status, for "+s.storageWait.String()),
-		told(prefix+"lists to permit a deletion", permitting, units, "pages of volumes, engines and replicas"),
+		informational(prefix+"lists to permit a deletion", permitting, units, "pages of volumes, engines and replicas"),
 		limited(prefix+"peak memory", float64(memory.Peak)/megabyte, mega, maxResident, "the manager with its cache and a fresh check"),
 	}, errors.Join(err, memoryErr)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// The number of lists does not depend on the hardware.
-func TestStorageReads(t *testing.T) {
+// Unlike durations, the number of list requests does not depend on the hardware.
+func TestWaitingControllersMakeNoLonghornListRequests(t *testing.T) {
 	tier.OnlyLong(t)
 	t.Parallel()
 

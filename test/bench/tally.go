@@ -23,10 +23,10 @@ type tally struct {
 	// secrets is how many data Secrets were created.
 	secrets int
 
-	// others counts cluster-level writes, and events counts Event writes.
+	// others counts the writes that concern the whole cluster, and events counts Event writes.
 	others, events int
 
-	// refused counts rejected writes, which are excluded from others.
+	// refused counts the writes that the API server rejected, which are not included in others.
 	refused int
 
 	// live lists the get and list requests that bypassed the manager's caches.

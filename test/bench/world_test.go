@@ -14,17 +14,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// small sizes prove that each part works, and what does not depend on the machine.
+// small are sizes that suffice to verify that each benchmark works, and to check its hardware-independent results.
 var small = sizes{
 	machines: 10, machineRounds: 1, steadyPeriod: time.Second, configs: 5, planMachines: 50, planRounds: 3, clusters: 2,
 	lightNodes: 3, nodeRounds: 1, fullControlPlanes: 1,
-	// One that is accepted, one that the schema refuses, and one that the manager does.
+	// Select three patches: one is accepted, one is rejected by the schema, and one by the webhook.
 	hostileTries: 1, hostile: regexp.MustCompile(`^(128 large documents|10,000 keys|comprehensions)$`),
 }
 
-// TestBootstrapManager goes through the parts that measure the bootstrap manager, one after the other in one management cluster. The last
-// leaves webhooks that nobody answers.
-func TestBootstrapManager(t *testing.T) {
+// The benchmarks of the bootstrap manager run one after the other in one management cluster. The last leaves webhooks without a server.
+func TestBootstrapManagerBenchmarksRunAtASmallSize(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
@@ -44,7 +43,7 @@ func TestBootstrapManager(t *testing.T) {
 	}
 }
 
-// checkMachines counts the writes and the live reads of a fleet at the API server. How long it takes is for the benchmark to judge.
+// checkMachines counts the manager's writes and uncached reads at the API server. Only make bench checks the duration.
 func checkMachines(t *testing.T, world *scale.World) {
 	t.Helper()
 
@@ -59,12 +58,12 @@ func checkMachines(t *testing.T, world *scale.World) {
 		t.Logf("%s: %s (%s)", each.name, amount(each.measured, each.unit), each.note)
 
 		if !strings.HasSuffix(each.name, ": time") {
-			g.Expect(each.ok()).To(BeTrue(), "%s: %s (%s)", each.name, amount(each.measured, each.unit), each.note)
+			g.Expect(each.regressed()).To(BeFalse(), "%s: %s (%s)", each.name, amount(each.measured, each.unit), each.note)
 		}
 	}
 }
 
-// checkMemory keeps the measurement alive. A few TalosConfigs say nothing about many.
+// checkMemory verifies that the memory measurement works. A few TalosConfigs are not enough to check the limit.
 func checkMemory(t *testing.T, world *scale.World) {
 	t.Helper()
 
@@ -75,12 +74,13 @@ func checkMemory(t *testing.T, world *scale.World) {
 	g.Expect(results).To(HaveLen(5))
 
 	for _, each := range results {
-		g.Expect(each.ok()).To(BeTrue(), "%s: %s", each.name, amount(each.measured, each.unit))
+		g.Expect(each.regressed()).To(BeFalse(), "%s: %s", each.name, amount(each.measured, each.unit))
 		g.Expect(each.measured).To(BeNumerically(">", 1))
 	}
 }
 
-// checkHostile has hostile patches answered in each way; test/integration/admission has every one answered. How fast is for the benchmark to judge.
+// checkHostile submits a few worst-case patches by each method. test/integration/admission submits all of them, and make bench checks the
+// duration.
 func checkHostile(t *testing.T, world *scale.World) {
 	t.Helper()
 
@@ -92,9 +92,9 @@ func checkHostile(t *testing.T, world *scale.World) {
 	g.Expect(named(results, "hostile patches: manager's memory").note).To(ContainSubstring("HTTP status"))
 }
 
-// TestClusters has a few clusters come up, with as few goroutines for each as is promised. How long that takes, and what is written when they
-// are at rest, depends on when a busy machine comes to rest: that is for the benchmark to judge.
-func TestClusters(t *testing.T) {
+// A few clusters come up, and the manager stays within its limit of goroutines per cluster. Durations and idle writes depend on the host's
+// load, so only make bench checks them.
+func TestClustersComeUpWithinTheGoroutineLimit(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
@@ -116,14 +116,14 @@ func TestClusters(t *testing.T) {
 	g.Expect(resident.measured).To(BeNumerically(">", 1))
 
 	goroutines := named(results, "2 clusters of 3 nodes: goroutines per added cluster")
-	g.Expect(goroutines.limited).To(BeTrue())
-	g.Expect(goroutines.ok()).To(BeTrue(), "%s: %s (%s)", goroutines.name, amount(goroutines.measured, goroutines.unit), goroutines.note)
+	g.Expect(goroutines.hasGoal).To(BeTrue())
+	g.Expect(goroutines.regressed()).To(BeFalse(), "%s: %s (%s)", goroutines.name, amount(goroutines.measured, goroutines.unit), goroutines.note)
 	g.Expect(named(results, "a new cluster: Available after its first Node").measured).To(BeNumerically(">", 0))
 	g.Expect(named(results, "a new cluster: longest detection delay").measured).To(BeNumerically(">", 0))
 }
 
-// TestNodes starts a few nodes of each kind. How fast that goes is for the benchmark to judge.
-func TestNodes(t *testing.T) {
+// A few nodes of each kind start. Only make bench checks how fast.
+func TestNodeBenchmarkStartsNodesOfEachFidelity(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
@@ -136,8 +136,7 @@ func TestNodes(t *testing.T) {
 	g.Expect(named(results, "1 control-plane nodes and 2 workers at full fidelity: ready").measured).To(BeNumerically(">", 0))
 }
 
-// The time of a scenario is what go test says of each run that has passed.
-func TestElapsed(t *testing.T) {
+func TestDurationsOfPassingRunsAreParsedFromGoTestOutput(t *testing.T) {
 	g := NewWithT(t)
 
 	took, err := elapsed([]byte(`{"Action":"output","Test":"TestA","Output":"--- PASS: TestA (9.00s)\n"}
@@ -163,20 +162,21 @@ func named(results []result, name string) result {
 	return result{}
 }
 
-// A figure above its limit is one that fails.
-func TestPrintResults(t *testing.T) {
+func TestBenchmarkFailsOnlyAboveItsLimit(t *testing.T) {
 	g := NewWithT(t)
 
 	var out strings.Builder
 
 	failed, err := printResults(&out, []result{
 		limited("writes", 4, units, 3, "a note"),
+		limited("rollout", 3, times, 2, "").failsAbove(4),
 		limited("time", 1.5, times, 1.5, ""),
 		limited("reads", 0, units, 0, ""),
-		told("memory", 12.345, mega, ""),
+		informational("memory", 12.345, mega, ""),
 	})
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(failed).To(Equal(1))
-	g.Expect(strings.Fields(strings.Split(out.String(), "\n")[1])).To(Equal(strings.Fields("writes 4 3 NO a note")))
+	g.Expect(strings.Fields(strings.Split(out.String(), "\n")[1])).To(Equal(strings.Fields("writes 4 3 3 REGRESSION a note")))
+	g.Expect(strings.Fields(strings.Split(out.String(), "\n")[2])).To(Equal(strings.Fields("rollout 3.00x 2.00x 4.00x above goal")))
 	g.Expect(out.String()).To(And(ContainSubstring("1.50x"), ContainSubstring("12.35MB")))
 }

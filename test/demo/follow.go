@@ -52,7 +52,7 @@ func (s *show) followPlan(done func(*controlplanev1.TalosControlPlane) bool) err
 			return "", false, err
 		}
 
-		// Just after a change, the plan still reports the previous state.
+		// Just after a change, status.plan still reports the previous state.
 		if tcp.Status.Plan.Reason == controlplanev1.PlanUpToDateReason {
 			return "", done(tcp), nil
 		}

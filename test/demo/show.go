@@ -17,14 +17,14 @@ var out io.Writer = os.Stdout
 
 func section(title string) { fmt.Fprintf(out, "\n== %s\n\n", title) }
 
-// show runs the steps of the demo.
+// show is the demo's script: it runs and narrates each step.
 type show struct {
 	ctx           context.Context
 	state         state
 	client        client.Client
 	controlPlanes int
 
-	// original are the Machines before the upgrade.
+	// original are the names of the Machines before the upgrade.
 	original []string
 }
 
@@ -79,6 +79,10 @@ func nextSteps(s state) string {
   kubectl --kubeconfig %[5]s get nodes -o wide
   clusterctl-ichor storage check --kubeconfig %[5]s --for delete --node NAME
   kubectl patch simmachine NAME --type merge -p '{"spec":{"power":"Off"}}'
+
+  To see the cluster in a browser, run this and open the URL that it prints:
+
+  clusterctl-ichor ui
 
   Logs are in %[6]s and %[7]s. To stop the demo, run: make demo-down
 `, s.kubeconfig(), s.path("bin"), cluster, controlPlane, s.workloadKubeconfig(), s.path("logs"), s.path("machines"))

@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// state is where a running demo keeps what `demo down` and its user need.
+// state is the directory in which a running demo keeps the files that `demo down` and the user need.
 type state struct {
 	root string // of the repository
 	dir  string
@@ -41,7 +41,7 @@ func (s state) kubeconfig() string { return s.path("kubeconfig") }
 // workloadKubeconfig gives access to the cluster that the demo's machines form.
 func (s state) workloadKubeconfig() string { return s.path("demo.kubeconfig") }
 
-// pid of the running demo, and whether it runs. The file is written by the process itself and removed when it ends.
+// pid returns the demo's process ID, and whether it is running. The process writes the PID file itself and removes it on exit.
 func (s state) pid() (int, bool) {
 	data, err := os.ReadFile(s.path("pid"))
 	if err != nil {

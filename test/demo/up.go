@@ -21,7 +21,7 @@ import (
 
 const worldTimeout = 5 * time.Minute
 
-// programs are built for the demo, so that it shows this checkout.
+// programs are the binaries that are built for the demo, so that it runs the code of this checkout.
 var programs = map[string]string{
 	installation.Bootstrap.Account:    "./bootstrap",
 	installation.ControlPlane.Account: "./controlplane",

@@ -11,10 +11,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 )
 
-// capdCluster is a Cluster on CAPD's in-memory machines, which become Nodes as soon as they have bootstrap data that nobody reads. They have
-// no control-plane provider that could be used with Ichor: the one control-plane Machine is made by hand.
+// capdCluster returns a Cluster on CAPD's in-memory machines, which become Nodes as soon as they have bootstrap data, without reading it.
+// No control-plane provider for them works with Ichor, so the control-plane Machine is created directly.
 func capdCluster(w *world) []builder.Builder {
-	// CAPD signs with the authorities' keys, and only knows RSA. Single authorities may be brought, and the bundle is made with them.
+	// CAPD signs with the CA keys and supports only RSA, so supply RSA CAs for the bundle to import.
 	w.Expect(w.Client().Create(w.t.Context(), authority(w, "c-ca"))).To(Succeed())
 	w.Expect(w.Client().Create(w.t.Context(), authority(w, "c-etcd"))).To(Succeed())
 
@@ -25,7 +25,7 @@ func capdCluster(w *world) []builder.Builder {
 	}
 }
 
-// authority is a Secret with a new authority of an RSA key.
+// authority returns a Secret with a new RSA CA.
 func authority(w *world, name string) *corev1.Secret {
 	w.t.Helper()
 

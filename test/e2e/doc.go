@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package e2e has tests of whole installations: clusterctl installs released providers on an empty management cluster, and
-// clusters are made, scaled and deleted by what a user would apply. The environment variable E2E_INFRA names the infrastructure
-// provider that a MachineDeployment scales on; provider sim is installed beside it, and crashes.
+// Package e2e tests whole installations: clusterctl installs released providers in an empty management cluster, and user manifests create,
+// scale and delete clusters. E2E_INFRA selects the infrastructure provider for the MachineDeployment. The sim provider is always installed
+// too, for the crash test.
 package e2e

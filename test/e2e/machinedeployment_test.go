@@ -17,8 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// A MachineDeployment of Ichor's configs scales up and down, and all of a deleted Cluster goes.
-func TestMachineDeployment(t *testing.T) {
+func TestMachineDeploymentScalesAndIsDeletedCompletely(t *testing.T) {
 	w := newWorld(t)
 
 	w.create(infra.cluster(w)...)
@@ -39,7 +38,7 @@ func TestMachineDeployment(t *testing.T) {
 	w.workersRun(few)
 	w.nodes(few + 1)
 
-	// What is gone leaves nothing behind, of a Secret least of all.
+	// Deleted Machines must leave no objects behind, especially no Secret.
 	w.Eventually(func(g Gomega) {
 		configs := &bootstrapv1.TalosConfigList{}
 		g.Expect(w.admin.List(t.Context(), configs, client.InNamespace(w.namespace))).To(Succeed())
@@ -54,11 +53,11 @@ func TestMachineDeployment(t *testing.T) {
 		g.Expect(w.dataSecrets(g)).To(BeEmpty())
 
 		bundle := &corev1.Secret{}
-		g.Expect(w.Client().Get(t.Context(), w.key("c-talos"), bundle)).NotTo(Succeed(), "the bundle goes with the Cluster")
+		g.Expect(w.Client().Get(t.Context(), w.key("c-talos"), bundle)).NotTo(Succeed(), "the bundle is deleted with the Cluster")
 	}).Should(Succeed())
 }
 
-// initialized waits until the cluster's control plane is.
+// initialized waits until the cluster's control plane is initialized.
 func (w *world) initialized() {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
@@ -68,7 +67,7 @@ func (w *world) initialized() {
 	}).Should(Succeed())
 }
 
-// workersRun waits until the MachineDeployment has so many Machines, each with a Node and bootstrap data of its own.
+// workersRun waits until the MachineDeployment has the given number of Machines, each with a Node and its own bootstrap data.
 func (w *world) workersRun(replicas int) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
@@ -92,7 +91,7 @@ func (w *world) workersRun(replicas int) {
 	}).Should(Succeed())
 }
 
-// workload is an administrator's access to the cluster.
+// workload returns admin access to the workload cluster.
 func (w *world) workload() client.Client {
 	w.t.Helper()
 
@@ -108,7 +107,7 @@ func (w *world) workload() client.Client {
 	return workload
 }
 
-// nodes waits until the cluster has so many Nodes, and returns them.
+// nodes waits until the cluster has the given number of Nodes, and returns them.
 func (w *world) nodes(count int) []corev1.Node {
 	w.t.Helper()
 
@@ -121,7 +120,7 @@ func (w *world) nodes(count int) []corev1.Node {
 	return list.Items
 }
 
-// describes shows the cluster with clusterctl.
+// describes checks that clusterctl describe shows the cluster.
 func (w *world) describes() {
 	w.t.Helper()
 
@@ -133,7 +132,7 @@ func (w *world) describes() {
 		ContainSubstring(infra.machine+" "+w.namespace+"/workers-")))
 }
 
-// dataSecrets are the names of the Secrets with machine configs.
+// dataSecrets returns the names of the Secrets with machine configs.
 func (w *world) dataSecrets(g Gomega) []string {
 	list := &corev1.SecretList{}
 	g.Expect(w.Client().List(w.t.Context(), list, client.InNamespace(w.namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: "c"})).To(Succeed())

@@ -15,8 +15,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// simCluster is a Cluster on simulated machines of full fidelity: a real etcd member and API server on its one control-plane machine, which
-// a TalosControlPlane makes.
+// simCluster returns a Cluster on full-fidelity simulated machines. Its TalosControlPlane has one machine, with a real etcd member and API
+// server.
 func simCluster(*world) []builder.Builder {
 	return []builder.Builder{
 		builder.Cluster("c").ControlPlane(builder.ControlPlane("c", "cp", 1)),
@@ -24,12 +24,11 @@ func simCluster(*world) []builder.Builder {
 	}
 }
 
-// simProvider is where provider sim is installed.
+// simProvider is the namespace of the simulated infrastructure provider.
 const simProvider = "ichor-infrastructure-sim-system"
 
-// The machines of provider sim, which is always installed, come back with it when it has crashed, as after a power failure of the host: other
-// boots of the same machines, with what etcd had stored.
-func TestMachinesComeBackWithTheirProvider(t *testing.T) {
+// After the sim provider crashes, its machines reboot with their etcd data, as after a power failure.
+func TestMachinesRebootAfterTheirProviderCrashes(t *testing.T) {
 	tier.OnlyLong(t)
 
 	w := newWorld(t)
@@ -55,7 +54,7 @@ func TestMachinesComeBackWithTheirProvider(t *testing.T) {
 	w.Eventually(func(g Gomega) {
 		list := &corev1.NodeList{}
 		g.Expect(workload.List(t.Context(), list)).To(Succeed())
-		g.Expect(list.Items).To(HaveLen(2), "no machine has been made in place of another")
+		g.Expect(list.Items).To(HaveLen(2), "no machine was replaced")
 
 		for _, node := range list.Items {
 			g.Expect(boots).To(HaveKey(node.Name))
@@ -69,7 +68,7 @@ func TestMachinesComeBackWithTheirProvider(t *testing.T) {
 	w.Expect(w.admin.List(t.Context(), machines, client.InNamespace(w.namespace))).To(Succeed())
 	w.Expect(machines.Items).To(HaveLen(2))
 
-	// And the cluster goes on.
+	// Scaling up shows that the cluster still works.
 	w.scale(2)
 	w.workersRun(2)
 	w.nodes(3)

@@ -30,10 +30,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// infraVariable names the infrastructure provider that a MachineDeployment scales on. Without it, it is CAPD.
+// infraVariable selects the MachineDeployment's infrastructure provider. The default is CAPD.
 const infraVariable = "E2E_INFRA"
 
-// sim is the infrastructure provider of simulated Talos nodes.
+// sim is the name of the infrastructure provider of simulated Talos nodes.
 const sim = "sim"
 
 // infrastructure is a provider that a MachineDeployment scales on.
@@ -46,7 +46,7 @@ type infrastructure struct {
 	// machine is the kind of its machines.
 	machine string
 
-	// cluster are the objects of a Cluster c with one control-plane machine and a MachineDeployment "workers" of none.
+	// cluster returns the objects of Cluster c, with one control-plane machine and an empty MachineDeployment "workers".
 	cluster func(*world) []builder.Builder
 }
 
@@ -55,11 +55,11 @@ var infrastructures = map[string]infrastructure{
 	sim:    {provider: sim, machine: "SimMachine", cluster: simCluster},
 }
 
-// infra is the one of this run.
+// infra is the infrastructure provider selected for this run.
 var infra infrastructure
 
-// patience bounds every wait, on a machine that does other things too.
-const patience = 8 * time.Minute
+// waitTimeout is the timeout for every wait, generous enough for a busy host.
+const waitTimeout = 8 * time.Minute
 
 var machines = flag.Int("machines", 10, "number of Machines that a MachineDeployment scales up to, at least 10")
 
@@ -93,7 +93,7 @@ func run(m *testing.M) (code int, err error) {
 		return 1, fmt.Errorf("-machines %d: at least 10", *machines)
 	}
 
-	// What provider sim keeps of its machines.
+	// The directory for the sim provider's machine state.
 	dir, err := scratch.Dir("e2e")
 	if err != nil {
 		return 1, err
@@ -124,7 +124,7 @@ func run(m *testing.M) (code int, err error) {
 	return m.Run(), nil
 }
 
-// world is one namespace of the management cluster.
+// world is a test environment: one namespace of the management cluster.
 type world struct {
 	*WithT
 	*clusterctl.World
@@ -137,7 +137,7 @@ func newWorld(t *testing.T) *world {
 	t.Helper()
 
 	w := &world{WithT: NewWithT(t), World: home, t: t}
-	w.SetDefaultEventuallyTimeout(patience)
+	w.SetDefaultEventuallyTimeout(waitTimeout)
 	w.SetDefaultEventuallyPollingInterval(500 * time.Millisecond)
 
 	var err error
@@ -161,13 +161,13 @@ func (w *world) key(name string) client.ObjectKey {
 	return client.ObjectKey{Namespace: w.namespace, Name: name}
 }
 
-// create creates the objects of builders in the world's namespace.
+// create creates the builders' objects in the test's namespace.
 func (w *world) create(builders ...builder.Builder) {
 	w.t.Helper()
 
 	for _, object := range builder.Objects(builders...) {
 		object.SetNamespace(w.namespace)
-		// A manager that answers its probe late has no webhooks for a moment.
+		// Retry, because a manager that misses a readiness probe briefly has no webhook endpoint.
 		w.Eventually(func() error { return w.admin.Create(w.t.Context(), object) }).Should(Succeed(), "%T %s", object, object.GetName())
 	}
 }

@@ -4,6 +4,8 @@ package realtalos_test
 
 import (
 	"flag"
+	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -22,6 +25,13 @@ var (
 	erase     = flag.Bool("erase", false, "confirm that the machines may be erased")
 	patches   = flag.String("patches", "", "file or folder with TalosConfigPatches for Cluster c, such as registry mirrors")
 	initFlags = flag.String("init", "", "more flags for clusterctl-ichor init, each as one word, such as --install-disk=ADDRESS=/dev/sda")
+
+	only           = flag.String("steps", "", "names of the steps to run after create, separated by commas; empty runs all")
+	restartCommand = flag.String("restart-command", "", "command that restarts the machine whose address is appended to it; containers need one")
+
+	machineFlag     = flag.String("machine", "", "a further machine with two disks, as ADDRESS=INSTALL_DISK; its other disk has a partition in an MBR")
+	checksumCommand = flag.String("checksum-command", "", "command that prints a checksum of that other disk")
+	readyTimeout    = flag.Duration("ready-timeout", 5*time.Minute, "how long that machine may take to reboot before a change is undone")
 
 	fromKubernetes = flag.String("kubernetes", "v1.34.3", "Kubernetes version to start with")
 	toKubernetes   = flag.String("upgrade-kubernetes", "v1.35.4", "Kubernetes version to upgrade to; empty skips the step")
@@ -48,24 +58,27 @@ func TestRealTalos(t *testing.T) {
 		t.Fatalf("this test ERASES the machines at %s: set ERASE=true to confirm", *hostsFlag)
 	}
 
+	selected(t)
 	t.Logf("Erasing the machines at %s", *hostsFlag)
 
 	s := site.New(t, suite)
 	s.SetDefaultEventuallyTimeout(*stepTimeout)
 	s.SetDefaultEventuallyPollingInterval(time.Second)
 
-	(&run{Site: s, addresses: addresses, vip: *vip, toTalos: *toTalos, timeout: *stepTimeout}).all()
+	r := &run{Site: s, addresses: addresses, vip: *vip, toTalos: *toTalos, timeout: *stepTimeout, observation: 20 * time.Second, watch: 90 * time.Second}
+	r.machine, r.readyTimeout = r.machineFromFlags(), *readyTimeout
+	r.all()
 }
 
-// TestOnTheSimulator keeps the steps working between runs on real machines.
-func TestOnTheSimulator(t *testing.T) {
-	scenario.OnlyLong(t)
+// Running the steps on the simulator keeps them working between runs on real machines.
+func TestRealMachineStepsAlsoPassOnTheSimulator(t *testing.T) {
+	tier.OnlyLong(t)
 
 	if *hostsFlag != "" {
 		t.Skip("the managers run with the timing for real machines")
 	}
 
-	r := &run{Site: site.New(t, suite), toTalos: "v1.14.1", timeout: 5 * time.Minute}
+	r := &run{Site: site.New(t, suite), toTalos: "v1.14.1", timeout: 5 * time.Minute, simulated: true, observation: 3 * time.Second, watch: 10 * time.Second}
 	r.vip = r.Simulate(infrav1.FidelityFull)
 
 	for _, name := range []string{"c-cp-1", "c-cp-2", "c-cp-3", "c-worker-1"} {
@@ -75,31 +88,82 @@ func TestOnTheSimulator(t *testing.T) {
 	r.all()
 }
 
-// all runs the steps in order, and stops at the first that fails.
+type step struct {
+	name string
+
+	// maxOutage is how long the endpoint may be unavailable.
+	maxOutage time.Duration
+	do        func(*run)
+}
+
+const (
+	createStep = "create"
+
+	briefOutage    = 5 * time.Second
+	takeBackOutage = 30 * time.Second
+	anyOutage      = time.Duration(math.MaxInt64)
+)
+
+var steps = []step{
+	{createStep, anyOutage, (*run).create},
+	{"patch", briefOutage, (*run).patch},
+	{"crash", briefOutage, (*run).harmfulPatch},
+	{"try-mode", briefOutage, (*run).tryMode},
+	{"dead-mirror", takeBackOutage, (*run).deadMirror},
+	{"kubelet-eviction", takeBackOutage, (*run).kubeletEviction},
+	{"node-ip", takeBackOutage, (*run).nodeIP},
+	{"etcd-firewall", takeBackOutage, (*run).etcdFirewall},
+	{"vip-removed", takeBackOutage, (*run).vipRemoved},
+	{"no-node-authorizer", takeBackOutage, (*run).noNodeAuthorizer},
+	{"valid-flag", briefOutage, (*run).validFlag},
+	{"manager-down", briefOutage, (*run).managerDown},
+	{"insisted-firewall", takeBackOutage, (*run).insistedFirewall},
+	{"lost-quorum", anyOutage, (*run).lostQuorum},
+	{"kubernetes-upgrade", briefOutage, (*run).upgradeKubernetes},
+	{"replacement", anyOutage, (*run).replaceControlPlane},
+	{"scale-down", briefOutage, (*run).scaleDown},
+	{"restore", anyOutage, (*run).restore},
+	{"machine", briefOutage, (*run).machineLifecycle},
+	{"talos-upgrade", anyOutage, (*run).upgradeTalos},
+	{"reset", anyOutage, (*run).reset},
+}
+
+// selected returns the steps that -steps names, in its order.
+func selected(t *testing.T) []step {
+	if *only == "" {
+		return steps
+	}
+
+	chosen := []step{steps[0]}
+
+	for name := range strings.SplitSeq(*only, ",") {
+		switch i := slices.IndexFunc(steps, func(s step) bool { return s.name == name }); {
+		case name == adoptStep && len(chosen) == 1:
+			chosen[0].do = (*run).adopt
+		case i < 0:
+			t.Fatalf("-steps: there is no step %q; test/README.md lists them", name)
+		case name != createStep:
+			chosen = append(chosen, steps[i])
+		}
+	}
+
+	return chosen
+}
+
+// all runs the steps in order. After a failure, it continues only if the cluster recovers.
 func (r *run) all() {
 	r.inContainers = talos.InspectMaintenance(r.Ctx, r.addresses[0]).InContainer()
 	r.spares = len(r.addresses) - 4
 
-	for _, step := range []struct {
-		name string
+	for _, s := range selected(r.T) {
+		if r.T.Run(s.name, func(t *testing.T) { r.step(t, s) }) {
+			continue
+		}
 
-		// keepsEndpoint requires the endpoint to stay available.
-		keepsEndpoint bool
-		do            func(*run)
-	}{
-		{"create 3 + 1", false, (*run).create},
-		{"patch", true, (*run).patch},
-		{"harmful patch", true, (*run).harmfulPatch},
-		{"try mode", true, (*run).tryMode},
-		{"Kubernetes upgrade", true, (*run).upgradeKubernetes},
-		{"control-plane replacement", false, (*run).replaceControlPlane},
-		{"scale down", true, (*run).scaleDown},
-		{"snapshot and restore", false, (*run).restore},
-		{"Talos upgrade", false, (*run).upgradeTalos},
-		{"reset", false, (*run).reset},
-	} {
-		if !r.T.Run(step.name, func(t *testing.T) { r.step(t, step.keepsEndpoint, step.do) }) {
+		if s.name == createStep {
 			r.T.FailNow()
 		}
+
+		r.settle()
 	}
 }

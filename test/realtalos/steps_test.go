@@ -3,11 +3,12 @@
 package realtalos_test
 
 import (
+	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
@@ -23,6 +25,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
@@ -34,58 +37,100 @@ const (
 	cluster      = scenario.Cluster
 	controlPlane = cluster + "-control-plane"
 
-	maxOutage = 5 * time.Second
-
 	missingFile = "/var/authz/kubeconfig"
 	authorizer  = `name: policy, type: Webhook, webhook: {timeout: 3s, subjectAccessReviewVersion: v1, failurePolicy: NoOpinion,
 matchConditionSubjectAccessReviewVersion: v1, connectionInfo: {type: KubeConfigFile, kubeConfigFile: ` + missingFile + `}}`
 )
 
-// run is one pass through the steps.
+// run holds the state of one pass through the test steps.
 type run struct {
 	*site.Site
 
 	addresses    []string
 	vip, toTalos string
 	timeout      time.Duration
+	simulated    bool
 
-	// A container cannot be reset, so each control-plane Machine that replaces one uses up a spare.
+	// observation is how long a state must last to count as stable. watch is longer than Ichor monitors a finished rollout.
+	observation, watch time.Duration
+
+	// inContainers is true if the nodes are containers. Those cannot be reset, so each replaced control-plane Machine uses up a spare host.
 	inContainers bool
 	spares       int
 
 	controlPlanes int
+
+	// machine is an additional host with two disks, or nil. readyTimeout must cover its reboot.
+	machine      *machine
+	readyTimeout time.Duration
 }
 
 // step runs one step as a subtest while it probes the endpoint.
-func (r *run) step(t *testing.T, keepsEndpoint bool, do func(*run)) {
+func (r *run) step(t *testing.T, s step) {
 	whole := r.Site
-	defer func() { r.Site = whole }()
+	t.Cleanup(func() { r.Site = whole })
 
 	r.Site = &site.Site{Scenario: whole.For(t), T: t}
 	r.SetDefaultEventuallyTimeout(r.timeout)
 	r.SetDefaultEventuallyPollingInterval(time.Second)
 
+	defer r.logPlans()()
+
 	// The cluster has no endpoint before the first step.
-	if config, err := stage.KubernetesConfig(r.Ctx, r.Client, r.Key(cluster)); err == nil {
-		stop := probeEndpoint(r.Ctx, config)
+	if s.name == createStep {
+		s.do(r)
 
-		defer func() {
-			outage := stop()
-			t.Logf("Longest outage of the endpoint: %v", outage.Round(time.Second))
-
-			if keepsEndpoint && outage > maxOutage {
-				t.Errorf("the endpoint may be unavailable for at most %v", maxOutage)
-			}
-		}()
+		return
 	}
 
-	do(r)
+	config, err := stage.KubernetesConfig(r.Ctx, r.Client, r.Key(cluster))
+	r.Expect(err).NotTo(HaveOccurred(), "the endpoint cannot be probed")
+
+	started, stop := time.Now(), probeEndpoint(r.Ctx, config)
+
+	defer func() {
+		outage, err := stop()
+		t.Logf("Duration: %v. Longest outage of the endpoint: %v", since(started), outage.Round(time.Second))
+
+		if err != nil {
+			t.Error(err)
+		} else if outage > s.maxOutage {
+			t.Errorf("the endpoint may be unavailable for at most %v", s.maxOutage)
+		}
+	}()
+
+	s.do(r)
+}
+
+// logPlans logs each change of the summary of node operations, until the returned function is called.
+func (r *run) logPlans() (stop func()) {
+	var (
+		logger sync.WaitGroup
+		last   string
+	)
+
+	ctx, cancel := context.WithCancel(r.Ctx)
+	started := time.Now()
+
+	logger.Go(func() {
+		wait.UntilWithContext(ctx, func(ctx context.Context) {
+			if summary, err := disruption.ReadSummary(ctx, r.Client, r.cluster()); err == nil && summary.Message != last {
+				last = summary.Message
+				r.T.Logf("%v %s: %s", since(started), summary.Reason, summary.Message)
+			}
+		}, time.Second)
+	})
+
+	return func() {
+		cancel()
+		logger.Wait()
+	}
 }
 
 func (r *run) init(controlPlanes []string, flags ...string) string {
 	flags = append(flags, "--control-plane", strings.Join(controlPlanes, ","), "--vip", r.vip, "--kubernetes-version", *fromKubernetes)
 
-	// init rejects a choice for a host that it was not given.
+	// `clusterctl ichor init` rejects a flag for a host that it was not given.
 	for each := range strings.FieldsSeq(*initFlags) {
 		_, choice, _ := strings.Cut(each, "=")
 		address, _, isChoice := strings.Cut(choice, "=")
@@ -108,12 +153,7 @@ func (r *run) create() {
 	r.settle()
 
 	for i, address := range r.addresses[4:] {
-		file := filepath.Join(r.init([]string{address}), "host-c-cp-1.yaml")
-
-		content, err := os.ReadFile(file)
-		r.Expect(err).NotTo(HaveOccurred())
-		r.Expect(os.WriteFile(file, []byte(strings.ReplaceAll(string(content), "c-cp-1", fmt.Sprint("c-spare-", i+1))), 0o600)).To(Succeed())
-		r.Kubectl("apply", "-f", file)
+		r.applyReplacing(filepath.Join(r.init([]string{address}), "host-c-cp-1.yaml"), "c-cp-1", fmt.Sprint("c-spare-", i+1))
 	}
 }
 
@@ -123,13 +163,17 @@ func (r *run) settle() {
 	r.UpToDate(r.controlPlanes + 1)
 }
 
-// apply creates a patch with the document for the cluster's config contract.
-func (r *run) apply(name string, role bootstrapv1.MachineRole, before114, since114 string) {
+func (r *run) before114() bool {
 	config := &bootstrapv1.TalosClusterConfig{}
 	r.Expect(r.Client.Get(r.Ctx, r.Key(cluster), config)).To(Succeed())
 
+	return config.Spec.Talos.ConfigContract < "v1.14"
+}
+
+// apply creates a patch with the document for the cluster's config contract.
+func (r *run) apply(name string, role bootstrapv1.MachineRole, before114, since114 string) {
 	text := since114
-	if config.Spec.Talos.ConfigContract < "v1.14" {
+	if r.before114() {
 		text = before114
 	}
 
@@ -138,13 +182,13 @@ func (r *run) apply(name string, role bootstrapv1.MachineRole, before114, since1
 	r.Expect(yaml.UnmarshalStrict([]byte(text), &document)).To(Succeed())
 	r.Create(builder.Patch(cluster, name, document).Role(role).With(func(patch *bootstrapv1.TalosConfigPatch) {
 		// Ichor's own checks would otherwise reject the harmful patch before any node sees it.
-		patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: "component-config"}
+		patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: "component-config,firewall"}
 	}))
 }
 
 // isUndone waits until a patch has failed, and then deletes it.
 func (r *run) isUndone(name string, parts ...string) {
-	r.Says(&controlplanev1.TalosControlPlane{}, controlPlane, controlplanev1.NodeOperationsCondition, metav1.ConditionFalse, append(parts, "undid the change")...)
+	r.AwaitCondition(&controlplanev1.TalosControlPlane{}, controlPlane, controlplanev1.NodeOperationsCondition, metav1.ConditionFalse, append(parts, "undid the change")...)
 	r.Delete(&bootstrapv1.TalosConfigPatch{}, name)
 	r.settle()
 }
@@ -177,7 +221,7 @@ func (r *run) harmfulPatch() {
 	r.isUndone("harmful", missingFile)
 }
 
-// tryMode cuts the worker off from Ichor, so that only Talos itself can undo the change.
+// tryMode applies a change that cuts the worker off from Ichor, so that only Talos' try mode can undo it.
 func (r *run) tryMode() {
 	const firewall = `{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}}`
 
@@ -212,7 +256,7 @@ func (r *run) replaceControlPlane() {
 	r.settle()
 }
 
-// scaleDown lets the restore finish with one spare.
+// scaleDown shrinks the control plane, so that the restore needs only one spare host.
 func (r *run) scaleDown() {
 	if !r.inContainers {
 		r.T.Skip("only containers need a smaller control plane for the restore")
@@ -227,7 +271,7 @@ func (r *run) scaleDown() {
 func (r *run) restore() {
 	r.useSpare()
 
-	// On the simulator, these are watched. A restore discards etcd, and all control-plane nodes with it.
+	// Pause the invariants that are checked on the simulator: a restore discards etcd, and all control-plane nodes with it.
 	for _, invariant := range []invariants.Invariant{invariants.Quorum, invariants.Disturbances, invariants.Bootstrap} {
 		r.Watch.Pause(invariant)
 	}

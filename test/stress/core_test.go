@@ -19,26 +19,26 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// handedOver is the state of a data Secret at the moment when its name was set on the Machine: what a machine boots from.
+// handedOver is a data Secret's state when its name was set on the Machine, which is what the machine boots from.
 type handedOver struct {
 	secret types.UID
 	config [sha256.Size]byte
 }
 
-// coreStandIn plays the part of Cluster API's core manager that the bootstrap contract is about: it sets the name of the data Secret on
-// the Machine when the TalosConfig says that the Secret is there.
-type coreStandIn struct {
+// fakeCore fakes the core manager's side of the bootstrap contract: it sets the Machine's data Secret name once the TalosConfig reports
+// the Secret.
+type fakeCore struct {
 	client client.Client
 
 	mu   sync.Mutex
 	seen map[types.UID]handedOver // by Machine
 }
 
-func newCoreStandIn(c client.Client) *coreStandIn {
-	return &coreStandIn{client: c, seen: map[types.UID]handedOver{}}
+func newFakeCore(c client.Client) *fakeCore {
+	return &fakeCore{client: c, seen: map[types.UID]handedOver{}}
 }
 
-func (c *coreStandIn) run(ctx context.Context, over <-chan struct{}) error {
+func (c *fakeCore) run(ctx context.Context, over <-chan struct{}) error {
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
 
@@ -57,8 +57,8 @@ func (c *coreStandIn) run(ctx context.Context, over <-chan struct{}) error {
 	}
 }
 
-// handOver looks at all Machines once.
-func (c *coreStandIn) handOver(ctx context.Context) error {
+// handOver sets the data Secret name on every Machine whose TalosConfig reports one.
+func (c *fakeCore) handOver(ctx context.Context) error {
 	list := &clusterv1.MachineList{}
 	if err := c.client.List(ctx, list, client.InNamespace(namespace)); err != nil {
 		return err
@@ -70,7 +70,7 @@ func (c *coreStandIn) handOver(ctx context.Context) error {
 			continue
 		}
 
-		// What is deleted in the meantime is none of the stand-in's business.
+		// Ignore objects that were deleted in the meantime.
 		if err := c.handOverTo(ctx, machine); err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
 			return fmt.Errorf("machine %s: %w", machine.Name, err)
 		}
@@ -79,7 +79,7 @@ func (c *coreStandIn) handOver(ctx context.Context) error {
 	return nil
 }
 
-func (c *coreStandIn) handOverTo(ctx context.Context, machine *clusterv1.Machine) error {
+func (c *fakeCore) handOverTo(ctx context.Context, machine *clusterv1.Machine) error {
 	config := &bootstrapv1.TalosConfig{}
 	if err := c.client.Get(ctx, client.ObjectKeyFromObject(machine), config); err != nil {
 		return err
@@ -93,7 +93,7 @@ func (c *coreStandIn) handOverTo(ctx context.Context, machine *clusterv1.Machine
 		return nil
 	}
 
-	// A TalosConfig that says so has a Secret, whatever happens to the managers.
+	// A TalosConfig that reports a Secret must have one, whatever happens to the managers.
 	secret := &corev1.Secret{}
 	if err := c.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: config.Status.DataSecretName}, secret); err != nil {
 		return err
@@ -114,7 +114,7 @@ func (c *coreStandIn) handOverTo(ctx context.Context, machine *clusterv1.Machine
 	return nil
 }
 
-func (c *coreStandIn) handedOver(machine *clusterv1.Machine) (handedOver, bool) {
+func (c *fakeCore) handedOver(machine *clusterv1.Machine) (handedOver, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 

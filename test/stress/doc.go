@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package stress has the test of two managers that work at once, without leader election, while they are killed at random and machines
-// come and go.
+// Package stress tests two concurrent managers without leader election, which are killed at random while machines are created and deleted.
 package stress

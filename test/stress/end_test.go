@@ -24,14 +24,14 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
-// endState is what must be true when all is quiet.
+// endState verifies the Machines and Secrets once all activity has stopped.
 type endState struct {
 	world   *scale.World
-	core    *coreStandIn
+	core    *fakeCore
 	history *history
 }
 
-// objects of the namespace, by name.
+// objects holds the namespace's objects, by name.
 type objects struct {
 	machines map[string]*clusterv1.Machine
 	configs  map[string]*bootstrapv1.TalosConfig
@@ -63,7 +63,7 @@ func (e *endState) read(ctx context.Context) (objects, error) {
 	return read, nil
 }
 
-// ofCluster says whether a Secret is one of a cluster's own.
+// ofCluster reports whether a Secret is cluster-wide.
 func ofCluster(name string) bool {
 	for i := range clusters {
 		if slices.Contains(clusterSecrets(fmt.Sprintf("c%d", i)), name) {
@@ -78,7 +78,7 @@ func clusterSecrets(cluster string) []string {
 	return append(secrets.AuthorityNames(cluster), secrets.BundleName(cluster), secrets.TalosconfigName(cluster))
 }
 
-// reached says what is still missing: a Machine without data, something of a Machine that is gone.
+// reached returns an error that names what is still pending: a Machine without data, or leftovers of a deleted Machine.
 func (e *endState) reached(ctx context.Context) error {
 	if err := e.core.handOver(ctx); err != nil {
 		return err
@@ -115,7 +115,7 @@ func (e *endState) reached(ctx context.Context) error {
 	return nil
 }
 
-// check proves the end state, and returns how many Machines there are.
+// check verifies the end state and returns the number of Machines.
 func (e *endState) check(ctx context.Context) (int, error) {
 	now, err := e.read(ctx)
 	if err != nil {
@@ -150,7 +150,7 @@ func (e *endState) check(ctx context.Context) (int, error) {
 	return len(now.machines), errors.Join(faults...)
 }
 
-// checkCluster returns the cluster's bundle, if everything that is made of it fits.
+// checkCluster verifies that a cluster's CA and talosconfig Secrets match its secrets bundle, and returns the bundle.
 func checkCluster(now objects, cluster string) (*secrets.Bundle, error) {
 	for _, name := range clusterSecrets(cluster) {
 		if now.secrets[name] == nil {
@@ -181,7 +181,7 @@ func checkCluster(now objects, cluster string) (*secrets.Bundle, error) {
 	return bundle, nil
 }
 
-// checkMachine says so when the Machine's data Secret is not the one that was handed over, or does not fit the cluster's bundle.
+// checkMachine returns an error if a data Secret changed after it was set on its Machine, or does not match the cluster's secrets bundle.
 func (e *endState) checkMachine(now objects, machine *clusterv1.Machine, bundle *secrets.Bundle) error {
 	secret := now.secrets[machine.Name]
 
@@ -189,7 +189,7 @@ func (e *endState) checkMachine(now objects, machine *clusterv1.Machine, bundle 
 	case secret == nil || bundle == nil:
 		return fmt.Errorf("machine %s has no data Secret, or its cluster no bundle", machine.Name)
 	case !ok:
-		return fmt.Errorf("machine %s: the name of its data Secret was set by somebody else", machine.Name)
+		return fmt.Errorf("machine %s: the name of its data Secret was set by another client", machine.Name)
 	case first != handedOver{secret.UID, sha256.Sum256(secret.Data["value"])}:
 		return fmt.Errorf("machine %s: secret %s is not what it was when the Machine got its name", machine.Name, secret.Name)
 	}
@@ -213,7 +213,7 @@ func checkOwner(secret *corev1.Secret, config types.UID) error {
 	return nil
 }
 
-// checkConfig loads the config as a node does, and looks for everything by which a node and its cluster know each other.
+// checkConfig loads the config as a node does, and checks for every secret that a node shares with its cluster.
 func checkConfig(config []byte, bundle *secrets.Bundle) error {
 	if _, err := configloader.NewFromBytes(config); err != nil {
 		return err
@@ -237,8 +237,7 @@ func checkConfig(config []byte, bundle *secrets.Bundle) error {
 	return nil
 }
 
-// holds says whether the config has the value in it: as it is, encoded as older documents have certificates, or with the lines indented as
-// newer ones have them.
+// holds reports whether the config contains the value: verbatim, base64-encoded as in older documents, or indented as in newer ones.
 func holds(config, value []byte) bool {
 	if bytes.Contains(config, []byte(base64.StdEncoding.EncodeToString(value))) {
 		return true

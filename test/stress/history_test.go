@@ -18,17 +18,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// history is every content that every Secret of the namespace has ever had, as the API server has told it.
+// history records every version of every Secret in the namespace, from a watch.
 type history struct {
 	mu     sync.Mutex
 	fault  error
 	byName map[string]map[types.UID]map[[sha256.Size]byte]bool
 
-	// owned are the Secrets that each TalosConfig has ever had, by the UIDs of both.
+	// owned holds the UIDs of the Secrets that each TalosConfig has ever had, by its UID.
 	owned map[types.UID]map[types.UID]bool
 }
 
-// recordSecrets begins before there is any Secret, and goes on until ctx is done.
+// recordSecrets must start before any Secret exists. It runs until ctx is done.
 func recordSecrets(ctx context.Context, c client.WithWatch) (*history, error) {
 	events, err := c.Watch(ctx, &corev1.SecretList{}, client.InNamespace(namespace))
 	if err != nil {
@@ -89,7 +89,7 @@ func (h *history) fail(err error) {
 	h.fault = errors.Join(h.fault, err)
 }
 
-// content is the hash of all that the Secret holds.
+// content returns a hash of the Secret's data.
 func content(secret *corev1.Secret) [sha256.Size]byte {
 	hash := sha256.New()
 
@@ -100,7 +100,7 @@ func content(secret *corev1.Secret) [sha256.Size]byte {
 	return [sha256.Size]byte(hash.Sum(nil))
 }
 
-// versions is how many different contents there were.
+// versions returns the number of distinct Secret contents that were recorded.
 func (h *history) versions() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -116,8 +116,8 @@ func (h *history) versions() int {
 	return n
 }
 
-// check says so when a Secret has ever changed, when one of those that are named was ever made twice, or when a TalosConfig that is there
-// ever had two. (One that goes may lose its Secret before a manager has seen it go.)
+// check reports a Secret that ever changed, a named Secret that was created twice, or an existing TalosConfig that ever had two. A deleted
+// TalosConfig may lose its Secret before a manager sees the deletion.
 func (h *history) check(once func(name string) bool, there map[types.UID]bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -126,7 +126,7 @@ func (h *history) check(once func(name string) bool, there map[types.UID]bool) e
 
 	for name, secrets := range h.byName {
 		if once(name) && len(secrets) > 1 {
-			faults = append(faults, fmt.Errorf("secret %s was made %d times", name, len(secrets)))
+			faults = append(faults, fmt.Errorf("secret %s was created %d times", name, len(secrets)))
 		}
 
 		for uid, contents := range secrets {

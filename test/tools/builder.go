@@ -22,16 +22,18 @@ const CacheEnv = "ICHOR_TEST_TOOLS"
 // modulePath identifies the repository's root among the directories above the working directory.
 const modulePath = "github.com/maesh-dev/ichor"
 
-// A Builder makes tools and keeps them in a cache. Several builders, in one process or in many, may share a cache.
+// A Builder builds tools and caches them. Builders in any number of processes may share a cache.
 type Builder struct {
 	// Sources is the directory that holds the nested modules.
 	Sources string
 
-	// Cache is the directory for what was built.
+	// Cache is the directory for built tools.
 	Cache string
 
-	// Progress receives a line when a build starts, now and then while it runs, and when it ends. Nothing is written
-	// for a tool that is there already.
+	// Platform, such as darwin_arm64, selects static and reproducible binaries for a release. Empty builds for this computer.
+	Platform string
+
+	// Progress receives a line when a build starts, periodically while it runs, and when it ends. Cached tools produce no output.
 	Progress io.Writer
 }
 
@@ -57,8 +59,8 @@ func NewBuilder(progress io.Writer) (*Builder, error) {
 	return &Builder{Sources: filepath.Join(root, "test", "tools"), Cache: cache, Progress: progress}, nil
 }
 
-// Path returns the absolute path of the named tool, which is one of this package's constants, and builds it when it is
-// not there. Progress goes to the standard error output. The error tells what could not be built and why.
+// Path returns the absolute path of the named tool, which is one of this package's constants, and builds it if it is not cached. Progress
+// goes to stderr. An error names the tool and the cause.
 func Path(ctx context.Context, name string) (string, error) {
 	b, err := NewBuilder(os.Stderr)
 	if err != nil {
@@ -84,7 +86,7 @@ func Version(name string) (string, error) {
 	return id.version, nil
 }
 
-// Names lists every tool, in the order in which they are best built.
+// Names lists every tool in the preferred build order.
 func Names() []string {
 	names := make([]string, 0, len(catalog))
 	for _, t := range catalog {
@@ -93,7 +95,7 @@ func Names() []string {
 	return names
 }
 
-// Path is like the function Path.
+// Path returns the absolute path of the named tool, and builds it if it is not cached.
 func (b *Builder) Path(ctx context.Context, name string) (string, error) {
 	i := slices.IndexFunc(catalog, func(t tool) bool { return t.name == name })
 	if i < 0 {
@@ -108,7 +110,7 @@ func (b *Builder) Path(ctx context.Context, name string) (string, error) {
 	if isFile(path) {
 		return path, nil
 	}
-	if installed := findInstalled(ctx, t, id.version); installed != "" {
+	if installed := findInstalled(ctx, t, id.version); installed != "" && b.Platform == "" {
 		return installed, nil
 	}
 	if err := b.build(ctx, t, id, path); err != nil {
@@ -117,11 +119,12 @@ func (b *Builder) Path(ctx context.Context, name string) (string, error) {
 	return path, nil
 }
 
-// build makes one tool under a lock, so that two processes that want it at the same time build it once.
+// build builds one tool under a lock, so that concurrent processes build it only once.
 func (b *Builder) build(ctx context.Context, t tool, id identity, path string) error {
-	needs := map[string]string{}
+	needs, native := map[string]string{}, *b
+	native.Platform = ""
 	for _, name := range t.needs {
-		p, err := b.Path(ctx, name)
+		p, err := native.Path(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -155,7 +158,7 @@ func (b *Builder) build(ctx context.Context, t tool, id identity, path string) e
 	}
 
 	j := job{
-		ctx: ctx, tool: t, identity: id, needs: needs,
+		ctx: ctx, tool: t, identity: id, needs: needs, platform: b.Platform,
 		moduleDir: filepath.Join(b.Sources, t.module),
 		output:    filepath.Join(temporary, t.name),
 	}
@@ -173,8 +176,7 @@ func (b *Builder) build(ctx context.Context, t tool, id identity, path string) e
 	return nil
 }
 
-// removeLeftovers deletes what builds of the same tool left that were killed. The caller holds the tool's lock, so none
-// of them is running.
+// removeLeftovers deletes the files of killed builds of the same tool. The caller holds the tool's lock, so no build is running.
 func (b *Builder) removeLeftovers(t tool) error {
 	leftovers, err := filepath.Glob(filepath.Join(b.Cache, leftoverPrefix(t)+"*"))
 	if err != nil {
@@ -192,7 +194,7 @@ func leftoverPrefix(t tool) string {
 	return "." + t.name + ".partial-"
 }
 
-// progressInterval is long enough not to fill a CI log and short enough to show that a build of minutes goes on.
+// progressInterval is long enough not to fill a CI log, and short enough to show that a long build is still running.
 const progressInterval = 15 * time.Second
 
 func (b *Builder) showProgress(t tool, id identity, start time.Time) (stop func()) {
@@ -229,8 +231,7 @@ func isFile(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// RepositoryRoot walks up from the working directory. The path of this source file would not do, since a build with
-// -trimpath does not know it.
+// RepositoryRoot finds the repository's root above the working directory. This source file's path is unknown in a build with -trimpath.
 func RepositoryRoot() (string, error) {
 	start, err := os.Getwd()
 	if err != nil {

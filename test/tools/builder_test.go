@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// fakeCatalog replaces the catalog by one small program, which builds in a moment and without a network: its module
-// requires none but itself, which gives the tool a version.
+// fakeCatalog replaces the catalog with one small program that builds quickly and offline. Its module requires only itself, which gives the
+// tool a version.
 func fakeCatalog(t *testing.T) *Builder {
 	t.Helper()
 	sources := t.TempDir()
@@ -29,7 +29,7 @@ func fakeCatalog(t *testing.T) *Builder {
 	return &Builder{Sources: sources, Cache: filepath.Join(t.TempDir(), "cache"), Progress: &bytes.Buffer{}}
 }
 
-func TestBuildOnceAndKeep(t *testing.T) {
+func TestToolIsBuiltOnceAndCached(t *testing.T) {
 	b := fakeCatalog(t)
 	path := mustPath(t, b, "small")
 	if output := run(t, path); output != "v1.2.3" {
@@ -41,8 +41,8 @@ func TestBuildOnceAndKeep(t *testing.T) {
 	if again := mustPath(t, b, "small"); again != path || modified(t, again) != first {
 		t.Errorf("the second call built %s again", again)
 	}
-	if said := b.Progress.(*bytes.Buffer).String(); said != "" {
-		t.Errorf("a call that builds nothing says %q, want nothing", said)
+	if progress := b.Progress.(*bytes.Buffer).String(); progress != "" {
+		t.Errorf("a call that builds nothing prints %q, want nothing", progress)
 	}
 
 	write(t, filepath.Join(b.Sources, "small", "main.go"), "package main\n\nfunc main() { print(\"changed\") }\n")
@@ -84,12 +84,12 @@ func TestConcurrentBuildsShareOneResult(t *testing.T) {
 	}
 }
 
-func TestFailedBuildLeavesNothing(t *testing.T) {
+func TestFailedBuildLeavesNoFilesInTheCache(t *testing.T) {
 	b := fakeCatalog(t)
 	write(t, filepath.Join(b.Sources, "small", "main.go"), "package main\n\nfunc main() { missing() }\n")
 	_, err := b.Path(t.Context(), "small")
 	if err == nil || !strings.Contains(err.Error(), "test tool small v1.2.3") || !strings.Contains(err.Error(), "undefined: missing") {
-		t.Errorf("error %v, want the tool and what the compiler said", err)
+		t.Errorf("error %v, want the tool and the compiler's output", err)
 	}
 	if left := entries(t, b.Cache); len(left) != 1 || left[0] != ".small.lock" {
 		t.Errorf("the cache holds %v, want the lock alone", left)
@@ -121,20 +121,20 @@ func TestWaitingForLockEndsWithContext(t *testing.T) {
 	if _, err := b.Path(ctx, "small"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v, want a deadline that passed", err)
 	}
-	if said := b.Progress.(*bytes.Buffer).String(); !strings.Contains(said, "waiting for another process that builds small") {
-		t.Errorf("progress %q does not tell what is waited for", said)
+	if progress := b.Progress.(*bytes.Buffer).String(); !strings.Contains(progress, "waiting for another process that builds small") {
+		t.Errorf("progress %q does not tell what is waited for", progress)
 	}
 }
 
-func TestUnknownTool(t *testing.T) {
+func TestUnknownToolErrorListsTheValidNames(t *testing.T) {
 	_, err := Path(t.Context(), "kube-scheduler")
 	if err == nil || !strings.Contains(err.Error(), `"kube-scheduler"`) || !strings.Contains(err.Error(), Etcd) {
-		t.Errorf("error %v, want the name and the names that can be asked for", err)
+		t.Errorf("error %v, want the name and the valid names", err)
 	}
 }
 
-// TestCatalog holds every row against its nested module, without building it.
-func TestCatalog(t *testing.T) {
+// The test compares the tool catalog with the go.mod files, and builds no tool.
+func TestCatalogMatchesTheNestedModules(t *testing.T) {
 	b, err := NewBuilder(nil)
 	if err != nil {
 		t.Fatal(err)

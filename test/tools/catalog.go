@@ -2,7 +2,7 @@
 
 package tools
 
-// Names of the files that can be asked for.
+// Names of the available tools.
 const (
 	KubeAPIServer         = "kube-apiserver"
 	KubeControllerManager = "kube-controller-manager"
@@ -15,14 +15,17 @@ const (
 	// CAPICoreFastRetry is the core manager, retrying connections to workload clusters every second instead of every 30.
 	CAPICoreFastRetry = "capi-core-manager-fast-retry"
 
+	// CAPICoreLoopback is the core manager that is installed for the up command. Its webhooks accept only local, authenticated clients.
+	CAPICoreLoopback = "capi-core-manager-loopback"
+
 	// Clusterctl is Cluster API's command line, for moves between management clusters.
 	Clusterctl = "clusterctl"
 
-	// CAPICoreComponents is not a program: it is the YAML that a Cluster API release ships as core-components.yaml,
-	// with definitions, roles and webhooks, made by kustomize from the sources of the same module as CAPICore.
+	// CAPICoreComponents is the core-components.yaml of a Cluster API release, with CRDs, roles and webhooks. kustomize builds it from the
+	// same module as CAPICore.
 	CAPICoreComponents = "core-components.yaml"
 
-	// CAPD is the manager of Cluster API's infrastructure provider for tests. Its in-memory backend makes Nodes without machines.
+	// CAPD is the manager of Cluster API's infrastructure provider for tests. Its in-memory backend creates Nodes without machines.
 	CAPD = "capd-manager"
 
 	// CAPDComponents is the YAML that a Cluster API release ships for CAPD.
@@ -34,7 +37,7 @@ const (
 	MachineryValidate113 = "machinery-validate-1.13"
 )
 
-// tool is one row of the catalog.
+// tool describes how to build one test tool.
 type tool struct {
 	name string
 
@@ -47,17 +50,17 @@ type tool struct {
 	// versionOf is the module in the nested go.mod whose version is the tool's version.
 	versionOf string
 
-	// mainPackage is what is built. Empty for a file that is made by make.
+	// mainPackage is the package to build. It is empty for a file that make produces.
 	mainPackage string
 
-	// versionPackages hold the gitVersion family of variables. Programs from the Kubernetes world report them, and
-	// some compare them, so a build without them would behave unlike a release.
+	// versionPackages hold the gitVersion variables. Kubernetes components report and sometimes compare them, so a build without them would
+	// not behave like a release.
 	versionPackages []string
 
 	// make produces a file that is not a Go program.
 	make func(job) error
 
-	// needs are other rows that make uses.
+	// needs are the other tools that the make function uses.
 	needs []string
 }
 
@@ -68,7 +71,7 @@ func (t tool) goModFile() string {
 	return "go.mod"
 }
 
-// catalog is in the order in which a build of everything proceeds: quick things that are needed everywhere first.
+// catalog lists the tools in build order: quick and widely needed ones first.
 var catalog = []tool{
 	{
 		name: Etcd, module: "etcd",
@@ -89,6 +92,12 @@ var catalog = []tool{
 		versionOf:       "sigs.k8s.io/cluster-api",
 		versionPackages: []string{"sigs.k8s.io/cluster-api/version"},
 		make:            buildFastRetry,
+	},
+	{
+		name: CAPICoreLoopback, module: "capi",
+		versionOf:       "sigs.k8s.io/cluster-api",
+		versionPackages: []string{"sigs.k8s.io/cluster-api/version"},
+		make:            buildLoopback,
 	},
 	{
 		name: Clusterctl, module: "capi",

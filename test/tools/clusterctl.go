@@ -7,8 +7,8 @@ import (
 	"os/exec"
 )
 
-// ClusterctlCommand is a run of clusterctl that has nothing of the user's own: no variables, no configuration, which would be below the
-// directory home, and no search for a newer clusterctl. Errors are those of Path.
+// ClusterctlCommand returns a clusterctl command that is isolated from the user's environment and configuration, with home as its home
+// directory and no version check. Errors are those of Path.
 func ClusterctlCommand(ctx context.Context, home string, arguments ...string) (*exec.Cmd, error) {
 	program, err := Path(ctx, Clusterctl)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// identity is what decides the content of a built file.
+// identity holds the inputs that determine a built file.
 type identity struct {
 	name    string
 	version string
@@ -25,8 +25,7 @@ func (id identity) directory() string {
 	return fmt.Sprintf("%s-%s-%s", id.name, id.version, id.sum)
 }
 
-// identify reads the version from the nested module and sums up everything that the build depends on. The files of the
-// dependencies themselves need no look: go.sum pins them.
+// identify reads the version from the nested module and hashes all build inputs. It skips the dependencies' files, which go.sum pins.
 func (b *Builder) identify(t tool) (identity, error) {
 	dir := filepath.Join(b.Sources, t.module)
 	version, err := requiredVersion(filepath.Join(dir, t.goModFile()), t.versionOf)
@@ -35,7 +34,7 @@ func (b *Builder) identify(t tool) (identity, error) {
 	}
 
 	h := sha256.New()
-	fmt.Fprintln(h, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	fmt.Fprintln(h, runtime.Version(), runtime.GOOS, runtime.GOARCH+b.Platform)
 	fmt.Fprintln(h, t.name, t.goModFile(), t.mainPackage)
 	fmt.Fprintln(h, goBuildEnvironment, buildFlags(t, version))
 	if err := hashDirectory(h, dir); err != nil {
@@ -75,8 +74,8 @@ func hashDirectory(h hash.Hash, dir string) error {
 	return nil
 }
 
-// requiredVersion finds the version of a module in a go.mod file. A pattern does for files that this repository writes
-// itself, and keeps the package free of dependencies.
+// requiredVersion finds a module's version in a go.mod file. A regular expression is enough for this repository's own files, and avoids a
+// dependency.
 func requiredVersion(goMod, module string) (string, error) {
 	content, err := os.ReadFile(goMod)
 	if err != nil {

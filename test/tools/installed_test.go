@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestFindInstalled(t *testing.T) {
+func TestInstalledToolOfThePinnedVersionIsUsed(t *testing.T) {
 	etcd, err := Path(t.Context(), Etcd)
 	if err != nil {
 		t.Fatal(err)

@@ -13,17 +13,18 @@ import (
 	"time"
 )
 
-// job is one build that runs.
+// job is one running build.
 type job struct {
 	ctx       context.Context //nolint:containedctx // A job lives for one call and is passed to the catalog's functions.
 	tool      tool
 	identity  identity
 	needs     map[string]string
+	platform  string
 	moduleDir string
 	output    string
 }
 
-// goBuildEnvironment replaces the caller's settings that would change what is built, or whether it can be.
+// goBuildEnvironment overrides the caller's settings that could change or break the build.
 var goBuildEnvironment = []string{"GOFLAGS=", "GOWORK=off", "GO111MODULE=on", "GOOS=", "GOARCH=", "GOEXPERIMENT="}
 
 func (j job) run() error {
@@ -60,7 +61,7 @@ func majorMinor(version string) (major, minor string) {
 	return parts[0], parts[1]
 }
 
-// kustomizeModule renders a kustomization that lies in a module's sources.
+// kustomizeModule renders a kustomization in a module's sources.
 func kustomizeModule(module, directory string) func(job) error {
 	return func(j job) error {
 		moduleDir, err := j.download(module)
@@ -85,12 +86,15 @@ func (j job) download(module string) (string, error) {
 	return strings.TrimSpace(string(dir)), err
 }
 
-// command runs a program in the nested module and returns its output. What it wrote to its error output is in the error.
+// command runs a program in the nested module and returns its stdout. An error includes stderr.
 func (j job) command(name string, args ...string) ([]byte, error) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(j.ctx, name, args...)
 	cmd.Dir = j.moduleDir
 	cmd.Env = append(os.Environ(), goBuildEnvironment...)
+	if system, architecture, cross := strings.Cut(j.platform, "_"); cross {
+		cmd.Env = append(cmd.Env, "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0", "GOFLAGS=-trimpath")
+	}
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	// An interrupted go command ends its compilers; a killed one would leave them running.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }

@@ -10,7 +10,7 @@ import (
 	"fmt"
 )
 
-// lockFile has no counterpart here: the test world runs on Unix systems.
+// lockFile is not implemented: the test environment runs only on Unix.
 func lockFile(context.Context, string, func()) (func(), error) {
 	return nil, fmt.Errorf("test tools are built on Unix systems only: %w", errors.ErrUnsupported)
 }

@@ -21,7 +21,7 @@ func lockFile(ctx context.Context, path string, waiting func()) (unlock func(), 
 	}
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
-	for told := false; ; {
+	for reported := false; ; {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err == nil {
 			return func() { _ = f.Close() }, nil
@@ -30,9 +30,9 @@ func lockFile(ctx context.Context, path string, waiting func()) (unlock func(), 
 			_ = f.Close()
 			return nil, &os.PathError{Op: "lock", Path: path, Err: err}
 		}
-		if !told {
+		if !reported {
 			waiting()
-			told = true
+			reported = true
 		}
 		select {
 		case <-ctx.Done():

@@ -53,7 +53,7 @@ func entries(t *testing.T, dir string) []string {
 	return names
 }
 
-// lockedBuffer takes lines from several goroutines.
+// lockedBuffer is a buffer that is safe for concurrent writes.
 type lockedBuffer struct {
 	mu     sync.Mutex
 	buffer bytes.Buffer

@@ -7,122 +7,127 @@ package upgrade_test
 
 import (
 	"bytes"
-	"context"
-	"crypto/sha256"
 	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/cosi-project/runtime/pkg/safe"
 	. "github.com/onsi/gomega"
-	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
-	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 	"github.com/maesh-dev/ichor/test/framework/harness"
-	"github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-var from = flag.String("from", "0cd6985", "Git revision of Ichor to upgrade from")
+var from = flag.String("from", "0cd6985,be2f60d,8162c0b", "Comma-separated Git revisions of Ichor to upgrade from")
 
-var clusterKey = client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "c"}
+const newerTalos = "v1.14.2"
 
-func TestUpgradeLeavesNodesAlone(t *testing.T) {
+func TestUpgradeLeavesNodesAloneAndContinuesOperations(t *testing.T) {
 	ctrl.SetLogger(harness.NewLogger(io.Discard))
 
-	g, ctx := NewWithT(t), t.Context()
-	g.SetDefaultEventuallyTimeout(4 * time.Minute)
-	g.SetDefaultEventuallyPollingInterval(time.Second)
+	for revision := range strings.SplitSeq(*from, ",") {
+		t.Run(revision, func(t *testing.T) {
+			c := newCluster(t, checkout(t, revision))
 
-	w, err := clusterctl.Start(ctx, clusterctl.Options{EarlierCheckout: checkout(t), FastRetry: true})
-	g.Expect(err).NotTo(HaveOccurred())
-	t.Cleanup(func() {
-		if t.Failed() {
-			g.Expect(w.ShowLogs(t.Output())).To(Succeed())
-		}
+			// A release that has node operations activates them for each cluster that it creates.
+			if c.controlPlane(c).NodeOperationsEnabled() {
+				upgradeDuringAnOperation(c)
+			} else {
+				upgradeWithPendingChanges(c)
+			}
 
-		g.Expect(w.Stop()).To(Succeed())
-	})
-	g.Expect(w.InitVersion(ctx, clusterctl.EarlierVersion, "sim")).To(Succeed())
+			t.Log("Change the config of all nodes with the new release")
 
-	c, err := client.New(w.ManagementCluster.Config(), client.Options{Scheme: stage.NewScheme()})
-	g.Expect(err).NotTo(HaveOccurred())
+			before := c.nodes(c)
+			c.createPatch("after", "vm.swappiness")
+			c.awaitPatch("vm.swappiness")
 
-	c = client.NewNamespacedClient(c, clusterKey.Namespace)
-	for _, object := range builder.Objects(builder.Cluster("c").InMemory().ControlPlane(builder.ControlPlane("c", "cp", 3)), builder.Workers("c", "workers", 2)) {
-		g.Eventually(func() error { return c.Create(ctx, object) }).Should(Succeed())
+			for name, node := range c.nodes(c) {
+				c.Expect(node).To(And(HaveField("Machine", before[name].Machine), HaveField("BootID", before[name].BootID)), name)
+			}
+		})
 	}
+}
 
-	observe := func(g Gomega) map[types.UID]string { return nodeStates(ctx, g, c) }
-	g.Eventually(observe).Should(HaveLen(5))
-	before := observe(g)
+// upgradeWithPendingChanges upgrades from a release without node operations. That release accepts changes without acting on them, and
+// the new one must not act either until it is activated.
+func upgradeWithPendingChanges(c *cluster) {
+	before := c.nodes(c)
 
-	// The old release accepts these changes without acting on them. The new one must not act either until it is activated.
-	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "c"}}
-	g.Expect(c.Patch(ctx, config, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"talos":{"version":"v1.14.2"}}}`)))).To(Succeed())
-	g.Expect(c.Create(ctx, builder.Patch("c", "pending", builder.Sysctl("vm.max_map_count", "262144")).Objects()[0])).To(Succeed())
+	c.patch(&bootstrapv1.TalosClusterConfig{}, clusterName, `{"spec":{"talos":{"version":%q}}}`, newerTalos)
+	c.createPatch("pending", "vm.max_map_count")
+	c.upgradeIchor()
 
-	target := "ichor:" + clusterctl.Version
-	g.Expect(w.Run(ctx, "upgrade", "apply", "--bootstrap", target, "--control-plane", target, "--wait-providers")).Error().NotTo(HaveOccurred())
-
-	g.Eventually(func() (string, error) {
-		tcp := &controlplanev1.TalosControlPlane{}
-		err := c.Get(ctx, client.ObjectKey{Name: "cp"}, tcp)
-
-		return conditions.GetMessage(tcp, controlplanev1.NodeOperationsCondition), err
+	c.Eventually(func(g Gomega) string {
+		return conditions.GetMessage(c.controlPlane(g), controlplanev1.NodeOperationsCondition)
 	}).Should(ContainSubstring(controlplanev1.NodeOperationsAnnotation), "the new manager reports how to activate the pending upgrade")
-	g.Consistently(observe, 30*time.Second, 2*time.Second).Should(Equal(before))
+	c.Consistently(c.nodes, 30*time.Second, 2*time.Second).Should(Equal(before))
+
+	c.t.Log("Withdraw the Talos upgrade, and activate node operations")
+	c.patch(&bootstrapv1.TalosClusterConfig{}, clusterName, `{"spec":{"talos":{"version":%q}}}`, builder.TalosVersion)
+	c.Eventually(c.plan).Should(HaveField("Nodes", HaveEach(HaveField("Target.Version", builder.TalosVersion))))
+	c.annotate(&controlplanev1.TalosControlPlane{}, controlPlaneName, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+	c.awaitPatch("vm.max_map_count")
 }
 
-// nodeStates returns each Machine's boot ID and the revisions of its active config and its bootstrap data.
-func nodeStates(ctx context.Context, g Gomega, c client.Client) map[types.UID]string {
-	list := &clusterv1.MachineList{}
-	g.Expect(c.List(ctx, list)).To(Succeed())
+// upgradeDuringAnOperation upgrades from a release with node operations, which stay active throughout. The new release must not repeat
+// the operations that the old one finished, and must finish the one that it left running.
+func upgradeDuringAnOperation(c *cluster) {
+	workers := c.workers()
+	rebooted, upgrading := workers[0], workers[1]
 
-	states := map[types.UID]string{}
+	c.t.Log("Change the config of all nodes and reboot a worker with the old release")
+	c.createPatch("before", "vm.max_map_count")
+	c.awaitPatch("vm.max_map_count")
 
-	for _, m := range list.Items {
-		g.Expect(m.Status.GetTypedPhase()).To(Equal(clusterv1.MachinePhaseRunning), m.Name)
+	firstBoot := c.nodes(c)[rebooted.Name].BootID
+	c.annotate(rebooted, rebooted.Name, controlplanev1.RebootAnnotation, "once")
+	c.Eventually(c.nodes).Should(HaveKeyWithValue(rebooted.Name, HaveField("BootID", Not(Equal(firstBoot)))))
+	c.awaitIdle()
 
-		data := &corev1.Secret{}
-		g.Expect(c.Get(ctx, client.ObjectKey{Name: *m.Spec.Bootstrap.DataSecretName}, data)).To(Succeed())
+	c.t.Log("Upgrade Talos on the other worker, which stays unready after its reboot")
+	c.setNeverReady(upgrading, ":"+newerTalos)
+	c.patch(upgrading, upgrading.Name, `{"metadata":{"labels":{"pool":"newer"}}}`)
 
-		node, err := stage.Talos(ctx, c, clusterKey, scenario.Address(m))
-		g.Expect(err).NotTo(HaveOccurred())
+	config := &bootstrapv1.TalosClusterConfig{}
+	c.patch(config, clusterName, `{"spec":{"talos":{"pools":[{"name":"newer","machineSelector":{"matchLabels":{"pool":"newer"}},"version":%q}]}}}`, newerTalos)
 
-		boot, bootErr := safe.StateGet[*runtimeres.BootID](ctx, node.COSI, runtimeres.NewBootID().Metadata())
-		active, configErr := safe.StateGetByID[*configres.MachineConfig](ctx, node.COSI, configres.ActiveID)
-		g.Expect(errors.Join(bootErr, configErr, node.Close())).To(Succeed())
+	operation := func(g Gomega) nodeops.State { return c.operationState(g, upgrading.Name) }
+	c.Eventually(operation).Should(HaveField("Record.Step", nodeops.StepVerify))
 
-		config, err := active.Container().Bytes()
-		g.Expect(err).NotTo(HaveOccurred())
+	id := operation(c).Record.ID
+	holdsTheLease := HaveKeyWithValue(upgrading.Name, HaveField("Operation", id))
+	c.Expect(c.lease(c)).To(holdsTheLease)
 
-		states[m.UID] = fmt.Sprintf("%s: boot %s, config %x, data %s", m.Name, boot.TypedSpec().BootID, sha256.Sum256(config), data.ResourceVersion)
-	}
+	var before map[string]node
 
-	return states
+	c.Eventually(func(g Gomega) { before = c.nodes(g) }).Should(Succeed())
+	c.upgradeIchor()
+	c.Consistently(c.nodes, 30*time.Second, 2*time.Second).Should(Equal(before))
+	c.Expect(operation(c).Record).To(And(HaveField("ID", id), HaveField("Step", nodeops.StepVerify)))
+	c.Expect(c.lease(c)).To(holdsTheLease)
+
+	c.t.Log("Let the worker become ready")
+	c.setNeverReady(upgrading, "")
+	c.awaitIdle()
+	c.Expect(operation(c)).To(And(HaveField("History.Last", id), HaveField("History.Upgraded", Not(BeEmpty()))))
+	c.Expect(c.plan(c).Nodes).To(ContainElement(And(HaveField("Machine", upgrading.Name), HaveField("Current.Version", newerTalos))))
+	c.Expect(c.nodes(c)).To(Equal(before), "the new release finds nothing else to do")
 }
 
-// checkout exports the old revision. The path is stable so that the build cache applies.
-func checkout(t *testing.T) string {
+// checkout exports an old revision. The path is stable so that the build cache applies.
+func checkout(t *testing.T, revision string) string {
 	t.Helper()
 
 	g := NewWithT(t)
@@ -133,8 +138,8 @@ func checkout(t *testing.T) string {
 	g.Expect(errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755))).To(Succeed())
 	t.Cleanup(func() { g.Expect(os.RemoveAll(dir)).To(Succeed()) })
 
-	archive, err := exec.CommandContext(t.Context(), "git", "-C", root, "archive", *from).Output()
-	g.Expect(err).NotTo(HaveOccurred(), "revision %s is not in this clone: fetch the history or set -from", *from)
+	archive, err := exec.CommandContext(t.Context(), "git", "-C", root, "archive", revision).Output()
+	g.Expect(err).NotTo(HaveOccurred(), "revision %s is not in this clone: fetch the history or set -from", revision)
 
 	extract := exec.CommandContext(t.Context(), "tar", "-x", "-C", dir)
 	extract.Stdin = bytes.NewReader(archive)

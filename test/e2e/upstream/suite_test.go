@@ -46,7 +46,7 @@ var (
 	infrastructure string
 )
 
-func TestE2E(t *testing.T) {
+func TestClusterAPIUpstreamSpecsPass(t *testing.T) {
 	ctrl.SetLogger(GinkgoLogr)
 	RegisterFailHandler(Fail)
 	RunSpecs(t, "Ichor")

@@ -10,7 +10,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// Default versions.
+// The versions that builders use by default.
 const (
 	KubernetesVersion = "v1.36.1"
 	TalosVersion      = "v1.14.1"
@@ -22,7 +22,7 @@ type Builder interface {
 	Objects() []client.Object
 }
 
-// These adapts existing objects to the Builder interface.
+// These is a list of existing objects that implements Builder.
 type These []client.Object
 
 // Objects returns deep copies of the objects.
@@ -48,7 +48,7 @@ func Objects(builders ...Builder) []client.Object {
 	return all
 }
 
-// named is the metadata of an object that belongs to a Cluster.
+// named returns the metadata of an object that belongs to a Cluster.
 func named(name, cluster string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: cluster}}
 }

@@ -73,14 +73,14 @@ func (b *ClusterBuilder) ControlPlane(controlPlane Builder) *ClusterBuilder {
 	return b
 }
 
-// With changes the Cluster as built so far.
+// With applies a function to the Cluster that is being built.
 func (b *ClusterBuilder) With(change func(*clusterv1.Cluster)) *ClusterBuilder {
 	change(b.cluster)
 
 	return b
 }
 
-// Config changes the TalosClusterConfig as built so far.
+// Config applies a function to the TalosClusterConfig that is being built.
 func (b *ClusterBuilder) Config(change func(*bootstrapv1.TalosClusterConfigSpec)) *ClusterBuilder {
 	change(&b.config.Spec)
 

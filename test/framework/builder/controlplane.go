@@ -37,7 +37,7 @@ func (b *ControlPlaneBuilder) On(infrastructure Infrastructure) *ControlPlaneBui
 	return b
 }
 
-// With changes the TalosControlPlane as built so far.
+// With applies a function to the TalosControlPlane that is being built.
 func (b *ControlPlaneBuilder) With(change func(*controlplanev1.TalosControlPlane)) *ControlPlaneBuilder {
 	change(b.controlPlane)
 

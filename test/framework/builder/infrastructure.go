@@ -25,13 +25,13 @@ type Infrastructure interface {
 
 // Sim builds objects for the sim provider, which runs simulated Talos nodes. The zero value uses the provider's defaults.
 type Sim struct {
-	// Fidelity of a cluster's machines.
+	// Fidelity selects how much of a cluster's machines is real: etcd and the API server, or models of them.
 	Fidelity infrav1.Fidelity
 
-	// Endpoint of the cluster.
+	// Endpoint is the cluster's control-plane endpoint.
 	Endpoint infrav1.APIEndpoint
 
-	// FailureDomains of the cluster.
+	// FailureDomains are the cluster's failure domains.
 	FailureDomains []clusterv1.FailureDomain
 
 	// Hosts limits the number of the cluster's machines.
@@ -41,7 +41,7 @@ type Sim struct {
 	MachineSpec infrav1.SimMachineSpec
 }
 
-// Cluster is a SimCluster.
+// Cluster returns a SimCluster.
 func (s Sim) Cluster(name string) client.Object {
 	return &infrav1.SimCluster{
 		TypeMeta:   simKind("SimCluster"),
@@ -50,7 +50,7 @@ func (s Sim) Cluster(name string) client.Object {
 	}
 }
 
-// Machine is a SimMachine.
+// Machine returns a SimMachine.
 func (s Sim) Machine(name string) client.Object {
 	return &infrav1.SimMachine{TypeMeta: simKind("SimMachine"), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: s.MachineSpec}
 }
@@ -66,7 +66,7 @@ func (s Sim) Template(name string) client.Object {
 	}
 }
 
-// Pool is a SimMachinePool.
+// Pool returns a SimMachinePool.
 func (s Sim) Pool(name string) client.Object {
 	return &infrav1.SimMachinePool{
 		TypeMeta: simKind("SimMachinePool"), ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: infrav1.SimMachinePoolSpec{Machine: s.MachineSpec},
@@ -95,7 +95,7 @@ func capdObject(kind, name string, spec map[string]any) *unstructured.Unstructur
 	return object
 }
 
-// Cluster is a DevCluster.
+// Cluster returns a DevCluster.
 func (CAPD) Cluster(name string) client.Object {
 	cluster := capdObject("DevCluster", name, inMemory())
 	// CAPD panics if the annotations map is nil.
@@ -104,10 +104,10 @@ func (CAPD) Cluster(name string) client.Object {
 	return cluster
 }
 
-// Machine is a DevMachine.
+// Machine returns a DevMachine.
 func (CAPD) Machine(name string) client.Object { return capdObject("DevMachine", name, inMemory()) }
 
-// Template is a DevMachineTemplate.
+// Template returns a DevMachineTemplate.
 func (CAPD) Template(name string) client.Object {
 	return capdObject("DevMachineTemplate", name, map[string]any{"template": map[string]any{"spec": inMemory()}})
 }
@@ -118,7 +118,7 @@ type Hosts infrastructurev1.HostSelection
 // AnyHost selects every TalosHost of the namespace.
 func AnyHost() Hosts { return Hosts{HostSelector: &metav1.LabelSelector{}} }
 
-// Cluster returns nil.
+// Cluster returns nil, because the TalosHost provider has no cluster object.
 func (Hosts) Cluster(string) client.Object { return nil }
 
 // Machine returns a TalosHostMachine.

@@ -37,7 +37,7 @@ func Machine(cluster, name string) *MachineBuilder {
 	}
 }
 
-// ControlPlaneMachine is a control-plane machine of a Cluster without a control-plane provider.
+// ControlPlaneMachine returns a builder for a control-plane Machine of a Cluster without a control-plane provider.
 func ControlPlaneMachine(cluster, name string) *MachineBuilder {
 	return Machine(cluster, name).Label(clusterv1.MachineControlPlaneLabel, "")
 }
@@ -61,14 +61,14 @@ func (b *MachineBuilder) Label(key, value string) *MachineBuilder {
 	return b
 }
 
-// With changes the Machine as built so far.
+// With applies a function to the Machine that is being built.
 func (b *MachineBuilder) With(change func(*clusterv1.Machine)) *MachineBuilder {
 	change(b.machine)
 
 	return b
 }
 
-// Config changes the TalosConfig as built so far.
+// Config applies a function to the TalosConfig that is being built.
 func (b *MachineBuilder) Config(change func(*bootstrapv1.TalosConfigSpec)) *MachineBuilder {
 	change(&b.config.Spec)
 
@@ -105,7 +105,7 @@ type WorkersBuilder struct {
 	infrastructure Infrastructure
 }
 
-// Workers is a MachineDeployment of simulated machines.
+// Workers returns a builder for a MachineDeployment of simulated machines.
 func Workers(cluster, name string, replicas int32) *WorkersBuilder {
 	return &WorkersBuilder{
 		deployment: &clusterv1.MachineDeployment{
@@ -145,14 +145,14 @@ func (b *WorkersBuilder) Label(key, value string) *WorkersBuilder {
 	return b
 }
 
-// With changes the MachineDeployment as built so far.
+// With applies a function to the MachineDeployment that is being built.
 func (b *WorkersBuilder) With(change func(*clusterv1.MachineDeployment)) *WorkersBuilder {
 	change(b.deployment)
 
 	return b
 }
 
-// Config changes the spec of the TalosConfigs as built so far.
+// Config applies a function to the TalosConfig spec in the MachineDeployment's template.
 func (b *WorkersBuilder) Config(change func(*bootstrapv1.TalosConfigSpec)) *WorkersBuilder {
 	change(&b.template.Spec.Template.Spec)
 
@@ -181,7 +181,7 @@ type PoolBuilder struct {
 	infrastructure PoolInfrastructure
 }
 
-// Pool is a MachinePool of simulated machines.
+// Pool returns a builder for a MachinePool of simulated machines.
 func Pool(cluster, name string, replicas int32) *PoolBuilder {
 	return &PoolBuilder{
 		pool: &clusterv1.MachinePool{
@@ -225,7 +225,7 @@ func (b *PoolBuilder) Label(key, value string) *PoolBuilder {
 	return b
 }
 
-// Config changes the TalosConfig as built so far.
+// Config applies a function to the TalosConfig that is being built.
 func (b *PoolBuilder) Config(change func(*bootstrapv1.TalosConfigSpec)) *PoolBuilder {
 	change(&b.config.Spec)
 

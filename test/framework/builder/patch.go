@@ -48,7 +48,7 @@ func (b *PatchBuilder) Pool(key, value string) *PatchBuilder {
 	return b
 }
 
-// With changes the patch as built so far.
+// With applies a function to the patch that is being built.
 func (b *PatchBuilder) With(change func(*bootstrapv1.TalosConfigPatch)) *PatchBuilder {
 	change(b.patch)
 

@@ -25,26 +25,26 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// patience bounds every wait, on a machine that does other things too.
-const patience = 3 * time.Minute
+// waitTimeout is the timeout for every wait, generous enough for a busy host.
+const waitTimeout = 3 * time.Minute
 
 // subject is one of Ichor's providers that clusterctl installs.
 type subject struct {
-	// name of the manager's objects, label of the provider, and flag and kind by which clusterctl knows its type.
+	// name is that of the manager's objects, and label is the provider label. flag and kind identify the provider type to clusterctl.
 	name, label, flag, kind string
 
-	// definitions is how many there are.
+	// definitions is the number of the provider's CRDs.
 	definitions int
 
-	// good is an object that comes in, bad one that is refused, and refusal what is said then.
+	// good is a valid object, bad an invalid one, and refusal the expected error.
 	good, bad string
 	refusal   []string
 
-	// later is a definition with a field that the earlier version lacks.
+	// later is a CRD with a field that the provider's earlier version lacks.
 	later string
 }
 
@@ -72,14 +72,13 @@ func (s *subject) deployment() string { return s.name + "-controller-manager" }
 
 func (s *subject) image() string { return s.name + "-manager" }
 
-// provided is on everything of the installation.
+// provided returns a selector for all objects that clusterctl installed for the provider.
 func (s *subject) provided() client.MatchingLabels {
 	return client.MatchingLabels{"cluster.x-k8s.io/provider": s.label}
 }
 
-// The real clusterctl installs both providers from the files of a release, they run as their Deployments say and their webhooks
-// answer; clusterctl upgrades them, and deletes all of each.
-func TestClusterctl(t *testing.T) {
+// The real clusterctl installs both providers from release files. They run as their Deployments specify, and their webhooks respond.
+func TestClusterctlInstallsUpgradesAndDeletesTheProviders(t *testing.T) {
 	tier.OnlyLong(t)
 
 	ctrllog.SetLogger(textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(t.Output()))))
@@ -117,14 +116,14 @@ func TestClusterctl(t *testing.T) {
 	}
 }
 
-// generates prints what would be installed, without an installation.
+// generates checks that clusterctl generate prints the provider's components without installing them.
 func generates(t *testing.T, w *World, s *subject) {
 	g := NewWithT(t)
 
 	components, err := w.Run(t.Context(), "generate", "provider", s.flag, "ichor:"+Version)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	objects, err := harness.DecodeYAML([]byte(components))
+	objects, err := management.DecodeYAML([]byte(components))
 	g.Expect(err).NotTo(HaveOccurred())
 
 	kinds := map[string]int{}
@@ -144,12 +143,12 @@ func generates(t *testing.T, w *World, s *subject) {
 func installs(t *testing.T, w *World, s *subject) {
 	g := NewWithT(t)
 
-	// All are installed at once. clusterctl waits until the Deployments are available.
+	// All providers are installed at once. clusterctl waits until their Deployments are available.
 	if s == subjects[0] {
 		g.Expect(w.InitVersion(t.Context(), EarlierVersion, "sim")).To(Succeed())
 	}
 
-	// One that was available may answer its probe late, on a machine that is busy.
+	// On a busy host, an available manager may briefly miss a probe.
 	g.Eventually(func(g Gomega) {
 		deployments := &appsv1.DeploymentList{}
 		g.Expect(w.Client().List(t.Context(), deployments)).To(Succeed())
@@ -162,14 +161,14 @@ func installs(t *testing.T, w *World, s *subject) {
 		}
 
 		g.Expect(names).To(ConsistOf("capi-controller-manager", subjects[0].deployment(), subjects[1].deployment(), "ichor-infrastructure-sim-controller-manager"))
-	}, patience, time.Second/4).Should(Succeed())
+	}, waitTimeout, time.Second/4).Should(Succeed())
 
 	pod := s.awaitPod(t.Context(), g, w)
 	g.Expect(pod.Status.ContainerStatuses[0]).To(HaveField("RestartCount", BeZero()), "the manager waits for its definitions")
 	s.isVersion(t, g, w, EarlierVersion)
 }
 
-// answers has the webhooks refuse what is wrong, as they are installed: behind their Service, with the authority of cert-manager.
+// answers checks that the installed webhooks reject invalid objects, through their Service and with cert-manager's CA.
 func answers(t *testing.T, w *World, s *subject) {
 	g := NewWithT(t)
 
@@ -182,9 +181,9 @@ func answers(t *testing.T, w *World, s *subject) {
 		g.Expect(webhook.ClientConfig.CABundle).NotTo(BeEmpty(), webhook.Name)
 	}
 
-	// The API server learns of the authority some time after it is injected.
-	g.Eventually(func(g Gomega) { s.refuses(t, g, w) }, patience, time.Second/4).Should(Succeed())
-	g.Eventually(func() error { return w.Client().Create(t.Context(), decode(t, s.good)) }, patience, time.Second/4).Should(Succeed())
+	// The API server picks up the injected CA after a delay.
+	g.Eventually(func(g Gomega) { s.refuses(t, g, w) }, waitTimeout, time.Second/4).Should(Succeed())
+	g.Eventually(func() error { return w.Client().Create(t.Context(), decode(t, s.good)) }, waitTimeout, time.Second/4).Should(Succeed())
 }
 
 func (s *subject) refuses(t *testing.T, g Gomega, w *World) {
@@ -196,7 +195,7 @@ func (s *subject) refuses(t *testing.T, g Gomega, w *World) {
 	}
 }
 
-// restarts shows that the liveness of the installation is that of its process: nothing answers while it is away, and all does again.
+// restarts kills the manager, and checks that its webhooks stop responding and then recover.
 func restarts(t *testing.T, w *World, s *subject) {
 	g := NewWithT(t)
 	before := s.awaitPod(t.Context(), g, w)
@@ -208,11 +207,11 @@ func restarts(t *testing.T, w *World, s *subject) {
 		g.Expect(after.UID).To(Equal(before.UID), "the Pod stays")
 		g.Expect(after.Status.ContainerStatuses[0].RestartCount).To(BeEquivalentTo(1))
 		s.refuses(t, g, w)
-	}, patience, time.Second/4).Should(Succeed())
+	}, waitTimeout, time.Second/4).Should(Succeed())
 }
 
-// upgrades goes from the earlier version to this checkout: the manager is another program with other arguments, the definition has its new
-// field, what is no more is gone, and the user's objects stay.
+// upgrades goes from the earlier version to this checkout. The manager gets a new binary and arguments, the CRD gets its new field,
+// obsolete objects are deleted, and the user's objects remain.
 func upgrades(t *testing.T, w *World, s *subject) {
 	g := NewWithT(t)
 	field := laterFields[s.label][s.later]
@@ -235,11 +234,11 @@ func upgrades(t *testing.T, w *World, s *subject) {
 
 	g.Expect(hasField(s.definition(t, g, w), field)).To(BeTrue(), field)
 	g.Expect(apierrors.IsNotFound(w.Client().Get(t.Context(), client.ObjectKey{Namespace: s.namespace(), Name: earlierRole}, &rbacv1.Role{}))).
-		To(BeTrue(), "what a version has no more goes with the upgrade")
+		To(BeTrue(), "the upgrade deletes obsolete objects")
 
 	good := decode(t, s.good)
 	g.Expect(w.Client().Get(t.Context(), client.ObjectKeyFromObject(good), good)).To(Succeed(), "objects outlive an upgrade")
-	g.Eventually(func(g Gomega) { s.refuses(t, g, w) }, patience, time.Second/4).Should(Succeed())
+	g.Eventually(func(g Gomega) { s.refuses(t, g, w) }, waitTimeout, time.Second/4).Should(Succeed())
 }
 
 func (s *subject) definition(t *testing.T, g Gomega, w *World) *apiextensionsv1.CustomResourceDefinition {
@@ -249,7 +248,7 @@ func (s *subject) definition(t *testing.T, g Gomega, w *World) *apiextensionsv1.
 	return definition
 }
 
-// isVersion wants the manager that runs to say of itself that it is of a version.
+// isVersion checks the version that the running manager reports.
 func (s *subject) isVersion(t *testing.T, g Gomega, w *World, version string) {
 	log, err := w.PodLog(client.ObjectKeyFromObject(s.awaitPod(t.Context(), g, w)))
 	g.Expect(err).NotTo(HaveOccurred())
@@ -262,31 +261,31 @@ func deletes(t *testing.T, w *World, s *subject) {
 	deletion := []string{"delete", s.flag, "ichor", "--include-crd", "--include-namespace"}
 
 	_, err := w.Run(t.Context(), deletion...)
-	g.Expect(err).To(MatchError(ContainSubstring("delete these objects first")), "no definition goes while there are objects of it")
+	g.Expect(err).To(MatchError(ContainSubstring("delete these objects first")), "no CRD is deleted while objects of it exist")
 
 	g.Expect(w.Client().Delete(t.Context(), decode(t, s.good))).To(Succeed())
 
 	_, err = w.Run(t.Context(), deletion...)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	// Of any provider, clusterctl leaves the roles of the whole cluster behind; docs/how-to/install.md says how to remove them.
+	// clusterctl leaves every provider's cluster-scoped roles behind. docs/how-to/install.md explains how to remove them.
 	g.Expect(w.Client().DeleteAllOf(t.Context(), &rbacv1.ClusterRoleBinding{}, s.provided())).To(Succeed())
 	g.Expect(w.Client().DeleteAllOf(t.Context(), &rbacv1.ClusterRole{}, s.provided())).To(Succeed())
 
 	g.Eventually(func(g Gomega) {
 		g.Expect(s.leftovers(t.Context(), g, w)).To(BeEmpty())
 		g.Expect(apierrors.IsNotFound(w.Client().Get(t.Context(), client.ObjectKey{Name: s.namespace()}, &corev1.Namespace{}))).To(BeTrue())
-	}, patience, time.Second).Should(Succeed())
+	}, waitTimeout, time.Second).Should(Succeed())
 
-	// The rest is as it was.
+	// Cluster API's core manager is still available.
 	g.Eventually(func(g Gomega) {
 		deployment := &appsv1.Deployment{}
 		g.Expect(w.Client().Get(t.Context(), client.ObjectKey{Namespace: "capi-system", Name: "capi-controller-manager"}, deployment)).To(Succeed())
 		g.Expect(deployment.Status.AvailableReplicas).To(BeEquivalentTo(1))
-	}, patience, time.Second/4).Should(Succeed())
+	}, waitTimeout, time.Second/4).Should(Succeed())
 }
 
-// leftovers are all objects, of any kind, with the provider's label.
+// leftovers returns all objects, of any kind, with the provider's label.
 func (s *subject) leftovers(ctx context.Context, g Gomega, w *World) []string {
 	d, err := discovery.NewDiscoveryClientForConfig(w.ManagementCluster.Config())
 	g.Expect(err).NotTo(HaveOccurred())
@@ -319,7 +318,7 @@ func (s *subject) leftovers(ctx context.Context, g Gomega, w *World) []string {
 	return found
 }
 
-// runningPod is the Pod of the manager, which is ready.
+// runningPod returns the manager's ready Pod.
 func (s *subject) runningPod(ctx context.Context, g Gomega, w *World) *corev1.Pod {
 	list := &corev1.PodList{}
 	g.Expect(w.Client().List(ctx, list, client.InNamespace(s.namespace()))).To(Succeed())
@@ -331,11 +330,11 @@ func (s *subject) runningPod(ctx context.Context, g Gomega, w *World) *corev1.Po
 	return &list.Items[0]
 }
 
-// awaitPod waits for the running Pod: one from before an upgrade may still be there.
+// awaitPod waits for the running Pod, because one from before an upgrade may still exist.
 func (s *subject) awaitPod(ctx context.Context, g Gomega, w *World) *corev1.Pod {
 	var pod *corev1.Pod
 
-	g.Eventually(func(g Gomega) { pod = s.runningPod(ctx, g, w) }, patience, time.Second/4).Should(Succeed())
+	g.Eventually(func(g Gomega) { pod = s.runningPod(ctx, g, w) }, waitTimeout, time.Second/4).Should(Succeed())
 
 	return pod
 }
@@ -343,13 +342,13 @@ func (s *subject) awaitPod(ctx context.Context, g Gomega, w *World) *corev1.Pod 
 func decode(t *testing.T, manifest string) *unstructured.Unstructured {
 	t.Helper()
 
-	objects, err := harness.DecodeYAML([]byte(manifest))
+	objects, err := management.DecodeYAML([]byte(manifest))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	return objects[0]
 }
 
-// line is the line of a text that begins with a word.
+// line returns the line of a text that starts with the given word.
 func line(text, word string) string {
 	for each := range strings.Lines(text) {
 		if strings.HasPrefix(strings.TrimSpace(each), word) {

@@ -12,16 +12,16 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/internal/tools/release"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// Settings that exist only in the earlier version.
+// Settings that exist only in the simulated earlier release, so that upgrade tests can check their removal.
 const (
-	// earlierRole is the name of a Role in the provider's namespace.
+	// earlierRole is the name of a Role that only the earlier release has.
 	earlierRole = "earlier-role"
 
-	// earlierArgument is a manager flag.
+	// earlierArgument is a manager flag that only the earlier release has.
 	earlierArgument = "--sync-period=11m"
 )
 
@@ -41,7 +41,7 @@ func makeEarlier(repository, label, file string) error {
 		return err
 	}
 
-	objects, err := harness.DecodeYAML(content)
+	objects, err := management.DecodeYAML(content)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

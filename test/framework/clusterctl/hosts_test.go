@@ -45,7 +45,7 @@ func TestInfrastructureProviderInstallsAndInspectsAHost(t *testing.T) {
 		err := w.Client().Get(ctx, client.ObjectKeyFromObject(host), host)
 
 		return host.Object["status"], err
-	}, patience, time.Second/4).Should(And(HaveKeyWithValue("phase", "Available"), HaveKey("talosVersion")))
+	}, waitTimeout, time.Second/4).Should(And(HaveKeyWithValue("phase", "Available"), HaveKey("talosVersion")))
 
 	t.Setenv("CONTROL_PLANE_ENDPOINT_HOST", "192.0.2.10")
 	t.Setenv("CONTROL_PLANE_ENDPOINT_LINK", "eth0")

@@ -13,10 +13,11 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/internal/management"
 )
 
-// generatesClusters has clusterctl make the manifests of clusters from the templates, and the API server with all webhooks accept them.
+// generatesClusters generates cluster manifests from the templates with clusterctl, and checks that the API server and webhooks accept
+// them.
 func generatesClusters(t *testing.T, w *World, _ *subject) {
 	for flavor, kinds := range map[string]map[string]int{
 		"": {
@@ -24,7 +25,7 @@ func generatesClusters(t *testing.T, w *World, _ *subject) {
 		},
 		"topology": {
 			"Cluster": 1, "TalosClusterConfig": 1,
-			// clusterctl adds the class that the cluster is of.
+			// clusterctl adds the cluster's ClusterClass.
 			"ClusterClass": 1, "TalosControlPlaneTemplate": 1, "TalosConfigTemplate": 1, "SimClusterTemplate": 1, "SimMachineTemplate": 2,
 		},
 	} {
@@ -42,7 +43,7 @@ func generatesClusters(t *testing.T, w *World, _ *subject) {
 			manifests, err := w.Generate(t.Context(), arguments...)
 			g.Expect(err).NotTo(HaveOccurred())
 
-			objects, err := harness.DecodeYAML([]byte(manifests))
+			objects, err := management.DecodeYAML([]byte(manifests))
 			g.Expect(err).NotTo(HaveOccurred())
 
 			found := map[string]int{}
@@ -59,7 +60,7 @@ func generatesClusters(t *testing.T, w *World, _ *subject) {
 			})
 
 			for _, object := range objects {
-				// A class must be there for the cluster that is of it. The cluster itself is asked for only, so that nothing is made of it.
+				// The class must exist before its cluster. The cluster itself is a dry run, so that nothing is provisioned.
 				if flavor == "topology" && object.GetKind() != "Cluster" {
 					g.Expect(w.Client().Create(t.Context(), object, client.FieldValidation("Strict"))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
 					t.Cleanup(func() { g.Expect(w.Client().Delete(context.WithoutCancel(t.Context()), object)).To(Succeed()) })
@@ -67,10 +68,10 @@ func generatesClusters(t *testing.T, w *World, _ *subject) {
 					continue
 				}
 
-				// Cluster API's own webhooks look at a class some time after it has come.
+				// Cluster API's webhooks see a new class only after a delay.
 				g.Eventually(func() error {
 					return w.Client().Create(t.Context(), object.DeepCopy(), client.DryRunAll, client.FieldValidation("Strict"))
-				}, patience, time.Second/4).Should(Succeed(), "%s %s", object.GetKind(), object.GetName())
+				}, waitTimeout, time.Second/4).Should(Succeed(), "%s %s", object.GetKind(), object.GetName())
 			}
 
 			if flavor == "" {
@@ -81,7 +82,7 @@ func generatesClusters(t *testing.T, w *World, _ *subject) {
 	}
 }
 
-// isCluster is 1 for the Cluster, which comes last.
+// isCluster returns a sort key: 1 for the Cluster, which is created last, and 0 for other objects.
 func isCluster(object *unstructured.Unstructured) int {
 	if object.GetKind() == "Cluster" {
 		return 1

@@ -51,7 +51,7 @@ func upstream(options Options) []provider {
 	return providers
 }
 
-// addTo puts the provider into a repository.
+// addTo adds the provider's release files to a clusterctl repository.
 func (p provider) addTo(ctx context.Context, repository string) (release.Entry, error) {
 	version, err := tools.Version(p.tool)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// Ichor versions in the repository. Version is this checkout, and makeEarlier describes how the earlier one differs. Each
+// The Ichor versions in the clusterctl repository. Version is this checkout, and makeEarlier describes how the earlier one differs. Each
 // manager reports its version.
 const (
 	EarlierVersion = "v0.1.0"
@@ -36,7 +36,7 @@ type Options struct {
 	// CAPD adds Cluster API's infrastructure provider for tests, as infrastructure provider docker.
 	CAPD bool
 
-	// Earlier adds the earlier version of Ichor, to upgrade from.
+	// Earlier adds a simulated earlier release of Ichor to the repository, for upgrade tests.
 	Earlier bool
 
 	// EarlierCheckout is a checkout of an older Ichor, which is published unmodified as EarlierVersion. Do not combine it with Earlier.
@@ -112,7 +112,7 @@ func (w *World) Stop() error {
 	return errors.Join(err, scratch.Remove(w.dir))
 }
 
-// Repository is the directory of the local clusterctl repository.
+// Repository returns the directory of the local clusterctl repository.
 func (w *World) Repository() string { return filepath.Join(w.dir, "repository") }
 
 // checkouts returns the source directory of each version of Ichor.
@@ -238,7 +238,7 @@ func (w *World) Init(ctx context.Context, infrastructure ...string) error {
 	return w.InitVersion(ctx, Version, infrastructure...)
 }
 
-// InitVersion is Init with a version of Ichor.
+// InitVersion is like Init, but installs the given version of Ichor.
 func (w *World) InitVersion(ctx context.Context, version string, infrastructure ...string) error {
 	arguments := []string{
 		"init", "--core", "cluster-api", "--bootstrap", "ichor:" + version, "--control-plane", "ichor:" + version,

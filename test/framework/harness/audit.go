@@ -18,8 +18,8 @@ import (
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 )
 
-// auditPolicy has the API server note every request without its body. A request is noted when it has been answered; one
-// that goes on, such as a watch, when its answer begins, and once more at its end.
+// auditPolicy logs every request without its body, once it is answered. A long-running request such as a watch is logged when the response
+// starts and again when it ends.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
@@ -27,33 +27,33 @@ rules:
 - level: Metadata
 `
 
-// Request is what the API server has noted of a request that it has answered, or begun to answer.
+// Request is an audit log entry for a request whose response has started.
 type Request struct {
-	// User who made it, and UserAgent of the program that did.
+	// User and UserAgent identify the caller.
 	User, UserAgent string
 
-	// Verb is that of a role: get, list, watch, create, update, patch, delete, deletecollection. For a URI that is no
-	// resource's it is the HTTP method in lower case.
+	// Verb is an RBAC verb: get, list, watch, create, update, patch, delete or deletecollection. For a non-resource URI it is the lowercase
+	// HTTP method.
 	Verb string
 
-	// Group, Resource and Subresource are empty for a URI that is no resource's.
+	// Group, Resource and Subresource are empty for a non-resource URI.
 	Group, Resource, Subresource string
 
 	Namespace, Name string
 
 	URI string
 
-	// Code is the HTTP status of the answer.
+	// Code is the HTTP status of the response.
 	Code int
 
-	// Received is when the API server got the request, and Answered when it had answered, or begun to.
+	// Received is when the API server got the request, and Answered when its response was complete or started.
 	Received, Answered time.Time
 }
 
-// Forbidden says that the user lacked a right.
+// Forbidden reports whether the user lacked a permission.
 func (r Request) Forbidden() bool { return r.Code == http.StatusForbidden }
 
-// Live says whether objects were read past every cache. The lists of informers are not: they ask for a version to begin with, or for parts.
+// Live reports whether the request bypassed all caches. Informer lists do not count: they specify a resource version or a page size.
 func (r Request) Live() bool {
 	if r.Verb != "list" {
 		return r.Verb == "get"
@@ -69,7 +69,7 @@ func (r Request) Live() bool {
 	return !asked.Has("resourceVersion") && !asked.Has("limit") && !asked.Has("continue")
 }
 
-// Requests returns what a user has asked of the API server so far, in order. It needs Options.Audit.
+// Requests returns a user's requests so far, in order. It needs Options.Audit.
 func (mc *ManagementCluster) Requests(user string) ([]Request, error) {
 	if !mc.options.Audit {
 		return nil, errors.New("requests are noted only with Options.Audit")
@@ -81,14 +81,14 @@ func (mc *ManagementCluster) Requests(user string) ([]Request, error) {
 	return requestsOf(content, user)
 }
 
-// RequestReader reads the requests of a user as they come.
+// RequestReader follows a user's requests in the audit log.
 type RequestReader struct {
 	user   string
 	log    *os.File
 	offset int64
 }
 
-// FollowRequests begins to read the requests of a user that come from now on. It needs Options.Audit.
+// FollowRequests starts reading a user's future requests. It needs Options.Audit.
 func (mc *ManagementCluster) FollowRequests(user string) (*RequestReader, error) {
 	if !mc.options.Audit {
 		return nil, errors.New("requests are noted only with Options.Audit")
@@ -104,7 +104,7 @@ func (mc *ManagementCluster) FollowRequests(user string) (*RequestReader, error)
 	return &RequestReader{user: user, log: log, offset: offset}, nil
 }
 
-// Next returns the requests that were noted since the last call. One that goes on may be among those of two calls.
+// Next returns the requests logged since the last call. A long-running request may be returned by two calls.
 func (r *RequestReader) Next() ([]Request, error) {
 	content, err := io.ReadAll(io.NewSectionReader(r.log, r.offset, math.MaxInt64-r.offset))
 	if err != nil {
@@ -114,15 +114,15 @@ func (r *RequestReader) Next() ([]Request, error) {
 	return requestsOf(content, r.user)
 }
 
-// Close ends the reading.
+// Close closes the audit log.
 func (r *RequestReader) Close() error { return r.log.Close() }
 
-// requestsOf reads an audit log. What follows the last newline is still being written.
+// requestsOf parses an audit log, ignoring an incomplete last line.
 func requestsOf(content []byte, user string) ([]Request, error) {
 	var requests []Request
 	position := map[string]int{}
 	for line := range bytes.Lines(content[:bytes.LastIndexByte(content, '\n')+1]) {
-		// Most requests of a busy cluster are somebody else's.
+		// Skip other users' entries cheaply, because in a busy cluster they are the majority.
 		if !bytes.Contains(line, []byte(user)) {
 			continue
 		}
@@ -163,8 +163,8 @@ func (mc *ManagementCluster) auditLog() string {
 	return filepath.Join(mc.dir, "audit.log")
 }
 
-// auditArguments prepares the audit of the API server. The log is written before a request ends, so that who has seen an
-// answer finds the request in it.
+// auditArguments configures audit logging. Entries are written before the request ends, so a caller that has its response finds the request
+// in the log.
 func (mc *ManagementCluster) auditArguments() ([]string, error) {
 	if !mc.options.Audit {
 		return nil, nil
@@ -177,7 +177,7 @@ func (mc *ManagementCluster) auditArguments() ([]string, error) {
 		"--audit-policy-file=" + policy,
 		"--audit-log-path=" + mc.auditLog(),
 		"--audit-log-mode=blocking",
-		// One file, whatever its size.
+		// Never rotate the audit log.
 		"--audit-log-maxsize=0",
 	}, nil
 }

@@ -15,7 +15,7 @@ const auditLines = `{"stage":"ResponseComplete","auditID":"1","verb":"get","requ
 {"stage":"ResponseComplete","auditID":"3","verb":"watch","requestURI":"/c","user":{"username":"me"},"objectRef":{"resource":"leases","apiGroup":"coordination.k8s.io"},"responseStatus":{"code":200}}
 {"stage":"ResponseComplete","auditID":"5","verb":"get","user":{"userna`
 
-func TestRequestsOf(t *testing.T) {
+func TestAuditLogIsParsedByUser(t *testing.T) {
 	g := NewWithT(t)
 
 	requests, err := requestsOf([]byte(auditLines), "me")
@@ -31,8 +31,7 @@ func TestRequestsOf(t *testing.T) {
 	g.Expect(err).To(MatchError(ContainSubstring("Options.Audit")))
 }
 
-// What a manager reads past its caches is told from what fills them.
-func TestLive(t *testing.T) {
+func TestLiveReadsAreDistinguishedFromInformerLists(t *testing.T) {
 	const secrets = "/api/v1/namespaces/ns/secrets"
 
 	tests := map[string]struct {

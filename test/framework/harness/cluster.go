@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,15 +14,16 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/process"
 	"github.com/maesh-dev/ichor/test/framework/loopback"
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 	"github.com/maesh-dev/ichor/test/sim/pods"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// Options say what a management cluster consists of. The zero value is an API server with its etcd.
+// Options selects a management cluster's components. The zero value is an API server and its etcd.
 type Options struct {
 	// Dir holds data, certificates and kubeconfigs. A directory that is named here must be empty or not exist, and is
 	// left in place by Stop; without one, a temporary directory is used, and removed by Stop.
@@ -32,12 +32,12 @@ type Options struct {
 	// LogDir receives one file for each component, NAME.log. Default: logs in Dir.
 	LogDir string
 
-	// Existing is an administrator's configuration for a running cluster on this machine, with its own controller manager. If it
-	// is set, that cluster is furnished instead of a new one. Audit and Images cannot be used with it.
+	// Existing is an admin REST config for a running local cluster with its own controller manager. If it is set, that cluster is used
+	// instead of a new one. It cannot be combined with Audit or Images.
 	Existing *rest.Config
 
-	// CRDs are installed before the controllers start. Prefer it to InstallCRDs: the garbage collector notices kinds that
-	// come later only after up to 30 seconds, and the core manager wants to see the kinds that it is to follow.
+	// CRDs are installed before the controllers start. Prefer this to InstallCRDs: the garbage collector takes up to 30 seconds to notice
+	// later kinds, and the core manager needs the kinds that it watches.
 	CRDs []*apiextensionsv1.CustomResourceDefinition
 
 	// Manifests are YAML files that are applied after the CRDs and before the controllers start, for instance the
@@ -53,61 +53,54 @@ type Options struct {
 	// the label cluster.x-k8s.io/aggregate-to-manager: "true", here as in production.
 	CAPICore bool
 
-	// CAPIFeatureGates are set on the core manager, above the defaults of its release. ReconcilerRateLimiting, which
-	// holds each object to one reconcile a second, is off unless it is named here.
+	// CAPIFeatureGates override the core manager's release defaults. ReconcilerRateLimiting, which limits each object to one reconcile a
+	// second, is off unless it is set here.
 	CAPIFeatureGates map[string]bool
 
-	// Images has the Pods run whose images it names, by package pods, and cert-manager's part played: providers that are
-	// installed with clusterctl, or by hand, run, serve their webhooks and become available. It implies ControllerManager.
+	// Images runs the Pods with these images through package pods, and simulates cert-manager. Providers installed with clusterctl or by
+	// hand then run, serve webhooks and become available. It implies ControllerManager.
 	Images map[string]pods.Image
 
-	// Audit has the API server note every request, for Requests. It costs time and space with every request.
+	// Audit enables audit logging, for Requests. It adds time and disk space to every request.
 	Audit bool
-
-	// Progress receives the progress of building tools that are not there yet. Default: the standard error output.
-	Progress io.Writer
 }
 
-// startTimeout bounds a start of everything, tools not included. It is many times what a start needs on an idle machine,
-// since tests of several packages may share two cores.
+// startTimeout bounds the whole startup, excluding tool builds. It is generous, because several test packages may share two cores.
 const startTimeout = 3 * time.Minute
+
+// workloadControllers create pods for disruption budgets and add-on rollouts, although the pods never run.
+var workloadControllers = []string{
+	"daemonset-controller", "deployment-controller", "disruption-controller", "job-controller", "replicaset-controller",
+	"root-ca-certificate-publisher-controller", "serviceaccount-controller", "serviceaccount-token-controller", "statefulset-controller",
+}
 
 // ManagementCluster is a running management cluster. Its methods may be called from several goroutines.
 type ManagementCluster struct {
+	*management.Cluster
+
 	options Options
 	dir     string
 	logDir  string
 	paths   map[string]string
-	ca      *authority
 	ports   loopback.Reservations
 
-	serverURL  string
-	etcdURL    string
-	admin      *rest.Config
-	client     client.Client
-	kubeconfig string
+	egress      *egress
+	pods        *pods.Runner
+	core        management.Installation
+	coreProcess *process.Process
 
-	egress *egress
-	pods   *pods.Runner
-	core   *capiCore
-
-	mu        sync.Mutex
-	processes []*process
-	providers []*Provider
-	parts     []func() error
-	stopped   bool
+	mu      sync.Mutex
+	parts   []func() error
+	stopped bool
 }
 
-// StartManagementCluster starts a management cluster and waits until all of it answers. It builds the tools that are not
-// there. ctx bounds the start alone; the cluster lives until Stop, or until this process ends (on Linux, however it
-// ends). If the start fails, everything that was started is stopped.
+// StartManagementCluster builds any missing tools, starts a management cluster and waits until it is ready. ctx bounds only the start. The
+// cluster runs until Stop or until this process exits (on Linux, even if it is killed). If the start fails, all components are stopped.
 func StartManagementCluster(ctx context.Context, options Options) (*ManagementCluster, error) {
 	if options.CAPICore || options.Images != nil {
 		options.ControllerManager = true
 	}
-	if options.Progress == nil {
-		options.Progress = os.Stderr
-	}
+
 	paths, err := toolPaths(ctx, options)
 	if err != nil {
 		return nil, fmt.Errorf("management cluster: %w", err)
@@ -130,7 +123,7 @@ func toolPaths(ctx context.Context, options Options) (map[string]string, error) 
 	if options.CAPICore {
 		names = append(names, tools.CAPICoreFastRetry, tools.CAPICoreComponents)
 	}
-	builder, err := tools.NewBuilder(options.Progress)
+	builder, err := tools.NewBuilder(os.Stderr)
 	if err != nil {
 		return nil, err
 	}
@@ -143,30 +136,8 @@ func toolPaths(ctx context.Context, options Options) (map[string]string, error) 
 	return paths, nil
 }
 
-func (mc *ManagementCluster) start(ctx context.Context) error {
+func (mc *ManagementCluster) start(ctx context.Context) (err error) {
 	if err := mc.prepareDirectories(); err != nil {
-		return err
-	}
-	var err error
-	if mc.ca, err = newAuthority(); err != nil {
-		return err
-	}
-	if mc.options.Existing == nil {
-		if err := mc.startServers(ctx); err != nil {
-			return err
-		}
-	}
-	if err := mc.connect(); err != nil {
-		return err
-	}
-	if err := mc.awaitNamespaces(ctx); err != nil {
-		return err
-	}
-	return mc.furnish(ctx)
-}
-
-func (mc *ManagementCluster) startServers(ctx context.Context) (err error) {
-	if err := mc.startEtcd(ctx); err != nil {
 		return err
 	}
 	if mc.options.Images != nil {
@@ -174,35 +145,44 @@ func (mc *ManagementCluster) startServers(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return mc.startAPIServer(ctx)
+	audit, err := mc.auditArguments()
+	if err != nil {
+		return err
+	}
+	mc.Cluster, err = management.Start(ctx, management.Options{
+		Dir: mc.dir, LogDir: mc.logDir, DataDir: filepath.Join(mc.dir, "etcd"), FreePort: mc.ports.Port, Existing: mc.options.Existing,
+		// The data need not survive a host crash, and fsync dominates the startup time.
+		Etcd:      management.Binary{Path: mc.paths[tools.Etcd], Args: []string{"--unsafe-no-fsync"}},
+		APIServer: management.Binary{Path: mc.paths[tools.KubeAPIServer], Args: append(audit, mc.egressArguments()...)},
+	})
+	if err != nil {
+		return err
+	}
+	var core management.Components
+	if mc.options.CAPICore {
+		if core, err = management.ReadComponents(mc.paths[tools.CAPICoreComponents]); err != nil {
+			return err
+		}
+	}
+	if err := mc.install(ctx, core.WithoutPods()); err != nil {
+		return err
+	}
+	return mc.startControllers(ctx, core)
 }
 
-// furnish brings definitions, manifests and controllers into a cluster whose API server answers.
-func (mc *ManagementCluster) furnish(ctx context.Context) error {
-	var (
-		core *capiCore
-		err  error
-	)
-	crds := slices.Clone(mc.options.CRDs)
-	if mc.options.CAPICore {
-		if core, err = mc.prepareCAPICore(); err != nil {
-			return err
-		}
-		crds = append(core.components.crds, crds...)
-	}
-	if err := mc.InstallCRDs(ctx, crds...); err != nil {
+func (mc *ManagementCluster) install(ctx context.Context, core management.Components) (err error) {
+	if err := mc.InstallCRDs(ctx, slices.Concat(core.CRDs, mc.options.CRDs)...); err != nil {
 		return err
 	}
-	if core != nil {
-		if err := mc.applyCAPICore(ctx, core); err != nil {
-			return err
-		}
-	}
-	if err := mc.ApplyFiles(ctx, mc.options.Manifests...); err != nil {
+	if mc.core, err = mc.Install(ctx, core); err != nil {
 		return err
 	}
+	return mc.ApplyFiles(ctx, mc.options.Manifests...)
+}
+
+func (mc *ManagementCluster) startControllers(ctx context.Context, core management.Components) error {
 	if mc.options.ControllerManager && mc.options.Existing == nil {
-		if err := mc.startControllerManager(ctx); err != nil {
+		if err := mc.StartControllerManager(ctx, management.Binary{Path: mc.paths[tools.KubeControllerManager]}, workloadControllers...); err != nil {
 			return err
 		}
 	}
@@ -211,10 +191,13 @@ func (mc *ManagementCluster) furnish(ctx context.Context) error {
 			return err
 		}
 	}
-	if core != nil {
-		return mc.startCAPICore(ctx, core)
+	if !mc.options.CAPICore {
+		return nil
 	}
-	return nil
+	if err := mc.AwaitAggregatedRoles(ctx, core.Others); err != nil {
+		return err
+	}
+	return mc.startCAPICore(ctx)
 }
 
 func (mc *ManagementCluster) prepareDirectories() error {
@@ -248,20 +231,8 @@ func (mc *ManagementCluster) prepareDirectories() error {
 	return os.MkdirAll(mc.logDir, 0o755)
 }
 
-// run starts a program that belongs to the cluster and is stopped with it.
-func (mc *ManagementCluster) run(ctx context.Context, p program) error {
-	proc, err := start(ctx, mc.logDir, p)
-	if err != nil {
-		return err
-	}
-	mc.mu.Lock()
-	defer mc.mu.Unlock()
-	mc.processes = append(mc.processes, proc)
-	return nil
-}
-
-// Stop ends every process of the cluster, the last started first, and removes the directory if it was a temporary one.
-// It returns an error if a process had ended by itself before. A second call does nothing.
+// Stop stops all processes in reverse order, and removes the directory if it is temporary. It returns an error if a process had exited
+// unexpectedly. A second call does nothing.
 func (mc *ManagementCluster) Stop() error {
 	mc.mu.Lock()
 	defer mc.mu.Unlock()
@@ -273,11 +244,8 @@ func (mc *ManagementCluster) Stop() error {
 	for _, stop := range slices.Backward(mc.parts) {
 		errs = append(errs, stop())
 	}
-	for _, provider := range slices.Backward(mc.providers) {
-		errs = append(errs, provider.process.stop())
-	}
-	for _, proc := range slices.Backward(mc.processes) {
-		errs = append(errs, proc.stop())
+	if mc.Cluster != nil {
+		errs = append(errs, mc.Cluster.Stop())
 	}
 	errs = append(errs, mc.ports.Release())
 	if mc.options.Dir == "" && mc.dir != "" {
@@ -286,18 +254,11 @@ func (mc *ManagementCluster) Stop() error {
 	return errors.Join(errs...)
 }
 
-// LogDir is the directory of the components' log files.
-func (mc *ManagementCluster) LogDir() string {
-	return mc.logDir
-}
-
-// PID is the process number of a component, which is named as its tool is.
+// PID returns the process ID of the running component with the given tool name.
 func (mc *ManagementCluster) PID(name string) (int, error) {
-	mc.mu.Lock()
-	defer mc.mu.Unlock()
-	for _, proc := range mc.processes {
-		if proc.name == name {
-			return proc.PID(), nil
+	for _, each := range mc.Processes() {
+		if each.Name == name && !each.Ended() {
+			return each.PID(), nil
 		}
 	}
 	return 0, fmt.Errorf("the management cluster has no component %s", name)
@@ -305,11 +266,9 @@ func (mc *ManagementCluster) PID(name string) (int, error) {
 
 // logTails returns the last lines of each component's log.
 func (mc *ManagementCluster) logTails(lines int) map[string]string {
-	mc.mu.Lock()
-	defer mc.mu.Unlock()
-	tails := make(map[string]string, len(mc.processes))
-	for _, proc := range mc.processes {
-		tails[proc.name] = proc.tail(lines)
+	tails := map[string]string{}
+	for _, each := range mc.Processes() {
+		tails[each.Name] = each.Tail(lines)
 	}
 	return tails
 }

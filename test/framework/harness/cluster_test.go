@@ -24,16 +24,17 @@ import (
 	"sigs.k8s.io/cluster-api/util/test/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
 const (
-	namespace = "default"
-	patience  = time.Minute
-	interval  = 100 * time.Millisecond
+	namespace   = "default"
+	waitTimeout = time.Minute
+	interval    = 100 * time.Millisecond
 )
 
-func TestManagementCluster(t *testing.T) {
+func TestManagementClusterStartsServesAndStops(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "management")
 	start := time.Now()
 	mc := harness.ForTest(t, harness.Options{
@@ -43,15 +44,15 @@ func TestManagementCluster(t *testing.T) {
 	})
 	t.Logf("started in %s", time.Since(start).Round(100*time.Millisecond))
 
-	t.Run("users have their own rights", func(t *testing.T) { testUsers(t, mc) })
+	t.Run("users have their own permissions", func(t *testing.T) { testUsers(t, mc) })
 	t.Run("garbage collection", func(t *testing.T) { testGarbageCollection(t, mc) })
 	t.Run("namespaces", func(t *testing.T) { testNamespace(t, mc) })
 	t.Run("core webhooks", func(t *testing.T) { testCoreWebhooks(t, mc) })
 	t.Run("core reconcilers", func(t *testing.T) { testCoreReconcilers(t, mc) })
-	t.Run("aggregated rights", func(t *testing.T) { testAggregatedRights(t, mc) })
+	t.Run("aggregated permissions", func(t *testing.T) { testAggregatedPermissions(t, mc) })
 	t.Run("manifests", func(t *testing.T) { testManifests(t, mc) })
 
-	// Last, since it ends the cluster.
+	// This subtest runs last, because it stops the cluster.
 	t.Run("stop leaves nothing behind", func(t *testing.T) {
 		g := NewWithT(t)
 		before, err := processesOf(dir)
@@ -66,7 +67,7 @@ func TestManagementCluster(t *testing.T) {
 	})
 }
 
-func TestRefusesUsedDirectory(t *testing.T) {
+func TestNonEmptyDirectoryIsRejected(t *testing.T) {
 	g := NewWithT(t)
 	dir := t.TempDir()
 	g.Expect(os.WriteFile(filepath.Join(dir, "precious"), nil, 0o600)).To(Succeed())
@@ -81,7 +82,7 @@ func testUsers(t *testing.T, mc *harness.ManagementCluster) {
 	g, ctx := NewWithT(t), t.Context()
 	config, err := mc.UserConfig("reader", "readers")
 	g.Expect(err).NotTo(HaveOccurred())
-	reader, err := client.New(config, client.Options{Scheme: harness.NewScheme()})
+	reader, err := client.New(config, client.Options{Scheme: management.NewScheme()})
 	g.Expect(err).NotTo(HaveOccurred())
 
 	g.Expect(apierrors.IsForbidden(reader.List(ctx, &corev1.SecretList{}))).To(BeTrue())
@@ -97,7 +98,7 @@ func testUsers(t *testing.T, mc *harness.ManagementCluster) {
 	}
 	g.Expect(mc.Client().Create(ctx, role)).To(Succeed())
 	g.Expect(mc.Client().Create(ctx, binding)).To(Succeed())
-	g.Eventually(func() error { return reader.List(ctx, &corev1.SecretList{}) }, patience, interval).Should(Succeed())
+	g.Eventually(func() error { return reader.List(ctx, &corev1.SecretList{}) }, waitTimeout, interval).Should(Succeed())
 }
 
 func testGarbageCollection(t *testing.T, mc *harness.ManagementCluster) {
@@ -114,7 +115,7 @@ func testGarbageCollection(t *testing.T, mc *harness.ManagementCluster) {
 
 	g.Expect(c.Delete(ctx, owner)).To(Succeed())
 
-	g.Eventually(gone(ctx, c, dependent), patience, interval).Should(Succeed())
+	g.Eventually(gone(ctx, c, dependent), waitTimeout, interval).Should(Succeed())
 }
 
 func testNamespace(t *testing.T, mc *harness.ManagementCluster) {
@@ -122,12 +123,12 @@ func testNamespace(t *testing.T, mc *harness.ManagementCluster) {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "short-lived"}}
 	g.Expect(c.Create(ctx, ns)).To(Succeed())
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "default"}}
-	g.Eventually(func() error { return c.Get(ctx, client.ObjectKeyFromObject(account), account) }, patience, interval).
+	g.Eventually(func() error { return c.Get(ctx, client.ObjectKeyFromObject(account), account) }, waitTimeout, interval).
 		Should(Succeed(), "the service account controller makes the account")
 
 	g.Expect(c.Delete(ctx, ns)).To(Succeed())
 
-	g.Eventually(gone(ctx, c, ns), patience, interval).Should(Succeed())
+	g.Eventually(gone(ctx, c, ns), waitTimeout, interval).Should(Succeed())
 }
 
 func testCoreWebhooks(t *testing.T, mc *harness.ManagementCluster) {
@@ -150,7 +151,7 @@ func testCoreWebhooks(t *testing.T, mc *harness.ManagementCluster) {
 
 func testCoreReconcilers(t *testing.T, mc *harness.ManagementCluster) {
 	g, ctx, c := NewWithT(t), t.Context(), mc.Client()
-	// Core's webhook wants one of controlPlaneRef, infrastructureRef and topology. The test plays the provider.
+	// Core's webhook requires controlPlaneRef, infrastructureRef or topology. The test acts as the provider.
 	infraCluster := genericObject(builder.GenericInfrastructureClusterKind, "plain")
 	g.Expect(unstructured.SetNestedMap(infraCluster.Object,
 		map[string]any{"host": "127.0.0.1", "port": int64(6443)}, "spec", "controlPlaneEndpoint")).To(Succeed())
@@ -170,7 +171,7 @@ func testCoreReconcilers(t *testing.T, mc *harness.ManagementCluster) {
 		g.Expect(cluster.Status.ObservedGeneration).To(Equal(cluster.Generation))
 		g.Expect(ptr.Deref(cluster.Status.Initialization.InfrastructureProvisioned, false)).To(BeTrue())
 		g.Expect(cluster.Spec.ControlPlaneEndpoint).To(Equal(clusterv1.APIEndpoint{Host: "127.0.0.1", Port: 6443}))
-	}, patience, interval).Should(Succeed())
+	}, waitTimeout, interval).Should(Succeed())
 
 	infrastructure := genericMachine("plain-0")
 	g.Expect(c.Create(ctx, infrastructure)).To(Succeed())
@@ -183,10 +184,10 @@ func testCoreReconcilers(t *testing.T, mc *harness.ManagementCluster) {
 		g.Expect(controller.UID).To(Equal(owned.UID))
 		g.Expect(c.Get(ctx, client.ObjectKeyFromObject(owned), owned)).To(Succeed())
 		g.Expect(meta.FindStatusCondition(owned.Status.Conditions, clusterv1.MachineInfrastructureReadyCondition)).NotTo(BeNil())
-	}, patience, interval).Should(Succeed())
+	}, waitTimeout, interval).Should(Succeed())
 }
 
-func testAggregatedRights(t *testing.T, mc *harness.ManagementCluster) {
+func testAggregatedPermissions(t *testing.T, mc *harness.ManagementCluster) {
 	g, ctx, c := NewWithT(t), t.Context(), mc.Client()
 	role := &rbacv1.ClusterRole{
 		ObjectMeta: metav1.ObjectMeta{
@@ -202,7 +203,7 @@ func testAggregatedRights(t *testing.T, mc *harness.ManagementCluster) {
 		aggregated := &rbacv1.ClusterRole{}
 		g.Expect(c.Get(ctx, client.ObjectKey{Name: "capi-aggregated-manager-role"}, aggregated)).To(Succeed())
 		g.Expect(aggregated.Rules).To(ContainElement(role.Rules[0]))
-	}, patience, interval).Should(Succeed())
+	}, waitTimeout, interval).Should(Succeed())
 }
 
 func testManifests(t *testing.T, mc *harness.ManagementCluster) {
@@ -271,7 +272,7 @@ func gone(ctx context.Context, c client.Client, object client.Object) func() err
 	}
 }
 
-// processesOf names the programs on this machine that have dir in their arguments.
+// processesOf names the local processes that have dir in their arguments.
 func processesOf(dir string) ([]string, error) {
 	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {
@@ -284,7 +285,7 @@ func processesOf(dir string) ([]string, error) {
 	for _, file := range files {
 		content, err := os.ReadFile(file)
 		if err != nil {
-			continue // The process has ended since.
+			continue // The process has exited.
 		}
 		arguments := strings.Split(string(content), "\x00")
 		if strings.Contains(strings.Join(arguments[1:], "\x00"), dir) {

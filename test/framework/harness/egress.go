@@ -20,23 +20,21 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 )
 
-// egressConfig sends what the API server wants from the cluster's network, which are webhooks behind Services, through a proxy.
-// Webhooks with a URL are none of it.
+// egressConfig routes the API server's cluster traffic, which is calls to webhook Services, through a proxy. Webhooks with a URL bypass it.
 const egressConfig = "egress.yaml"
 
 // resolver finds the process behind a port of a Service's cluster IP.
 type resolver func(ctx context.Context, clusterIP string, port int) (string, error)
 
-// egress is the way from the API server to the processes of Pods. It is kube-proxy and the network of Pods in one: the API
-// server, told to use an egress proxy for the cluster's network, asks it to connect to cluster IPs. So webhook configurations
-// stay as they are installed, and the certificate is checked for the Service's name.
+// egress is the proxy from the API server to Pod processes. It replaces kube-proxy and the pod network by connecting cluster IPs to local
+// ports. Webhook configurations therefore stay as installed, and certificates are verified against the Service's name.
 type egress struct {
 	server  *http.Server
 	resolve atomic.Pointer[resolver]
 }
 
 func (mc *ManagementCluster) startEgress() (*egress, error) {
-	// The name of a socket may have about a hundred characters, so it is not in the cluster's own directory.
+	// A socket path is limited to about 100 characters, so the cluster's own directory may be too long.
 	dir, err := scratch.Dir("egress")
 	if err != nil {
 		return nil, fmt.Errorf("egress: %w", err)
@@ -69,7 +67,7 @@ func (mc *ManagementCluster) startEgress() (*egress, error) {
 	return e, os.WriteFile(filepath.Join(mc.dir, egressConfig), content, 0o600)
 }
 
-// egressArguments are those of the API server.
+// egressArguments returns the API server's flags for the proxy.
 func (mc *ManagementCluster) egressArguments() []string {
 	if mc.egress == nil {
 		return nil
@@ -77,7 +75,7 @@ func (mc *ManagementCluster) egressArguments() []string {
 	return []string{"--egress-selector-config-file=" + filepath.Join(mc.dir, egressConfig)}
 }
 
-// ServeHTTP connects to what CONNECT names.
+// ServeHTTP handles a CONNECT request.
 func (e *egress) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodConnect {
 		http.Error(w, "only CONNECT", http.StatusMethodNotAllowed)
@@ -126,7 +124,7 @@ func (e *egress) dial(ctx context.Context, address string) (net.Conn, error) {
 	return (&net.Dialer{}).DialContext(ctx, "tcp", endpoint)
 }
 
-// pipe copies until one side ends, and then ends both.
+// pipe copies in both directions until one side closes, and then closes both.
 func pipe(to, from net.Conn) {
 	_, _ = io.Copy(to, from)
 	_ = errors.Join(to.Close(), from.Close())

@@ -9,10 +9,10 @@ import (
 	"k8s.io/klog/v2/textlogger"
 )
 
-// NewLogger writes the messages of every level that the manager allows, so that a secret in any of them is found.
+// NewLogger logs at every level that the manager allows, so that the leak search covers all messages.
 //
-// One is left out, which has names of objects only: the priority queue of controller-runtime 0.24 logs its items after it has let go of
-// its lock, so the race detector would fail whatever test runs at that moment.
+// It drops one message, which holds only object names: controller-runtime 0.24's priority queue logs its items after releasing its lock,
+// which the race detector would report in whichever test is running.
 func NewLogger(to io.Writer) klog.Logger {
 	logger := textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(to), textlogger.Verbosity(7)))
 

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-func TestLogger(t *testing.T) {
+func TestLoggerDropsOnlyTheQueueItemsMessage(t *testing.T) {
 	g := NewWithT(t)
 
 	var out bytes.Buffer

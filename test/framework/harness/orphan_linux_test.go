@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// childDirectory makes this test program, started by itself, a process that holds a management cluster until it is killed.
+// childDirectory makes the re-executed test binary run a management cluster until it is killed.
 const childDirectory = "ICHOR_HARNESS_TEST_CHILD_DIRECTORY"
 
 const childReady = "management cluster is ready"
@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	select {}
 }
 
-func TestKilledParentLeavesNothing(t *testing.T) {
+func TestKilledTestProcessLeavesNoServerRunning(t *testing.T) {
 	g := NewWithT(t)
 	dir := filepath.Join(t.TempDir(), "management")
 	child := exec.CommandContext(t.Context(), os.Args[0])
@@ -45,12 +45,12 @@ func TestKilledParentLeavesNothing(t *testing.T) {
 	g.Expect(child.Start()).To(Succeed())
 
 	lines := bufio.NewScanner(output)
-	g.Expect(lines.Scan()).To(BeTrue(), "the child said nothing")
+	g.Expect(lines.Scan()).To(BeTrue(), "the child printed nothing")
 	g.Expect(lines.Text()).To(Equal(childReady))
 	g.Expect(processesOf(dir)).To(ConsistOf("etcd", "kube-apiserver"))
 
 	g.Expect(child.Process.Kill()).To(Succeed())
 	g.Expect(child.Wait()).To(MatchError(ContainSubstring("killed")))
 
-	g.Eventually(func() ([]string, error) { return processesOf(dir) }, patience, interval).Should(BeEmpty())
+	g.Eventually(func() ([]string, error) { return processesOf(dir) }, waitTimeout, interval).Should(BeEmpty())
 }

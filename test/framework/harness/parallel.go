@@ -7,17 +7,17 @@ import (
 	"strconv"
 )
 
-// Parallel has so many parallel tests of a package run at once, unless -parallel says otherwise. Call it in TestMain. The default is one
-// for each processor, which is far too few for tests that wait for a cluster most of the time, each for its own objects.
+// Parallel sets how many of a package's tests run at once, unless -parallel is given. Call it in TestMain. The default of one per CPU is
+// far too low for tests that mostly wait for a cluster.
 func Parallel(tests int) error {
 	const name = "test.parallel"
 
 	flag.Parse()
 
-	said := false
-	flag.Visit(func(f *flag.Flag) { said = said || f.Name == name })
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
 
-	if said {
+	if given {
 		return nil
 	}
 

@@ -11,32 +11,24 @@ import (
 	"path/filepath"
 	"strings"
 
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/loopback"
 	"github.com/maesh-dev/ichor/test/sim/certmanager"
 	"github.com/maesh-dev/ichor/test/sim/pods"
 )
 
-// shownLines is how much of a log ShowLogs shows.
+// shownLines is how many log lines ShowLogs prints.
 const shownLines = 50
 
 // startPods begins to issue certificates and to run Pods.
 func (mc *ManagementCluster) startPods(ctx context.Context) error {
-	objects, err := decodeYAML(certmanager.CRDs)
+	components, err := management.ParseComponents(certmanager.CRDs)
 	if err != nil {
 		return err
 	}
-	crds := make([]*apiextensionsv1.CustomResourceDefinition, len(objects))
-	for i, object := range objects {
-		crds[i] = &apiextensionsv1.CustomResourceDefinition{}
-		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, crds[i]); err != nil {
-			return err
-		}
-	}
-	if err := mc.InstallCRDs(ctx, crds...); err != nil {
+	if err := mc.InstallCRDs(ctx, components.CRDs...); err != nil {
 		return err
 	}
 	stop, err := certmanager.Start(ctx, mc.Config())
@@ -60,7 +52,7 @@ func (mc *ManagementCluster) startPods(ctx context.Context) error {
 	return nil
 }
 
-// KillPod ends the process of a Pod at once, as when it crashes. It is started again as a kubelet would do it.
+// KillPod kills a Pod's process to simulate a crash. It is restarted as by a kubelet.
 func (mc *ManagementCluster) KillPod(ctx context.Context, name types.NamespacedName) error {
 	if mc.pods == nil {
 		return errors.New("the management cluster runs no Pods: name their images in its Options")
@@ -88,7 +80,7 @@ func (mc *ManagementCluster) ShowLogs(to io.Writer) error {
 	return nil
 }
 
-// PodLog is what the process of a Pod has written, since it was last started.
+// PodLog returns the output of a Pod's process since its last start.
 func (mc *ManagementCluster) PodLog(name types.NamespacedName) (string, error) {
 	content, err := os.ReadFile(filepath.Join(mc.logDir, name.Namespace+"_"+name.Name+".log"))
 	return string(content), err

@@ -9,15 +9,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/process"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// providerGrace is how long a manager may take to end when asked to. It is what its Deployment gives it.
+// providerGrace is a manager's termination grace period, as in its Deployment.
 const providerGrace = 10 * time.Second
 
 // providerTimeout bounds the start of a manager on a busy machine.
@@ -36,7 +37,7 @@ func BuildProvider(ctx context.Context, provider string) (string, error) {
 	return BuildProviderVersion(ctx, root, provider, ProviderVersion)
 }
 
-// BuildProviderVersion is BuildProvider for the checkout in root, with the given version.
+// BuildProviderVersion is like BuildProvider, but builds the checkout in root with the given version.
 func BuildProviderVersion(ctx context.Context, root, provider, version string) (string, error) {
 	path := filepath.Join(root, "bin", "test-managers", version, "ichor-"+strings.ReplaceAll(provider, "/", "-")+"-manager")
 	flags := "-s -w -X main.version=" + version
@@ -48,33 +49,33 @@ func BuildProviderVersion(ctx context.Context, root, provider, version string) (
 	return path, nil
 }
 
-// ProviderOptions say how a provider's manager runs.
+// ProviderOptions configures a provider's manager process.
 type ProviderOptions struct {
-	// Name tells the processes of one cluster apart, in the names of their logs. It must be unique.
+	// Name identifies the process's log, and must be unique in the cluster.
 	Name string
 
-	// Program is what BuildProvider has built.
+	// Program is the binary from BuildProvider.
 	Program string
 
-	// Kubeconfig gives the manager its rights: UserKubeconfig of its ServiceAccount, for instance.
+	// Kubeconfig determines the manager's permissions, for example the UserKubeconfig of its ServiceAccount.
 	Kubeconfig string
 
-	// Webhooks is where it serves its webhooks.
-	Webhooks WebhookServer
+	// Webhooks is the address and certificate with which the manager serves its webhooks.
+	Webhooks management.WebhookServer
 
-	// Args are more flags.
+	// Args are extra flags.
 	Args []string
 
-	// Env are more variables of the environment, as NAME=VALUE.
+	// Env holds extra environment variables, as NAME=VALUE.
 	Env []string
 
-	// Unready has StartProvider return as soon as the process runs, for a test that ends it at any moment.
+	// Unready makes StartProvider return without waiting for readiness, for tests that kill the manager at any time.
 	Unready bool
 }
 
 // Provider is a provider's manager that runs as a process of its own, as in a pod.
 type Provider struct {
-	process *process
+	process *process.Process
 
 	// HealthURL is the address of /healthz and /readyz.
 	HealthURL string
@@ -83,8 +84,7 @@ type Provider struct {
 	DiagnosticsAddress string
 }
 
-// StartProvider starts a manager and waits until it is ready: its webhooks answer; whether it leads is another matter. The
-// cluster's Stop ends it if nothing else has.
+// StartProvider starts a manager and waits until its webhooks respond, whether or not it is the leader. The cluster's Stop also stops it.
 func (mc *ManagementCluster) StartProvider(ctx context.Context, options ProviderOptions) (*Provider, error) {
 	health, err := mc.ports.Port()
 	if err != nil {
@@ -96,44 +96,35 @@ func (mc *ManagementCluster) StartProvider(ctx context.Context, options Provider
 	}
 	ctx, cancel := context.WithTimeout(ctx, providerTimeout)
 	defer cancel()
-	ready := answers("http://"+loopbackAddress(health)+"/readyz", nil)
+	provider := &Provider{HealthURL: "http://" + management.Address(health), DiagnosticsAddress: management.Address(diagnostics)}
+	ready := management.Responds(provider.HealthURL+"/readyz", nil)
 	if options.Unready {
 		ready = func(context.Context) error { return nil }
 	}
-	proc, err := start(ctx, mc.logDir, program{
-		name: options.Name, path: options.Program, grace: providerGrace, env: options.Env,
-		args: append([]string{
-			"--kubeconfig=" + options.Kubeconfig,
-			"--health-addr=" + loopbackAddress(health),
-			"--diagnostics-address=" + loopbackAddress(diagnostics),
-			"--webhook-port=" + strconv.Itoa(options.Webhooks.Port),
-			"--webhook-cert-dir=" + options.Webhooks.CertDir,
-		}, options.Args...),
-		ready: ready,
+	endpoints := []string{"--health-addr=" + management.Address(health), "--diagnostics-address=" + provider.DiagnosticsAddress}
+	provider.process, err = mc.StartManager(ctx, management.Manager{
+		Name: options.Name, Grace: providerGrace, Ready: ready,
+		Binary:       management.Binary{Path: options.Program, Args: append(endpoints, options.Args...), Env: options.Env},
+		Installation: management.Installation{Kubeconfig: options.Kubeconfig, Webhooks: options.Webhooks},
 	})
 	if err != nil {
 		return nil, err
 	}
-	provider := &Provider{process: proc, HealthURL: "http://" + loopbackAddress(health), DiagnosticsAddress: loopbackAddress(diagnostics)}
-	mc.mu.Lock()
-	defer mc.mu.Unlock()
-	mc.providers = append(mc.providers, provider)
 	return provider, nil
 }
 
-// Kill ends the manager as a node that dies does, and waits until it is gone.
+// Kill kills the manager to simulate a node failure, and waits for it to exit.
 func (p *Provider) Kill() error {
 	return p.process.Kill()
 }
 
-// Stop asks the manager to end, as the kubelet does, and returns how it ended: an error when it had to be killed, had
-// ended before, or failed.
+// Stop terminates the manager as the kubelet does. It returns an error if the manager had to be killed, had already exited, or failed.
 func (p *Provider) Stop() error {
-	if err := p.process.stop(); err != nil {
+	if err := p.process.Stop(); err != nil {
 		return err
 	}
 	if err := p.process.Exit(); err != nil {
-		return fmt.Errorf("%s: %w", p.process.name, err)
+		return fmt.Errorf("%s: %w", p.process.Name, err)
 	}
 	return nil
 }
@@ -141,10 +132,10 @@ func (p *Provider) Stop() error {
 // Done is closed when the manager is gone, for whatever reason.
 func (p *Provider) Done() <-chan struct{} { return p.process.Done() }
 
-// PID is the process's number.
+// PID returns the process ID.
 func (p *Provider) PID() int { return p.process.PID() }
 
-// Signal sends a signal to the process, for instance syscall.SIGSTOP to have it hang.
+// Signal sends a signal to the process, such as syscall.SIGSTOP to simulate a hang.
 func (p *Provider) Signal(signal syscall.Signal) error { return p.process.Signal(signal) }
 
 // Log returns what the manager has written so far.
@@ -159,6 +150,6 @@ func (p *Provider) CopyLog(to io.Writer) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(to, "log of %s:\n%s\n", p.process.name, strings.TrimRight(log, "\n"))
+	_, err = fmt.Fprintf(to, "log of %s:\n%s\n", p.process.Name, strings.TrimRight(log, "\n"))
 	return err
 }

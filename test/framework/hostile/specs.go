@@ -24,7 +24,7 @@ func Specs() map[string]string {
 	return specs
 }
 
-// numerous returns specs with many elements.
+// numerous returns patch specs with as many list elements and map keys as possible.
 func numerous() map[string]string {
 	return map[string]string{
 		"10,000 keys": documents(1, func(int) string {
@@ -123,7 +123,7 @@ func file(content string) string {
 	return `{"kind":"Config","config":{"machine":{"files":[{"op":"create","path":"/var/x","permissions":420,"content":` + string(encoded) + `}]}}}`
 }
 
-// fill repeats the unit up to the size.
+// fill repeats a string until it reaches the given size.
 func fill(unit string, size int) string { return strings.Repeat(unit, size/len(unit)) }
 
 func manyLines(n int) string {

@@ -18,13 +18,14 @@ import (
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/internal/tools/release"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
 // Provider is one of Ichor's providers.
 type Provider struct {
-	// Directory of its manifests in the repository.
+	// Directory is the path of the provider's manifests in the repository.
 	Directory string
 
 	// Namespace and Account identify the manager's ServiceAccount in the manifests.
@@ -64,15 +65,12 @@ func (p Provider) Read(ctx context.Context, root string) (Components, error) {
 
 // Components holds a provider's manifests, grouped by when they are needed.
 type Components struct {
-	// CRDs must be served before a manager starts: give them to harness.Options.
-	CRDs []*apiextensionsv1.CustomResourceDefinition
+	// The CRDs must be served before a manager starts, so pass them to harness.Options.
+	management.Components
 
 	// AggregatedRole is a file with the role that lets Cluster API's core manager handle the CRDs: give it to
 	// harness.Options as a manifest.
 	AggregatedRole string
-
-	// Others holds the namespace, RBAC, webhook and other objects, excluding cert-manager resources.
-	Others []*unstructured.Unstructured
 
 	// DefaultTiming runs an in-process manager with its default intervals and timeouts, for real machines.
 	DefaultTiming bool
@@ -82,28 +80,14 @@ type Components struct {
 
 // Read builds a provider's components from its manifest directory under root.
 func Read(ctx context.Context, root, directory string) (Components, error) {
-	objects, err := Build(ctx, root, directory+"/default")
+	manifests, err := release.Kustomize(ctx, root, directory+"/default")
 	if err != nil {
 		return Components{}, err
 	}
 
-	components := Components{AggregatedRole: filepath.Join(root, filepath.FromSlash(directory), "rbac", "aggregated_role.yaml")}
+	components, err := management.ParseComponents(manifests)
 
-	for _, object := range objects {
-		switch {
-		case object.GetKind() == "CustomResourceDefinition":
-			crd := &apiextensionsv1.CustomResourceDefinition{}
-			if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, crd); err != nil {
-				return Components{}, fmt.Errorf("CRD %s: %w", object.GetName(), err)
-			}
-
-			components.CRDs = append(components.CRDs, crd)
-		case object.GroupVersionKind().Group != "cert-manager.io":
-			components.Others = append(components.Others, object)
-		}
-	}
-
-	return components, nil
+	return Components{Components: components, AggregatedRole: filepath.Join(root, filepath.FromSlash(directory), "rbac", "aggregated_role.yaml")}, err
 }
 
 // Build runs kustomize build on a path under root.
@@ -113,7 +97,7 @@ func Build(ctx context.Context, root, path string) ([]*unstructured.Unstructured
 		return nil, err
 	}
 
-	objects, err := harness.DecodeYAML(manifests)
+	objects, err := management.DecodeYAML(manifests)
 	if err != nil {
 		return nil, fmt.Errorf("build %s: %w", path, err)
 	}
@@ -135,8 +119,8 @@ func (c Components) Definitions(ctx context.Context) ([]*apiextensionsv1.CustomR
 	return crds, nil
 }
 
-// Rights returns only the RBAC objects, ServiceAccounts and Namespaces.
-func Rights(objects []*unstructured.Unstructured) []*unstructured.Unstructured {
+// RBACObjects returns only the RBAC objects, ServiceAccounts and Namespaces.
+func RBACObjects(objects []*unstructured.Unstructured) []*unstructured.Unstructured {
 	return slices.DeleteFunc(slices.Clone(objects), func(object *unstructured.Unstructured) bool {
 		kind := object.GroupVersionKind()
 

@@ -52,7 +52,7 @@ func NewDiagnostics(ctx context.Context, c client.Client) (*Diagnostics, error) 
 		},
 	} {
 		if err := c.Create(ctx, object); err != nil {
-			return nil, fmt.Errorf("rights to read diagnostics: %w", err)
+			return nil, fmt.Errorf("grant permission to read diagnostics: %w", err)
 		}
 	}
 

@@ -10,7 +10,6 @@ import (
 	"os"
 	"time"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -20,8 +19,10 @@ import (
 	infrastructuresetup "github.com/maesh-dev/ichor/infrastructure/setup"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/graceful"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
@@ -32,10 +33,10 @@ const (
 	webhookInterval = 20 * time.Millisecond
 )
 
-// Speedup is how many times faster than real ones the simulated nodes must be for OperationTiming; see talossim.Node.UseDelays.
+// Speedup is the factor by which simulated nodes must be faster than real ones for OperationTiming; see talossim.Node.UseDelays.
 const Speedup = 20
 
-// OperationTiming suits simulated nodes. Its timeouts leave more room than Speedup would, for a busy machine.
+// OperationTiming holds the timeouts of node operations for simulated nodes. They are longer than Speedup implies, to tolerate a busy host.
 var OperationTiming = nodeops.Timing{
 	Settle:         nodeops.DefaultTiming().Settle / Speedup,
 	Stability:      nodeops.DefaultTiming().Stability / Speedup,
@@ -43,6 +44,8 @@ var OperationTiming = nodeops.Timing{
 	Grace:          5 * time.Second,
 	TryTimeout:     15 * time.Second,
 	RestartTimeout: time.Minute,
+	Watch:          nodeops.DefaultTiming().Watch / Speedup,
+	Tolerance:      2 * time.Second,
 }
 
 // constructor creates a provider's manager from the common options. fast selects timing for simulated machines.
@@ -79,7 +82,7 @@ func newControlPlaneManager(ctx context.Context, config *rest.Config, fast bool,
 	return controlplanesetup.NewManager(ctx, config, options, change)
 }
 
-// HostTiming suits simulated hosts.
+// HostTiming holds the infrastructure manager's intervals and timeouts for simulated hosts.
 var HostTiming = hosts.Timing{Retry: 2 * time.Second, ReleaseTimeout: 20 * time.Second}
 
 func newInfrastructureManager(ctx context.Context, config *rest.Config, fast bool, set func(*launch.Options), change func(*ctrl.Options)) (ctrl.Manager, error) {
@@ -96,7 +99,7 @@ func newInfrastructureManager(ctx context.Context, config *rest.Config, fast boo
 // Start installs the components, starts an in-process manager and waits until it is ready. A non-nil wrap wraps the
 // manager's transport. The manager outlives ctx and runs until the returned function is called.
 func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluster, wrap func(http.RoundTripper) http.RoundTripper) (func() error, error) {
-	webhooks, err := c.install(ctx, cluster)
+	installed, err := c.install(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +115,7 @@ func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluste
 
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
-	mgr, err := c.provider.newManager(ctx, config, !c.DefaultTiming, func(o *launch.Options) { quiet(o, webhooks) }, func(o *ctrl.Options) {
+	mgr, err := c.provider.newManager(ctx, config, !c.DefaultTiming, func(o *launch.Options) { quiet(o, installed.Webhooks) }, func(o *ctrl.Options) {
 		// Controller names repeat when one process runs managers for several management clusters.
 		o.Controller.SkipNameValidation = new(true)
 	})
@@ -123,7 +126,7 @@ func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluste
 	}
 
 	ended := make(chan error, 1)
-	go func() { ended <- mgr.Start(ctx) }()
+	go func() { ended <- graceful.Run(ctx, mgr) }()
 
 	stop := func() error {
 		cancel()
@@ -154,61 +157,33 @@ func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluste
 
 // StartProcess installs the components, runs a binary from harness.BuildProvider and waits until it is ready.
 func (c Components) StartProcess(ctx context.Context, cluster *harness.ManagementCluster, program string, args ...string) (*harness.Provider, error) {
-	webhooks, err := c.install(ctx, cluster)
+	installed, err := c.install(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
 
-	kubeconfig, err := cluster.UserKubeconfig(c.provider.User(), c.provider.Groups()...)
+	env, err := c.Env()
 	if err != nil {
 		return nil, err
 	}
 
 	return cluster.StartProvider(ctx, harness.ProviderOptions{
-		Name: c.provider.Account, Program: program, Kubeconfig: kubeconfig, Webhooks: webhooks, Args: args,
+		Name: c.provider.Account, Program: program, Kubeconfig: installed.Kubeconfig, Webhooks: installed.Webhooks, Args: args, Env: env,
 	})
 }
 
-// install applies the components, with the webhooks pointing to the local host.
-func (c Components) install(ctx context.Context, cluster *harness.ManagementCluster) (harness.WebhookServer, error) {
-	webhooks, err := cluster.NewWebhookServer(c.provider.Account)
+// install applies the components, and waits until the manager has its permissions.
+func (c Components) install(ctx context.Context, cluster *harness.ManagementCluster) (management.Installation, error) {
+	installed, err := cluster.Install(ctx, c.Components)
 	if err != nil {
-		return harness.WebhookServer{}, err
+		return installed, err
 	}
 
-	others := make([]*unstructured.Unstructured, len(c.Others))
-	for i, object := range c.Others {
-		others[i] = object.DeepCopy()
-	}
-
-	if err := cluster.PointWebhooks(webhooks, others...); err != nil {
-		return harness.WebhookServer{}, err
-	}
-
-	if err := cluster.Apply(ctx, others...); err != nil {
-		return harness.WebhookServer{}, err
-	}
-
-	return webhooks, c.waitForRights(ctx, cluster)
-}
-
-// waitForRights waits until the aggregated ClusterRoles are populated, so that no manager request is forbidden.
-func (c Components) waitForRights(ctx context.Context, cluster *harness.ManagementCluster) error {
-	for _, object := range c.Others {
-		if _, gathers, err := unstructured.NestedMap(object.Object, "aggregationRule"); err != nil || !gathers {
-			continue
-		}
-
-		if err := cluster.WaitForAggregatedRole(ctx, object.GetName()); err != nil {
-			return err
-		}
-	}
-
-	return nil
+	return installed, cluster.AwaitAggregatedRoles(ctx, c.Others)
 }
 
 // quiet configures an in-process manager to serve only webhooks.
-func quiet(o *launch.Options, webhooks harness.WebhookServer) {
+func quiet(o *launch.Options, webhooks management.WebhookServer) {
 	o.KubeAPIQPS = -1
 	o.HealthAddress = "0"
 	o.WebhookPort, o.WebhookCertDir = webhooks.Port, webhooks.CertDir

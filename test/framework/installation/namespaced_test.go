@@ -12,17 +12,18 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 )
 
-// A manager for one namespace has the rights of the whole installation there, and elsewhere none on any object but the few that belong to no
-// namespace: a binding that the overlay forgets would go on to count everywhere.
-func TestNamespacedRights(t *testing.T) {
+// A namespaced manager has all permissions in its namespace, and elsewhere only on a few cluster-scoped objects. A binding that the overlay
+// missed would still apply cluster-wide.
+func TestNamespacedOverlayConfinesPermissions(t *testing.T) {
 	tests := map[string]struct {
 		provider installation.Provider
 
-		// everywhere are the roles that count in the whole cluster.
+		// everywhere lists the roles that apply cluster-wide.
 		everywhere []string
 	}{
-		"bootstrap":    {installation.Bootstrap, []string{"system:auth-delegator"}},
-		"controlplane": {installation.ControlPlane, []string{"system:auth-delegator", "ichor-controlplane-definitions-role"}},
+		"bootstrap":      {installation.Bootstrap, []string{"system:auth-delegator"}},
+		"controlplane":   {installation.ControlPlane, []string{"system:auth-delegator", "ichor-controlplane-definitions-role"}},
+		"infrastructure": {installation.Infrastructure, []string{"system:auth-delegator"}},
 	}
 
 	for name, test := range tests {
@@ -37,12 +38,12 @@ func TestNamespacedRights(t *testing.T) {
 			g.Expect(err).NotTo(HaveOccurred())
 
 			g.Expect(bound(g, overlay, test.provider, "")).To(ConsistOf(test.everywhere))
-			g.Expect(bound(g, overlay, test.provider, "my-clusters")).To(ConsistOf(bound(g, whole, test.provider, "")), "the same rights, in the namespace")
+			g.Expect(bound(g, overlay, test.provider, "my-clusters")).To(ConsistOf(bound(g, whole, test.provider, "")), "the same permissions, in the namespace")
 		})
 	}
 }
 
-// bound are the roles that the manager has in the namespace; everywhere, if it is empty.
+// bound returns the manager's roles in the namespace, or cluster-wide if it is empty.
 func bound(g Gomega, objects []*unstructured.Unstructured, provider installation.Provider, namespace string) []string {
 	kind := "ClusterRoleBinding"
 	if namespace != "" {

@@ -32,6 +32,6 @@ func (w *Watch) checkBootstrap() {
 	}
 
 	if len(called) > 1 {
-		w.fault(Bootstrap, "several nodes were told to bootstrap etcd: %s", strings.Join(slices.Sorted(maps.Keys(called)), ", "))
+		w.fault(Bootstrap, "Bootstrap was called on several nodes: %s", strings.Join(slices.Sorted(maps.Keys(called)), ", "))
 	}
 }

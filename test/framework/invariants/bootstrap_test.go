@@ -11,21 +11,21 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// Bootstrap has an effect once; a call that is repeated on the same node may be none more.
-func TestBootstrapCalls(t *testing.T) {
+// Repeating Bootstrap on the same node is allowed if it does not create a second etcd cluster.
+func TestBootstrapMayTakeEffectOnlyOnce(t *testing.T) {
 	tests := map[string]struct {
 		transcript string
 		made       int
 		faults     int
 	}{
-		"none":                      {"cp1: boots v1.14.1\n", 0, 0},
-		"one":                       {"cp1: Bootstrap by os:admin: OK\n", 1, 0},
-		"one whose answer was lost": {"cp1: Bootstrap and loses power by os:admin: OK\ncp1: Bootstrap by os:admin: AlreadyExists\n", 1, 0},
-		"one that came too early":   {"cp1: Bootstrap by os:admin: FailedPrecondition\ncp1: Bootstrap by os:admin: OK\n", 1, 0},
-		"one that was forgotten":    {"cp1: Bootstrap and loses power by os:admin: OK\ncp1: Bootstrap by os:admin: OK\n", 1, 0},
-		"two on one node":           {"cp1: Bootstrap by os:admin: OK\ncp1: Bootstrap by os:admin: OK\n", 2, 1},
-		"two on two nodes":          {"cp1: Bootstrap by os:admin: OK\ncp2: Bootstrap by os:admin: OK\n", 2, 2},
-		"a vain one on another":     {"cp1: Bootstrap by os:admin: OK\ncp2: Bootstrap by os:admin: Unavailable\n", 1, 1},
+		"none":                         {"cp1: boots v1.14.1\n", 0, 0},
+		"one":                          {"cp1: Bootstrap by os:admin: OK\n", 1, 0},
+		"call whose response was lost": {"cp1: Bootstrap and loses power by os:admin: OK\ncp1: Bootstrap by os:admin: AlreadyExists\n", 1, 0},
+		"call that came too early":     {"cp1: Bootstrap by os:admin: FailedPrecondition\ncp1: Bootstrap by os:admin: OK\n", 1, 0},
+		"call that was forgotten":      {"cp1: Bootstrap and loses power by os:admin: OK\ncp1: Bootstrap by os:admin: OK\n", 1, 0},
+		"two on one node":              {"cp1: Bootstrap by os:admin: OK\ncp1: Bootstrap by os:admin: OK\n", 2, 1},
+		"two on two nodes":             {"cp1: Bootstrap by os:admin: OK\ncp2: Bootstrap by os:admin: OK\n", 2, 2},
+		"failed call on another node":  {"cp1: Bootstrap by os:admin: OK\ncp2: Bootstrap by os:admin: Unavailable\n", 1, 1},
 	}
 
 	for name, test := range tests {

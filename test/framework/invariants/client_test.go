@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// watchedClient tells when somebody watches.
+// watchedClient signals when a watch starts.
 type watchedClient struct {
 	client.WithWatch
 

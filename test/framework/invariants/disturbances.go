@@ -26,7 +26,7 @@ const (
 	departure = time.Second
 )
 
-// machine tracks a node that has been ready.
+// machine tracks the disruptions of a node that has been ready at least once.
 type machine struct {
 	lastReady, leaves time.Time
 }
@@ -44,13 +44,13 @@ func (w *Watch) sampleDisturbances(ctx context.Context) {
 	nodes := w.options.Nodes()
 
 	w.mu.Lock()
-	disturbed, well := w.look(nodes)
+	disturbed, well := w.classify(nodes)
 	w.planes.standing = max(w.planes.standing, len(well))
 
 	if len(disturbed) > w.allowed || w.planes.standing-len(well) > w.allowed {
 		// Nodes are sampled sequentially, so one may recover before the next goes down. Only those disrupted in both passes
 		// overlapped.
-		still, back := w.look(nodes)
+		still, back := w.classify(nodes)
 		maps.DeleteFunc(disturbed, func(node *talossim.Node, _ string) bool { return still[node] == "" })
 		maps.Copy(well, back)
 	}
@@ -71,8 +71,8 @@ func (w *Watch) sampleDisturbances(ctx context.Context) {
 	}
 }
 
-// look returns the disrupted nodes with their reasons, and the healthy control-plane nodes. The caller holds the lock.
-func (w *Watch) look(nodes []*talossim.Node) (disturbed map[*talossim.Node]string, well map[*talossim.Node]bool) {
+// classify returns the disrupted nodes with their reasons, and the healthy control-plane nodes. The caller holds the lock.
+func (w *Watch) classify(nodes []*talossim.Node) (disturbed map[*talossim.Node]string, well map[*talossim.Node]bool) {
 	disturbed, well = map[*talossim.Node]string{}, map[*talossim.Node]bool{}
 
 	for _, node := range nodes {

@@ -15,12 +15,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// leave takes a node's member out of etcd, as a control plane does with a machine that goes.
+// leave removes a node's etcd member, as a control plane does for a deleted machine.
 func (c *cluster) leave(node *talossim.Node) {
 	c.t.Helper()
 
@@ -30,7 +30,7 @@ func (c *cluster) leave(node *talossim.Node) {
 	c.Expect(talos.Close()).To(Succeed())
 }
 
-// join adds a node, and waits until it has done so.
+// join adds a node and waits until it has joined.
 func (c *cluster) join(kind machine.Type, name string) *talossim.Node {
 	c.t.Helper()
 
@@ -43,8 +43,8 @@ func (c *cluster) join(kind machine.Type, name string) *talossim.Node {
 	return node
 }
 
-// Machines that go are disturbances until they are gone: members that leave, not their nodes' health, tell it at once.
-func TestMachinesThatGo(t *testing.T) {
+// A machine counts from the moment its member leaves etcd until it is gone, regardless of its node's health.
+func TestLeavingMachinesCountAsDisrupted(t *testing.T) {
 	tests := map[string]struct {
 		do    func(c *cluster, nodes []*talossim.Node)
 		fault string
@@ -87,8 +87,8 @@ func TestMachinesThatGo(t *testing.T) {
 	}
 }
 
-// The place of a machine that is gone counts until another is ready in it, unless the control plane is to be without.
-func TestMachinesInPlaceOfOthers(t *testing.T) {
+// A missing machine does not count if the control plane is scaling down.
+func TestMissingMachineCountsAsDisruptedUntilReplaced(t *testing.T) {
 	controlPlane := func(replicas int32) *controlplanev1.TalosControlPlane {
 		return &controlplanev1.TalosControlPlane{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp"}, Spec: controlplanev1.TalosControlPlaneSpec{Replicas: new(replicas)},
@@ -102,17 +102,17 @@ func TestMachinesInPlaceOfOthers(t *testing.T) {
 		replace bool
 		fault   string
 	}{
-		"each replaced before the next":     {of: []client.Object{controlPlane(3)}, replace: true},
-		"the next before one is replaced":   {of: []client.Object{controlPlane(3)}, fault: "of 3 control-plane machines 2 are not ready or gone without another in their place, where 1 may be"},
-		"scaled down":                       {of: []client.Object{controlPlane(1)}},
-		"the control plane is deleted":      {of: []client.Object{deleted}},
-		"nobody says how many there are to": {},
+		"each replaced before the next":   {of: []client.Object{controlPlane(3)}, replace: true},
+		"the next before one is replaced": {of: []client.Object{controlPlane(3)}, fault: "of 3 control-plane machines 2 are not ready or gone without another in their place, where 1 may be"},
+		"scaled down":                     {of: []client.Object{controlPlane(1)}},
+		"the control plane is deleted":    {of: []client.Object{deleted}},
+		"desired replicas unknown":        {},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, "cp1", "cp2", "cp3")
-			scheme := harness.NewScheme()
+			scheme := management.NewScheme()
 			c.Expect(controlplanev1.AddToScheme(scheme)).To(Succeed())
 
 			c.watch = invariants.Start(t.Context(), invariants.Options{

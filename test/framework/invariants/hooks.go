@@ -49,7 +49,7 @@ func (w *Watch) seeMachines(events watch.Interface) {
 	}
 }
 
-// seeBirth checks a newly observed Machine.
+// seeBirth checks that a newly created control-plane Machine has the pre-terminate hook.
 func (w *Watch) seeBirth(machine *clusterv1.Machine) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -61,7 +61,7 @@ func (w *Watch) seeBirth(machine *clusterv1.Machine) {
 	w.born[string(machine.UID)] = true
 
 	owner := metav1.GetControllerOf(machine)
-	if owner == nil || owner.Kind != controlPlaneKind {
+	if owner == nil || owner.Kind != controlPlaneKind || owner.APIVersion != controlplanev1.GroupVersion.String() {
 		return
 	}
 

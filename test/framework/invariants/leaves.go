@@ -27,12 +27,12 @@ func (w *Watch) sampleMembers() {
 			w.members[member] = node.Name()
 		}
 
-		looked := w.looked[node]
-		w.looked[node] = true
+		observed := w.observed[node]
+		w.observed[node] = true
 
 		w.mu.Unlock()
 
-		if !looked {
+		if !observed {
 			node.OnCall(func(ctx context.Context, method string, request any) { w.seeCall(ctx, node, method, request) })
 		}
 	}

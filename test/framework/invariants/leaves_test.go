@@ -18,12 +18,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// leaving is a Machine that is being deleted, as far as a reason says.
+// leaving returns a deleting Machine at the stage given by the reason.
 func leaving(name, reason string) *clusterv1.Machine {
 	machine := machineOf("TalosControlPlane", name, nil)
 	machine.Finalizers = []string{clusterv1.MachineFinalizer}
@@ -33,8 +33,8 @@ func leaving(name, reason string) *clusterv1.Machine {
 	return machine
 }
 
-// Whoever takes a member out of etcd whose Machine has not been drained is seen, whether the node is asked itself or another one.
-func TestLeaves(t *testing.T) {
+// The violation is detected whether the call goes to the member's own node or to another one.
+func TestMemberRemovalBeforeTheDrainIsDetected(t *testing.T) {
 	drained, drains := clusterv1.MachineDeletingWaitingForPreTerminateHookReason, clusterv1.MachineDeletingDrainingNodeReason
 
 	tests := map[string]struct {
@@ -54,7 +54,7 @@ func TestLeaves(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, "cp1", "cp2", "cp3")
 			watch := invariants.Start(t.Context(), invariants.Options{
-				Client:    fake.NewClientBuilder().WithScheme(harness.NewScheme()).WithObjects(client.Object(test.machine)).Build(),
+				Client:    fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(client.Object(test.machine)).Build(),
 				Namespace: "ns", Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps,
 			})
 			t.Cleanup(watch.Stop)
@@ -90,11 +90,11 @@ func TestLeaves(t *testing.T) {
 	}
 }
 
-// The member of a Machine that stays may be taken out as long as it has never started.
-func TestLeavesOfThoseThatNeverStarted(t *testing.T) {
+// An etcd member that never started may be removed even if its Machine is not being deleted.
+func TestMemberThatNeverStartedMayBeRemoved(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 	watch := invariants.Start(t.Context(), invariants.Options{
-		Client:    fake.NewClientBuilder().WithScheme(harness.NewScheme()).WithObjects(machineOf("TalosControlPlane", "cp4", nil)).Build(),
+		Client:    fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(machineOf("TalosControlPlane", "cp4", nil)).Build(),
 		Namespace: "ns", Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps,
 	})
 	t.Cleanup(watch.Stop)
@@ -116,21 +116,21 @@ func TestLeavesOfThoseThatNeverStarted(t *testing.T) {
 	c.Expect(brokenOf(t, watch.Check(t.Context()))).NotTo(HaveKey(invariants.Leaves))
 }
 
-// A caller that is gone takes nothing from the look at its call: a manager may be killed at any moment.
-func TestLeavesOfAKilledCaller(t *testing.T) {
+// A manager may be killed at any moment, and its call to remove an etcd member must still be checked.
+func TestMemberRemovalIsCheckedAfterTheCallerIsKilled(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 	leaver := c.Nodes()[2]
 	call, kill := context.WithCancel(t.Context())
 	received := make(chan context.Context, 1)
 
-	// It is asked before the watch is.
+	// This callback runs before that of the invariant check.
 	leaver.OnCall(func(ctx context.Context, method string, _ any) {
 		if method == "EtcdLeaveCluster" {
 			received <- ctx
 		}
 	})
 
-	reader := fake.NewClientBuilder().WithScheme(harness.NewScheme()).
+	reader := fake.NewClientBuilder().WithScheme(management.NewScheme()).
 		WithObjects(leaving("cp3", clusterv1.MachineDeletingWaitingForPreTerminateHookReason)).
 		WithInterceptorFuncs(interceptor.Funcs{
 			Get: func(ctx context.Context, reader client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {

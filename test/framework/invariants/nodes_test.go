@@ -13,14 +13,14 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// A Node is Cluster API's to delete. That the agents are those of the managers is tested with them, in test/integration/controlplane.
-func TestNodes(t *testing.T) {
+// Only Cluster API may delete Nodes. test/integration/controlplane verifies that the user agents match the real managers.
+func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 	line := func(verb, resource, agent string) string {
 		return `{"kind":"Event","apiVersion":"audit.k8s.io/v1","verb":"` + verb + `","userAgent":"` + agent +
 			`","objectRef":{"resource":"` + resource + `","name":"cp1","apiVersion":"v1"}}` + "\n"
 	}
 
-	// As Cluster API's library makes them.
+	// User agents as Cluster API's library builds them.
 	core := "capi-core-manager/v1.14.2 cluster-api-controller-manager (linux/amd64) cluster.x-k8s.io/unknown"
 	inTest := "controlplane.test/unknown ichor-controlplane-manager (linux/amd64) cluster.x-k8s.io/unknown"
 

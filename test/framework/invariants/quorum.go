@@ -73,7 +73,7 @@ func (w *Watch) sampleQuorum(ctx context.Context) {
 	w.fault(Quorum, "of %d members with a vote too few run: %s do not", len(w.quorum.voters), lost)
 }
 
-// missing names the stopped members if quorum is lost.
+// missing returns the names of the stopped etcd members if quorum is lost.
 func missing(voters map[uint64]string, nodes []*talossim.Node) string {
 	if len(voters) < redundant {
 		return ""

@@ -70,7 +70,7 @@ func NewSearch(config *rest.Config, c client.Client, logs ...string) (*Search, e
 	return s, nil
 }
 
-// Wrote registers a Secret value that may be overwritten before the search runs.
+// Wrote registers a Secret value to search for, in case it is overwritten before the search runs.
 func (s *Search) Wrote(value, origin string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,7 +202,7 @@ func leaksIn(places map[string]string, texts Texts) []string {
 	return leaks
 }
 
-// checkSecrets searches the namespace of the watch, and the logs.
+// checkSecrets searches the cluster's namespace and the logs for leaked secrets.
 func (w *Watch) checkSecrets(ctx context.Context) error {
 	if w.options.Search == nil {
 		return nil

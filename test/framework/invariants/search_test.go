@@ -15,13 +15,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/internal/management"
 )
 
 const keyLine = "MC4CAQAwBQYDK2VwBCIEIHrPMtW4cV5ZfHnRZ"
 
-// A secret is found as it is, encoded, and by any of its lines.
-func TestLeaksIn(t *testing.T) {
+func TestLeakIsFoundVerbatimEncodedAndByLine(t *testing.T) {
 	texts := Texts{}
 	texts.Add("hunter2-hunter2!", "ns/registry password")
 	texts.Add("-----BEGIN KEY-----\n"+keyLine+"\n-----END KEY-----\n", "ns/c-ca tls.key")
@@ -32,7 +31,7 @@ func TestLeaksIn(t *testing.T) {
 		want  []string
 	}{
 		"nothing":           {`{"msg":"Rendered the machine config","Secret":{"name":"registry"}} short`, nil},
-		"as it is":          {"password hunter2-hunter2! refused", []string{"the log has a value of ns/registry password"}},
+		"verbatim":          {"password hunter2-hunter2! refused", []string{"the log has a value of ns/registry password"}},
 		"at the end":        {"hunter2-hunter2!", []string{"the log has a value of ns/registry password"}},
 		"a part alone":      {"hunter2-hunter2", nil},
 		"encoded":           {base64.StdEncoding.EncodeToString([]byte("hunter2-hunter2!")), []string{"the log has a value of ns/registry password"}},
@@ -50,8 +49,7 @@ func TestLeaksIn(t *testing.T) {
 	}
 }
 
-// What is secret in a Secret depends on its key.
-func TestAddSecret(t *testing.T) {
+func TestSensitiveValuesDependOnTheSecretKey(t *testing.T) {
 	tests := map[string]struct {
 		name, key, value string
 		secret, public   []string
@@ -95,8 +93,8 @@ trustdinfo: {token: abcdef.0123456789abcdef}`,
 	}
 }
 
-// Each place in which a secret may get is searched, and the finding does not repeat it.
-func TestLeaks(t *testing.T) {
+// The report of a leak does not quote the secret.
+func TestLogsAndObjectsAreSearchedForLeakedSecrets(t *testing.T) {
 	const password = "hunter2-hunter2"
 
 	meta := metav1.ObjectMeta{Namespace: "ns", Name: "x"}
@@ -127,7 +125,7 @@ func TestLeaks(t *testing.T) {
 
 			registry := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "registry"}, Data: map[string][]byte{"password": []byte(password)}}
 			s := &Search{
-				client: fake.NewClientBuilder().WithScheme(harness.NewScheme()).WithObjects(registry, test.object).Build(),
+				client: fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(registry, test.object).Build(),
 				logs:   []string{filepath.Join(dir, "*.log")}, written: Texts{},
 				kinds: []kind{
 					{corev1.SchemeGroupVersion.WithKind("ConfigMap"), true},
@@ -151,11 +149,10 @@ func TestLeaks(t *testing.T) {
 	}
 }
 
-// A value that has been replaced is still looked for.
-func TestReplacedSecret(t *testing.T) {
+func TestReplacedSecretIsStillSearchedFor(t *testing.T) {
 	g := NewWithT(t)
 	registry := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "registry"}, Data: map[string][]byte{"password": []byte("the-first-password")}}
-	c := fake.NewClientBuilder().WithScheme(harness.NewScheme()).WithObjects(registry).Build()
+	c := fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(registry).Build()
 	s := &Search{client: c, written: Texts{}}
 	s.Wrote("what-was-there-before", "ns/registry password")
 

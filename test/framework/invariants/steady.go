@@ -22,7 +22,7 @@ type RequestLog interface {
 
 // Quiet defines the steady state that Steady waits for.
 type Quiet struct {
-	// Namespace in which nothing may be written.
+	// Namespace is the namespace in which nothing may be written.
 	Namespace string
 
 	// Requests holds each manager's request log, by name.

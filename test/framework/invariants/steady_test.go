@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
 
-// log tells the same requests each time, so often.
+// log is a fake request log that returns the same requests on each of a given number of calls.
 type log struct {
 	requests []harness.Request
 	times    int
@@ -29,8 +29,8 @@ func (l *log) Next() ([]harness.Request, error) {
 
 const forever = 1 << 30
 
-// A state in which something is written again and again is not steady, whatever the write changes.
-func TestSteady(t *testing.T) {
+// Repeated writes fail the check even if they change nothing.
+func TestRepeatedWritesFailTheSteadyStateCheck(t *testing.T) {
 	request := func(verb, resource, subresource string) []harness.Request {
 		return []harness.Request{{Verb: verb, Resource: resource, Subresource: subresource, Namespace: "ns", Name: "x"}}
 	}
@@ -40,17 +40,17 @@ func TestSteady(t *testing.T) {
 		transcript func() string
 		fault      string
 	}{
-		"nothing":              {log: &log{}},
-		"reads":                {log: &log{requests: request("get", "secrets", ""), times: forever}},
-		"a lease":              {log: &log{requests: request("update", "leases", ""), times: forever}},
-		"events":               {log: &log{requests: request("create", "events", ""), times: forever}},
-		"a write that ends":    {log: &log{requests: request("patch", "machines", ""), times: 3}},
-		"elsewhere":            {log: &log{requests: []harness.Request{{Verb: "patch", Resource: "machines", Namespace: "other"}}, times: forever}},
-		"writes":               {log: &log{requests: request("patch", "machines", "status"), times: forever}, fault: "m: patch machines/status x"},
-		"deletions":            {log: &log{requests: request("delete", "secrets", ""), times: forever}, fault: "m: delete secrets x"},
-		"calls of the nodes":   {log: &log{}, transcript: counting(forever), fault: "machines: cp1: Reboot"},
-		"calls that end":       {log: &log{}, transcript: counting(3)},
-		"a transcript at rest": {log: &log{}, transcript: func() string { return "cp1: boots\n" }},
+		"nothing":            {log: &log{}},
+		"reads":              {log: &log{requests: request("get", "secrets", ""), times: forever}},
+		"a lease":            {log: &log{requests: request("update", "leases", ""), times: forever}},
+		"events":             {log: &log{requests: request("create", "events", ""), times: forever}},
+		"a write that ends":  {log: &log{requests: request("patch", "machines", ""), times: 3}},
+		"elsewhere":          {log: &log{requests: []harness.Request{{Verb: "patch", Resource: "machines", Namespace: "other"}}, times: forever}},
+		"writes":             {log: &log{requests: request("patch", "machines", "status"), times: forever}, fault: "m: patch machines/status x"},
+		"deletions":          {log: &log{requests: request("delete", "secrets", ""), times: forever}, fault: "m: delete secrets x"},
+		"calls of the nodes": {log: &log{}, transcript: counting(forever), fault: "machines: cp1: Reboot"},
+		"calls that end":     {log: &log{}, transcript: counting(3)},
+		"idle transcript":    {log: &log{}, transcript: func() string { return "cp1: boots\n" }},
 	}
 
 	for name, test := range tests {
@@ -70,7 +70,7 @@ func TestSteady(t *testing.T) {
 	}
 }
 
-// counting is a transcript that grows so often.
+// counting returns a fake log of node events that grows the given number of times.
 func counting(times int) func() string {
 	seen := 0
 

@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// shortest is the minimum length of a value to search for. Shorter values would match by chance.
+// shortest is the minimum length of a secret value to search for. Shorter values would match by chance.
 const shortest = 12
 
 // Texts maps strings that must appear only in Secrets to their origins.
@@ -42,7 +42,7 @@ func (t Texts) Add(value, origin string) {
 	}
 }
 
-// public lists the keys with non-secret values.
+// public lists the keys in a secrets bundle whose values are not secret.
 var public = []string{
 	"crt", "ca", "id", "context", "endpoints", "nodes", "certificate-authority-data", "client-certificate-data",
 	"server", "name", "cluster", "current-context", "kind", "apiVersion", "roles",
@@ -97,7 +97,7 @@ func (t Texts) AddSecret(object *corev1.Secret) error {
 	return nil
 }
 
-// Origins returns the sorted, distinct origins.
+// Origins returns the sorted, distinct sources of the secret values.
 func (t Texts) Origins() []string {
 	return slices.Compact(slices.Sorted(maps.Values(t)))
 }

@@ -40,9 +40,9 @@ func Reconciled(ctx context.Context, c client.Client, cluster client.ObjectKey, 
 	return nil
 }
 
-// LookAgain triggers several reconciles of an unchanged topology and waits for each. The caller compares the state before
+// ReconcileAgain triggers several reconciles of an unchanged topology and waits for each. The caller compares the state before
 // and after.
-func LookAgain(ctx context.Context, c client.Client, cluster client.ObjectKey, times int, within time.Duration) error {
+func ReconcileAgain(ctx context.Context, c client.Client, cluster client.ObjectKey, times int, within time.Duration) error {
 	// Each round sets an availability gate for a nonexistent condition. The last round removes it.
 	for round := range times + 1 {
 		var gates []clusterv1.ClusterAvailabilityGate

@@ -14,19 +14,19 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
 
-// The topology controller has something to look at each time, nothing of it stays, and who does not look is found.
-func TestLookAgain(t *testing.T) {
+// Each round triggers a topology reconcile and leaves the Cluster unchanged. A controller that does not reconcile is detected.
+func TestTopologyReconcilesCanBeForcedWithoutAChange(t *testing.T) {
 	tests := map[string]struct {
 		status metav1.ConditionStatus
 		fault  string
 	}{
-		"it looks":          {status: metav1.ConditionTrue},
-		"it is not content": {status: metav1.ConditionFalse, fault: "the topology of Cluster ns/c is not reconciled (False"},
-		"it does not look":  {fault: "the topology of Cluster ns/c is not reconciled"},
+		"controller reconciles":         {status: metav1.ConditionTrue},
+		"controller reports a failure":  {status: metav1.ConditionFalse, fault: "the topology of Cluster ns/c is not reconciled (False"},
+		"controller does not reconcile": {fault: "the topology of Cluster ns/c is not reconciled"},
 	}
 
 	for name, test := range tests {
@@ -35,16 +35,16 @@ func TestLookAgain(t *testing.T) {
 
 			g := NewWithT(t)
 			cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "c"}}
-			looked := 0
+			reconciled := 0
 
-			c := fake.NewClientBuilder().WithScheme(harness.NewScheme()).WithObjects(cluster).WithStatusSubresource(cluster).
+			c := fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(cluster).WithStatusSubresource(cluster).
 				WithInterceptorFuncs(interceptor.Funcs{
 					Patch: func(ctx context.Context, c client.WithWatch, object client.Object, patch client.Patch, options ...client.PatchOption) error {
 						if err := c.Patch(ctx, object, patch, options...); err != nil || test.status == "" {
 							return err
 						}
 
-						looked++
+						reconciled++
 
 						seen := &clusterv1.Cluster{}
 						if err := c.Get(ctx, client.ObjectKeyFromObject(object), seen); err != nil {
@@ -60,7 +60,7 @@ func TestLookAgain(t *testing.T) {
 					},
 				}).Build()
 
-			err := invariants.LookAgain(t.Context(), c, client.ObjectKeyFromObject(cluster), 3, time.Second)
+			err := invariants.ReconcileAgain(t.Context(), c, client.ObjectKeyFromObject(cluster), 3, time.Second)
 			if test.fault != "" {
 				g.Expect(err).To(MatchError(ContainSubstring(test.fault)))
 
@@ -68,7 +68,7 @@ func TestLookAgain(t *testing.T) {
 			}
 
 			g.Expect(err).NotTo(HaveOccurred())
-			g.Expect(looked).To(Equal(4), "three times, and once for what is put back")
+			g.Expect(reconciled).To(Equal(4), "three times, and once for what is put back")
 			g.Expect(c.Get(t.Context(), client.ObjectKeyFromObject(cluster), cluster)).To(Succeed())
 			g.Expect(cluster.Spec.AvailabilityGates).To(BeEmpty())
 		})

@@ -18,7 +18,7 @@ import (
 // Invariant names a checked property.
 type Invariant string
 
-// The invariants.
+// The invariants that a Watch checks.
 const (
 	// Quorum requires that a majority of etcd voters is running and agrees on the membership.
 	Quorum Invariant = "quorum"
@@ -49,7 +49,7 @@ const (
 const samplePeriod = 100 * time.Millisecond
 
 // Fault is a violation of an invariant.
-type Fault struct { //nolint:errname // A fault of the cluster, which is told as an error.
+type Fault struct { //nolint:errname // A violated invariant, which is returned as an error.
 	Invariant Invariant
 	Text      string
 }
@@ -67,7 +67,7 @@ type Options struct {
 	// Nodes returns the cluster's current simulated machines.
 	Nodes func() []*talossim.Node
 
-	// Transcript returns their talossim transcript.
+	// Transcript returns the simulator's log of what happened to those machines.
 	Transcript func() string
 
 	// Bootstraps returns the number of etcd clusters ever created.
@@ -99,7 +99,7 @@ type Watch struct {
 	born     map[string]bool
 	members  map[uint64]string
 	machines map[*talossim.Node]*machine
-	looked   map[*talossim.Node]bool
+	observed map[*talossim.Node]bool
 	left     map[string]bool
 	deleted  map[string]string
 }
@@ -110,7 +110,7 @@ func Start(ctx context.Context, options Options) *Watch {
 	w := &Watch{
 		options: options, cancel: cancel, allowed: max(options.Disturbances, 1),
 		paused: map[Invariant]int{}, machines: map[*talossim.Node]*machine{}, born: map[string]bool{},
-		members: map[uint64]string{}, looked: map[*talossim.Node]bool{}, left: map[string]bool{}, deleted: map[string]string{},
+		members: map[uint64]string{}, observed: map[*talossim.Node]bool{}, left: map[string]bool{}, deleted: map[string]string{},
 	}
 
 	w.ended.Go(func() { w.sampleUntil(ctx) })

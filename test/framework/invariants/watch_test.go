@@ -16,16 +16,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// patience bounds every wait.
-const patience = 2 * time.Minute
+// waitTimeout is the timeout for every wait.
+const waitTimeout = 2 * time.Minute
 
-// cluster is one of simulated nodes, watched.
+// cluster is a set of simulated nodes with a Watch.
 type cluster struct {
 	*WithT
 	*talossim.World
@@ -35,12 +35,12 @@ type cluster struct {
 	watch *invariants.Watch
 }
 
-// newCluster starts control-plane nodes, of which the first is told to bootstrap etcd, and waits until all have a vote.
+// newCluster starts control-plane nodes, bootstraps etcd on the first, and waits until all are voters.
 func newCluster(t *testing.T, names ...string) *cluster {
 	t.Helper()
 
 	c := &cluster{WithT: NewWithT(t), World: talossim.ForTest(t, talossim.Options{}), t: t}
-	c.SetDefaultEventuallyTimeout(patience)
+	c.SetDefaultEventuallyTimeout(waitTimeout)
 
 	var err error
 	c.of, err = talossim.NewCluster("c", "https://127.0.0.1:6443", "v1.14", "v1.36.1")
@@ -69,7 +69,7 @@ func (c *cluster) bootstrap(node int) {
 
 	talos, err := c.of.Client(c.t.Context(), c.Nodes()[node], role.Admin)
 	c.Expect(err).NotTo(HaveOccurred())
-	// A node that has an etcd already refuses; the call counts.
+	// A node that already runs etcd rejects the call, but the call still counts.
 	_ = talos.Bootstrap(c.t.Context(), &machineapi.BootstrapRequest{})
 	c.Expect(talos.Close()).To(Succeed())
 }
@@ -87,7 +87,7 @@ func (c *cluster) settle() {
 	}
 }
 
-// broken are the invariants that do not hold.
+// broken returns the violated invariants.
 func (c *cluster) broken() map[invariants.Invariant]string {
 	c.t.Helper()
 
@@ -106,7 +106,7 @@ func brokenOf(t *testing.T, err error) map[invariants.Invariant]string {
 				t.Fatal(each)
 			}
 
-			// One that is broken for a while may be so in several ways.
+			// One invariant may have several violations.
 			broken[fault.Invariant] += fault.Text + "\n"
 		}
 	} else if err != nil {
@@ -116,8 +116,7 @@ func brokenOf(t *testing.T, err error) map[invariants.Invariant]string {
 	return broken
 }
 
-// One node may be away, and it may come back; the next one may go then.
-func TestOneAfterTheOther(t *testing.T) {
+func TestSequentialDisruptionsAreAllowed(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
 	for _, node := range c.Nodes() {
@@ -129,7 +128,7 @@ func TestOneAfterTheOther(t *testing.T) {
 }
 
 // Powering off two of three nodes violates two invariants, and both are still reported after the nodes have returned.
-func TestTwoAtOnce(t *testing.T) {
+func TestTwoNodesDownAtOnceViolateTheInvariants(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
 	for _, node := range c.Nodes()[1:] {
@@ -149,8 +148,7 @@ func TestTwoAtOnce(t *testing.T) {
 		HaveKeyWithValue(invariants.Quorum, ContainSubstring("of 3 members with a vote too few run: cp2, cp3 do not"))))
 }
 
-// What a scenario breaks itself is no fault.
-func TestExpected(t *testing.T) {
+func TestPausedInvariantRecordsNoViolation(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
 	c.watch.Allow(2)
@@ -172,8 +170,8 @@ func TestExpected(t *testing.T) {
 	c.Expect(c.broken()).To(BeEmpty())
 }
 
-// A machine that is taken away is no disturbance, and a member that has left has no vote.
-func TestScaleDown(t *testing.T) {
+// A destroyed machine does not count as disrupted, and an etcd member that has left has no vote.
+func TestScaleDownViolatesNoInvariant(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
 	for _, node := range c.Nodes()[1:] {
@@ -187,8 +185,7 @@ func TestScaleDown(t *testing.T) {
 	c.Expect(c.broken()).To(BeEmpty())
 }
 
-// A machine that is taken away with its member is one that is missing.
-func TestLostMembers(t *testing.T) {
+func TestDestroyingAMachineWithItsMemberCountsAsMissing(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
 	for _, node := range c.Nodes()[1:] {
@@ -198,8 +195,8 @@ func TestLostMembers(t *testing.T) {
 	c.Eventually(c.broken).Should(HaveKeyWithValue(invariants.Quorum, ContainSubstring("of 3 members with a vote too few run")))
 }
 
-// A second bootstrap makes a second cluster, which is seen as such, and by the calls.
-func TestTwoClusters(t *testing.T) {
+// Both the split etcd membership and the recorded calls reveal a second bootstrap.
+func TestSecondBootstrapIsDetected(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := newCluster(t, "cp1")
@@ -209,7 +206,7 @@ func TestTwoClusters(t *testing.T) {
 
 	other, err := c.NewNode(talossim.NodeOptions{Name: "cp2"})
 	c.Expect(err).NotTo(HaveOccurred())
-	// It must not join before it is told to make one of its own.
+	// Keep the second node from joining before it is bootstrapped separately.
 	other.SetFaults(talossim.Faults{EtcdNeverStarts: true})
 	other.SetUserData(config)
 	c.Expect(other.PowerOn(t.Context())).To(Succeed())
@@ -217,19 +214,19 @@ func TestTwoClusters(t *testing.T) {
 	c.Eventually(c.Bootstraps).Should(Equal(2), "the node has answered, and makes its cluster some moments later")
 
 	c.Expect(c.watch.Check(t.Context())).To(MatchError(And(
-		ContainSubstring("several nodes were told to bootstrap etcd: cp1, cp2"), ContainSubstring("etcd was bootstrapped 2 times"))))
+		ContainSubstring("Bootstrap was called on several nodes: cp1, cp2"), ContainSubstring("etcd was bootstrapped 2 times"))))
 }
 
-// machineOf is a Machine of a control plane.
+// machineOf returns a control-plane Machine.
 func machineOf(kind, name string, annotations map[string]string) *clusterv1.Machine {
 	return &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "ns", Name: name, UID: "uid-of-machine", Annotations: annotations,
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: "x/v1", Kind: kind, Name: "cp", UID: "u", Controller: new(true)}},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: controlplanev1.GroupVersion.String(), Kind: kind, Name: "cp", UID: "u", Controller: new(true)}},
 	}}
 }
 
-// A Machine that gets its hook later has been without it, and nobody sees that who does not watch.
-func TestHooks(t *testing.T) {
+// Only a watch can see that the Machine was created without its pre-terminate hook.
+func TestHookAddedAfterMachineCreationViolatesAnInvariant(t *testing.T) {
 	hook := map[string]string{controlplanev1.PreTerminateHookAnnotation: ""}
 
 	tests := map[string]struct {
@@ -246,7 +243,7 @@ func TestHooks(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
-			c := fake.NewClientBuilder().WithScheme(harness.NewScheme()).Build()
+			c := fake.NewClientBuilder().WithScheme(management.NewScheme()).Build()
 			seen := make(chan struct{}, 1)
 			watch := invariants.Start(t.Context(), invariants.Options{
 				Client: &watchedClient{WithWatch: c, watched: seen}, Namespace: "ns",
@@ -255,20 +252,20 @@ func TestHooks(t *testing.T) {
 
 			defer watch.Stop()
 
-			g.Eventually(seen, patience).Should(Receive())
+			g.Eventually(seen, waitTimeout).Should(Receive())
 			g.Expect(c.Create(t.Context(), test.machine)).To(Succeed())
 
-			// It gets the hook, too late.
+			// This Machine gets the pre-terminate hook only after it was created.
 			current := test.machine.DeepCopy()
 			current.Annotations = hook
 			g.Expect(c.Update(t.Context(), current)).To(Succeed())
 
-			// The watch has told of this one after the other.
+			// The watch delivers Machines in order, so seeing this one shows that the earlier one was checked.
 			last := machineOf("TalosControlPlane", "last", nil)
 			last.UID = "another"
 			g.Expect(c.Create(t.Context(), last)).To(Succeed())
 
-			g.Eventually(func() error { return watch.Check(t.Context()) }, patience).Should(MatchError(ContainSubstring("Machine last")))
+			g.Eventually(func() error { return watch.Check(t.Context()) }, waitTimeout).Should(MatchError(ContainSubstring("Machine last")))
 
 			err := watch.Check(t.Context())
 			if test.fault == "" {

@@ -27,8 +27,8 @@ func reservations(t *testing.T) *loopback.Reservations {
 	return r
 }
 
-// No two worlds have one address, not even of one process, until it is given back.
-func TestHold(t *testing.T) {
+// A reserved address is exclusive even within one process.
+func TestAddressIsExclusiveUntilFreed(t *testing.T) {
 	g, mine, yours := NewWithT(t), reservations(t), reservations(t)
 
 	address, err := mine.Address(50000)
@@ -43,8 +43,7 @@ func TestHold(t *testing.T) {
 	g.Expect(mine.Hold(address)).To(Succeed())
 }
 
-// All ports must be free, not the first alone.
-func TestAddress(t *testing.T) {
+func TestAddressRequiresAllPortsToBeFree(t *testing.T) {
 	g, r := NewWithT(t), reservations(t)
 
 	everywhere, err := net.Listen("tcp", "0.0.0.0:0") //nolint:gosec // it has to be in the way on all addresses
@@ -69,8 +68,7 @@ func TestAddress(t *testing.T) {
 	g.Expect(err).To(MatchError(ContainSubstring("takes them from all")))
 }
 
-// Ports differ, and one that is waited for is got when it is given back.
-func TestPort(t *testing.T) {
+func TestPortsAreUniqueAndCanBeAwaited(t *testing.T) {
 	g, mine, yours := NewWithT(t), reservations(t), reservations(t)
 	seen := map[int]bool{}
 

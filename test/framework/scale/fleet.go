@@ -26,7 +26,7 @@ const (
 	configContract    = "v1.14"
 )
 
-// patches represents a typical cluster.
+// patches are the TalosConfigPatches of a typical cluster.
 var patches = []string{
 	"{kind: SysctlConfig, sysctlConfig: {params: {vm.max_map_count: '262144', net.core.somaxconn: '65535'}}}",
 	"{kind: TimeSyncConfig, timeSyncConfig: {ntp: {servers: [ntp1.example.com, ntp2.example.com]}}}",
@@ -121,7 +121,7 @@ func (w *World) NewCluster(ctx context.Context, namespace, name string) (*cluste
 		return nil, err
 	}
 
-	// A manager may write at the same time.
+	// Use a patch, because a manager may write to the Cluster at the same time.
 	before := cluster.DeepCopy()
 	cluster.Status.Initialization.InfrastructureProvisioned = new(true)
 
@@ -137,7 +137,7 @@ func ClusterConfig(namespace, cluster string) *bootstrapv1.TalosClusterConfig {
 	return config
 }
 
-// MachineName returns the name of a fleet's ith machine.
+// MachineName returns the name of the Machine with index i.
 func MachineName(i int) string { return "m-" + strconv.Itoa(100_000 + i)[1:] }
 
 // AddMachines creates Machines and their TalosConfigs with the owner references that Cluster API would set, so a manager can

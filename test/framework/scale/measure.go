@@ -100,7 +100,7 @@ const (
 	tick = 10 * time.Millisecond
 )
 
-// SettledMemory forces garbage collections in a manager and returns its memory once it has stopped shrinking for settling.
+// SettledMemory forces garbage collections in a manager, and returns its memory once that has not shrunk for the settling period.
 func (w *World) SettledMemory(ctx context.Context, manager *harness.Provider, settling time.Duration) (Memory, error) {
 	return Settled(ctx, manager.PID(), settling, func() error { return w.CollectGarbage(ctx, manager) })
 }
@@ -142,7 +142,7 @@ func (w *World) CollectServerGarbage(ctx context.Context) error {
 	return err
 }
 
-// Settled calls collect repeatedly and returns the process's lowest memory once it has stopped shrinking for settling.
+// Settled calls collect repeatedly, and returns the process's lowest memory once that has not shrunk for the settling period.
 func Settled(ctx context.Context, pid int, settling time.Duration, collect func() error) (Memory, error) {
 	var (
 		least Memory
@@ -159,7 +159,7 @@ func Settled(ctx context.Context, pid int, settling time.Duration, collect func(
 			return Memory{}, err
 		}
 
-		// Ignore changes below 1%.
+		// Ignore memory changes below 1%.
 		if least.Resident == 0 || now.Resident < least.Resident-least.Resident/100 {
 			least, since = now, time.Now()
 		}

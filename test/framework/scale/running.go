@@ -24,8 +24,7 @@ var machineConditions = map[string]string{
 	clusterv1.MachineDeletingCondition:      clusterv1.MachineNotDeletingReason,
 }
 
-// RunMachines gives a fleet's Machines a realistically sized status. It omits nodeRef, because joined machines are not
-// rendered.
+// RunMachines gives the cluster's Machines a realistically sized status. It omits nodeRef, because joined machines are not rendered.
 func (w *World) RunMachines(ctx context.Context, f *Fleet, n int) error {
 	return Each(ctx, n, Workers, func(ctx context.Context, i int) error {
 		machine := &clusterv1.Machine{}

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/bootstrap/setup"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/tools"
@@ -38,7 +39,7 @@ type World struct {
 	env         []string
 	kubeconfig  string
 	components  installation.Components
-	webhooks    harness.WebhookServer
+	webhooks    management.WebhookServer
 	diagnostics *installation.Diagnostics
 }
 
@@ -51,7 +52,7 @@ type Options struct {
 	GarbageCollector bool
 }
 
-// Start starts a world and builds the manager. Nothing reconciles until StartManager.
+// Start starts a management cluster and builds the manager. Nothing reconciles until StartManager.
 func Start(ctx context.Context, options Options) (*World, error) {
 	root, err := tools.RepositoryRoot()
 	if err != nil {
@@ -96,7 +97,7 @@ func (w *World) start(ctx context.Context, root string, options Options) error {
 		return err
 	}
 
-	if err = w.Apply(ctx, installation.Rights(w.components.Others)...); err != nil {
+	if err = w.Apply(ctx, installation.RBACObjects(w.components.Others)...); err != nil {
 		return err
 	}
 
@@ -108,7 +109,7 @@ func (w *World) start(ctx context.Context, root string, options Options) error {
 		return err
 	}
 
-	w.webhooks, err = w.NewWebhookServer(installation.Bootstrap.Account)
+	w.webhooks, err = w.NewWebhookServer()
 
 	return err
 }
@@ -132,7 +133,7 @@ func (w *World) StartManager(ctx context.Context, name string, flags ...string) 
 
 	var failure error
 
-	// The endpoints start one after the other.
+	// Poll, because the metrics endpoint starts after the health endpoint.
 	err = wait.PollUntilContextTimeout(ctx, pollInterval, diagnosticsTimeout, true, func(ctx context.Context) (bool, error) {
 		_, failure = w.diagnostics.Get(ctx, manager, "/metrics")
 
@@ -146,7 +147,7 @@ func (w *World) StartManager(ctx context.Context, name string, flags ...string) 
 }
 
 // ManagerOptions returns the options for a manager with the given webhook server.
-func (w *World) ManagerOptions(name string, webhooks harness.WebhookServer, flags ...string) harness.ProviderOptions {
+func (w *World) ManagerOptions(name string, webhooks management.WebhookServer, flags ...string) harness.ProviderOptions {
 	return harness.ProviderOptions{
 		Name: name, Program: w.program, Kubeconfig: w.kubeconfig, Webhooks: webhooks,
 		Args: flags, Env: w.env,

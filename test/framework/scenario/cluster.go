@@ -25,7 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// Bootstrap calls Bootstrap on the first control-plane node, as an administrator does with talosctl.
+// Bootstrap bootstraps etcd on the first control-plane node, as an administrator does with talosctl.
 func (s *Scenario) Bootstrap(machines []clusterv1.Machine) {
 	s.t.Helper()
 
@@ -125,7 +125,7 @@ func (s *Scenario) DeleteCluster() {
 	s.t.Helper()
 	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed())
 
-	// The machines are deleted in any order.
+	// The machines are deleted in any order, so etcd loses quorum.
 	defer s.Watch.Pause(invariants.Quorum)()
 	defer s.Watch.Pause(invariants.Disturbances)()
 

@@ -20,8 +20,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// forbearance is the timeout for delayed status: a condition changes five minutes after a node last responded.
-const forbearance = 8 * time.Minute
+// graceTimeout is the timeout for delayed status: a condition changes five minutes after a node last responded.
+const graceTimeout = 8 * time.Minute
 
 // ControlPlane fetches the namespace's only TalosControlPlane.
 func (s *Scenario) ControlPlane() *controlplanev1.TalosControlPlane {
@@ -32,7 +32,7 @@ func (s *Scenario) ControlPlane() *controlplanev1.TalosControlPlane {
 	return &list.Items[0]
 }
 
-// ControlPlaneMachines are the control-plane Machines of the namespace, the oldest first.
+// ControlPlaneMachines returns the control-plane Machines of the namespace, the oldest first.
 func (s *Scenario) ControlPlaneMachines() []clusterv1.Machine {
 	list := &clusterv1.MachineList{}
 	s.Expect(s.Client.List(s.Ctx, list, client.InNamespace(s.Namespace))).To(Succeed())
@@ -88,15 +88,15 @@ func (s *Scenario) Settled(replicas int) []clusterv1.Machine {
 	return machines
 }
 
-// Speaker is an object with conditions.
-type Speaker interface {
+// ConditionObject is an object with conditions.
+type ConditionObject interface {
 	client.Object
 	conditions.Getter
 }
 
-// Says waits until a condition has the given status and its message contains all the words. Its timeout covers the
+// AwaitCondition waits until a condition has the given status and its message contains all the words. Its timeout covers the
 // five-minute grace period for unreachable nodes.
-func (s *Scenario) Says(object Speaker, name, condition string, status metav1.ConditionStatus, words ...string) {
+func (s *Scenario) AwaitCondition(object ConditionObject, name, condition string, status metav1.ConditionStatus, words ...string) {
 	s.Eventually(func(g Gomega) {
 		g.Expect(s.Client.Get(s.Ctx, s.Key(name), object)).To(Succeed())
 
@@ -107,7 +107,7 @@ func (s *Scenario) Says(object Speaker, name, condition string, status metav1.Co
 		for _, word := range words {
 			g.Expect(found.Message).To(ContainSubstring(word), condition)
 		}
-	}).WithTimeout(forbearance).Should(Succeed())
+	}).WithTimeout(graceTimeout).Should(Succeed())
 }
 
 // Plans waits until the TalosControlPlane's plan has the given reason and its message contains all the words. Its timeout
@@ -120,7 +120,7 @@ func (s *Scenario) Plans(reason string, words ...string) {
 		for _, word := range words {
 			g.Expect(plan.Message).To(ContainSubstring(word), reason)
 		}
-	}).WithTimeout(forbearance).Should(Succeed())
+	}).WithTimeout(graceTimeout).Should(Succeed())
 }
 
 // Power sets the power state of the named Machine or SimMachine, and waits until the infrastructure provider reports it.

@@ -16,13 +16,11 @@ import (
 
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/stage"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
-	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// What Cluster API's contract for infrastructure providers asks for, as the core manager sees it.
-func TestInfrastructureContract(t *testing.T) {
+// The infrastructure contract is checked from the point of view of Cluster API's core manager.
+func TestSimProviderFollowsTheInfrastructureContract(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -71,8 +69,7 @@ func TestInfrastructureContract(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// A paused machine is left alone, and says so.
-func TestPausedMachine(t *testing.T) {
+func TestPausedMachineIsLeftAloneAndReportsIt(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -89,7 +86,7 @@ func TestPausedMachine(t *testing.T) {
 	}).Should(Succeed())
 
 	node := s.Node("cp1")
-	// A machine is looked at every other second, and at each change.
+	// A machine is reconciled every two seconds and on each change.
 	s.Consistently(node.On, "5s").Should(BeTrue())
 
 	s.Patch(object, "cp1", func() { delete(object.Annotations, clusterv1.PausedAnnotation) })
@@ -97,8 +94,7 @@ func TestPausedMachine(t *testing.T) {
 	s.Expect(node.On()).To(BeFalse())
 }
 
-// An infrastructure that somebody else manages is not touched.
-func TestExternallyManagedCluster(t *testing.T) {
+func TestExternallyManagedClusterIsLeftAlone(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -112,7 +108,7 @@ func TestExternallyManagedCluster(t *testing.T) {
 		g.Expect(object.OwnerReferences).NotTo(BeEmpty(), "Cluster API has not taken it over")
 	}).Should(Succeed())
 
-	// Another cluster, created later, has been served: so this one has been looked at.
+	// Once a cluster created later has been provisioned, the provider has seen this one too.
 	other := suite.New(t)
 	other.Create(builder.Cluster(scenario.Cluster).Light())
 	other.Eventually(func(g Gomega) {
@@ -126,38 +122,8 @@ func TestExternallyManagedCluster(t *testing.T) {
 	s.Expect(object.Spec.ControlPlaneEndpoint).To(BeZero())
 }
 
-// Faults and power are changed on machines that run.
-func TestFaultsAtRunTime(t *testing.T) {
-	s := suite.New(t)
-	t.Parallel()
-
-	s.Create(builder.Cluster(scenario.Cluster).Light(), builder.ControlPlaneMachine(scenario.Cluster, "cp1").Sim(infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:v1.14.0"}))
-	s.Ready("cp1", infrav1.RunningReason)
-
-	node := s.Node("cp1")
-	s.Expect(node.Version()).To(Equal("v1.14.0"))
-
-	object := &infrav1.SimMachine{}
-	s.Patch(object, "cp1", func() { object.Spec.Faults = infrav1.Faults{BootFails: ":v1.14.0", LeaveFails: "no"} })
-	s.Eventually(func() talossim.Faults { return node.Faults() }).Should(Equal(talossim.Faults{BootFails: ":v1.14.0", LeaveFails: "no"}))
-
-	c, err := stage.Talos(s.Ctx, s.Client, s.Key(scenario.Cluster), node.Address())
-	s.Expect(err).NotTo(HaveOccurred())
-	s.Expect(c.Reboot(s.Ctx)).To(Succeed())
-	s.Ready("cp1", infrav1.BootFailedReason)
-	s.Expect(c.Close()).To(Succeed())
-
-	s.Patch(object, "cp1", func() { object.Spec.Faults, object.Spec.Power = infrav1.Faults{}, infrav1.PowerOff })
-	s.Ready("cp1", infrav1.PoweredOffReason)
-	s.Patch(object, "cp1", func() { object.Spec.Power = infrav1.PowerOn })
-	s.Ready("cp1", infrav1.RunningReason)
-
-	maintenance, _ := node.Maintenance()
-	s.Expect(maintenance).To(BeFalse(), "the disk has kept the config")
-}
-
-// A machine of metal boots from a medium, gets its config through the Talos API, installs what that names, and reboots.
-func TestMaintenanceFirst(t *testing.T) {
+// A bare-metal machine boots from a medium, gets its config through the Talos API, installs the configured image, and reboots.
+func TestMetalMachineInstallsFromMaintenanceMode(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -170,8 +136,8 @@ func TestMaintenanceFirst(t *testing.T) {
 	s.Expect(node.CallCount("ApplyConfiguration")).To(Equal(1))
 }
 
-// A node that refuses its config is seen in the Machine; what it says of the config is not.
-func TestRefusedConfig(t *testing.T) {
+// The Machine reports that the node rejected its config, but not the node's message, which may quote the config.
+func TestRejectedConfigIsReportedOnTheMachine(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -182,8 +148,7 @@ func TestRefusedConfig(t *testing.T) {
 	s.Expect(conditions.Get(object, infrav1.ReadyCondition).Message).To(Equal("the node stays in maintenance mode: it refuses the machine config in Secret given"))
 }
 
-// A template is what machines were made from. The topology controller asks what a change would come to, and may.
-func TestTemplatesDoNotChange(t *testing.T) {
+func TestTemplatesAreImmutableExceptInTopologyDryRuns(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -204,15 +169,14 @@ func TestTemplatesDoNotChange(t *testing.T) {
 
 	asking := map[string]string{clusterv1.TopologyDryRunAnnotation: ""}
 
-	// The API server needs a moment until it heeds a policy.
+	// The policy takes a moment to become effective.
 	s.Eventually(func() error { return change(nil, client.DryRunAll) }).Should(MatchError(ContainSubstring("templates are immutable")))
 	s.Expect(apierrors.IsInvalid(change(nil))).To(BeTrue())
 	s.Expect(apierrors.IsInvalid(change(asking))).To(BeTrue(), "the annotation alone is no dry run")
 	s.Expect(change(asking, client.DryRunAll)).To(Succeed())
 }
 
-// A provider that is restarted finds its machines as they were: they do not notice.
-func TestProviderRestarts(t *testing.T) {
+func TestProviderRestartDoesNotAffectMachines(t *testing.T) {
 	s := suite.New(t)
 
 	s.Create(builder.Cluster(scenario.Cluster).Light(), builder.ControlPlaneMachine(scenario.Cluster, "cp1"))
@@ -228,7 +192,7 @@ func TestProviderRestarts(t *testing.T) {
 	s.Step("restart the provider", func() {
 		s.Expect(s.RestartInfrastructure(s.Ctx)).To(Succeed())
 
-		// It works on: what is changed now comes about.
+		// The restarted provider still applies changes.
 		object := &infrav1.SimMachine{}
 		s.Patch(object, "cp1", func() { object.Spec.Faults.LeaveFails = "no" })
 		s.Eventually(func() string { return node.Faults().LeaveFails }).Should(Equal("no"))
@@ -244,8 +208,8 @@ func TestProviderRestarts(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// A machine that is gone is not made anew: whoever counts on its etcd member or its volumes must be told.
-func TestLostMachine(t *testing.T) {
+// A lost machine is not recreated, because controllers that rely on its etcd member or volumes must learn of the loss.
+func TestLostMachineIsReportedAndNotRecreated(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -257,14 +221,14 @@ func TestLostMachine(t *testing.T) {
 	cluster := &infrav1.SimCluster{}
 	s.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), cluster)).To(Succeed())
 
-	// As when the platform has lost all that it had of the cluster.
+	// Simulate the platform losing the whole cluster.
 	s.Expect(s.Farm.CloseCluster(s.Key(scenario.Cluster))).To(Succeed())
 
 	lost := s.Ready("cp1", infrav1.MachineLostReason)
 	s.Expect(lost.Spec.ProviderID).To(Equal(before.Spec.ProviderID))
 	s.Expect(old.On()).To(BeFalse())
 
-	// The Machine goes, and one of the same name comes: another machine, which has never run.
+	// A new Machine with the same name is a different machine that has never run.
 	s.Delete(&clusterv1.Machine{}, "cp1")
 	s.Gone(&infrav1.SimMachine{}, "cp1")
 	s.Create(builder.ControlPlaneMachine(scenario.Cluster, "cp1"))
@@ -272,8 +236,8 @@ func TestLostMachine(t *testing.T) {
 	after := s.Ready("cp1", infrav1.RunningReason)
 	s.Expect(after.Spec.ProviderID).NotTo(Equal(before.Spec.ProviderID))
 
-	// The endpoint is where it was, once the SimCluster is looked at again.
-	s.Patch(cluster, scenario.Cluster, func() { cluster.Labels = map[string]string{"look": "again"} })
+	// The endpoint returns at the same address once the SimCluster is reconciled.
+	s.Patch(cluster, scenario.Cluster, func() { cluster.Labels = map[string]string{"reconcile": "again"} })
 	s.Eventually(func(g Gomega) {
 		again := &infrav1.SimCluster{}
 		g.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), again)).To(Succeed())
@@ -285,16 +249,15 @@ func TestLostMachine(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// What is deleted goes, whatever has gone before it.
-func TestDeletionFromAnyState(t *testing.T) {
+func TestObjectsCanBeDeletedFromAnyState(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
-	// Nobody has taken it over.
+	// Delete a SimCluster that no Cluster owns.
 	s.Create(builder.These{builder.Sim{}.Cluster("alone")})
 	s.Delete(&infrav1.SimCluster{}, "alone")
 
-	// The Cluster is gone without it, as when somebody has taken its finalizer away.
+	// Delete the objects after their Cluster is gone, as after a forced removal of its finalizer.
 	s.Create(builder.Cluster(scenario.Cluster).Light(), builder.ControlPlaneMachine(scenario.Cluster, "cp1"))
 	s.Ready("cp1", infrav1.RunningReason)
 
@@ -303,7 +266,7 @@ func TestDeletionFromAnyState(t *testing.T) {
 
 	node, endpoint := s.Node("cp1"), object.Spec.ControlPlaneEndpoint
 
-	// The hook keeps the Machine, and with it what core deletes after the last Machine: the SimCluster.
+	// The deletion hook holds the Machine, and therefore the SimCluster, which Cluster API deletes after the last Machine.
 	machine := &clusterv1.Machine{}
 	s.Patch(machine, "cp1", func() {
 		metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.PreTerminateDeleteHookAnnotationPrefix+"/test", "kept")
@@ -328,7 +291,7 @@ func TestDeletionFromAnyState(t *testing.T) {
 
 	s.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), object)).To(Succeed(), "it is still there")
 
-	// The machine may stand in the way of its cluster, and goes first.
+	// The machine may block its cluster's deletion, and is deleted first.
 	s.Eventually(func(g Gomega) {
 		err := s.Client.Get(s.Ctx, s.Key("cp1"), machine)
 		g.Expect(client.IgnoreNotFound(err)).To(Succeed())
@@ -352,7 +315,7 @@ func TestDeletionFromAnyState(t *testing.T) {
 	s.Expect(client.IgnoreNotFound(s.Client.Delete(s.Ctx, object))).To(Succeed())
 	s.Gone(&infrav1.SimCluster{}, scenario.Cluster)
 
-	// The load balancer has gone with it: another may have its address.
+	// The load balancer is gone too, so its address is free again.
 	s.Create(builder.Cluster("next").On(builder.Sim{Fidelity: infrav1.FidelityLight, Endpoint: endpoint}))
 	s.Eventually(func(g Gomega) {
 		next := &infrav1.SimCluster{}

@@ -16,8 +16,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// What a control plane says of an outage and of an alarm, on machines in memory, and that it scales down when they are over.
-func TestInMemory(t *testing.T) {
+// The control plane reports a powered-off machine and an etcd alarm, recovers from each, and can then scale down.
+func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -37,8 +37,8 @@ func TestInMemory(t *testing.T) {
 	s.Step("cut the power of a machine", func() {
 		s.Power(machines[1], infrav1.PowerOff)
 		s.NodesAreReady(3, machines[1])
-		s.Says(cp, "cp", controlplanev1.MachinesReadyCondition, metav1.ConditionFalse, machines[1])
-		s.Says(cp, "cp", controlplanev1.AvailableCondition, metav1.ConditionTrue)
+		s.AwaitCondition(cp, "cp", controlplanev1.MachinesReadyCondition, metav1.ConditionFalse, machines[1])
+		s.AwaitCondition(cp, "cp", controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	})
 	s.Step("power on again", func() {
 		s.Power(machines[1], infrav1.PowerOn)
@@ -47,10 +47,10 @@ func TestInMemory(t *testing.T) {
 	})
 	s.Step("raise an alarm", func() {
 		s.Expect(s.Node(machines[0]).RaiseEtcdAlarm(machineapi.EtcdMemberAlarm_NOSPACE)).To(Succeed())
-		s.Says(cp, "cp", controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse, "NOSPACE")
+		s.AwaitCondition(cp, "cp", controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse, "NOSPACE")
 		s.Plans(controlplanev1.PlanMachineUnhealthyReason, "NOSPACE")
 	})
-	s.Step("disarm it", func() {
+	s.Step("disarm the alarm", func() {
 		c, err := stage.Talos(s.Ctx, s.Client, s.Key(scenario.Cluster), s.Node(machines[0]).Address())
 		s.Expect(err).NotTo(HaveOccurred())
 		_, err = c.EtcdAlarmDisarm(s.Ctx)

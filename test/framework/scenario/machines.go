@@ -95,7 +95,7 @@ func (s *Scenario) Ready(name, reason string) *infrav1.SimMachine {
 	return object
 }
 
-// ExactConfigs checks that each node has taken the config of its data Secret, byte for byte.
+// ExactConfigs checks that each node runs the config from its data Secret, byte for byte.
 func (s *Scenario) ExactConfigs(machines []clusterv1.Machine) {
 	s.t.Helper()
 

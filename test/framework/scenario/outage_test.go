@@ -10,11 +10,12 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-func TestOutage(t *testing.T) {
-	scenario.OnlyLong(t) // a control plane calls a node lost when it has not heard of it for five minutes
+func TestControlPlaneOutageIsReported(t *testing.T) {
+	tier.OnlyLong(t) // a control plane reports a node as lost after five minutes without a response
 
 	s := suite.New(t)
 	t.Parallel()
@@ -26,18 +27,18 @@ func TestOutage(t *testing.T) {
 			builder.Cluster(scenario.Cluster).ControlPlane(builder.ControlPlane(scenario.Cluster, "cp", 3)),
 			builder.Workers(scenario.Cluster, "workers", 1),
 		)
-		lost = s.Settled(3)[1].Name // all well, and nothing left to do
+		lost = s.Settled(3)[1].Name // healthy, with no pending action
 		s.NodesAreReady(4)
 	})
 	s.Step("cut the power of a control-plane machine", func() {
 		s.Power(lost, infrav1.PowerOff)
-		s.NodesAreReady(4, lost) // all but this: the API server answers, so etcd has its quorum
+		s.NodesAreReady(4, lost) // all except the lost one; the API server responds, so etcd has quorum
 
 		cp := &controlplanev1.TalosControlPlane{}
-		s.Says(cp, "cp", controlplanev1.MachinesReadyCondition, metav1.ConditionFalse, lost)
-		s.Says(cp, "cp", controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionUnknown, lost)
-		s.Says(cp, "cp", controlplanev1.ControlPlaneComponentsHealthyCondition, metav1.ConditionUnknown, lost)
-		s.Says(cp, "cp", controlplanev1.AvailableCondition, metav1.ConditionTrue)
+		s.AwaitCondition(cp, "cp", controlplanev1.MachinesReadyCondition, metav1.ConditionFalse, lost)
+		s.AwaitCondition(cp, "cp", controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionUnknown, lost)
+		s.AwaitCondition(cp, "cp", controlplanev1.ControlPlaneComponentsHealthyCondition, metav1.ConditionUnknown, lost)
+		s.AwaitCondition(cp, "cp", controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	})
 	s.Step("power on again", func() {
 		s.Power(lost, infrav1.PowerOn)

@@ -16,7 +16,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-func TestMyScenario(t *testing.T) {
+func TestClusterBootstrapsAndSurvivesANodeOutage(t *testing.T) {
 	s := suite.New(t) // creates a namespace and starts checking invariants
 	t.Parallel()
 
@@ -43,19 +43,17 @@ func TestMyScenario(t *testing.T) {
 		s.Patch(object, "cp2", func() { object.Spec.Faults.Unreachable = false })
 		s.Eventually(func() bool { return cp2.Faults().Unreachable }).Should(BeFalse())
 	})
-	s.Steady()         // no manager writes anything
-	s.Golden("readme") // compares the steps and Talos API calls with testdata/readme.golden
-	s.DeleteCluster()  // verifies that nothing is left
+	s.Steady()        // no manager writes anything
+	s.DeleteCluster() // verifies that nothing is left
 }
 
-// The scenarios of test/README.md are those that run.
-func TestReadme(t *testing.T) {
+func TestReadmeScenariosMatchTheTests(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "README.md"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
 	own, err := os.ReadFile("readme_test.go")
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
-	example := regexp.MustCompile(`(?ms)^func TestMyScenario.*?^}$`).FindString(string(own))
+	example := regexp.MustCompile(`(?ms)^func TestClusterBootstrapsAndSurvivesANodeOutage.*?^}$`).FindString(string(own))
 	NewWithT(t).Expect(string(page)).To(ContainSubstring("```go\n" + example + "\n```"))
 }

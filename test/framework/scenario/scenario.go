@@ -23,9 +23,9 @@ const (
 	// Cluster is the name of the Cluster under test.
 	Cluster = "c"
 
-	// patience is the default timeout for waits.
-	patience = 4 * time.Minute
-	interval = 100 * time.Millisecond
+	// waitTimeout is the default timeout for waits.
+	waitTimeout = 4 * time.Minute
+	interval    = 100 * time.Millisecond
 
 	// quiet is the write-free period that counts as steady state. A redundant write recurs either immediately, subject to
 	// rate limits, or with each node probe, which package installation sets to once a second.
@@ -50,7 +50,6 @@ type Scenario struct {
 
 	mu    sync.Mutex
 	world *talossim.World
-	steps []step
 	// place describes the current step in failure messages.
 	place string
 }
@@ -60,7 +59,7 @@ func (s *Suite) New(t *testing.T) *Scenario {
 	t.Helper()
 
 	c := &Scenario{Suite: s, Ctx: t.Context(), t: t}
-	c.WithT = c.telling(t)
+	c.WithT = c.newGomega(t)
 
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "scenario-"}}
 	c.Expect(s.Client.Create(c.Ctx, namespace)).To(Succeed())
@@ -80,7 +79,7 @@ func (s *Scenario) For(t *testing.T) *Scenario {
 	t.Helper()
 
 	part := &Scenario{Suite: s.Suite, Ctx: s.Ctx, Namespace: s.Namespace, Watch: s.Watch, t: t, place: s.place}
-	part.WithT = part.telling(t)
+	part.WithT = part.newGomega(t)
 
 	return part
 }

@@ -25,12 +25,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// OnlyLong skips the test unless -long is set.
-func OnlyLong(t *testing.T) {
-	t.Helper()
-	tier.OnlyLong(t)
-}
-
 // Suite is the test environment shared by a package's scenarios.
 type Suite struct {
 	*stage.Stage
@@ -57,7 +51,7 @@ func Main(m *testing.M, suite **Suite, options stage.Options) {
 }
 
 func run(m *testing.M, suite **Suite, options stage.Options) (code int, err error) {
-	// Light scenarios mostly wait. Long ones run several real API servers each.
+	// Choose the parallelism: scenarios without Kubernetes mostly wait, whereas long ones run several real API servers each.
 	flag.Parse()
 
 	if err := harness.Parallel(tier.Pick(12, runtime.GOMAXPROCS(0))); err != nil {
@@ -86,7 +80,7 @@ func run(m *testing.M, suite **Suite, options stage.Options) (code int, err erro
 	ctrl.SetLogger(logger)
 	klog.SetLogger(logger)
 
-	// Steady needs the audit log.
+	// The check that the managers have stopped writing needs the audit log.
 	options.Audit = true
 
 	if s.Stage, err = stage.Start(context.Background(), options); err != nil {
@@ -141,7 +135,7 @@ func (s *Suite) end() error {
 	}
 
 	if strings.Contains(string(content), "is forbidden: User ") {
-		faults = append(faults, errors.New("the rights of an installation do not suffice: the log speaks of something that the user is forbidden"))
+		faults = append(faults, errors.New("the log has a forbidden request: a manager's role lacks a permission"))
 	}
 
 	return errors.Join(faults...)

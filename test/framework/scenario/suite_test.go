@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
-// suite is the stage of all scenarios of this package.
+// suite is the environment shared by this package's scenarios.
 var suite *scenario.Suite
 
 func TestMain(m *testing.M) { scenario.Main(m, &suite, stage.Options{}) }

@@ -123,7 +123,7 @@ func sweep() {
 func keepLogs(dir string) (kept bool) {
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
-			return nil //nolint:nilerr // The rest is looked at all the same.
+			return nil //nolint:nilerr // The other entries are still checked.
 		}
 
 		info, err := entry.Info()

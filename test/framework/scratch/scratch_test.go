@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 )
 
-// child is set for a process that this test starts of itself: one that makes a directory, and waits to be killed or ends.
+// child marks a re-executed test process that creates a directory and then exits or waits to be killed.
 const child = "ICHOR_SCRATCH_TEST_CHILD"
 
 func TestMain(m *testing.M) {
@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// play starts such a process, and returns its directory.
+// play starts a child process that creates a temporary directory, and returns that directory.
 func play(t *testing.T, role string) (*exec.Cmd, string) {
 	t.Helper()
 
@@ -51,14 +51,14 @@ func play(t *testing.T, role string) (*exec.Cmd, string) {
 	g.Expect(command.Start()).To(Succeed())
 
 	lines := bufio.NewScanner(output)
-	g.Expect(lines.Scan()).To(BeTrue(), "the child said nothing")
+	g.Expect(lines.Scan()).To(BeTrue(), "the child printed nothing")
 
 	return command, lines.Text()
 }
 
-// What a killed process has left goes with the next one that makes a directory, but for its logs, which go a day later. What a living one has
-// stays.
-func TestKilledProcessLeavesNothing(t *testing.T) {
+// The next process that creates a directory deletes a killed process's files, except for logs, which are kept for a day. A running
+// process's directory is kept.
+func TestTemporaryFilesOfAKilledProcessAreDeleted(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 
 	g := NewWithT(t)
@@ -92,8 +92,7 @@ func TestKilledProcessLeavesNothing(t *testing.T) {
 	g.Expect(living.Wait()).To(MatchError(ContainSubstring("killed")))
 }
 
-// Who is done removes its directory.
-func TestRemove(t *testing.T) {
+func TestTemporaryDirectoryIsRemoved(t *testing.T) {
 	g := NewWithT(t)
 	dir, err := scratch.Dir("test")
 	g.Expect(err).NotTo(HaveOccurred())

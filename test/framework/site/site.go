@@ -103,7 +103,7 @@ func (s *Site) Hosts() []infrastructurev1.TalosHost {
 	return list.Items
 }
 
-// HostIs waits until a host has a phase, and its Ready condition a reason and a message with all the parts.
+// HostIs waits until a TalosHost has the given phase, and its Ready condition has the reason and contains all the parts.
 func (s *Site) HostIs(name string, phase infrastructurev1.HostPhase, reason string, parts ...string) {
 	s.T.Helper()
 	s.Eventually(func(g Gomega) {

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// lookedAnnotation counts the forced reconciles of a Machine.
-	lookedAnnotation = "test.ichor.maesh.dev/looked"
+	// reconcilesAnnotation counts the forced reconciles of a Machine.
+	reconcilesAnnotation = "test.ichor.maesh.dev/reconciles"
 
-	lookPeriod = time.Second
+	reconcilePeriod = time.Second
 )
 
 // WaitForNodeRefs waits until all Machines of a cluster have a nodeRef. The Nodes must exist or be about to register.
@@ -29,7 +29,7 @@ const (
 func WaitForNodeRefs(ctx context.Context, c client.Client, cluster client.ObjectKey, timeout time.Duration) error {
 	missing := ""
 
-	err := wait.PollUntilContextTimeout(ctx, lookPeriod, timeout, true, func(ctx context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(ctx, reconcilePeriod, timeout, true, func(ctx context.Context) (bool, error) {
 		list := &clusterv1.MachineList{}
 		if err := c.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
 			return false, err
@@ -46,7 +46,7 @@ func WaitForNodeRefs(ctx context.Context, c client.Client, cluster client.Object
 			missing += " " + machine.Name
 
 			if util.IsControlPlaneMachine(machine) && machine.Spec.ProviderID != "" {
-				if err := showAgain(ctx, c, machine); err != nil {
+				if err := triggerReconcile(ctx, c, machine); err != nil {
 					return false, err
 				}
 			}
@@ -61,17 +61,17 @@ func WaitForNodeRefs(ctx context.Context, c client.Client, cluster client.Object
 	return nil
 }
 
-// showAgain triggers a reconcile by incrementing an annotation on the Machine.
-func showAgain(ctx context.Context, c client.Client, machine *clusterv1.Machine) error {
+// triggerReconcile triggers a reconcile by incrementing an annotation on the Machine.
+func triggerReconcile(ctx context.Context, c client.Client, machine *clusterv1.Machine) error {
 	before := machine.DeepCopy()
 	// A missing annotation counts as zero.
-	count, _ := strconv.Atoi(machine.Annotations[lookedAnnotation])
+	count, _ := strconv.Atoi(machine.Annotations[reconcilesAnnotation])
 
 	if machine.Annotations == nil {
 		machine.Annotations = map[string]string{}
 	}
 
-	machine.Annotations[lookedAnnotation] = strconv.Itoa(count + 1)
+	machine.Annotations[reconcilesAnnotation] = strconv.Itoa(count + 1)
 
 	return client.IgnoreNotFound(c.Patch(ctx, machine, client.MergeFrom(before)))
 }

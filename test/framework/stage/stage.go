@@ -17,6 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -27,7 +28,7 @@ import (
 
 // Options configures a Stage. The zero value suits most scenarios, because each SimCluster selects its own fidelity.
 type Options struct {
-	// Machines are the settings of the infrastructure provider.
+	// Machines holds the settings of the simulated infrastructure provider.
 	Machines machines.Options
 
 	// Farm shares another Stage's machines, for moving its clusters here. That Stage closes the Farm. Nil creates a new one.
@@ -39,22 +40,20 @@ type Options struct {
 	// DefaultTiming runs the in-process managers with their default intervals and timeouts, for real machines.
 	DefaultTiming bool
 
-	// Existing is that of harness.Options.
+	// Existing is the REST config of a running cluster to use; see harness.Options.
 	Existing *rest.Config
 
 	// CAPIFeatureGates are set on Cluster API's core manager.
 	CAPIFeatureGates map[string]bool
 
-	// Audit enables API server audit logging, which UnfitRights and the steady-state check need.
+	// Audit enables API server audit logging, which MissingAndUnusedPermissions and the steady-state check need.
 	Audit bool
 
-	// ControlPlaneProgram is a control-plane manager binary from harness.BuildProvider, run with ControlPlaneArgs. If it is
-	// empty, the manager runs in-process.
+	// ControlPlaneProgram is a control-plane manager binary from harness.BuildProvider. If it is empty, the manager runs in-process.
 	ControlPlaneProgram string
-	ControlPlaneArgs    []string
 }
 
-// Stage is a management cluster with all providers running. The caller must call Stop.
+// Stage is a test environment: a management cluster with all providers running. The caller must call Stop.
 type Stage struct {
 	*harness.ManagementCluster
 
@@ -80,7 +79,7 @@ type Stage struct {
 
 // NewScheme returns a scheme with the kinds of Kubernetes, Cluster API, Ichor and sim.
 func NewScheme() *runtime.Scheme {
-	scheme := harness.NewScheme()
+	scheme := management.NewScheme()
 
 	utilruntime.Must(bootstrapv1.AddToScheme(scheme))
 	utilruntime.Must(controlplanev1.AddToScheme(scheme))
@@ -90,7 +89,7 @@ func NewScheme() *runtime.Scheme {
 	return scheme
 }
 
-// Start starts a stage, which lives until Stop.
+// Start starts a management cluster with all providers. It runs until Stop.
 func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 	s := &Stage{Farm: options.Farm, options: options}
 	if s.Farm == nil {
@@ -169,7 +168,7 @@ func (s *Stage) StartHosts(ctx context.Context, wrap func(http.RoundTripper) htt
 	return err
 }
 
-// StartSecondHosts starts a further such manager, without leader election. The caller must stop it.
+// StartSecondHosts starts a second infrastructure manager, without leader election. The caller must stop it.
 func (s *Stage) StartSecondHosts(ctx context.Context, wrap func(http.RoundTripper) http.RoundTripper) (stop func() error, err error) {
 	return s.hosts.Start(ctx, s.ManagementCluster, wrap)
 }
@@ -197,7 +196,7 @@ func (s *Stage) StartControlPlane(ctx context.Context, wrap func(http.RoundTripp
 		return errors.New("the requests of a control-plane manager that is a process of its own cannot be wrapped")
 	}
 
-	s.ControlPlane, err = s.controlPlane.StartProcess(ctx, s.ManagementCluster, s.options.ControlPlaneProgram, s.options.ControlPlaneArgs...)
+	s.ControlPlane, err = s.controlPlane.StartProcess(ctx, s.ManagementCluster, s.options.ControlPlaneProgram)
 	if err == nil {
 		s.stopControlPlane = s.ControlPlane.Stop
 	}
@@ -259,7 +258,7 @@ func (s *Stage) Stop() error {
 	return errors.Join(errs...)
 }
 
-// Machine is the simulated machine of a SimMachine.
+// Machine returns the simulated machine behind a SimMachine.
 func (s *Stage) Machine(ctx context.Context, key client.ObjectKey) (*machines.Machine, error) {
 	object := &infrav1.SimMachine{}
 	if err := s.Client.Get(ctx, key, object); err != nil {
@@ -274,7 +273,7 @@ func (s *Stage) Machine(ctx context.Context, key client.ObjectKey) (*machines.Ma
 	return machine, nil
 }
 
-// Machines are the simulated machines of a Cluster.
+// Machines returns the simulated machines of a Cluster.
 func (s *Stage) Machines(cluster client.ObjectKey) []*machines.Machine {
 	return s.Farm.Machines(cluster)
 }

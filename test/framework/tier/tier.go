@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package tier separates the tests of make test from those of make test-long. Any test may import it.
+// Package tier separates the tests that make test runs from the slower ones of make test-long. Any test may import it.
 package tier
 
 import (
@@ -11,10 +11,10 @@ import (
 
 var long = flag.Bool("long", os.Getenv("ICHOR_TEST_LONG") != "", "also run the long tests (or set ICHOR_TEST_LONG)")
 
-// Long reports whether the long tier is running.
+// Long reports whether the slow tests are enabled, as by make test-long.
 func Long() bool { return *long }
 
-// OnlyLong skips a test outside the long tier.
+// OnlyLong skips a test unless the slow tests are enabled.
 func OnlyLong(t *testing.T) {
 	t.Helper()
 
@@ -23,7 +23,7 @@ func OnlyLong(t *testing.T) {
 	}
 }
 
-// Pick returns the value for the tier that is running, such as a number of seeds.
+// Pick returns one of two values, such as a number of seeds, depending on whether the slow tests are enabled.
 func Pick[T any](short, long T) T {
 	if Long() {
 		return long

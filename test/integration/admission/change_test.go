@@ -20,8 +20,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// contract: a template cannot be changed, but for the topology controller's dry run, which asks what a change would come to.
-func TestTemplate(t *testing.T) {
+// contract: a template is immutable, except in the topology controller's dry runs.
+func TestTemplatesAreImmutableExceptInTopologyDryRuns(t *testing.T) {
 	for kind, format := range map[string]string{
 		"TalosConfigTemplate":       "{template: {spec: %s}}",
 		"TalosControlPlaneTemplate": "{template: {spec: {talosConfigSpec: %s}}}",
@@ -30,14 +30,14 @@ func TestTemplate(t *testing.T) {
 	}
 }
 
-// checkTemplate checks a kind of template whose spec has that of a TalosConfig as the format says.
+// checkTemplate checks a template kind. The format string places a TalosConfig spec in the template's spec.
 func checkTemplate(t *testing.T, kind, format string) {
 	g := NewWithT(t)
 
 	template := object(kind, "template", fmt.Sprintf(format, "{configContract: v1.13}"))
 	create(t, template)
 
-	// As the topology controller asks: server-side apply under its own name, forced, in a dry run, with the annotation.
+	// Mimic the topology controller: a forced server-side apply under its name, as a dry run, with the annotation.
 	ask := func(spec string, annotations map[string]string, options ...client.ApplyOption) error {
 		asked := object(kind, "template", spec)
 		asked.SetAnnotations(annotations)
@@ -53,7 +53,7 @@ func checkTemplate(t *testing.T, kind, format string) {
 	immutable := And(MatchError(apierrors.IsInvalid, "is invalid"), MatchError(ContainSubstring("spec: Forbidden: templates are immutable: create a new template")))
 
 	g.Expect(ask(changed, dryRun, client.DryRunAll)).To(Succeed(), "the topology controller's dry run")
-	g.Expect(ask(changed, nil, client.DryRunAll)).To(immutable, "a dry run of somebody else")
+	g.Expect(ask(changed, nil, client.DryRunAll)).To(immutable, "another client's dry run")
 	g.Expect(ask(changed, dryRun)).To(immutable, "the annotation without a dry run")
 	g.Expect(ask(changed, nil)).To(immutable, "a user")
 	g.Expect(ask(fmt.Sprintf(format, "{configContract: v1.99}"), dryRun, client.DryRunAll)).
@@ -70,8 +70,8 @@ func checkTemplate(t *testing.T, kind, format string) {
 	g.Expect(spec).To(Equal(object(kind, "", fmt.Sprintf(format, "{configContract: v1.13}")).Object["spec"]), "nothing has been set by default or by a dry run")
 }
 
-// contract: mutable fields of a TalosConfig can be changed while its machine runs, and what a running machine cannot follow is refused.
-func TestTalosConfigOfAMachineThatRuns(t *testing.T) {
+// contract: mutable fields of a TalosConfig can change while its machine runs; changes that a running machine cannot apply are rejected.
+func TestRunningMachineAcceptsOnlyMutableConfigChanges(t *testing.T) {
 	const spec = "{configContract: v1.13, install: {disk: /dev/sda}, hostname: {source: MachineName}}"
 
 	machine := metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: "Machine", Name: "m", UID: "1", Controller: new(true)}
@@ -88,7 +88,7 @@ func TestTalosConfigOfAMachineThatRuns(t *testing.T) {
 		"no wipe, as it is": {"{spec: {install: {wipe: false}}}", ""},
 		"hostname":          {"{spec: {hostname: {source: Automatic}}}", "spec.hostname.source: Forbidden: the machine's Node cannot be renamed"},
 		"contract":          {"{spec: {configContract: v1.14}}", "spec.configContract: Forbidden: the machine's config contract is pinned to v1.13"},
-		"contract not said": {"{spec: {configContract: null}}", ""},
+		"contract unset":    {"{spec: {configContract: null}}", ""},
 		"unknown contract":  {"{spec: {configContract: v1.99}}", "not known to this release"},
 		"labels":            {"{metadata: {labels: {a: b}}}", ""},
 	}
@@ -123,8 +123,8 @@ func TestTalosConfigOfAMachineThatRuns(t *testing.T) {
 	}
 }
 
-// An object that was stored before a rule existed can still be labelled, reported on, mended in part, and deleted.
-func TestOldFaultsDoNotStopUpdates(t *testing.T) {
+// An object stored before a rule existed can still be labeled, have its status updated, be partly fixed, and be deleted.
+func TestExistingErrorsDoNotBlockUpdates(t *testing.T) {
 	g := NewWithT(t)
 
 	stored := object("TalosConfigPatch", "stored", `{layer: Cluster, clusterName: a, documents: [
@@ -135,7 +135,7 @@ func TestOldFaultsDoNotStopUpdates(t *testing.T) {
 	withoutWebhook(t, "talosconfigpatches", func() { create(t, stored) })
 
 	update := func(change func(*bootstrapv1.TalosConfigPatch)) error {
-		// The manager reports on the object at the same time.
+		// Retry, because the manager updates the status concurrently.
 		return retry.RetryOnConflict(retry.DefaultRetry, func() error {
 			patch := &bootstrapv1.TalosConfigPatch{}
 			g.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(stored), patch)).To(Succeed())
@@ -168,15 +168,15 @@ func TestOldFaultsDoNotStopUpdates(t *testing.T) {
 	g.Expect(apierrors.IsNotFound(admin.Get(t.Context(), client.ObjectKeyFromObject(stored), stored))).To(BeTrue())
 }
 
-// A list with keys keeps its old faults under their key.
-func TestOldFaultOfARegistry(t *testing.T) {
+// In a list with merge keys, an existing error is tolerated as long as its item keeps its key.
+func TestExistingRegistryErrorIsToleratedByKey(t *testing.T) {
 	g := NewWithT(t)
 
 	stored := object("TalosClusterConfig", "stored", `{clusterName: a, registries: [{host: ghcr.io, authSecretRef: {name: Old_Name}}]}`)
 	withoutWebhook(t, "talosclusterconfigs", func() { create(t, stored) })
 
 	update := func(change func(*bootstrapv1.TalosClusterConfig)) error {
-		// The manager reports on the object at the same time.
+		// Retry, because the manager updates the status concurrently.
 		return retry.RetryOnConflict(retry.DefaultRetry, func() error {
 			config := &bootstrapv1.TalosClusterConfig{}
 			g.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(stored), config)).To(Succeed())
@@ -194,11 +194,11 @@ func TestOldFaultOfARegistry(t *testing.T) {
 	})).To(MatchError(ContainSubstring("spec.registries[ghcr.io].authSecretRef.name")), "the name at fault")
 	g.Expect(update(func(c *bootstrapv1.TalosClusterConfig) {
 		c.Spec.Registries[1].AuthSecretRef = &corev1.LocalObjectReference{Name: "new-name"}
-	})).To(Succeed(), "mended")
+	})).To(Succeed(), "the fixed name")
 }
 
-// Storage can be changed, with a word on what that does not do.
-func TestChangeOfStorage(t *testing.T) {
+// The warning explains what changing a TalosStorage does not do to existing nodes.
+func TestStorageChangeIsAcceptedWithAWarning(t *testing.T) {
 	g := NewWithT(t)
 
 	storage := object("TalosStorage", "changed", "{clusterName: a, preset: longhorn-v1, volume: {type: Partition, diskSelector: '!system_disk'}}")
@@ -218,7 +218,7 @@ func TestChangeOfStorage(t *testing.T) {
 func jsonOf(t *testing.T, text string) []byte {
 	t.Helper()
 
-	// It is an object of its own, not the spec of one.
+	// The YAML is a whole object, not just a spec.
 	data, err := json.Marshal(object("", "", text).Object["spec"])
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 

@@ -19,8 +19,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// The manager's pods are allowed where the strictest of Kubernetes' pod security standards is enforced, as its own namespace does.
-func TestPodSecurity(t *testing.T) {
+// The manager's own namespace enforces the restricted Pod Security Standard.
+func TestManagerMeetsTheRestrictedPodSecurityStandard(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 		pod := convert[appsv1.Deployment](t, p.one(t, "Deployment")).Spec.Template
@@ -33,7 +33,7 @@ func TestPodSecurity(t *testing.T) {
 			g.Expect(result.Allowed).To(BeTrue(), "%s: %s", result.ForbiddenReason, result.ForbiddenDetail)
 		}
 
-		// The evaluation can fail.
+		// Verify that the check rejects a noncompliant pod.
 		wrong := pod.DeepCopy()
 		wrong.Spec.Containers[0].SecurityContext.AllowPrivilegeEscalation = new(true)
 		g.Expect(psa.AggregateCheckResults(evaluator.EvaluatePod(restricted, &wrong.ObjectMeta, &wrong.Spec)).Allowed).To(BeFalse())
@@ -42,9 +42,9 @@ func TestPodSecurity(t *testing.T) {
 	})
 }
 
-// The manager is asked whether it lives and whether it is ready, says what it needs, writes to no file, and may have replicas:
-// they elect a leader, and nothing in the pod can be there only once.
-func TestDeployment(t *testing.T) {
+// The manager has liveness and readiness probes, resource requests and a read-only file system. Its replicas elect a leader, and nothing in
+// the pod prevents running several.
+func TestDeploymentIsProductionReady(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 		deployment := convert[appsv1.Deployment](t, p.one(t, "Deployment"))
@@ -81,15 +81,15 @@ func TestDeployment(t *testing.T) {
 	})
 }
 
-// referencedKinds are those that Cluster API's core refers to.
+// referencedKinds are the kinds that Cluster API's core references.
 var referencedKinds = map[*provider][]string{
 	bootstrap: {"TalosConfig", "TalosConfigTemplate"},
 	control:   {"TalosControlPlane", "TalosControlPlaneTemplate"},
 }
 
-// contract: the definitions have the names that clusterctl and core compute, core finds the version of the kinds that it refers
-// to, and a move takes all kinds along.
-func TestDefinitions(t *testing.T) {
+// contract: the CRDs have the names that clusterctl and core compute, core can find the version of the kinds that it references, and a move
+// includes all kinds.
+func TestCRDsFollowClusterAPIConventions(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 		referenced := slices.Clone(referencedKinds[p])
@@ -107,6 +107,8 @@ func TestDefinitions(t *testing.T) {
 			g.Expect(crd.Name).To(Equal(contract.CalculateCRDName(p.group, kind)))
 			g.Expect(crd.Labels).To(HaveKey("clusterctl.cluster.x-k8s.io/move"), kind)
 			g.Expect(crd.Spec.Scope).To(Equal(apiextensionsv1.NamespaceScoped), kind)
+			g.Expect(crd.Spec.Names.ListKind).To(Equal(kind+"List"), kind)
+			g.Expect(admin.Scheme().Recognizes(schema.GroupVersionKind{Group: p.group, Version: crd.Spec.Versions[0].Name, Kind: kind + "List"})).To(BeTrue(), kind)
 			g.Expect(crd.Spec.Names.Categories).To(ContainElement("cluster-api"), kind)
 
 			if !slices.Contains(referenced, kind) {
@@ -114,6 +116,8 @@ func TestDefinitions(t *testing.T) {
 			}
 
 			g.Expect(crd.Labels).To(HaveKeyWithValue("cluster.x-k8s.io/v1beta2", bootstrapv1.GroupVersion.Version), kind)
+			g.Expect(crd.Spec.Versions).To(ContainElement(And(
+				HaveField("Name", bootstrapv1.GroupVersion.Version), HaveField("Served", true), HaveField("Storage", true))), kind)
 			referenced = slices.DeleteFunc(referenced, func(name string) bool { return name == kind })
 		}
 
@@ -122,8 +126,8 @@ func TestDefinitions(t *testing.T) {
 	})
 }
 
-// contract: core's manager gets, by a role that it gathers, every right on what it clones, owns and follows.
-func TestAggregatedRole(t *testing.T) {
+// contract: an aggregated role gives the core manager all permissions on the objects that it clones, owns and watches.
+func TestAggregatedRoleGrantsCoreItsPermissions(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 
@@ -158,4 +162,57 @@ func TestAggregatedRole(t *testing.T) {
 
 		g.Expect(verbs).To(Equal(want))
 	})
+}
+
+// contract: the status fields that Cluster API reads exist at the expected paths, without the terminal failures of older contracts.
+// contract: a template has metadata and a spec, and no defaults, because the topology controller compares dry runs.
+func TestSchemasFollowTheContract(t *testing.T) {
+	g := NewWithT(t)
+
+	for _, component := range bootstrap.components {
+		if component.GetKind() != "CustomResourceDefinition" {
+			continue
+		}
+
+		crd := convert[apiextensionsv1.CustomResourceDefinition](t, component)
+		root := crd.Spec.Versions[0].Schema.OpenAPIV3Schema
+
+		switch crd.Spec.Names.Kind {
+		case "TalosConfig":
+			status := root.Properties["status"]
+			g.Expect(status.Properties["dataSecretName"].Type).To(Equal("string"))
+			g.Expect(status.Properties["initialization"].Properties["dataSecretCreated"].Type).To(Equal("boolean"))
+			g.Expect(status.Properties["initialization"].MinProperties).To(HaveValue(BeEquivalentTo(1)))
+			g.Expect(status.Properties["conditions"].Items.Schema.Properties).To(HaveKey("lastTransitionTime"))
+			g.Expect(status.Properties).NotTo(Or(HaveKey("ready"), HaveKey("failureReason"), HaveKey("failureMessage")))
+		case "TalosConfigTemplate":
+			template := root.Properties["spec"].Properties["template"]
+			g.Expect(template.Properties).To(And(HaveLen(2), HaveKey("metadata"), HaveKey("spec")))
+			g.Expect(template.Properties["metadata"].Properties).To(And(HaveKey("labels"), HaveKey("annotations")))
+			g.Expect(templateErrors("spec.template", template)).To(BeEmpty())
+		}
+	}
+}
+
+// templateErrors finds defaults, and lists without a merge strategy.
+func templateErrors(path string, schema apiextensionsv1.JSONSchemaProps) []string {
+	var found []string
+
+	if schema.Default != nil {
+		found = append(found, path+" has a default")
+	}
+
+	if schema.Type == "array" && schema.XListType == nil {
+		found = append(found, path+" has no list type")
+	}
+
+	for name, property := range schema.Properties {
+		found = append(found, templateErrors(path+"."+name, property)...)
+	}
+
+	if schema.Items != nil && schema.Items.Schema != nil {
+		found = append(found, templateErrors(path+"[]", *schema.Items.Schema)...)
+	}
+
+	return found
 }

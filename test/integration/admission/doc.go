@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package admission tests the webhooks of both providers: on a real API server, behind the configurations that kustomize makes of
-// config/bootstrap/default and config/controlplane/default, in managers with the rights of those. What the schemas refuse is tested in
-// test/integration/api.
+// Package admission tests the webhooks of both providers on a real API server, with the webhook configurations and RBAC permissions that
+// kustomize builds from config/bootstrap/default and config/controlplane/default. test/integration/api tests the schemas.
 //
-// Tests that prove a rule of Cluster API's contract name it as "contract: ...".
+// A test that verifies a rule of Cluster API's contract names it as "contract: ...".
 package admission

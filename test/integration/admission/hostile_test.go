@@ -22,9 +22,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/hostile"
 )
 
-// A hostile patch is answered by the API server, and within 100 MB. What is measured is the check itself, decoding as the webhook server does included. It is
-// the least of some tries. The processor's time is told and not judged: the race detector multiplies it.
-func TestHostilePatches(t *testing.T) {
+// The API server responds to each hostile patch, and validation needs under 100 MB, including the webhook server's decoding. The minimum of
+// several runs counts. CPU time is logged but not checked, because the race detector multiplies it.
+func TestHostilePatchesAreValidatedInBoundedMemory(t *testing.T) {
 	const (
 		maxMemory = 100 << 20
 		tries     = 3
@@ -49,7 +49,7 @@ func TestHostilePatches(t *testing.T) {
 				})
 				shortest, memory = min(shortest, elapsed), min(memory, used)
 
-				// Other goroutines can only add to the figure, so one run below the limit is enough.
+				// Other goroutines can only add to the measured memory, so one run below the limit is enough.
 				if memory < maxMemory {
 					break
 				}
@@ -62,8 +62,8 @@ func TestHostilePatches(t *testing.T) {
 	}
 }
 
-// What is larger than anything that could be used is refused without a look at it, and the webhook answers in its time.
-func TestTooLarge(t *testing.T) {
+// An oversized object is rejected without validation, within the webhook's timeout.
+func TestOversizedObjectIsRejectedQuickly(t *testing.T) {
 	g := NewWithT(t)
 
 	patch := object("TalosConfigPatch", "large", "{layer: Cluster, clusterName: a}")
@@ -76,7 +76,7 @@ func TestTooLarge(t *testing.T) {
 	g.Expect(admin.Create(t.Context(), patch)).To(MatchError(And(
 		ContainSubstring("spec: Too long: has 1250"), ContainSubstring("bytes, at most 1048576 are allowed: a larger object does not fit in a machine config"))))
 
-	// The schema allows 256 keys in each.
+	// The schema allows 256 keys in each document.
 	params := map[string]any{}
 	for i := range 200 {
 		params[fmt.Sprintf("vm.key%d", i)] = "1"
@@ -91,19 +91,18 @@ func TestTooLarge(t *testing.T) {
 	g.Expect(admin.Create(t.Context(), patch)).To(MatchError(ContainSubstring("values, at most 20000 are allowed")))
 }
 
-// answered checks that a patch is accepted, or refused with a reason that can be read.
+// answered checks that a patch is either accepted or rejected with a readable reason.
 func answered(g *WithT, err error) {
 	if err == nil {
 		return
 	}
 
-	// On a busy machine, and with the race detector, the API server may give up waiting.
+	// On a busy host, or with the race detector, the API server may time out.
 	g.Expect(apierrors.IsInvalid(err) || strings.Contains(err.Error(), "context deadline exceeded")).To(BeTrue(), err.Error())
 	g.Expect(len(err.Error())).To(BeNumerically("<", 100_000))
 }
 
-// Hostile patches reach the webhook over the network, many at once, and it goes on answering.
-func TestHostilePatchesAtOnce(t *testing.T) {
+func TestWebhookSurvivesConcurrentHostilePatches(t *testing.T) {
 	g := NewWithT(t)
 
 	answers := make(chan error)
@@ -130,7 +129,7 @@ func TestHostilePatchesAtOnce(t *testing.T) {
 	}, time.Minute).Should(Succeed())
 }
 
-// measure runs something and returns the time of the processors that it took, and by how much the heap has grown at most.
+// measure runs a function and returns its CPU time and peak heap growth.
 func measure(do func()) (time.Duration, uint64) {
 	runtime.GC()
 

@@ -19,8 +19,8 @@ import (
 
 const providerLabel = "cluster.x-k8s.io/provider"
 
-// contract: clusterctl installs one Namespace, with everything else in it and labelled, and a container named manager.
-func TestComponents(t *testing.T) {
+// contract: the components have one Namespace that contains all other objects, all are labeled, and the container is named manager.
+func TestComponentsFollowTheClusterctlContract(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 
@@ -48,9 +48,9 @@ func TestComponents(t *testing.T) {
 	})
 }
 
-// What cert-manager and the network would do holds together: the certificate is for the Service's name, its Secret is mounted where the
-// manager looks for it, the Service leads to the port of the webhooks, and the authority of that certificate is put in.
-func TestCertificates(t *testing.T) {
+// The certificate is for the Service's name, its Secret is mounted where the manager expects it, the Service targets the webhook port, and
+// the CA is injected.
+func TestWebhookCertificateWiringIsConsistent(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 
@@ -89,8 +89,7 @@ func TestCertificates(t *testing.T) {
 	})
 }
 
-// Nothing is let in unchecked, of any kind of ours, and no webhook does more than look.
-func TestConfiguration(t *testing.T) {
+func TestEveryKindHasAWebhookThatOnlyValidates(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 
@@ -122,8 +121,7 @@ func TestConfiguration(t *testing.T) {
 	})
 }
 
-// The manager's rights suffice: nothing that it does is refused.
-func TestRights(t *testing.T) {
+func TestManagerHasTheRBACPermissionsItNeeds(t *testing.T) {
 	NewWithT(t).Expect(logs.String()).NotTo(ContainSubstring("is forbidden: User "))
 }
 
@@ -152,8 +150,7 @@ func convert[T any](t *testing.T, object *unstructured.Unstructured) *T {
 	return into
 }
 
-// withoutWebhook takes the webhook of a resource of the bootstrap provider out of the API server's configuration while something is done, as it was before there
-// was one.
+// withoutWebhook runs a function with the webhook for a bootstrap resource disabled, to create objects that predate it.
 func withoutWebhook(t *testing.T, resource string, do func()) {
 	t.Helper()
 
@@ -176,7 +173,7 @@ func withoutWebhook(t *testing.T, resource string, do func()) {
 	set(admissionregistrationv1.Update)
 	defer set(admissionregistrationv1.Create)
 
-	// The API server hears of a change of its configuration through a watch.
+	// The API server learns of configuration changes through a watch.
 	g.Eventually(func() error {
 		return admin.Create(t.Context(), wrongOf(resource), client.DryRunAll)
 	}, time.Minute, 50*time.Millisecond).Should(Succeed())

@@ -30,11 +30,11 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
-// provider is one of Ichor's, with everything that its installation consists of.
+// provider is one of Ichor's providers and its installation.
 type provider struct {
 	installation.Provider
 
-	// label is clusterctl's name of the provider, and group that of its kinds.
+	// label is clusterctl's name for the provider, and group is its API group.
 	label, group string
 
 	components []*unstructured.Unstructured
@@ -68,8 +68,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// run installs what the installations consist of, as far as it means something without pods, and starts the managers in this process,
-// with the rights that their installations give them.
+// run installs the components that work without pods, and starts the managers in-process with their installed RBAC permissions.
 func run(m *testing.M) (code int, err error) {
 	ctx := context.Background()
 
@@ -131,7 +130,7 @@ func run(m *testing.M) (code int, err error) {
 	return m.Run(), nil
 }
 
-// waitForWebhooks tries until the webhooks answer, and the API server has seen the definitions.
+// waitForWebhooks waits until the webhooks respond and the API server serves the CRDs.
 func waitForWebhooks(ctx context.Context) error {
 	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, 2*time.Minute, true, func(ctx context.Context) (bool, error) {
 		for _, wrong := range []*unstructured.Unstructured{
@@ -148,7 +147,7 @@ func waitForWebhooks(ctx context.Context) error {
 	})
 }
 
-// object makes an object of a kind of ours from its spec, in YAML.
+// object builds an Ichor object from its spec in YAML.
 func object(kind, name, spec string) *unstructured.Unstructured {
 	content := map[string]any{}
 	if err := yaml.Unmarshal([]byte(spec), &content); err != nil {
@@ -168,7 +167,7 @@ func object(kind, name, spec string) *unstructured.Unstructured {
 	}}
 }
 
-// create makes an object that goes with the test.
+// create creates an object that is deleted when the test ends.
 func create(t *testing.T, made client.Object) {
 	t.Helper()
 
@@ -179,7 +178,7 @@ func create(t *testing.T, made client.Object) {
 	})
 }
 
-// warningLog keeps what the API server warns of.
+// warningLog records the API server's warnings.
 type warningLog struct {
 	mu   sync.Mutex
 	seen []string
@@ -201,7 +200,7 @@ func (w *warningLog) all() string {
 	return strings.Join(w.seen, "\n")
 }
 
-// buffer is what was logged.
+// buffer collects log output.
 type buffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer

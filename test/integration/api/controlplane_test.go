@@ -15,13 +15,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// controlPlane is the spec of a control plane with some more fields.
+// controlPlane returns a control plane's spec with extra fields.
 func controlPlane(more string) string {
 	return "{version: v1.36.1, machineTemplate: {spec: {infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericMachineTemplate, name: t}}}, " + more + "}"
 }
 
-// contract: replicas are odd, versions have their v, names something random, and maxSurge 0 three machines.
-func TestControlPlaneRules(t *testing.T) {
+// contract: replicas are odd, versions start with v, name templates have a random part, and maxSurge 0 requires three machines.
+func TestSchemaRejectsInvalidControlPlanes(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -37,7 +37,7 @@ func TestControlPlaneRules(t *testing.T) {
 	snapshot := func(more string) string { return operations("etcdSnapshot: {mode: BeforeUpgrade, " + more + "}") }
 
 	cases := map[string]struct {
-		// kind is a TalosControlPlane unless it is said.
+		// kind defaults to TalosControlPlane.
 		kind, spec, want string
 	}{
 		"as little as there can be":                {"", controlPlane(""), ""},
@@ -54,7 +54,7 @@ func TestControlPlaneRules(t *testing.T) {
 		"version before its release":               {"", strings.Replace(controlPlane(""), "v1.36.1", "v1.37.0-rc.1", 1), ""},
 		"no surge with three":                      {"", rolling("3", "0"), ""},
 		"no surge with one":                        {"", rolling("1", "0"), surge},
-		"no surge with one unsaid":                 {"", controlPlane("rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0}}}"), surge},
+		"no surge with the default of one replica": {"", controlPlane("rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0}}}"), surge},
 		"surge of one":                             {"", rolling("1", "1"), ""},
 		"surge of two":                             {"", rolling("3", "2"), "spec.rollout.strategy.rollingUpdate.maxSurge"},
 		"surge of another type":                    {"", controlPlane("replicas: 3, rollout: {strategy: {type: OnDelete, rollingUpdate: {maxSurge: 1}}}"), "rollingUpdate is only for type RollingUpdate"},
@@ -116,10 +116,8 @@ func TestControlPlaneRules(t *testing.T) {
 	}
 }
 
-// TestTemplateLeavesTopologyItsFields holds the template to what Cluster API's topology does not say itself.
-//
 // contract: a template has none of the fields that the topology controller sets.
-func TestTemplateLeavesTopologyItsFields(t *testing.T) {
+func TestTemplateOmitsTopologyFields(t *testing.T) {
 	t.Parallel()
 
 	for _, field := range []string{"replicas: 3", "version: v1.36.1", "machineTemplate: {spec: {infrastructureRef: {apiGroup: a.b, kind: K, name: n}}}"} {
@@ -132,10 +130,10 @@ func TestTemplateLeavesTopologyItsFields(t *testing.T) {
 	}
 }
 
-// TestScale scales a control plane as kubectl scale and autoscalers do: by the subresource, to which the same rules apply.
+// kubectl scale and autoscalers use the scale subresource.
 //
-// contract: the scale subresource has the selector, and is held to the rules of replicas.
-func TestScale(t *testing.T) {
+// contract: the scale subresource has the selector, and enforces the rules for replicas.
+func TestScaleSubresourceEnforcesReplicaRules(t *testing.T) {
 	t.Parallel()
 
 	scaled := object(t, "TalosControlPlane", "scaled", controlPlane("replicas: 3, rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0}}}"))
@@ -178,14 +176,14 @@ func TestScale(t *testing.T) {
 		t.Errorf("the scale subresource says %v", scale.Object)
 	}
 
-	// Cluster API reads zeros too, so they must not be left out.
+	// Cluster API reads zero values too, so they must not be omitted.
 	if got, found, err := unstructured.NestedInt64(scaled.Object, "status", "replicas"); err != nil || !found || got != 0 {
 		t.Errorf("status.replicas is %d, found %t, %v; want 0", got, found, err)
 	}
 }
 
-// TestColumns holds what kubectl get shows to Cluster API's control planes: users and their scripts know those.
-func TestColumns(t *testing.T) {
+// Users and their scripts expect the same kubectl get output as for Cluster API's control planes.
+func TestPrinterColumnsMatchClusterAPI(t *testing.T) {
 	t.Parallel()
 
 	crd := &apiextensionsv1.CustomResourceDefinition{}
@@ -207,10 +205,8 @@ func TestColumns(t *testing.T) {
 	}
 }
 
-// TestContractOfDefinitions holds the definitions to Cluster API's contract.
-//
-// contract: the definitions of control planes have the contract's label, and specs no defaults.
-func TestContractOfDefinitions(t *testing.T) {
+// contract: the control plane CRDs have the contract label, and their specs have no defaults.
+func TestCRDsHaveContractLabelAndNoDefaults(t *testing.T) {
 	t.Parallel()
 
 	for _, name := range []string{"taloscontrolplanes", "taloscontrolplanetemplates"} {
@@ -223,13 +219,13 @@ func TestContractOfDefinitions(t *testing.T) {
 			t.Errorf("%s: labels %v lack the contract's", name, crd.Labels)
 		}
 
-		// The topology controller compares dry runs: a default in a spec would be a rollout.
+		// The topology controller compares dry runs, so a default in a spec would cause a rollout.
 		data, err := json.Marshal(crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"])
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		// But for the name of a reference to a Secret, which must not be empty and so never gets it.
+		// The exception is a Secret reference's name, which is required and therefore never defaulted.
 		data = bytes.ReplaceAll(data, []byte(`"default":""`), nil)
 
 		if found := strings.Index(string(data), `"default":`); found >= 0 {

@@ -11,8 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// TestExplain asks kubectl what users ask it.
-func TestExplain(t *testing.T) {
+func TestKubectlExplainDescribesTheFields(t *testing.T) {
 	t.Parallel()
 
 	kubectl, err := tools.Path(t.Context(), tools.Kubectl)
@@ -36,7 +35,7 @@ func TestExplain(t *testing.T) {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
 
-			ctx, cancel := context.WithTimeout(t.Context(), harnessPatience)
+			ctx, cancel := context.WithTimeout(t.Context(), harnessTimeout)
 			defer cancel()
 
 			out, err := exec.CommandContext(ctx, kubectl, "--kubeconfig", kubeconfig, "explain", "talosconfigpatches.spec.documents."+path).CombinedOutput()
@@ -44,11 +43,11 @@ func TestExplain(t *testing.T) {
 				t.Fatalf("%v\n%s", err, out)
 			}
 
-			// kubectl breaks lines.
-			said := strings.Join(strings.Fields(string(out)), " ")
+			// Normalize whitespace, because kubectl wraps lines.
+			output := strings.Join(strings.Fields(string(out)), " ")
 
 			for _, text := range want {
-				if !strings.Contains(said, text) {
+				if !strings.Contains(output, text) {
 					t.Errorf("want %q in\n%s", text, out)
 				}
 			}

@@ -24,12 +24,12 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// secretValue is what nobody may see again.
+// secretValue must not appear in any output.
 const secretValue = "c2VjcmV0LXZhbHVl"
 
-// refusedPlace is a place in a document that the served schema refuses.
+// refusedPlace is a document field that the served schema forbids.
 type refusedPlace struct {
-	// path leads from the document to the place; [] stands for a list's item, {} for a map's value.
+	// path leads from the document to the field; [] stands for a list item, {} for a map value.
 	path []string
 	// parents are the schemas of the document and of every step but the last.
 	parents []*apiextensionsv1.JSONSchemaProps
@@ -37,7 +37,7 @@ type refusedPlace struct {
 	message string
 }
 
-// refusedPlaces finds every place whose rule is never true, as the API server serves the schema.
+// refusedPlaces finds every field in the served schema whose rule always fails.
 func refusedPlaces(document *apiextensionsv1.JSONSchemaProps) []refusedPlace {
 	var out []refusedPlace
 
@@ -73,7 +73,7 @@ func refusedPlaces(document *apiextensionsv1.JSONSchemaProps) []refusedPlace {
 	return out
 }
 
-// values are what a user might write in the place, of the type that it has.
+// values returns what a user might write in the field, given its type.
 func (p refusedPlace) values() []any {
 	filled := map[string]any{"crt": secretValue, "nested": map[string]any{"password": secretValue}}
 
@@ -95,7 +95,7 @@ func (p refusedPlace) values() []any {
 	}
 }
 
-// document puts a value into the place, with what the schema requires beside it.
+// document sets the field to a value, along with any required fields.
 func (p refusedPlace) document(value any) map[string]any {
 	for i, step := range slices.Backward(p.path) {
 		switch step {
@@ -116,7 +116,7 @@ func (p refusedPlace) document(value any) map[string]any {
 	return document
 }
 
-// required is an object with the least that its schema demands.
+// required returns the minimal object that satisfies the schema.
 func required(schema *apiextensionsv1.JSONSchemaProps) map[string]any {
 	object := map[string]any{}
 
@@ -144,7 +144,7 @@ func required(schema *apiextensionsv1.JSONSchemaProps) map[string]any {
 	return object
 }
 
-// kindOf is the kind whose content stands in a field of the document.
+// kindOf returns the kind whose content is in the given document field.
 func kindOf(member string) string {
 	for field := range reflect.TypeFor[machineconfigv1alpha1.Document]().Fields() {
 		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name == member {
@@ -155,9 +155,9 @@ func kindOf(member string) string {
 	return ""
 }
 
-// TestRefusedFieldsAreRefused applies a patch for every refused field and every form of its value, with kubectl, both ways that it
-// has: the API server refuses each with our message, and nobody sees the value.
-func TestRefusedFieldsAreRefused(t *testing.T) {
+// Every forbidden field is applied with every form of value, by client-side and server-side kubectl apply. Each is rejected with Ichor's
+// message, without revealing the value.
+func TestForbiddenFieldsAreRejected(t *testing.T) {
 	t.Parallel()
 
 	crd := &apiextensionsv1.CustomResourceDefinition{}
@@ -180,7 +180,7 @@ func TestRefusedFieldsAreRefused(t *testing.T) {
 	)
 
 	for _, place := range places {
-		// Who asks kubectl explain is told before the field is set.
+		// The field's description must warn about it, so that kubectl explain shows that in advance.
 		if !strings.HasPrefix(place.schema.Description, "Rejected: ") {
 			t.Errorf("%s: the text is %q, want one that says why it is refused", strings.Join(place.path, "."), place.schema.Description)
 		}
@@ -202,13 +202,13 @@ func TestRefusedFieldsAreRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			said := kubectlApply(t, manifests.String(), flags...)
+			output := kubectlApply(t, manifests.String(), flags...)
 
-			if strings.Contains(said, secretValue) || strings.Contains(said, "4711") {
-				t.Errorf("the value is shown:\n%s", said)
+			if strings.Contains(output, secretValue) || strings.Contains(output, "4711") {
+				t.Errorf("the value is shown:\n%s", output)
 			}
 
-			refusals := refusalsByName(said)
+			refusals := refusalsByName(output)
 
 			for i, message := range messages {
 				refusal := refusals["refused-"+strconv.Itoa(i)]
@@ -233,7 +233,7 @@ func write(t *testing.T, to *bytes.Buffer, object *unstructured.Unstructured) {
 	to.WriteString("\n")
 }
 
-// kubectlApply returns what kubectl says about manifests, of which it must accept none.
+// kubectlApply returns kubectl's output for manifests that must all be rejected.
 func kubectlApply(t *testing.T, manifests string, flags ...string) string {
 	t.Helper()
 
@@ -242,7 +242,7 @@ func kubectlApply(t *testing.T, manifests string, flags ...string) string {
 		t.Fatal(err)
 	}
 
-	ctx, cancel := context.WithTimeout(t.Context(), harnessPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), harnessTimeout)
 	defer cancel()
 
 	command := exec.CommandContext(ctx, kubectl, append([]string{"--kubeconfig", kubeconfig, "apply", "--dry-run=server", "-f", "-"}, flags...)...)
@@ -262,21 +262,21 @@ func kubectlApply(t *testing.T, manifests string, flags ...string) string {
 	return stderr.String()
 }
 
-// refusal begins what kubectl says about one object.
+// refusal matches the start of kubectl's error for one object.
 var refusal = regexp.MustCompile(`(?m)^.*"(refused-[0-9]+)" is invalid: `)
 
-// refusalsByName takes apart what kubectl says about all objects.
-func refusalsByName(said string) map[string]string {
+// refusalsByName splits kubectl's output by object.
+func refusalsByName(output string) map[string]string {
 	out := map[string]string{}
-	found := refusal.FindAllStringSubmatchIndex(said, -1)
+	found := refusal.FindAllStringSubmatchIndex(output, -1)
 
 	for i, at := range found {
-		end := len(said)
+		end := len(output)
 		if i+1 < len(found) {
 			end = found[i+1][0]
 		}
 
-		out[said[at[2]:at[3]]] = said[at[1]:end]
+		out[output[at[2]:at[3]]] = output[at[1]:end]
 	}
 
 	return out

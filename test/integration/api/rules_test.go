@@ -21,15 +21,15 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// The ceilings of the design: a CRD is stored and served as a whole, and client-side apply doubles it in an annotation.
+// Size limits. A CRD is stored and served whole, and client-side apply duplicates it in an annotation.
 const (
 	maxPatchCRD = 262_144
 	maxCRD      = 65_536
 	patchCRD    = "talosconfigpatches.bootstrap.ichor.maesh.dev"
 )
 
-// harnessPatience is how long a program may take on a busy machine.
-const harnessPatience = 5 * time.Minute
+// harnessTimeout is the timeout for a command on a busy host.
+const harnessTimeout = 5 * time.Minute
 
 var (
 	api        client.Client
@@ -68,7 +68,7 @@ func run(m *testing.M) int {
 	return code
 }
 
-// object makes an object of a kind from its spec.
+// object builds an object of a kind from its spec.
 func object(t *testing.T, kind, name, spec string) *unstructured.Unstructured {
 	t.Helper()
 
@@ -92,13 +92,13 @@ func object(t *testing.T, kind, name, spec string) *unstructured.Unstructured {
 
 const sysctl = "documents: [{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: '1'}}}]"
 
-func TestRules(t *testing.T) {
+func TestSchemaRejectsInvalidObjects(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
 		kind, spec string
 
-		// want is in the message of the refusal; empty: the object is accepted.
+		// want is a substring of the expected error, or empty if the object is accepted.
 		want string
 	}{
 		"TalosConfig without anything":              {"TalosConfig", "{}", ""},
@@ -110,7 +110,7 @@ func TestRules(t *testing.T) {
 		"unknown platform":                          {"TalosConfig", "platform: vmware", "Metal"},
 		"unknown hostname source":                   {"TalosConfig", "hostname: {source: DNS}", "MachineName"},
 		"the same patch twice":                      {"TalosConfig", "patchRefs: [{name: a}, {name: a}]", "Duplicate"},
-		"cluster config for nobody":                 {"TalosClusterConfig", "talos: {version: v1.14.1}", "exactly one of clusterName and clusterSelector"},
+		"cluster config without a target":           {"TalosClusterConfig", "talos: {version: v1.14.1}", "exactly one of clusterName and clusterSelector"},
 		"cluster config for name and labels":        {"TalosClusterConfig", "{clusterName: a, clusterSelector: {}}", "exactly one of clusterName and clusterSelector"},
 		"cluster config for every cluster":          {"TalosClusterConfig", "clusterSelector: {}", ""},
 		"Talos version that floats":                 {"TalosClusterConfig", "{clusterName: a, talos: {version: latest}}", "spec.talos.version"},
@@ -148,7 +148,7 @@ func TestRules(t *testing.T) {
 			"TalosConfigPatch", "{layer: Cluster, clusterName: a, documents: [{kind: Config, config: {machine: {token: abcdef.s3cr3t}}}]}",
 			"machine.token: Forbidden: cluster secret; it comes from the secrets bundle",
 		},
-		"storage for nobody":                   {"TalosStorage", "preset: longhorn-v1", "exactly one of clusterName and clusterSelector"},
+		"storage without a target":             {"TalosStorage", "preset: longhorn-v1", "exactly one of clusterName and clusterSelector"},
 		"unknown storage":                      {"TalosStorage", "{clusterName: a, preset: ceph}", "longhorn-v1"},
 		"directory with a selector":            {"TalosStorage", "{clusterName: a, preset: longhorn-v1, volume: {type: Directory, diskSelector: system_disk}}", "type Directory has none of"},
 		"partition without a selector":         {"TalosStorage", "{clusterName: a, preset: longhorn-v1, volume: {type: Partition}}", "diskSelector must be set with type Partition or Disk"},
@@ -166,7 +166,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// apply has the API server judge an object. want is in the message of the refusal; empty: the object is accepted.
+// apply submits an object to the API server. want is a substring of the expected error; empty means accepted.
 func apply(t *testing.T, name, kind, spec, want string) {
 	t.Helper()
 
@@ -187,7 +187,7 @@ func apply(t *testing.T, name, kind, spec, want string) {
 	}
 }
 
-// TestUnknownFieldsAreErrors holds for kubectl, whose validation is strict unless it is told otherwise.
+// The test uses strict field validation, as kubectl does by default.
 func TestUnknownFieldsAreErrors(t *testing.T) {
 	t.Parallel()
 
@@ -199,8 +199,7 @@ func TestUnknownFieldsAreErrors(t *testing.T) {
 	}
 }
 
-// TestExamplesAreAccepted applies what the demo applies, as far as the kinds are Ichor's own.
-func TestExamplesAreAccepted(t *testing.T) {
+func TestAPIServerAcceptsTheExampleManifests(t *testing.T) {
 	t.Parallel()
 
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "examples", "*", "*.yaml"))
@@ -239,8 +238,8 @@ func TestExamplesAreAccepted(t *testing.T) {
 	}
 }
 
-// TestSizes prints what each definition weighs as the API server serves it, and holds it to its ceiling.
-func TestSizes(t *testing.T) {
+// The test also logs the size of each served CRD.
+func TestCRDsStayWithinSizeLimits(t *testing.T) {
 	t.Parallel()
 
 	crds := &apiextensionsv1.CustomResourceDefinitionList{}

@@ -13,16 +13,14 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// validators are the programs that load and validate a config with the machinery of an older minor. The newest is the one
-// that Ichor itself is built with.
+// validators are binaries that load and validate a config with the machinery of an older minor. The newest uses Ichor's own version.
 var validators = map[string]string{
 	"v1.12": tools.MachineryValidate112,
 	"v1.13": tools.MachineryValidate113,
 }
 
-// TestGoldenConfigsWithTheirOwnMachinery gives the golden configs of each older contract to that minor's own machinery: it
-// loads them strictly and validates them as a node does.
-func TestGoldenConfigsWithTheirOwnMachinery(t *testing.T) {
+// Each minor's machinery loads its contract's golden configs strictly and validates them as a node does.
+func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range version.Supported() {
@@ -68,8 +66,8 @@ func TestGoldenConfigsWithTheirOwnMachinery(t *testing.T) {
 	}
 }
 
-// TestValidatorsRefuse proves that the validators can fail: a newer config is none for an older Talos.
-func TestValidatorsRefuse(t *testing.T) {
+// Rejecting a newer config also shows that the validators can fail.
+func TestOlderMachineryRejectsNewerConfigs(t *testing.T) {
 	t.Parallel()
 
 	newer := filepath.Join("..", "..", "..", "internal", "machineconfig", "testdata", "golden", version.Newest().String(), "worker-plain.yaml")

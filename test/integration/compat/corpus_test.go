@@ -25,7 +25,7 @@ const (
 	kubeletArgs = "machine: {kubelet: {extraArgs: {feature-gates: "
 )
 
-// corpus are patches, each with the contract of the first Talos that takes it.
+// corpus lists patches, each with the contract of the first Talos that accepts it.
 var corpus = map[string]struct{ patch, since string }{
 	"argument given once":      {kubeletArgs + "A=true}}}", "v1.12"},
 	"argument given twice":     {kubeletArgs + "[A=true, B=true]}}}", "v1.14"},
@@ -53,9 +53,8 @@ var corpus = map[string]struct{ patch, since string }{
 	"kind":                     {modern + "VRFConfig\nname: vrf0\nlinks: [eth0]\ntable: 123", "v1.13"},
 }
 
-// TestRefusalsAreThoseOfOlderTalos merges each patch into a config of an older contract. What the version tables refuse for that
-// Talos its own machinery must refuse too, and what they let pass it must take.
-func TestRefusalsAreThoseOfOlderTalos(t *testing.T) {
+// Each patch is merged into a config of an older contract. That Talos' machinery must reject exactly what the version tables reject.
+func TestVersionTablesAgreeWithOlderMachinery(t *testing.T) {
 	t.Parallel()
 
 	for contract, name := range validators {
@@ -127,7 +126,7 @@ func mergeInto(t *testing.T, base []byte, patch string) *merge.Config {
 	return merged
 }
 
-// tooNew asks the version tables about what was patched. An error that is none of theirs fails the test.
+// tooNew checks the patched settings against the version tables. Any other error fails the test.
 func tooNew(t *testing.T, talos version.Talos, merged *merge.Config) error {
 	t.Helper()
 

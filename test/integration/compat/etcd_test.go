@@ -16,9 +16,8 @@ import (
 
 var helpFlag = regexp.MustCompile(`(?m)^\s+--([a-z0-9-]+)`)
 
-// TestFlagsOfEtcd compares the flags that users may set with those of etcd itself, version 3.6: what is refused for being none is none, and what
-// passes is one.
-func TestFlagsOfEtcd(t *testing.T) {
+// The etcd flags that users may set are compared with those of the etcd 3.6 binary.
+func TestKnownEtcdFlagsMatchTheBinary(t *testing.T) {
 	t.Parallel()
 
 	etcd, err := tools.Path(t.Context(), tools.Etcd)
@@ -53,7 +52,7 @@ func TestFlagsOfEtcd(t *testing.T) {
 			continue
 		}
 
-		// The help leaves some out; the program says what is none.
+		// The help omits some flags, but the binary reports unknown ones.
 		out, _ := exec.CommandContext(t.Context(), etcd, "--"+flag+"=%", "--version").CombinedOutput()
 		if regexp.MustCompile(`flag provided but not defined: -` + regexp.QuoteMeta(flag) + `\b`).Match(out) {
 			t.Errorf("--%s is known here, and no flag of etcd", flag)
@@ -61,8 +60,8 @@ func TestFlagsOfEtcd(t *testing.T) {
 	}
 }
 
-// TestValuesOfEtcdFlags gives each flag a value that it does not take: etcd refuses it in the words of its flags.
-func TestValuesOfEtcdFlags(t *testing.T) {
+// Each etcd flag gets an invalid value, which the etcd binary must reject with its flag parser's message.
+func TestEtcdFlagValueChecksMatchTheBinary(t *testing.T) {
 	t.Parallel()
 
 	etcd, err := tools.Path(t.Context(), tools.Etcd)
@@ -73,15 +72,15 @@ func TestValuesOfEtcdFlags(t *testing.T) {
 	for flag, refuses := range rules.EtcdRefuses("%") {
 		out, _ := exec.CommandContext(t.Context(), etcd, "--"+flag+"=%", "--version").CombinedOutput()
 
-		// What is looked at later than the flags themselves is not seen here.
+		// Validation that happens after flag parsing is not covered.
 		if regexp.MustCompile(`invalid (boolean )?value "%" for flag -`+regexp.QuoteMeta(flag)+`:`).Match(out) && !refuses {
 			t.Errorf("--%s: etcd refuses a value that passes here:\n%.200s", flag, out)
 		}
 	}
 }
 
-// TestOriginsOfEtcd gives origins of requests to etcd, and compares what it refuses with what is refused here.
-func TestOriginsOfEtcd(t *testing.T) {
+// Ichor must reject the same request origins as etcd.
+func TestEtcdOriginChecksMatchTheBinary(t *testing.T) {
 	t.Parallel()
 
 	etcd, err := tools.Path(t.Context(), tools.Etcd)
@@ -112,8 +111,7 @@ func TestOriginsOfEtcd(t *testing.T) {
 	}
 }
 
-// TestFlagsOfKubernetes compares the flags that are known of programs of Kubernetes with those that the programs tell of.
-func TestFlagsOfKubernetes(t *testing.T) {
+func TestKnownKubernetesFlagsMatchTheBinaries(t *testing.T) {
 	t.Parallel()
 
 	apiServer, controllerManager := rules.KubernetesFlags()

@@ -34,10 +34,9 @@ func (s sample) String() string {
 	return strings.TrimSuffix(s.kind+" "+s.pointer+" "+s.value, " ")
 }
 
-// TestEveryFieldOnOlderTalos makes a document for every field of every kind, and for every value of those that are one of several.
-// The version tables must let an older Talos have exactly those that its own machinery reads. Machinery tells what it cannot read
-// from what it can read and finds wrong, and only the former is compared: a document with a single field is seldom a valid one.
-func TestEveryFieldOnOlderTalos(t *testing.T) {
+// There is one document for every field of every kind, and for every enum value. The version tables must allow an older Talos exactly those
+// that its machinery can decode. Validation errors are ignored, because a document with a single field is rarely valid.
+func TestVersionTablesMatchOlderMachineryForEveryField(t *testing.T) {
 	t.Parallel()
 
 	table, err := history.Make(t.Context(), tables.Releases(filepath.Join("..", "..", "..")), tables.FormChanges())
@@ -93,7 +92,7 @@ func tableRefuses(talos version.Talos, s sample) error {
 	return version.CheckValues(talos, s.kind, func(at string) (string, bool) { return s.value, at == pointer })
 }
 
-// readBy asks a validator about all samples, and returns for each why it cannot be read, empty if it can.
+// readBy runs an older Talos' validator on all samples, and returns each one's decoding error, or an empty string.
 func readBy(t *testing.T, name string, samples []sample) []string {
 	t.Helper()
 
@@ -117,7 +116,7 @@ func readBy(t *testing.T, name string, samples []sample) []string {
 			files = append(files, file)
 		}
 
-		// The exit status only says that some are not valid.
+		// The exit status only indicates that some samples are invalid.
 		out, _ := exec.CommandContext(t.Context(), validator, files...).Output()
 		decoder := json.NewDecoder(bytes.NewReader(out))
 
@@ -176,7 +175,7 @@ func samplesOf(t *testing.T, table *history.Table) []sample {
 	return samples
 }
 
-// withItems adds the items that a row is about where a field can be a list as well: they have no type of their own.
+// withItems adds a row's list items for a field that can also be a list, because they have no type of their own.
 func withItems(document history.Document, rows map[string]int) history.Document {
 	document = maps.Clone(document)
 
@@ -190,7 +189,7 @@ func withItems(document history.Document, rows map[string]int) history.Document 
 	return document
 }
 
-// sampleJSON sets the one field, and whatever it is in.
+// sampleJSON sets the one field and its parents.
 func sampleJSON(document history.Document, s sample, examples map[string]any) ([]byte, error) {
 	field := document[s.pointer]
 
@@ -234,7 +233,7 @@ func sampleJSON(document history.Document, s sample, examples map[string]any) ([
 	return json.Marshal(object)
 }
 
-// exampleOfType gives a value for each type of a leaf, from the generator's own rows where the type has a form of its own.
+// exampleOfType returns a value for each leaf type, from the generator's rows if the type has a special form.
 func exampleOfType(t *testing.T) map[string]any {
 	t.Helper()
 
@@ -246,7 +245,7 @@ func exampleOfType(t *testing.T) map[string]any {
 		"github.com/siderolabs/crypto/x509.PEMEncodedCertificateAndKey": pem,
 		"github.com/siderolabs/crypto/x509.PEMEncodedCertificate":       map[string]any{"crt": "LS0tCg=="},
 		"github.com/siderolabs/crypto/x509.PEMEncodedKey":               map[string]any{"key": "LS0tCg=="},
-		// Types that no row substitutes.
+		// Examples for the types that the generator's tables do not replace.
 		"config/types/v1alpha1.ClusterInlineManifests": []any{map[string]any{"name": "a", "contents": "b"}},
 		"config/config.ContainerNetworkMode":           "host",
 		"config/config.ContainerSecurityProfile":       "privileged",

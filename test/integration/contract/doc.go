@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package contract tests the bootstrap provider as Cluster API uses it: on a real API server with Cluster API's own core
-// manager and webhooks, in its installed form, with the providers of package standin beside it. MachineDeployments,
-// MachinePools and ClusterClasses make the TalosConfigs here, and clusterctl moves them.
+// Package contract keeps two lists consistent with the tests that they name.
 //
-// RULES.md lists the rules of Cluster API's contracts, and FAILURES.md what is known to go wrong with others, of bootstrap and of control-plane
-// providers, each with the tests that prove it, here or in other packages. Tests that prove a rule of the contract name it as
-// "contract: ...".
+// RULES.md lists the rules of Cluster API's contracts, and FAILURES.md lists known failures of other bootstrap and control-plane providers.
+// Each row names the tests that cover it, in any package. A test that verifies a contract rule names it as "contract: ...".
 package contract

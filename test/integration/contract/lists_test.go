@@ -19,32 +19,35 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// root is the repository's root.
+var root = filepath.Join("..", "..", "..")
+
 // testFunction is a test somewhere in the repository.
 type testFunction struct {
-	// contract means that it says which rule of the contract it proves.
+	// contract is true if the test's comment names a contract rule.
 	contract bool
 
-	// cases are the names of its rows: keys of the tables that it, or what it calls, goes through, and names that it gives to Run.
+	// cases are the test's subtest names: the keys of tables that it or its helpers use, and the names passed to Run.
 	cases map[string]bool
 }
 
-// declaration is what one top-level declaration of a directory's tests has in it.
+// declaration describes one top-level declaration in a directory's tests.
 type declaration struct {
 	// cases are keys of tables and names given to Run.
 	cases []string
 
-	// names are everything that it names: other declarations of the directory among them.
+	// names are all identifiers that the declaration uses, including other declarations in the directory.
 	names map[string]bool
 }
 
-// reference is a test that a list names: `directory.Name` or `directory.Name/case`.
+// reference is a test that RULES.md or FAILURES.md names, as `directory.Name` or `directory.Name/case`.
 var reference = regexp.MustCompile("`([a-z][a-z0-9/]*\\.Test\\w+)(?:/([^`]+))?`")
 
 // namesRule finds the line of a test's comment that names a rule.
 var namesRule = regexp.MustCompile(`(?m)^contract: `)
 
-// Every row of the lists names a test, every test that they name exists, and every test that proves a rule of the contract is listed.
-func TestLists(t *testing.T) {
+// Every row of RULES.md and FAILURES.md names a test, every named test exists, and every test with a contract rule is listed.
+func TestRulesAndFailuresListsNameExistingTests(t *testing.T) {
 	g := NewWithT(t)
 	tests := testFunctions(t)
 	listed := map[string]bool{}
@@ -163,7 +166,7 @@ func testFunctions(t *testing.T) map[string]testFunction {
 func declare(declarations map[string]declaration, node ast.Decl) {
 	switch node := node.(type) {
 	case *ast.FuncDecl:
-		// Two methods may have one name: what either has in it counts.
+		// Methods of different types may share a name. The contents of both count.
 		declarations[node.Name.Name] = inspect(node, declarations[node.Name.Name])
 	case *ast.GenDecl:
 		for _, spec := range node.Specs {
@@ -171,7 +174,7 @@ func declare(declarations map[string]declaration, node ast.Decl) {
 				for i, name := range values.Names {
 					found := inspect(values, declarations[name.Name])
 
-					// A table of texts is a variable of its own: in a function such maps are labels and the like.
+					// A string-valued table counts only as a top-level variable. Inside functions, such maps are labels and the like.
 					if i < len(values.Values) {
 						found.cases = append(found.cases, rows(values.Values[i])...)
 					}
@@ -208,7 +211,7 @@ func inspect(node ast.Node, found declaration) declaration {
 	return found
 }
 
-// rows are the keys of a map that is written down.
+// rows returns the keys of a map literal.
 func rows(node ast.Expr) []string {
 	literal, ok := node.(*ast.CompositeLit)
 	if !ok {
@@ -226,14 +229,14 @@ func rows(node ast.Expr) []string {
 	return keys
 }
 
-// isName says whether a type is one of those that no table's rows have.
+// isName reports whether a type is one that the values of a table-driven test never have.
 func isName(node ast.Expr, names ...string) bool {
 	name, ok := node.(*ast.Ident)
 
 	return ok && slices.Contains(names, name.Name)
 }
 
-// textOf is the text of a literal.
+// textOf returns the value of a string literal.
 func textOf(node ast.Expr) []string {
 	if literal, ok := node.(*ast.BasicLit); ok && literal.Kind == token.STRING {
 		if text, err := strconv.Unquote(literal.Value); err == nil {
@@ -244,7 +247,7 @@ func textOf(node ast.Expr) []string {
 	return nil
 }
 
-// gather adds the cases of a declaration and of all that it names.
+// gather adds the cases of a declaration and of everything that it references.
 func gather(declarations map[string]declaration, name string, cases, seen map[string]bool) {
 	if seen[name] {
 		return
@@ -257,15 +260,15 @@ func gather(declarations map[string]declaration, name string, cases, seen map[st
 	}
 
 	for each := range declarations[name].names {
-		// A test that another one names, as a method or a field may be called, is none of its cases.
+		// A method or field may share its name with another test, whose cases do not count.
 		if _, declared := declarations[each]; declared && !strings.HasPrefix(each, "Test") {
 			gather(declarations, each, cases, seen)
 		}
 	}
 }
 
-// A case is the key of a table or the name of a run, of the test itself or of what it uses; no other text is one.
-func TestCases(t *testing.T) {
+// Table keys and subtest names count as cases, in the test itself and in its helpers. No other string does.
+func TestTableKeysAndSubtestNamesCountAsTestCases(t *testing.T) {
 	g := NewWithT(t)
 
 	const source = `package p

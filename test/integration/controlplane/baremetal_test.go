@@ -22,7 +22,7 @@ import (
 )
 
 // As on Metal3, a machine is provisioned only once its Node exists, and there is no spare host.
-func TestBareMetal(t *testing.T) {
+func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
@@ -74,7 +74,7 @@ func TestBareMetal(t *testing.T) {
 	s.deleteCluster()
 }
 
-func TestKubeletCSRPending(t *testing.T) {
+func TestPendingKubeletCSRIsReported(t *testing.T) {
 	tier.OnlyLong(t)
 
 	s := newScenario(t)
@@ -83,7 +83,7 @@ func TestKubeletCSRPending(t *testing.T) {
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
 	name := s.settled(1)[0].Name
 	s.Node(name).SetFaults(talossim.Faults{KubeletCSRPending: true})
-	s.Says(&clusterv1.Machine{}, name, controlplanev1.MachineAPIServerPodHealthyCondition, metav1.ConditionUnknown, "CertificateSigningRequest")
+	s.AwaitCondition(&clusterv1.Machine{}, name, controlplanev1.MachineAPIServerPodHealthyCondition, metav1.ConditionUnknown, "CertificateSigningRequest")
 	s.Node(name).SetFaults(talossim.Faults{})
 	s.settled(1)
 	s.deleteCluster()

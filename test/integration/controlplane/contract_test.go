@@ -19,13 +19,13 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// What Cluster API's contract wants of a control plane and of what it makes, with Cluster API's own core manager beside it.
+// The test runs with Cluster API's real core manager.
 //
-// contract: Machine, TalosConfig and infrastructure machine have one name, the labels and the owners that Cluster API looks for.
-// contract: spec and metadata are applied by two field managers, and nothing is written into the spec of the control plane.
-// contract: conditions and counters are where Cluster API reads them; Available is that of the Cluster, too.
+// contract: the Machine, TalosConfig and infrastructure machine share a name, and have the labels and owners that Cluster API expects.
+// contract: spec and metadata are applied by separate field managers, and the control plane's spec is never written.
+// contract: conditions and counters are where Cluster API reads them, and Available is mirrored to the Cluster.
 // contract: the infrastructure template is owned by the Cluster.
-func TestContract(t *testing.T) {
+func TestControlPlaneFollowsTheClusterAPIContract(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
@@ -50,7 +50,7 @@ func TestContract(t *testing.T) {
 	}
 
 	for _, object := range []client.Object{&bootstrapv1.TalosConfig{}, &infrav1.SimMachine{}} {
-		s.Eventually(func(g Gomega) { // core makes the Machine the owner when it has seen it
+		s.Eventually(func(g Gomega) { // core sets the Machine as owner once it has seen it
 			g.Expect(s.Client.Get(s.ctx, s.key(machine.Name), object)).To(Succeed())
 			g.Expect(metav1.IsControlledBy(object, &machine)).To(BeTrue(), "%T: %v", object, object.GetOwnerReferences())
 		}).Should(Succeed())
@@ -68,7 +68,7 @@ func TestContract(t *testing.T) {
 	s.deleteCluster()
 }
 
-// managersOf are the field managers that apply something.
+// managersOf returns the field managers that use server-side apply.
 func managersOf(object client.Object) []string {
 	var out []string
 
@@ -81,7 +81,7 @@ func managersOf(object client.Object) []string {
 	return out
 }
 
-// reported looks at what Cluster API and kubectl read of a control plane.
+// reported checks the fields that Cluster API and kubectl read from a control plane.
 func (s *scenario) reported() {
 	s.t.Helper()
 
@@ -110,7 +110,7 @@ func (s *scenario) reported() {
 	s.Expect(s.Client.List(s.ctx, selected, client.InNamespace(s.namespace), client.MatchingLabelsSelector{Selector: selects})).To(Succeed())
 	s.Expect(selected.Items).To(HaveLen(1))
 
-	s.Expect(tcp.Generation).To(BeEquivalentTo(1), "somebody has written into the spec")
+	s.Expect(tcp.Generation).To(BeEquivalentTo(1), "a controller changed the spec")
 
 	cluster := &clusterv1.Cluster{}
 	s.Eventually(func(g Gomega) {
@@ -127,7 +127,7 @@ func (s *scenario) reported() {
 	s.Expect(metav1.IsControlledBy(kubeconfig, tcp)).To(BeTrue())
 }
 
-// templateOwned looks at who owns the template that the machine was made from.
+// templateOwned checks the owner of the machine's infrastructure template.
 func (s *scenario) templateOwned() {
 	s.t.Helper()
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package controlplane has scenarios of whole control planes: Ichor's managers, Cluster API's core manager and simulated machines with real
-// etcd members and API servers, from creation to deletion. All tests share one stage, each in a namespace of its own.
+// Package controlplane tests whole control planes from creation to deletion, with Ichor's managers, Cluster API's core manager, and
+// simulated machines that run real etcd members and API servers. All tests share one environment, each in its own namespace.
+// It also tests the bootstrap provider as Cluster API uses it: in MachineDeployments, MachinePools, ClusterClasses and moves.
 //
-// `make test-long`, or -long, has those that take longer, too.
+// `make test-long`, or -long, adds the slower scenarios.
 package controlplane

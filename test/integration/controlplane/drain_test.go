@@ -19,9 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
-// deleteGuarded deletes a Machine on whose node a pod runs that its disruption budget keeps there: the drain waits, the etcd member stays,
-// and so do all others. A new timeout of the drain reaches the Machine meanwhile. When the budget is gone, so is the Machine, and Cluster API
-// deletes its Node.
+// deleteGuarded deletes a Machine whose drain is blocked by a PodDisruptionBudget. Its etcd member and all other machines remain, and a new
+// drain timeout still reaches the Machine. Once the budget is deleted, the Machine is too, and Cluster API deletes its Node.
 func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 	s.t.Helper()
 
@@ -35,7 +34,7 @@ func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 		g.Expect(conditions.GetMessage(machine, clusterv1.MachineDeletingCondition)).To(ContainSubstring("guarded"))
 	}).Should(Succeed())
 
-	// Long enough for it to be the budget that ends the drain.
+	// The drain timeout is long enough that only deleting the PodDisruptionBudget ends the drain.
 	const timeout = 3600
 
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {
@@ -60,7 +59,7 @@ func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 	s.Expect(s.Watch.NodeDeletedBy(name)).To(ContainSubstring("cluster-api"))
 }
 
-// guard puts a pod on a node, and a budget around it. The function that is returned takes the budget away.
+// guard creates a pod on a node, protected by a PodDisruptionBudget. The returned function deletes the budget.
 func (s *scenario) guard(node string) (release func()) {
 	s.t.Helper()
 
@@ -79,7 +78,7 @@ func (s *scenario) guard(node string) (release func()) {
 		return kubernetes.Create(s.ctx, pod) // until the namespace has its service account
 	}).Should(Succeed())
 
-	// A pod that does not run may be evicted whatever its budget says.
+	// A pod that is not running can be evicted regardless of its budget.
 	before := pod.DeepCopy()
 	pod.Status.Phase = corev1.PodRunning
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}

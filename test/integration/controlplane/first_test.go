@@ -16,9 +16,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// The first machine never boots. A better template alone replaces nothing before there is a cluster; when its user asks a MachineHealthCheck
-// for it, another machine is made in its place, and etcd is bootstrapped on that.
-func TestFirstMachineReplaced(t *testing.T) {
+// The first machine never boots. Before the cluster is initialized, a fixed template alone replaces nothing. Once the user requests
+// remediation, the machine is replaced and etcd is bootstrapped on the new one.
+func TestFirstMachineThatNeverBootsIsRemediated(t *testing.T) {
 	tier.OnlyLong(t)
 
 	s := newScenario(t)

@@ -22,26 +22,27 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// strides is how many runs there are: each kills the manager at every fifth step of a kind, and begins with another one, so that together they
-// kill it at every step. Kinds are counted by themselves: a manager that was killed at every fifth of all steps might never get further than those.
+// strides is the number of runs. Each kills the manager at every fifth API request of a kind, with a different offset, so together they
+// cover every request. Kinds are counted separately, or the manager might never get past the same requests.
 const strides = 5
 
-// sweeps is how many of them see what was begun and not ended go. The first is killed before it has made the first of anything, the second after
-// it has made the second.
+// sweeps is how many runs wait for leftover objects to be cleaned up. The first run kills the manager before the first create of each kind,
+// the second after the second.
 const sweeps = 2
 
-// A control plane comes up with three machines, and its manager is killed again and again: before a step, or after it and before the manager
-// hears of it. Now and then the next one finds a node out of reach for a while. A step is a write to the management cluster, or the last look before Bootstrap. In the end everything is as if nothing had
-// happened, and etcd was bootstrapped once. A killed manager is one of which no request gets through any more, and which is then stopped: it
-// runs in this process.
-func TestKilled(t *testing.T) {
-	onlyLong(t)
+// A control plane grows to three machines while its manager is killed repeatedly, before a step or before its response arrives. Sometimes
+// the next manager finds a node unreachable for a while. A step is a write to the management cluster or the last read before Bootstrap. The
+// final state is normal, and etcd was bootstrapped once. The manager runs in-process, so killing it means blocking its requests and then
+// stopping it.
+func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
+	tier.OnlyLong(t)
 
-	// Not in parallel: other scenarios need the manager.
+	// The test is not parallel, because other scenarios need the manager that it kills.
 	killed, early := map[string]int{}, 0
 
 	for run := range strides {
@@ -50,7 +51,7 @@ func TestKilled(t *testing.T) {
 
 			s.Expect(s.StopControlPlane()).To(Succeed())
 
-			// Whatever comes of it, the next scenario finds a manager.
+			// Whatever happens, leave a running manager for the next scenario.
 			t.Cleanup(func() {
 				NewWithT(t).Expect(s.StopControlPlane()).To(Succeed())
 				NewWithT(t).Expect(s.StartControlPlane(context.Background(), nil)).To(Succeed())
@@ -69,7 +70,7 @@ func TestKilled(t *testing.T) {
 
 					s.restart(k)
 
-					// A killed manager may take longer to end than an outage takes: what counts is the time of the next one.
+					// A killed manager may take longer to stop than an outage lasts, so time the outage from the next manager's start.
 					if begins {
 						o.since = time.Now()
 					}
@@ -80,7 +81,7 @@ func TestKilled(t *testing.T) {
 					o.end()
 				}
 
-				s.Expect(time.Since(begin)).To(BeNumerically("<", 3*patience), "plan: %+v", s.controlPlane().Status.Plan)
+				s.Expect(time.Since(begin)).To(BeNumerically("<", 3*waitTimeout), "plan: %+v", s.controlPlane().Status.Plan)
 				s.Expect(s.Bootstraps()).To(BeNumerically("<=", 1))
 			}
 
@@ -88,7 +89,7 @@ func TestKilled(t *testing.T) {
 			k.pardon()
 
 			select {
-			case <-k.dead: // by what it did last
+			case <-k.dead: // killed at its last step
 				s.restart(k)
 			default:
 			}
@@ -96,7 +97,7 @@ func TestKilled(t *testing.T) {
 			s.settled(3)
 			s.recorded()
 
-			// What is left of a machine that was not made is swept two minutes later; to wait for that twice is enough.
+			// Leftovers of an interrupted Machine creation are deleted after two minutes. Waiting for that in two runs is enough.
 			if run < sweeps {
 				s.tidy(3)
 			}
@@ -115,11 +116,11 @@ func TestKilled(t *testing.T) {
 
 	g := NewWithT(t)
 
-	// The first run kills at the first look before Bootstrap, for which a node has to be there. In the others it depends on how steps fall.
+	// The first run kills at the first read before Bootstrap, when a node exists. In other runs it depends on timing.
 	g.Expect(early).To(BeNumerically(">", 0), "how often a node was out of reach before etcd was bootstrapped")
 
 	for _, step := range []string{
-		"look at taloscontrolplanes", "patch machines", "patch machines/status", "patch secrets", "patch simmachines", "patch taloscontrolplanes",
+		"get taloscontrolplanes", "patch machines", "patch machines/status", "patch secrets", "patch simmachines", "patch taloscontrolplanes",
 		"patch taloscontrolplanes/status", "patch talosconfigs", "post secrets",
 	} {
 		g.Expect(slices.Collect(maps.Keys(killed))).To(ContainElement(HavePrefix(step+",")), "where it was killed")
@@ -130,28 +131,29 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// outage is for how long a node is out of reach: the next manager looks for it several times. One in so many managers meets one: each is another reason
-// to write, and to be killed.
+// outage is how long a node stays unreachable: several probes of the next manager. Only some managers get an outage, because each causes
+// more writes and thus more kills.
 const (
 	outage = 5 * time.Second
 	spared = 4
 )
 
-// outages are those of the nodes of a run.
+// outages makes nodes unreachable during a run, and counts how often it did.
 type outages struct {
 	s *scenario
 
-	// spared is how many managers were killed since the last one ended, back ends it, and since is when the manager that meets it was there.
+	// spared counts the managers killed since the last node outage, back makes the node reachable again, and since is when the affected
+	// manager started.
 	spared int
 	back   func()
 	since  time.Time
 
-	// count is how many there were, early those that began before etcd was bootstrapped.
+	// count is the number of outages, and early the number that began before etcd was bootstrapped.
 	count, early int
 }
 
-// begin has the Talos API of a machine, each time of another, be out of reach for the manager that comes after a killed one. It says whether it does:
-// one manager in so many meets an outage, the first as soon as there is a machine.
+// begin makes one machine's Talos API unreachable while the next manager starts, and reports whether it did. It picks a different machine
+// each time, and skips some managers and those that start before any machine exists.
 func (o *outages) begin() bool {
 	if o.back != nil {
 		return false
@@ -187,7 +189,7 @@ func (o *outages) begin() bool {
 	return true
 }
 
-// end ends the outage, if there is one.
+// end makes the unreachable node reachable again, if there is one.
 func (o *outages) end() {
 	if o.back != nil {
 		o.back()
@@ -196,7 +198,7 @@ func (o *outages) end() {
 	o.back = nil
 }
 
-// restart puts another manager in the place of a killed one, of which nobody asks how it ends.
+// restart replaces a killed manager, ignoring its exit error.
 func (s *scenario) restart(k *killer) {
 	s.t.Helper()
 
@@ -207,7 +209,7 @@ func (s *scenario) restart(k *killer) {
 	s.Expect(s.StartControlPlane(s.ctx, k.revive())).To(Succeed())
 }
 
-// isUp says whether the control plane has come up, as its last manager has it.
+// isUp reports whether the control plane's status shows that it has come up.
 func (s *scenario) isUp(replicas int32) bool {
 	tcp := s.controlPlane()
 	up := tcp.Status.AvailableReplicas
@@ -215,7 +217,7 @@ func (s *scenario) isUp(replicas int32) bool {
 	return tcp.Status.Plan.Reason == controlplanev1.PlanUpToDateReason && up != nil && *up == replicas
 }
 
-// tidy waits until nothing is left of what was begun and not ended, and the machines have what keeps them.
+// tidy waits until the leftovers of interrupted Machine creations are gone and all Machines have their pre-terminate hook.
 func (s *scenario) tidy(replicas int) {
 	s.t.Helper()
 
@@ -232,7 +234,7 @@ func (s *scenario) tidy(replicas int) {
 	}).Should(Succeed())
 }
 
-// recorded waits until it is noted down in both places that etcd was bootstrapped.
+// recorded waits until the control plane and the secrets bundle both record that etcd was bootstrapped.
 func (s *scenario) recorded() {
 	s.t.Helper()
 
@@ -247,26 +249,26 @@ func (s *scenario) recorded() {
 	}).Should(Succeed())
 }
 
-// killer is between the control-plane manager and the API server.
+// killer simulates killing the control-plane manager by intercepting its requests to the API server.
 type killer struct {
 	mu sync.Mutex
 
-	// run is which one it is; counts are of the steps of all its managers, by kind, and times is how often one was killed.
+	// run is the run's index, counts holds the steps of all its managers by kind, and times counts the kills.
 	run    int
 	counts map[string]int
 	times  int
 
-	// dead is closed when the manager is killed; pardoned when none is killed any more.
+	// dead is closed when the manager is killed. pardoned disables further kills.
 	dead     chan struct{}
 	pardoned bool
 
-	// killed counts where one was killed.
+	// killed counts how often the manager was killed at each kind of request.
 	killed map[string]int
 }
 
 var errKilled = errors.New("the manager was killed")
 
-// revive is for a new manager.
+// revive resets the interceptor for a newly started manager.
 func (k *killer) revive() func(http.RoundTripper) http.RoundTripper {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -279,7 +281,7 @@ func (k *killer) revive() func(http.RoundTripper) http.RoundTripper {
 	}
 }
 
-// pardon lets the manager live.
+// pardon stops killing managers.
 func (k *killer) pardon() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -311,7 +313,7 @@ func (k *killer) pass(dead chan struct{}, next http.RoundTripper, request *http.
 	return response, err
 }
 
-// step says at which step the manager is killed with this request, if it is, and whether after it. It is dead then, or about to be.
+// step returns the step at which this request kills the manager, if any, and whether the request completes first.
 func (k *killer) step(dead chan struct{}, request *http.Request) (step string, after bool) {
 	if step = stepOf(request); step == "" {
 		return "", false
@@ -339,7 +341,7 @@ func (k *killer) step(dead chan struct{}, request *http.Request) (step string, a
 	return step, after
 }
 
-// kill closes the channel, once. The caller holds the lock.
+// kill signals that the manager is dead, at most once. The caller holds the lock.
 func kill(dead chan struct{}) {
 	select {
 	case <-dead:
@@ -348,8 +350,8 @@ func kill(dead chan struct{}) {
 	}
 }
 
-// stepOf names a step by verb and resource; it is empty for what changes nothing. Events tell of steps. Nobody but who is about to bootstrap
-// etcd reads a single TalosControlPlane.
+// stepOf names a step by verb and resource, or returns an empty string for reads and events. A get of a single TalosControlPlane counts,
+// because it happens only right before Bootstrap.
 func stepOf(request *http.Request) string {
 	_, path, namespaced := strings.Cut(request.URL.Path, "/namespaces/")
 	parts := strings.Split(path, "/")
@@ -369,7 +371,7 @@ func stepOf(request *http.Request) string {
 	case request.Method != http.MethodGet:
 		return strings.ToLower(request.Method) + " " + resource
 	case resource == "taloscontrolplanes" && len(parts) == 3:
-		return "look at " + resource
+		return "get " + resource
 	default:
 		return ""
 	}

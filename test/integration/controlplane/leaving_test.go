@@ -15,16 +15,17 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// A Machine that a user deletes goes when its etcd member has left, however that goes, and another is made in its place: nothing waits for a
-// member that is no more, and no machine goes whose member is in the list. Machines are of light fidelity, and there is nothing to drain.
+// However its member leaves etcd, the Machine is deleted afterwards and replaced. Nothing waits for a member that is already gone, and no
+// machine is deleted while its member is listed. The machines run no Kubernetes, so there is nothing to drain.
 //
-// contract: the pre-terminate hook is held until the member of a Machine has left etcd.
-func TestLeaving(t *testing.T) {
-	onlyLong(t)
+// contract: the pre-terminate hook is held until the Machine's member has left etcd.
+func TestMachineIsDeletedAfterItsMemberLeaves(t *testing.T) {
+	tier.OnlyLong(t)
 
 	t.Parallel()
 
@@ -68,19 +69,18 @@ func TestLeaving(t *testing.T) {
 			spoil(node)
 			s.goesAlone(second, member)
 
-			s.Eventually(func() []string { return names(s.machineList()) }).Should(And(HaveLen(3), Not(ContainElement(second))), "no other is made in its place")
+			s.Eventually(func() []string { return names(s.machineList()) }).Should(And(HaveLen(3), Not(ContainElement(second))), "no replacement was created")
 			s.countBootstraps()
 			s.goes()
 		})
 	}
 }
 
-// A control plane grows from one machine to three, and a user deletes the second while its node answers and waits to join etcd. It does not join any
-// more, and nothing is lost with it.
+// While scaling from one to three, a user deletes the second machine, whose node is up and waiting to join etcd.
 //
-// contract: a node that has not joined etcd does not join once its Machine is let go.
-func TestDeletedWhileComingUp(t *testing.T) {
-	onlyLong(t)
+// contract: a node that has not joined etcd does not join after its Machine's hook is removed.
+func TestMachineDeletedWhileStartingNeverJoinsEtcd(t *testing.T) {
+	tier.OnlyLong(t)
 
 	s := newScenario(t)
 	t.Parallel()
@@ -88,7 +88,7 @@ func TestDeletedWhileComingUp(t *testing.T) {
 	s.Create(clusterOf(infrav1.FidelityFull, 1))
 	first := s.settled(1)[0].Name
 
-	// Machines of this template do not join as long as they do not know the time.
+	// Machines of this template do not join until their time is synchronized.
 	s.Create(builder.These{builder.Sim{MachineSpec: infrav1.SimMachineSpec{Faults: infrav1.Faults{TimeUnsynced: true}}}.Template("timeless")})
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Spec.Replicas = new(int32(3))
@@ -103,7 +103,7 @@ func TestDeletedWhileComingUp(t *testing.T) {
 		g.Expect(list).To(HaveLen(2))
 
 		coming = list[1].Name
-		g.Expect(s.said(coming, controlplanev1.MachineEtcdMemberHealthyCondition)).To(ContainSubstring("no etcd member"))
+		g.Expect(s.machineCondition(coming, controlplanev1.MachineEtcdMemberHealthyCondition)).To(ContainSubstring("no etcd member"))
 	}).Should(Succeed())
 
 	node := s.Node(coming)
@@ -121,7 +121,7 @@ func TestDeletedWhileComingUp(t *testing.T) {
 	s.deleteCluster()
 }
 
-// goesAlone deletes a Machine, and looks at etcd until it is gone: as long as the member is in the list the infrastructure stays.
+// goesAlone deletes a Machine, and checks that its infrastructure remains while its etcd member is listed.
 func (s *scenario) goesAlone(name string, member uint64) {
 	s.t.Helper()
 
@@ -144,7 +144,7 @@ func (s *scenario) goesAlone(name string, member uint64) {
 		view, asked := first.AskEtcd(s.ctx)
 		if asked == nil && going {
 			for _, each := range view.Members {
-				s.Expect(each.GetId()).NotTo(Equal(member), "the machine goes and its member is in the list")
+				s.Expect(each.GetId()).NotTo(Equal(member), "the machine is deleted while its member is listed")
 			}
 		}
 

@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// provesNodes deletes a Node over a connection as the control-plane manager makes it, and expects that the invariant nodes sees it: the cluster's
-// API server notes what the manager would do. That invariant is broken from then on.
+// provesNodes verifies that the check against Node deletions works: it deletes a Node with the control-plane manager's client settings, and
+// expects the audit log to reveal that. The invariant stays violated afterwards.
 func (s *scenario) provesNodes() {
 	s.t.Helper()
 

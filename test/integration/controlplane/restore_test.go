@@ -20,11 +20,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-func TestRollBackToSnapshot(t *testing.T) {
-	onlyLong(t)
+func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
+	tier.OnlyLong(t)
 
 	const slowHook = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/slow"
 
@@ -56,7 +57,7 @@ func TestRollBackToSnapshot(t *testing.T) {
 	s.Expect(confirmation).To(HavePrefix("--confirm="))
 	s.Expect(s.controlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdRestoreAnnotation))
 
-	// The restore discards etcd, and all nodes with it.
+	// Pause the invariants that a restore violates: it discards etcd, and all nodes with it.
 	for _, invariant := range []invariants.Invariant{invariants.Quorum, invariants.Disturbances, invariants.Bootstrap, invariants.Leaves} {
 		s.Watch.Pause(invariant)
 	}

@@ -20,10 +20,10 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// From nothing to one machine, to three, back to one, and to nothing. On the way everything that a move loses is lost.
+// The control plane scales to one, three, one and zero machines. Along the way, its status is dropped as in a move.
 //
-// contract: what a move loses of status comes back, and the kubeconfig is mended.
-func TestScale(t *testing.T) {
+// contract: status that a move loses is rebuilt, and the kubeconfig is repaired.
+func TestScaleUpAndDownSurvivesStatusLoss(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
@@ -44,10 +44,10 @@ func TestScale(t *testing.T) {
 	s.deleteCluster()
 }
 
-// A user deletes the Machine that leads etcd, whose drain takes a while; then a machine dies, and a MachineHealthCheck has it replaced.
+// A user deletes the etcd leader's Machine, whose drain is slow. Then a machine dies, and a MachineHealthCheck has it replaced.
 //
 // contract: a user's deletion waits at the hook until the member has left; an unhealthy machine is remediated.
-func TestRepair(t *testing.T) {
+func TestDeletedAndDeadMachinesAreReplaced(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
@@ -79,8 +79,8 @@ func TestRepair(t *testing.T) {
 	s.deleteCluster()
 }
 
-// A new version, and then another infrastructure template, replace the machines one by one.
-func TestRollout(t *testing.T) {
+// The rollouts are triggered by a new Kubernetes version and then by a new infrastructure template.
+func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
@@ -109,9 +109,8 @@ func TestRollout(t *testing.T) {
 	s.deleteCluster()
 }
 
-// Five machines, and back to one.
-func TestFive(t *testing.T) {
-	onlyLong(t)
+func TestControlPlaneScalesToFiveAndBackToOneOnRealEtcd(t *testing.T) {
+	tier.OnlyLong(t)
 
 	s := newScenario(t)
 	t.Parallel()
@@ -127,12 +126,11 @@ func TestFive(t *testing.T) {
 	s.deleteCluster()
 }
 
-// Labels and annotations of the template, timeouts, taints and readiness gates reach machines without a rollout, and leave them again. A
-// cluster without Kubernetes will do: its machine waits for its API server for ever.
+// The test needs no Kubernetes: the machine waits for its API server indefinitely.
 //
-// contract: metadata, timeouts, taints and readiness gates reach machines in place, and leave them again.
-func TestPropagation(t *testing.T) {
-	onlyLong(t)
+// contract: metadata, timeouts, taints and readiness gates are added to and removed from machines in place.
+func TestTemplateChangesPropagateWithoutARollout(t *testing.T) {
+	tier.OnlyLong(t)
 
 	s := newScenario(t)
 	t.Parallel()
@@ -187,10 +185,8 @@ func TestPropagation(t *testing.T) {
 	s.deleteCluster()
 }
 
-// Whatever state anything is in, a cluster can be deleted.
-//
-// contract: a control plane goes from any state.
-func TestDeletion(t *testing.T) {
+// contract: a control plane can be deleted from any state.
+func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
@@ -209,7 +205,7 @@ func TestDeletion(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			if test.noTemplate {
-				onlyLong(t)
+				tier.OnlyLong(t)
 			}
 
 			s := newScenario(t)
@@ -224,7 +220,7 @@ func TestDeletion(t *testing.T) {
 
 			objects := builder.These(cluster.Objects())
 			if test.unprovisioned {
-				// The provider leaves it to somebody else, who never provisions it.
+				// Mark the SimCluster as externally managed, so that it is never provisioned.
 				objects[0].SetAnnotations(map[string]string{clusterv1.ManagedByAnnotation: "nobody"})
 
 				reason = controlplanev1.PlanWaitingForInfrastructureReason
@@ -249,10 +245,8 @@ func TestDeletion(t *testing.T) {
 	}
 }
 
-// Nothing is done while the Cluster is paused, and everything when it is no more.
-//
 // contract: nothing is done while the Cluster is paused.
-func TestPause(t *testing.T) {
+func TestPausedClusterWaitsAndResumes(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
@@ -285,10 +279,10 @@ func TestPause(t *testing.T) {
 	s.deleteCluster()
 }
 
-// A node that says it has etcd data already was bootstrapped by an earlier call: the control plane goes on.
+// A node that reports existing etcd data was bootstrapped by an earlier call, so the control plane proceeds.
 //
-// contract: etcd is bootstrapped once, also when its answer is lost.
-func TestBootstrapAnswerLost(t *testing.T) {
+// contract: etcd is bootstrapped once, even if the response is lost.
+func TestLostBootstrapResponseDoesNotBootstrapAgain(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 

@@ -3,7 +3,7 @@
 package controlplane_test
 
 import (
-	"bytes"
+	"slices"
 	"time"
 
 	. "github.com/onsi/gomega"
@@ -25,7 +25,7 @@ func replicas(n int32) func(*controlplanev1.TalosControlPlane) {
 	return func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.Replicas = new(n) }
 }
 
-// loseStatus takes away what a move does: status, of the control plane and of its Machines' conditions.
+// loseStatus drops the control plane's status and its Machines' conditions, as a move does.
 func (s *scenario) loseStatus() {
 	s.t.Helper()
 
@@ -64,34 +64,25 @@ func (s *scenario) quiet() {
 		return n
 	}
 
-	// What was written last may still come back.
+	// The last write may still trigger a reconcile.
 	var before []string
 
 	s.Eventually(func() bool {
 		last := before
 		before = state()
 
-		return len(last) > 0 && bytes.Equal([]byte(joined(last)), []byte(joined(before)))
+		return len(last) > 0 && slices.Equal(last, before)
 	}).WithPolling(3 * time.Second).Should(BeTrue())
 
 	asked, begin := calls(), time.Now()
 
 	s.Consistently(state).WithTimeout(8 * time.Second).WithPolling(time.Second).Should(Equal(before))
-	// A look at a node is some twenty calls, and due once a second here; make bench counts those that are due in production.
-	looks := 1 + int(time.Since(begin)/time.Second)
-	s.Expect(calls()-asked).To(BeNumerically("<=", 25*looks*len(s.machineList())), "nodes are asked again and again")
+	// A node probe is about twenty calls, once a second here. make bench counts the calls at production intervals.
+	probes := 1 + int(time.Since(begin)/time.Second)
+	s.Expect(calls()-asked).To(BeNumerically("<=", 25*probes*len(s.machineList())), "nodes are probed too often")
 }
 
-func joined(texts []string) string {
-	out := ""
-	for _, text := range texts {
-		out += text + "\n"
-	}
-
-	return out
-}
-
-// renewKubeconfig breaks the cluster's kubeconfig, and waits until it is mended; then it asks for another client certificate, and gets it once.
+// renewKubeconfig corrupts the kubeconfig and waits for the repair. It then requests a rotation and expects exactly one.
 func (s *scenario) renewKubeconfig() {
 	s.t.Helper()
 
@@ -120,21 +111,21 @@ func (s *scenario) renewKubeconfig() {
 	}).Should(Succeed())
 
 	s.Expect(s.Client.Get(s.ctx, key, object)).To(Succeed())
-	mended := object.DeepCopy()
+	fixed := object.DeepCopy()
 	metav1.SetMetaDataAnnotation(&object.ObjectMeta, controlplanev1.RotateAnnotation, "leaked")
-	s.Expect(s.Client.Patch(s.ctx, object, client.MergeFrom(mended))).To(Succeed())
+	s.Expect(s.Client.Patch(s.ctx, object, client.MergeFrom(fixed))).To(Succeed())
 
 	s.Eventually(func(g Gomega) {
 		g.Expect(s.Client.Get(s.ctx, key, object)).To(Succeed())
 		g.Expect(object.Annotations).To(HaveKeyWithValue(controlplanev1.RotatedAnnotation, "leaked"))
 	}).Should(Succeed())
 	s.Expect(object.Data).To(HaveLen(1))
-	s.Expect(object.Data).NotTo(Equal(mended.Data))
-	s.Expect(object.OwnerReferences).To(Equal(mended.OwnerReferences))
-	s.Says(&controlplanev1.TalosControlPlane{}, "cp", controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
+	s.Expect(object.Data).NotTo(Equal(fixed.Data))
+	s.Expect(object.OwnerReferences).To(Equal(fixed.OwnerReferences))
+	s.AwaitCondition(&controlplanev1.TalosControlPlane{}, "cp", controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
 }
 
-// bootstrappedOnce waits until etcd runs on the first machine, which is as far as a cluster without Kubernetes comes.
+// bootstrappedOnce waits until etcd runs on the first machine, which is as far as a cluster without Kubernetes gets.
 func (s *scenario) bootstrappedOnce() {
 	s.t.Helper()
 
@@ -147,7 +138,7 @@ func (s *scenario) bootstrappedOnce() {
 	s.countBootstraps()
 }
 
-// threeOf are the one Machine with its TalosConfig and its SimMachine.
+// threeOf returns the only Machine, its TalosConfig and its SimMachine.
 func (s *scenario) threeOf(g Gomega) []client.Object {
 	machine := s.machineList()[0]
 	objects := []client.Object{&machine}

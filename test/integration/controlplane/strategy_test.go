@@ -12,13 +12,14 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// With OnDelete a machine that is not as the spec wants it is left alone until its user deletes it. It is the only one, so another is
-// made before its etcd member leaves. Later all are replaced that were made before a time which is still to come.
-func TestOnDelete(t *testing.T) {
-	onlyLong(t)
+// The Machine is the only one, so its replacement is created before its etcd member leaves. The test then sets spec.rollout.after to a
+// future time, which replaces all older machines.
+func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
+	tier.OnlyLong(t)
 
 	s := newScenario(t)
 	t.Parallel()
@@ -56,8 +57,8 @@ func TestOnDelete(t *testing.T) {
 	s.deleteCluster()
 }
 
-// A control plane whose Cluster somebody has torn out goes as far as Cluster API lets it, and says what is missing.
-func TestClusterGone(t *testing.T) {
+// After its Cluster was force-deleted, the control plane's deletion proceeds as far as Cluster API allows.
+func TestMissingClusterIsReportedDuringDeletion(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
@@ -68,7 +69,7 @@ func TestClusterGone(t *testing.T) {
 
 	s.Eventually(func(g Gomega) {
 		tcp := s.controlPlane()
-		g.Expect(tcp.DeletionTimestamp).NotTo(BeNil(), "nobody owns it any more")
+		g.Expect(tcp.DeletionTimestamp).NotTo(BeNil(), "it is garbage collected with its Cluster")
 		g.Expect(tcp.Status.Plan.Reason).To(Equal(controlplanev1.PlanMachineDeletingReason))
 		g.Expect(tcp.Status.Plan.Message).To(ContainSubstring("recreate the Cluster"))
 

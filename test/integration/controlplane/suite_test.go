@@ -11,10 +11,10 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 )
 
-// patience bounds every wait for something that must happen.
-const patience = 4 * time.Minute
+// waitTimeout is the timeout for every expected event.
+const waitTimeout = 4 * time.Minute
 
-// suite is the stage of all scenarios.
+// suite is the environment shared by all scenarios.
 var suite *play.Suite
 
 func TestMain(m *testing.M) {
@@ -22,10 +22,4 @@ func TestMain(m *testing.M) {
 		CAPIFeatureGates: map[string]bool{"MachineTaintPropagation": true, "ClusterTopology": true},
 		Machines:         machines.Options{Schematics: schematics, NodeMonitorGrace: 25 * time.Second},
 	})
-}
-
-// onlyLong skips a test that takes longer, unless it is asked for.
-func onlyLong(t *testing.T) {
-	t.Helper()
-	play.OnlyLong(t)
 }

@@ -24,6 +24,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/loopback"
@@ -32,11 +33,11 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// endpointHost is the variable with the address of a control plane: each test has one of its own.
+// endpointHost is the variable for the control plane's address, which differs for each test.
 const endpointHost = "CONTROL_PLANE_ENDPOINT_HOST"
 
-// templateVariables are what clusterctl wants to know for a template besides its own flags: each that has no default. A template that asks for
-// another, or does not ask for one of these, fails here, and docs/how-to/cluster.md has the same list.
+// templateVariables lists each template's variables without a default, other than clusterctl's flags. The test fails if a template's
+// variables differ. docs/how-to/cluster.md has the same list.
 var templateVariables = map[string]map[string]string{
 	"cluster-template.yaml":          {},
 	"cluster-template-topology.yaml": {},
@@ -53,12 +54,12 @@ var templateVariables = map[string]map[string]string{
 	},
 }
 
-// theirs is the group of the kinds that other providers have. TestProviderCRDs validates their objects.
+// theirs is the API group of other infrastructure providers' kinds. TestTemplatesAreValidAgainstProviderCRDs validates their objects.
 const theirs = "infrastructure.cluster.x-k8s.io"
 
-// The real clusterctl makes a cluster of each template in templates/. The API server accepts it with all webhooks, field by field, and a control
-// plane comes up on it: of the templates for other providers, with simulated machines in the place of theirs.
-func TestTemplates(t *testing.T) {
+// The real clusterctl generates a cluster from each file in templates/. The API server and all webhooks accept it with strict validation,
+// and its control plane comes up. Simulated machines replace those of other providers.
+func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
@@ -66,7 +67,7 @@ func TestTemplates(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "templates", "cluster-template*.yaml"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
-	// No Talos runs on CAPD. The e2e suite creates a cluster from its template, and the hosts suite from that for TalosHosts.
+	// Skip two templates: the e2e suite covers the one for CAPD, which runs no Talos, and the hosts suite the one for TalosHosts.
 	files = slices.DeleteFunc(files, func(file string) bool {
 		return strings.HasSuffix(file, "-capd.yaml") || strings.HasSuffix(file, "-hosts.yaml")
 	})
@@ -105,8 +106,7 @@ func TestTemplates(t *testing.T) {
 	}
 }
 
-// TestProviderCRDs validates the infrastructure objects of each template against the provider's own CRDs.
-func TestProviderCRDs(t *testing.T) {
+func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
 	dir := os.Getenv("ICHOR_PROVIDER_CRDS")
 	if dir == "" {
 		t.Skip("set ICHOR_PROVIDER_CRDS to a directory with the CRDs in metal3/, proxmox/ and vsphere/")
@@ -146,8 +146,8 @@ func TestProviderCRDs(t *testing.T) {
 	}
 }
 
-// The variables of the class reach the machines' configs: a disk to install on, another format, another hostname, patches, a rollout strategy.
-func TestClassVariables(t *testing.T) {
+// The ClusterClass variables are the install disk, config contract, hostname, patches and rollout strategy.
+func TestClassVariablesReachTheMachineConfigs(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
@@ -195,7 +195,7 @@ func TestClassVariables(t *testing.T) {
 	s.deleteCluster()
 }
 
-// freeAddress is a loopback address that no other test world on this machine has. Whoever makes the cluster's endpoint reserves it again.
+// freeAddress returns a loopback address that no other test on this host uses. The cluster's endpoint reserves it again later.
 func (s *scenario) freeAddress() string {
 	s.t.Helper()
 
@@ -208,7 +208,7 @@ func (s *scenario) freeAddress() string {
 	return address
 }
 
-// required are the variables of a template that have no default, and are none of clusterctl's own.
+// required returns a template's variables that have no default and are not clusterctl's own.
 func required(t *testing.T, content []byte) []string {
 	t.Helper()
 
@@ -225,7 +225,7 @@ func required(t *testing.T, content []byte) []string {
 	return found
 }
 
-// generate has clusterctl make the objects of a cluster c from a template, with one control-plane machine and one worker.
+// generate runs clusterctl on a template to get cluster c, with one control-plane machine and one worker.
 func (s *scenario) generate(file string, variables map[string]string) []*unstructured.Unstructured {
 	s.t.Helper()
 
@@ -253,13 +253,13 @@ func (s *scenario) generate(file string, variables map[string]string) []*unstruc
 	manifests, err := command.Output()
 	s.Expect(err).NotTo(HaveOccurred(), "%s", messages.String())
 
-	objects, err := harness.DecodeYAML(manifests)
+	objects, err := management.DecodeYAML(manifests)
 	s.Expect(err).NotTo(HaveOccurred())
 
 	return objects
 }
 
-// simulated is an object with the kinds of the simulated provider, light ones, in the place of those of another.
+// simulated replaces another infrastructure provider's kinds in an object with those of the simulated provider.
 func simulated(object *unstructured.Unstructured) *unstructured.Unstructured {
 	content, err := yaml.Marshal(object.Object)
 	if err != nil {
@@ -277,7 +277,7 @@ func simulated(object *unstructured.Unstructured) *unstructured.Unstructured {
 	foreign := object.GroupVersionKind().Group == theirs
 	text = strings.ReplaceAll(text, theirs+"\n", "infrastructure.ichor.maesh.dev\n")
 
-	objects, err := harness.DecodeYAML([]byte(text))
+	objects, err := management.DecodeYAML([]byte(text))
 	if err != nil {
 		panic(err)
 	}
@@ -307,7 +307,7 @@ func simulated(object *unstructured.Unstructured) *unstructured.Unstructured {
 	return out
 }
 
-// comesUp waits until etcd is bootstrapped on the first machine of the Cluster's control plane: its config was rendered, and Talos has taken it.
+// comesUp waits until etcd is bootstrapped on the first control-plane machine, which shows that Talos accepted its config.
 func (s *scenario) comesUp() {
 	s.t.Helper()
 
@@ -325,7 +325,7 @@ func (s *scenario) comesUp() {
 	s.countBootstraps()
 }
 
-// configOf is the config that a machine has booted from.
+// configOf returns the config that a machine booted from.
 func (s *scenario) configOf(machine string) string {
 	s.t.Helper()
 

@@ -27,8 +27,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -36,14 +36,14 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// ladder are the versions of the class that is upgraded: one of each minor.
+// ladder lists the Kubernetes versions that the ClusterClass upgrades through, one per minor.
 var ladder = []string{"v1.34.4", "v1.35.2", "v1.36.1"}
 
-// A cluster of the class in templates/, on machines without Kubernetes: what the topology says, and what the class says, reaches the control
-// plane and the workers; without a change nothing is written; another template in the class is taken over; and nobody changes a template.
+// The cluster uses the class in templates/, on machines without Kubernetes. Topology and class settings reach the control plane and
+// workers, and a new template in the class is rolled out.
 //
 // contract: a TalosControlPlaneTemplate works in a ClusterClass: dry runs are accepted, and nothing is written without a change.
-func TestTopology(t *testing.T) {
+func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
 	tier.OnlyLong(t)
 
 	s := newScenario(t)
@@ -51,7 +51,7 @@ func TestTopology(t *testing.T) {
 
 	s.class("Light", nil)
 	s.Create(ofClass(ladder[0], "v1.14.0"))
-	s.made()
+	s.awaitControlPlane()
 	s.bootstrappedOnce()
 
 	tcp := s.controlPlane()
@@ -73,9 +73,7 @@ func TestTopology(t *testing.T) {
 		g.Expect(s.workerTemplate(g).Spec.Template.Spec.Hostname.Source).To(Equal(bootstrapv1.HostnameSourceInfrastructureMachineName))
 	}).Should(Succeed())
 
-	s.templatesStay()
-
-	// Without a list of versions in the class, Cluster API goes from one minor to the next.
+	// Without a list of versions in the class, Cluster API allows only one minor at a time.
 	err := s.topology(func(topology *clusterv1.Topology) { topology.Version = ladder[2] })
 	s.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
 	s.Expect(err).To(MatchError(ContainSubstring("spec.topology.version")))
@@ -83,19 +81,19 @@ func TestTopology(t *testing.T) {
 	s.deleteCluster()
 }
 
-// The version of a topology goes up by two minors: one after the other, the control plane first and by replacement, then the workers. Then the
-// class refers to other templates, and all machines are replaced once more.
+// The topology's version goes up by two minors, one at a time: first the control plane, by replacement, then the workers. New templates in
+// the class then replace all machines again.
 //
-// contract: several versions in a row are gone through, and status.versions says when the next one, and the workers' turn, has come.
-func TestTopologyUpgrade(t *testing.T) {
-	onlyLong(t)
+// contract: a chained upgrade passes through each version, and status.versions signals when the next version and the workers can proceed.
+func TestTopologyUpgradePassesThroughEachMinor(t *testing.T) {
+	tier.OnlyLong(t)
 
 	s := newScenario(t)
 	t.Parallel()
 
 	s.class("Full", func(class *clusterv1.ClusterClass) { class.Spec.KubernetesVersions = ladder })
 	s.Create(ofClass(ladder[0], "v1.14.1"))
-	s.made()
+	s.awaitControlPlane()
 	s.settled(1)
 	before := s.workers(ladder[0], nil)
 
@@ -112,7 +110,7 @@ func TestTopologyUpgrade(t *testing.T) {
 		"workers should run v1.36.1",
 	}))
 
-	// Without a new version, Cluster API does not have workers wait for the control plane.
+	// Without a version change, Cluster API does not make workers wait for the control plane.
 	s.Watch.Allow(2)
 
 	first := names(s.machineList())
@@ -129,15 +127,15 @@ func TestTopologyUpgrade(t *testing.T) {
 	s.deleteCluster()
 }
 
-// class creates the ClusterClass of templates/ with the templates that it refers to, for machines of a fidelity. The control plane gets the name
-// that scenarios know.
+// class creates the ClusterClass in templates/ and its templates, for machines of the given fidelity. The control plane gets the name that
+// scenarios expect.
 func (s *scenario) class(fidelity string, change func(*clusterv1.ClusterClass)) {
 	s.t.Helper()
 
 	content, err := os.ReadFile(filepath.Join("..", "..", "..", "templates", "clusterclass-ichor.yaml"))
 	s.Expect(err).NotTo(HaveOccurred())
 
-	objects, err := harness.DecodeYAML(content)
+	objects, err := management.DecodeYAML(content)
 	s.Expect(err).NotTo(HaveOccurred())
 
 	for _, object := range objects {
@@ -173,7 +171,7 @@ func (s *scenario) changeClass(change func(*clusterv1.ClusterClass)) {
 	s.Patch(class, "ichor", func() { change(class) })
 }
 
-// topology changes the Cluster's topology, and returns what the API server says.
+// topology updates the Cluster's topology and returns the API server's error.
 func (s *scenario) topology(change func(*clusterv1.Topology)) error {
 	s.t.Helper()
 
@@ -185,23 +183,23 @@ func (s *scenario) topology(change func(*clusterv1.Topology)) error {
 	return s.Client.Patch(s.ctx, cluster, client.MergeFrom(before))
 }
 
-// made waits until the topology controller has made the control plane.
-func (s *scenario) made() {
+// awaitControlPlane waits until the topology controller has created the control plane.
+func (s *scenario) awaitControlPlane() {
 	s.t.Helper()
 	s.Eventually(func() error { return s.Client.Get(s.ctx, s.key("cp"), &controlplanev1.TalosControlPlane{}) }).Should(Succeed())
 }
 
-// untouched checks that the topology controller, which is made to look again and again, has nothing to change: neither a spec nor a template.
+// untouched checks that repeated topology reconciles change neither a spec nor a template.
 func (s *scenario) untouched() {
 	s.t.Helper()
-	s.Expect(invariants.Reconciled(s.ctx, s.Client, s.key(play.Cluster), patience)).To(Succeed())
+	s.Expect(invariants.Reconciled(s.ctx, s.Client, s.key(play.Cluster), waitTimeout)).To(Succeed())
 
 	before := s.generations()
-	s.Expect(invariants.LookAgain(s.ctx, s.Client, s.key(play.Cluster), 4, patience)).To(Succeed())
-	s.Expect(s.generations()).To(Equal(before), "without a change nothing is made or touched")
+	s.Expect(invariants.ReconcileAgain(s.ctx, s.Client, s.key(play.Cluster), 4, waitTimeout)).To(Succeed())
+	s.Expect(s.generations()).To(Equal(before), "without a change nothing is created or modified")
 }
 
-// generations are the generations of all that the topology controller makes.
+// generations returns the generations of all objects that the topology controller creates.
 func (s *scenario) generations() map[string]int64 {
 	s.t.Helper()
 
@@ -223,7 +221,7 @@ func (s *scenario) generations() map[string]int64 {
 	return found
 }
 
-// otherTemplates makes templates with another source of hostnames, which a machine keeps for life, and has the class refer to them.
+// otherTemplates switches the class to templates with a different hostname source, which cannot change in place.
 func (s *scenario) otherTemplates() {
 	s.t.Helper()
 
@@ -243,35 +241,7 @@ func (s *scenario) otherTemplates() {
 	})
 }
 
-// templatesStay checks that templates cannot be changed, not in a dry run either, but for the topology controller's dry runs.
-func (s *scenario) templatesStay() {
-	s.t.Helper()
-
-	for _, template := range []client.Object{
-		&controlplanev1.TalosControlPlaneTemplate{ObjectMeta: metav1.ObjectMeta{Name: "ichor"}},
-		&bootstrapv1.TalosConfigTemplate{ObjectMeta: metav1.ObjectMeta{Name: "ichor-worker"}},
-	} {
-		s.Expect(s.Client.Get(s.ctx, s.key(template.GetName()), template)).To(Succeed())
-
-		contract := "v1.13"
-		switch template := template.(type) {
-		case *controlplanev1.TalosControlPlaneTemplate:
-			template.Spec.Template.Spec.TalosConfigSpec.ConfigContract = contract
-		case *bootstrapv1.TalosConfigTemplate:
-			template.Spec.Template.Spec.ConfigContract = contract
-		}
-
-		refused := MatchError(ContainSubstring("templates are immutable"))
-		s.Expect(s.Client.Update(s.ctx, template)).To(refused)
-		s.Expect(s.Client.Update(s.ctx, template, client.DryRunAll)).To(refused)
-
-		template.SetAnnotations(map[string]string{clusterv1.TopologyDryRunAnnotation: ""})
-		s.Expect(s.Client.Update(s.ctx, template)).To(refused, "the annotation alone is no dry run")
-		s.Expect(s.Client.Update(s.ctx, template, client.DryRunAll)).To(Succeed())
-	}
-}
-
-// workerTemplate is what the TalosConfigs of workers are made from.
+// workerTemplate returns the workers' TalosConfigTemplate.
 func (s *scenario) workerTemplate(g Gomega) *bootstrapv1.TalosConfigTemplate {
 	list := &clusterv1.MachineDeploymentList{}
 	g.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
@@ -283,7 +253,7 @@ func (s *scenario) workerTemplate(g Gomega) *bootstrapv1.TalosConfigTemplate {
 	return template
 }
 
-// workers waits until the workers are others than those before, of a version, and all of them available. It returns their names.
+// workers waits until all workers are new, available and at the given version. It returns their names.
 func (s *scenario) workers(version string, before []string) []string {
 	s.t.Helper()
 
@@ -312,6 +282,7 @@ func (s *scenario) workers(version string, before []string) []string {
 
 		for i := range machines.Items {
 			g.Expect(before).NotTo(ContainElement(machines.Items[i].Name))
+			g.Expect(machines.Items[i].Spec.InfrastructureRef.Name).To(Equal(machines.Items[i].Name))
 			g.Expect(machines.Items[i].Status.NodeInfo).To(HaveField("KubeletVersion", version))
 		}
 	}).Should(Succeed())
@@ -320,8 +291,8 @@ func (s *scenario) workers(version string, before []string) []string {
 	return found
 }
 
-// follow writes down what versions the control plane and the workers should run, and which the control plane runs, each time that it changes.
-// What it returns ends that and is what has been written.
+// follow records every change to the desired versions of the control plane and workers, and to the control plane's running version. The
+// returned function stops recording and returns the record.
 func (s *scenario) follow() func() []string {
 	s.t.Helper()
 
@@ -372,7 +343,7 @@ func (s *scenario) follow() func() []string {
 
 		say("the control plane runs", strings.Join(versions, " "))
 	})
-	// The order of what two watches bring is not that of what happened when both happen at once.
+	// Two watches do not preserve the order of near-simultaneous events.
 	s.Eventually(func() int { mu.Lock(); defer mu.Unlock(); return len(story) }).Should(Equal(2))
 	read(&clusterv1.MachineDeploymentList{}, func(object client.Object) {
 		say("workers should run", object.(*clusterv1.MachineDeployment).Spec.Template.Spec.Version)
@@ -387,7 +358,7 @@ func (s *scenario) follow() func() []string {
 	}
 }
 
-// ofClass is a Cluster of the class, with one control-plane machine and one worker.
+// ofClass returns a Cluster that uses the ClusterClass, with one control-plane machine and one worker.
 func ofClass(version, talos string) *builder.ClusterBuilder {
 	return builder.Cluster(play.Cluster).Topology(clusterv1.Topology{
 		ClassRef: clusterv1.ClusterClassRef{Name: "ichor"}, Version: version, ControlPlane: clusterv1.ControlPlaneTopology{Replicas: new(int32(1))},

@@ -21,7 +21,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// scenario is one of the suite: a namespace with a Cluster c and its control plane cp, over which the invariants are watched.
+// scenario is a namespace with Cluster c and its control plane cp, whose invariants are checked.
 type scenario struct {
 	*play.Scenario
 
@@ -36,7 +36,7 @@ func newScenario(t *testing.T) *scenario {
 
 	s := &scenario{Scenario: suite.New(t), t: t, ctx: t.Context(), begin: time.Now()}
 	s.namespace = s.Namespace
-	s.SetDefaultEventuallyTimeout(patience)
+	s.SetDefaultEventuallyTimeout(waitTimeout)
 	s.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
 
 	t.Cleanup(func() {
@@ -50,7 +50,7 @@ func newScenario(t *testing.T) *scenario {
 
 func (s *scenario) key(name string) client.ObjectKey { return s.Key(name) }
 
-// change reads the control plane, changes it and writes the difference.
+// change reads the TalosControlPlane, changes it and patches it.
 func (s *scenario) change(change func(*controlplanev1.TalosControlPlane)) {
 	s.t.Helper()
 
@@ -60,7 +60,7 @@ func (s *scenario) change(change func(*controlplanev1.TalosControlPlane)) {
 
 func (s *scenario) controlPlane() *controlplanev1.TalosControlPlane { return s.ControlPlane() }
 
-// machineList are the control-plane Machines, the oldest first.
+// machineList returns the control-plane Machines, oldest first.
 func (s *scenario) machineList() []clusterv1.Machine { return s.ControlPlaneMachines() }
 
 func names(list []clusterv1.Machine) []string {
@@ -72,8 +72,8 @@ func names(list []clusterv1.Machine) []string {
 	return out
 }
 
-// settled waits until the control plane has so many machines, all of them ready and as the spec wants them, and there is nothing to do; and
-// checks what must always hold. It returns the Machines.
+// settled waits until the control plane has the given number of ready, up-to-date machines and no pending action. It checks the invariants
+// and returns the Machines.
 func (s *scenario) settled(replicas int) []clusterv1.Machine {
 	s.t.Helper()
 
@@ -84,8 +84,8 @@ func (s *scenario) settled(replicas int) []clusterv1.Machine {
 	return list
 }
 
-// check checks what must hold at any time: every Machine has the hook and what belongs to it, etcd has a member for each machine that is up,
-// and was bootstrapped once.
+// check verifies the invariants: every Machine has its hook and dependents, every running machine has an etcd member, and etcd was
+// bootstrapped once.
 func (s *scenario) check(list []clusterv1.Machine) {
 	s.t.Helper()
 
@@ -101,13 +101,13 @@ func (s *scenario) check(list []clusterv1.Machine) {
 	s.Expect(s.Watch.Check(s.ctx)).To(Succeed())
 }
 
-// countBootstraps checks that one etcd cluster was made, by all machines that there have been.
+// countBootstraps checks that only one etcd cluster was ever created.
 func (s *scenario) countBootstraps() {
 	s.t.Helper()
-	s.Expect(s.Bootstraps()).To(Equal(1), "how many etcd clusters were made")
+	s.Expect(s.Bootstraps()).To(Equal(1), "number of etcd clusters created")
 }
 
-// leader is the Machine that leads etcd.
+// leader returns the Machine whose node is the etcd leader.
 func (s *scenario) leader(list []clusterv1.Machine) string {
 	s.t.Helper()
 
@@ -129,7 +129,7 @@ func (s *scenario) leader(list []clusterv1.Machine) string {
 			}
 		}
 
-		g.Expect(name).NotTo(BeEmpty(), "nobody leads etcd")
+		g.Expect(name).NotTo(BeEmpty(), "etcd has no leader")
 	}).Should(Succeed())
 
 	return name
@@ -142,8 +142,7 @@ func (s *scenario) deleteCluster() {
 	s.t.Logf("deleted after %s", time.Since(s.begin).Round(100*time.Millisecond))
 }
 
-// tearOutCluster has the Cluster gone without what Cluster API does before, which it does not do while the Cluster is paused, and returns
-// what it was.
+// tearOutCluster force-deletes the Cluster while it is paused, which skips Cluster API's cleanup, and returns the deleted object.
 func (s *scenario) tearOutCluster() *clusterv1.Cluster {
 	s.t.Helper()
 
@@ -177,12 +176,12 @@ func (s *scenario) explain() {
 	}
 }
 
-// clusterOf is a Cluster on machines of a fidelity with a TalosControlPlane of so many, which are replaced when they are to be changed.
+// clusterOf returns a Cluster with machines of the given fidelity and a TalosControlPlane that rolls out changes by replacement.
 func clusterOf(fidelity infrav1.Fidelity, replicas int32) *builder.ClusterBuilder {
 	return clusterOn(fidelity, infrav1.SimMachineSpec{}, replicas)
 }
 
-// clusterOn is such a Cluster on simulated machines of a kind.
+// clusterOn is like clusterOf, with the given simulated machine spec.
 func clusterOn(fidelity infrav1.Fidelity, machines infrav1.SimMachineSpec, replicas int32) *builder.ClusterBuilder {
 	return builder.Cluster(play.Cluster).On(builder.Sim{Fidelity: fidelity}).ControlPlane(replaced(machines, replicas))
 }
@@ -193,5 +192,5 @@ func replaced(machines infrav1.SimMachineSpec, replicas int32) *builder.ControlP
 	})
 }
 
-// neverBoots are machines on which no Talos comes up.
+// neverBoots describes machines on which Talos never starts.
 var neverBoots = infrav1.SimMachineSpec{Faults: infrav1.Faults{BootFails: ":" + builder.TalosVersion}}

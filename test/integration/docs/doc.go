@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package docs tests that the documentation has what the code has: reasons of conditions, events, metrics; and that the snippets of the test
-// world's pages compile. It has tests only.
+// Package docs checks that the documentation lists the code's condition reasons, events and metrics, and that the Go snippets in the test
+// documentation compile. It has only tests.
 package docs

@@ -34,8 +34,8 @@ func page(t *testing.T, name string) string {
 	return string(content)
 }
 
-// Each reason that a condition of ours can have is in the table of docs/troubleshooting.md.
-func TestReasons(t *testing.T) {
+// The table of condition reasons is in docs/troubleshooting.md.
+func TestEveryConditionReasonIsDocumented(t *testing.T) {
 	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports},
 		"github.com/maesh-dev/ichor/api/bootstrap/v1alpha1", "github.com/maesh-dev/ichor/api/controlplane/v1alpha1",
 		"github.com/maesh-dev/ichor/api/infrastructure/v1alpha1")
@@ -72,8 +72,8 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-// Each event that the manager writes is in the table of docs/observability.md.
-func TestEvents(t *testing.T) {
+// The table of events is in docs/observability.md.
+func TestEveryEventIsDocumented(t *testing.T) {
 	text, found := page(t, "observability.md"), 0
 
 	for _, directory := range []string{"bootstrap", "controlplane", "internal"} {
@@ -91,7 +91,7 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// eventReasons are the constants whose names begin with "event" or "Event" and whose values are names.
+// eventReasons returns the constants whose names begin with "event" or "Event" and whose values are names.
 func eventReasons(t *testing.T, directory string) map[string]string {
 	t.Helper()
 
@@ -133,8 +133,7 @@ func eventReasons(t *testing.T, directory string) map[string]string {
 	return reasons
 }
 
-// The table of metrics is that of the code.
-func TestMetrics(t *testing.T) {
+func TestMetricsTableMatchesTheCode(t *testing.T) {
 	if !strings.Contains(page(t, "observability.md"), "\n"+metrics.Markdown()+"\n") {
 		t.Error("docs/observability.md: the table of metrics is not that of the code: make generate-metrics")
 	}

@@ -101,7 +101,7 @@ func TestMonitoringUsesExistingMetrics(t *testing.T) {
 	}
 }
 
-func TestAlerts(t *testing.T) {
+func TestAlertsPassPromtool(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is not on the PATH; Debian's package prometheus has it")
 	}

@@ -20,10 +20,10 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// snippetPages are the pages whose Go snippets are there to be used.
+// snippetPages lists the pages whose Go snippets must compile.
 var snippetPages = []string{"test/README.md", "test/sim/longhornsim/README.md"}
 
-// snippetImports are the packages that a snippet may name, by the names that it gives them.
+// snippetImports maps the package names that snippets may use to import paths.
 var snippetImports = map[string]string{
 	"builder":        "github.com/maesh-dev/ichor/test/framework/builder",
 	"clusterctl":     "github.com/maesh-dev/ichor/test/framework/clusterctl",
@@ -45,7 +45,7 @@ var snippetImports = map[string]string{
 	"time":           "time",
 }
 
-// snippetGiven is what the reader of a snippet has already: the surroundings that the page speaks of.
+// snippetGiven declares the variables that a page's snippets assume.
 const snippetGiven = `
 import (
 	"context"
@@ -73,8 +73,7 @@ var (
 
 var snippetPattern = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 
-// Each Go snippet of the test world's pages compiles, as it stands there.
-func TestSnippets(t *testing.T) {
+func TestDocumentedSnippetsCompile(t *testing.T) {
 	sources := map[string]string{}
 
 	for _, name := range snippetPages {
@@ -89,7 +88,7 @@ func TestSnippets(t *testing.T) {
 		}
 
 		for _, at := range found {
-			// Errors are told by the line of the page.
+			// Report errors by the page's line number.
 			line := 1 + strings.Count(string(content[:at[2]]), "\n")
 			sources[fmt.Sprintf("%s:%d", name, line)] = string(content[at[2]:at[3]])
 		}
@@ -114,7 +113,7 @@ func TestSnippets(t *testing.T) {
 	}
 }
 
-// brokenSnippets are such as must not compile, and what is said then: otherwise the test would prove nothing.
+// brokenSnippets must fail to compile with the given error, which shows that the test can fail.
 var brokenSnippets = map[string]struct{ snippet, want string }{
 	"field.md":    {"mc := harness.ForTest(t, harness.Options{Kubernetes: true})\nmc.Client()\n", ":10:"},
 	"function.md": {"\nerr := clusterctl.Begin(ctx)\n", ":11:"},
@@ -198,7 +197,7 @@ func loadImports(t *testing.T, fset *token.FileSet, files []*ast.File) importer 
 	return imports
 }
 
-// snippetFile is the source of a snippet: its declarations as they are, its statements in a function, with the imports that it needs.
+// snippetFile returns a snippet as a Go file: its imports, its declarations, and its statements in a function.
 func snippetFile(at, snippet string) string {
 	statements := !strings.HasPrefix(snippet, "func ")
 
@@ -214,7 +213,7 @@ func snippetFile(at, snippet string) string {
 
 	named := map[string]bool{}
 
-	// What does not parse is told by the compiler.
+	// The type checker reports syntax errors.
 	parsed, _ := parser.ParseFile(token.NewFileSet(), "", "package snippet\n"+text, 0)
 	if parsed != nil {
 		for _, name := range parsed.Unresolved {
@@ -231,7 +230,7 @@ func snippetFile(at, snippet string) string {
 	return "package snippet\n" + imports.String() + text
 }
 
-// raceFlag has the packages compiled as this test is, so that what other tests have compiled need not be compiled once more.
+// raceFlag builds the packages in the same mode as this test, to reuse the build cache.
 func raceFlag() []string {
 	info, _ := debug.ReadBuildInfo()
 	if info != nil && slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool { return s.Key == "-race" && s.Value == "true" }) {

@@ -27,7 +27,7 @@ func hyperconverged(t *testing.T) (*env, []string) {
 	return e, cp
 }
 
-func TestControlPlaneDeletion(t *testing.T) {
+func TestControlPlaneDeletionKeepsVolumesReadable(t *testing.T) {
 	t.Parallel()
 	e, cp := hyperconverged(t)
 
@@ -36,7 +36,7 @@ func TestControlPlaneDeletion(t *testing.T) {
 	e.finish()
 }
 
-func TestControlPlaneRollout(t *testing.T) {
+func TestControlPlaneRolloutKeepsVolumesReadable(t *testing.T) {
 	t.Parallel()
 	e, cp := hyperconverged(t)
 	tcp := &controlplanev1.TalosControlPlane{}

@@ -25,7 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// threeWorkers creates w1, w2 and w3. Each has the only replica of a volume of its name.
+// threeWorkers creates the workers w1, w2 and w3. Each holds the only replica of a volume that is named after it.
 func threeWorkers(t *testing.T) *env {
 	tier.OnlyLong(t)
 
@@ -41,7 +41,7 @@ func threeWorkers(t *testing.T) *env {
 	return e
 }
 
-func TestObstaclesAndQueue(t *testing.T) {
+func TestObstaclesAndQueuedDeletionsDelayAnEvacuation(t *testing.T) {
 	t.Parallel()
 	e := threeWorkers(t)
 	serveEngines := func(served string) {
@@ -88,7 +88,7 @@ func TestObstaclesAndQueue(t *testing.T) {
 	e.finish()
 }
 
-// crash cuts a manager off at its first write to the lease or to Machine w1: before the write, or after it without the response.
+// crash simulates killing a manager at its first write to the disruption lease or to Machine w1: before the write, or before its response.
 type crash struct {
 	next    http.RoundTripper
 	after   bool
@@ -114,7 +114,7 @@ func (c crash) RoundTrip(request *http.Request) (*http.Response, error) {
 	return nil, errors.New("the manager crashed")
 }
 
-func TestManagerKilledAtEachStep(t *testing.T) {
+func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 	e := threeWorkers(t)
 	done := func() bool {
 		_, err := e.machine("w1")
@@ -136,13 +136,13 @@ func TestManagerKilledAtEachStep(t *testing.T) {
 		e.must(e.StopControlPlane())
 	}
 
-	// Acquiring and releasing the lease, the condition and two hooks make at least five writes.
+	// Acquiring and releasing the disruption lease, the condition and two hooks take at least five writes.
 	e.Expect(kills).To(BeNumerically(">=", 10))
 	e.must(e.StartControlPlane(e.Ctx, nil))
 	e.finish()
 }
 
-func TestUpgradeAndDeletion(t *testing.T) {
+func TestUpgradeAndDeletionShareTheLease(t *testing.T) {
 	t.Parallel()
 	tier.OnlyLong(t)
 
@@ -153,7 +153,7 @@ func TestUpgradeAndDeletion(t *testing.T) {
 	e.must(e.longhorn.Create(e.Ctx, volume("data", "w1", "w2").AttachedTo(cp[0])))
 	e.stallRebuilds(true)
 
-	// The upgrade of w2 keeps the lease until its replica is rebuilt.
+	// The upgrade of w2 holds the disruption lease until its replica is rebuilt.
 	machine, config := &clusterv1.Machine{}, &bootstrapv1.TalosClusterConfig{}
 	e.Patch(machine, "w2", func() { machine.Labels["pool"] = "next" })
 	e.Patch(config, cluster, func() {
@@ -178,7 +178,7 @@ func TestUpgradeAndDeletion(t *testing.T) {
 	e.finish()
 }
 
-func TestWithoutLonghorn(t *testing.T) {
+func TestHooksDoNotBlockDeletionWithoutLonghorn(t *testing.T) {
 	e := newEnv(t)
 	hooked := HaveField("Annotations", HaveKey(controlplanev1.StoragePreTerminateHookAnnotation))
 

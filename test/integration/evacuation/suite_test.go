@@ -84,7 +84,7 @@ func workers(names ...string) builder.These {
 	return objects
 }
 
-// volume has a claim of the same name.
+// volume returns a Longhorn volume with a PersistentVolumeClaim of the same name.
 func volume(name string, nodes ...string) *longhornsim.VolumeBuilder {
 	return longhornsim.NewVolume(name).Size(256<<20, 64<<20).On(nodes...).Claim(metav1.NamespaceDefault, name)
 }
@@ -160,7 +160,7 @@ func (e *env) gone(names ...string) {
 }
 
 // condition waits until "Status Reason: message" of a condition matches a regular expression.
-func (e *env) condition(object scenario.Speaker, name, conditionType, pattern string) {
+func (e *env) condition(object scenario.ConditionObject, name, conditionType, pattern string) {
 	e.EventuallyWithOffset(1, func() (string, error) {
 		err := e.Client.Get(e.Ctx, e.Key(name), object)
 
@@ -183,7 +183,7 @@ func (e *env) lease() map[string]disruption.Entry {
 	return lease.Entries
 }
 
-// untouched checks that Ichor holds no lease entry for the node and has no change on its Longhorn node.
+// untouched checks that Ichor holds no disruption lease for the node and has not modified its Longhorn node.
 func (e *env) untouched(name string) {
 	e.Eventually(e.lease).ShouldNot(HaveKey(name))
 	e.Expect(e.longhornNode(name)).To(And(

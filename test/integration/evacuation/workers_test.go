@@ -28,11 +28,11 @@ func (e *env) createVolumes(user string, w []string) {
 		volume("shared", w[0], w[2]).Shared().AttachedTo(user), volume("detached", w[0])))
 }
 
-func TestScaleDown(t *testing.T) {
+func TestScaleDownEvacuatesReplicas(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 
-	// A GitOps tool waits for this before it creates the Cluster.
+	// A GitOps tool waits for the TalosStorage to be ready before it creates the Cluster.
 	e.Create(workerStorage())
 	e.storageStatus("Ready", "True ClusterNotFound")
 
@@ -76,7 +76,7 @@ func TestScaleDown(t *testing.T) {
 	e.finish()
 }
 
-func TestRollingReplacement(t *testing.T) {
+func TestRollingReplacementKeepsVolumesReadable(t *testing.T) {
 	t.Parallel()
 	tier.OnlyLong(t)
 
@@ -94,7 +94,7 @@ func TestRollingReplacement(t *testing.T) {
 }
 
 // Cluster API deletes the next Machine as soon as a replacement is available, which is before Longhorn has registered it.
-func TestReplacementWithoutSpareHost(t *testing.T) {
+func TestReplacementWithoutSpareHostWaitsForLonghorn(t *testing.T) {
 	t.Parallel()
 	tier.OnlyLong(t)
 
@@ -139,7 +139,7 @@ func TestReplacementWithoutSpareHost(t *testing.T) {
 	e.finish()
 }
 
-func TestRemediation(t *testing.T) {
+func TestRemediationEvacuatesOrRequiresAcceptingDataLoss(t *testing.T) {
 	t.Parallel()
 	tier.OnlyLong(t)
 
@@ -176,7 +176,7 @@ func TestRemediation(t *testing.T) {
 }
 
 // The cluster autoscaler drains a node before it deletes the Machine. This cluster also has no TalosControlPlane.
-func TestDrainedBeforeDeletion(t *testing.T) {
+func TestNodeDrainedBeforeDeletionIsEvacuated(t *testing.T) {
 	t.Parallel()
 	tier.OnlyLong(t)
 

@@ -15,8 +15,8 @@ const group = "bootstrap.ichor.maesh.dev"
 
 var argoDirectory = filepath.Join("..", "..", "..", "docs", "gitops", "argocd")
 
-// argoHealth runs the kind's health check as Argo CD does: with the object in the variable obj, and without the libraries
-// that Argo CD does not give to scripts unless it is told to, such as string.
+// argoHealth runs the kind's health check as Argo CD does: with the object in obj, and without the Lua libraries that Argo CD disables by
+// default, such as string.
 func argoHealth(t *testing.T, object *unstructured.Unstructured) string {
 	t.Helper()
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package gitops tests what Argo CD and Flux say of Ichor's objects: the health checks in docs/gitops, in the same
-// interpreters and with the same libraries. It has tests only.
+// Package gitops tests how Argo CD and Flux assess Ichor's objects. It runs the health checks in docs/gitops with the same interpreters and
+// libraries. It has only tests.
 package gitops

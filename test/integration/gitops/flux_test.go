@@ -42,8 +42,8 @@ func fluxExpressions(t *testing.T) map[string]fluxExpression {
 	return byKind
 }
 
-// status evaluates the expressions in Flux's order: a generation that was not observed yet is in progress; then what is in
-// progress, failed and current; nothing of all that is in progress, too. An error makes Flux ask again.
+// status evaluates the expressions in Flux's order: unobserved generation (in progress), in progress, failed, current. No match means in
+// progress. On an error, Flux retries.
 func (e fluxExpression) status(t *testing.T, object *unstructured.Unstructured) string {
 	t.Helper()
 

@@ -16,22 +16,22 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// verdicts are what the three say of an object.
+// verdicts holds how Argo CD, kstatus and Flux assess an object's health.
 type verdicts struct {
-	// Argo is the health that Argo CD shows with our checks.
+	// Argo is the health that Argo CD shows with Ichor's health checks.
 	Argo string
 
-	// KStatus is what kstatus computes, which Flux shows without our expressions.
+	// KStatus is what kstatus computes, which Flux shows without Ichor's health check expressions.
 	KStatus status.Status
 
-	// Flux is what it says with them. Empty: there are none for the kind.
+	// Flux is Flux's result with the expressions, or empty if the kind has none.
 	Flux string
 }
 
 const (
 	healthy, progressing, degraded, suspended = "Healthy", "Progressing", "Degraded", "Suspended"
 
-	// unevaluated is Flux's answer when an expression names a field that is not there. It asks again.
+	// unevaluated is Flux's result when an expression names a missing field. Flux retries.
 	unevaluated = "Unknown"
 )
 
@@ -39,12 +39,12 @@ func condition(conditionType, status, reason, message string) string {
 	return fmt.Sprintf("{type: %s, status: %q, reason: %s, message: %q, lastTransitionTime: \"2026-05-04T03:02:01Z\"}", conditionType, status, reason, message)
 }
 
-// said is a status that was made from generation 2, which is the object's.
-func said(conditions ...string) string {
+// statusOf returns a status observed at generation 2, the object's current one.
+func statusOf(conditions ...string) string {
 	return "status: {observedGeneration: 2, conditions: [" + strings.Join(conditions, ", ") + "]}"
 }
 
-// config is the status of a TalosConfig: Ready, and the three that make it up.
+// config returns a TalosConfig status with the Ready condition and the three conditions that it summarizes.
 func config(ready, secret, bundle, rendered string) string {
 	conditions := []string{condition("Ready", ready, map[string]string{"True": "Ready", "False": "NotReady"}[ready], "* the message")}
 
@@ -61,7 +61,7 @@ func config(ready, secret, bundle, rendered string) string {
 		conditions = append(conditions, condition(conditionType, state, reason, ""))
 	}
 
-	return said(conditions...)
+	return statusOf(conditions...)
 }
 
 var (
@@ -77,15 +77,15 @@ type state struct {
 	want                   verdicts
 }
 
-// talosConfigs are the states of a TalosConfig.
+// talosConfigs returns the states of a TalosConfig.
 func talosConfigs() map[string]state {
 	states := map[string]state{
-		"nobody has looked at it":        {want: notSeen},
+		"not reconciled yet":             {want: notSeen},
 		"changed since":                  {status: strings.Replace(config("True", "Available", "Available", "Rendered"), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated},
 		"paused before anybody saw it":   {status: "status: {conditions: [" + condition("Paused", "True", "Paused", "Cluster is paused") + "]}", want: verdicts{suspended, status.CurrentStatus, "InProgress"}},
 		"paused by annotation":           {metadata: `annotations: {cluster.x-k8s.io/paused: ""}`, status: config("True", "Available", "Available", "Rendered"), want: verdicts{suspended, status.CurrentStatus, "Current"}},
 		"paused with its cluster":        {status: strings.Replace(config("True", "Available", "Available", "Rendered"), "conditions: [", "conditions: ["+condition("Paused", "True", "Paused", "Cluster is paused")+", ", 1), want: verdicts{suspended, status.CurrentStatus, "Current"}},
-		"ready is unknown":               {status: said(condition("Ready", "Unknown", "ReadyUnknown", "")), want: waits},
+		"ready is unknown":               {status: statusOf(condition("Ready", "Unknown", "ReadyUnknown", "")), want: waits},
 		"rendered":                       {status: config("True", "Available", "Available", "Rendered"), want: fine},
 		"adopted":                        {status: config("True", "Available", "", "Adopted"), want: fine},
 		"joined, its Secret is gone":     {status: config("True", "NotNeeded", "Available", "Rendered"), want: fine},
@@ -114,25 +114,25 @@ func talosConfigs() map[string]state {
 	return states
 }
 
-// others are the states of the kinds of which Ready says everything.
+// others returns the states of the kinds whose health depends only on the Ready condition.
 func others() map[string]state {
 	states := map[string]state{}
 
 	for _, kind := range []string{"TalosClusterConfig", "TalosConfigPatch"} {
-		states[kind+" that nobody has looked at"] = state{kind: kind, want: notSeen}
-		states[kind+" that has changed"] = state{kind: kind, status: strings.Replace(said(condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}
-		states[kind+" that is good"] = state{kind: kind, status: said(condition("Ready", "True", "Ready", "")), want: fine}
-		states[kind+" that is not"] = state{kind: kind, status: said(condition("Ready", "False", "NotReady", "why")), want: fault}
-		states[kind+" of which it is not known"] = state{kind: kind, status: said(condition("Ready", "Unknown", "ReadyUnknown", "")), want: waits}
-		states[kind+" that is paused"] = state{kind: kind, metadata: `annotations: {cluster.x-k8s.io/paused: "true"}`, status: said(condition("Ready", "True", "Ready", "")), want: verdicts{suspended, status.CurrentStatus, "Current"}}
+		states[kind+" that is not reconciled yet"] = state{kind: kind, want: notSeen}
+		states[kind+" that has changed"] = state{kind: kind, status: strings.Replace(statusOf(condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}
+		states[kind+" that is good"] = state{kind: kind, status: statusOf(condition("Ready", "True", "Ready", "")), want: fine}
+		states[kind+" that is not"] = state{kind: kind, status: statusOf(condition("Ready", "False", "NotReady", "why")), want: fault}
+		states[kind+" of which it is not known"] = state{kind: kind, status: statusOf(condition("Ready", "Unknown", "ReadyUnknown", "")), want: waits}
+		states[kind+" that is paused"] = state{kind: kind, metadata: `annotations: {cluster.x-k8s.io/paused: "true"}`, status: statusOf(condition("Ready", "True", "Ready", "")), want: verdicts{suspended, status.CurrentStatus, "Current"}}
 	}
 
 	states["TalosStorage"] = state{kind: "TalosStorage", want: verdicts{healthy, status.CurrentStatus, unevaluated}}
-	states["TalosStorage that is prepared"] = state{kind: "TalosStorage", status: said(condition("Ready", "True", "Ready", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
-	states["TalosStorage before its Machines"] = state{kind: "TalosStorage", status: said(condition("Ready", "True", "NoMachinesSelected", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
-	states["TalosStorage that is rolling out"] = state{kind: "TalosStorage", status: said(condition("Ready", "False", "MachinesNotConverged", "")), want: waits}
-	states["TalosStorage that is not"] = state{kind: "TalosStorage", status: said(condition("Ready", "False", "NotReady", "")), want: fault}
-	states["TalosStorage that has changed"] = state{kind: "TalosStorage", status: strings.Replace(said(condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}
+	states["TalosStorage that is prepared"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "True", "Ready", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
+	states["TalosStorage before its Machines"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "True", "NoMachinesSelected", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
+	states["TalosStorage that is rolling out"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "False", "MachinesNotConverged", "")), want: waits}
+	states["TalosStorage that is not"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "False", "NotReady", "")), want: fault}
+	states["TalosStorage that has changed"] = state{kind: "TalosStorage", status: strings.Replace(statusOf(condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}
 	states["TalosStorage that is paused"] = state{kind: "TalosStorage", metadata: `annotations: {cluster.x-k8s.io/paused: ""}`, want: verdicts{suspended, status.CurrentStatus, unevaluated}}
 	states["TalosConfigTemplate"] = state{kind: "TalosConfigTemplate", want: verdicts{healthy, status.CurrentStatus, ""}}
 
@@ -149,7 +149,7 @@ func (s state) object(t *testing.T) *unstructured.Unstructured {
 		t.Fatal(err)
 	}
 
-	// As a client reads it: integers are integers.
+	// Decode the object as a client would, keeping integers as integers.
 	object := &unstructured.Unstructured{}
 
 	data, err := (&unstructured.Unstructured{Object: content}).MarshalJSON()
@@ -164,9 +164,9 @@ func (s state) object(t *testing.T) *unstructured.Unstructured {
 	return object
 }
 
-// Each state is told apart: healthy, progressing, degraded and suspended by Argo CD; waiting and failed by Flux with the
-// expressions. kstatus by itself never fails.
-func TestHealth(t *testing.T) {
+// Argo CD distinguishes healthy, progressing, degraded and suspended. Flux with the expressions distinguishes waiting and failed. kstatus
+// alone never reports failure.
+func TestGitOpsToolsDistinguishEveryState(t *testing.T) {
 	expressions := fluxExpressions(t)
 
 	for _, states := range []map[string]state{talosConfigs(), others()} {
@@ -192,8 +192,8 @@ func TestHealth(t *testing.T) {
 	}
 }
 
-// Every kind has a health check, which Argo CD's ConfigMap gets under the name that Argo CD looks for.
-func TestKinds(t *testing.T) {
+// Each check is in Argo CD's ConfigMap under the key that Argo CD expects.
+func TestEveryKindHasAHealthCheck(t *testing.T) {
 	bases, err := filepath.Glob(filepath.Join("..", "..", "..", "config", "bootstrap", "crd", "bases", "*.yaml"))
 	if err != nil || len(bases) == 0 {
 		t.Fatal(len(bases), err)

@@ -10,12 +10,16 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/sim/factorysim"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -34,7 +38,7 @@ func (l *lab) addHostOfAnotherCluster(name string) {
 	l.Create(builder.These{builder.Host(name, l.nodes[name].Address())})
 }
 
-func TestBadHostsReceiveNothing(t *testing.T) {
+func TestUnusableHostsReceiveNoConfig(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityLight)
@@ -67,8 +71,8 @@ func TestBadHostsReceiveNothing(t *testing.T) {
 	l.Step("a Machine waits, and names the hosts", func() {
 		l.Create(bareCluster())
 		l.Create(machineOn(builder.AnyHost(), "m"))
-		l.Says(&clusterv1.Machine{}, "m", clusterv1.MachineInfrastructureReadyCondition, metav1.ConditionFalse, "No available TalosHost", "foreign (AlreadyConfigured)")
-		l.Says(&bootstrapv1.TalosConfig{}, "m", bootstrapv1.TalosConfigDataSecretAvailableCondition, metav1.ConditionFalse, "claim a TalosHost")
+		l.AwaitCondition(&clusterv1.Machine{}, "m", clusterv1.MachineInfrastructureReadyCondition, metav1.ConditionFalse, "No available TalosHost", "foreign (AlreadyConfigured)")
+		l.AwaitCondition(&bootstrapv1.TalosConfig{}, "m", bootstrapv1.TalosConfigDataSecretAvailableCondition, metav1.ConditionFalse, "claim a TalosHost")
 		l.Steady()
 		l.untouched("off", "replaced", "impostor", "foreign", "twin")
 	})
@@ -100,7 +104,7 @@ func TestAnotherMachineAtAKnownAddressIsNotConfigured(t *testing.T) {
 	l.editHost("h", func(host *infrastructurev1.TalosHost) { host.Spec.Address = l.nodes["other"].Address() })
 
 	l.Create(builder.These{clusterConfig})
-	l.Says(&clusterv1.Machine{}, "m", clusterv1.MachineBootstrapConfigReadyCondition, metav1.ConditionTrue)
+	l.AwaitCondition(&clusterv1.Machine{}, "m", clusterv1.MachineBootstrapConfigReadyCondition, metav1.ConditionTrue)
 	l.HostIs("h", infrastructurev1.HostClaimed, infrastructurev1.IdentityMismatchReason, "instead of "+l.nodes["h"].UUID())
 	l.Steady()
 	l.untouched("h", "other")
@@ -129,8 +133,43 @@ func TestInvalidObjectsAreRejected(t *testing.T) {
 
 	object := &infrastructurev1.TalosHostMachine{}
 	l.Create(builder.These{builder.Hosts{HostName: "a"}.Machine("m")})
-	l.Says(object, "m", infrastructurev1.ReadyCondition, metav1.ConditionFalse, "Waiting for a Machine")
+	l.AwaitCondition(object, "m", infrastructurev1.ReadyCondition, metav1.ConditionFalse, "Waiting for a Machine")
 
 	object.Spec.HostName = "b"
 	l.Expect(l.Client.Update(l.Ctx, object)).To(MatchError(ContainSubstring("immutable")))
+}
+
+func TestHostsThatWouldNotWorkAreNotErased(t *testing.T) {
+	t.Parallel()
+
+	l, factory := newLab(t, infrav1.FidelityLight), factorysim.Start(t, storage.Extensions()...)
+	l.addHost("first")
+	l.addHost("second")
+
+	l.Step("a misspelled extension holds the install", func() {
+		l.Create(bareCluster().Config(func(spec *bootstrapv1.TalosClusterConfigSpec) {
+			spec.Talos.ImageFactory.URL, spec.Talos.Schematic.Extensions = factory.URL, []string{"siderolabs/iscsi-tool"}
+		}))
+
+		var hostname machineconfigv1alpha1.Document
+
+		l.Expect(yaml.UnmarshalStrict([]byte("{kind: HostnameConfig, hostnameConfig: {hostname: copied}}"), &hostname)).To(Succeed())
+		l.Create(builder.Patch(cluster, "hostname", hostname), machineOn(builder.Hosts{HostName: "first"}, "m1"))
+		l.HostIs("first", infrastructurev1.HostClaimed, infrastructurev1.WaitingForSchematicReason, "no extension siderolabs/iscsi-tool")
+	})
+
+	l.Step("the config with that schematic is not sent after the correction", func() {
+		config := &bootstrapv1.TalosClusterConfig{}
+		l.Patch(config, cluster, func() { config.Spec.Talos.Schematic.Extensions = storage.Extensions() })
+		l.HostIs("first", infrastructurev1.HostClaimed, infrastructurev1.ConfigUnsuitableReason, "no longer has", "delete Machine m1")
+	})
+
+	l.Step("a hostname that another host has holds the install", func() {
+		l.Create(machineOn(builder.Hosts{HostName: "second"}, "m2"))
+		l.HostIs("second", infrastructurev1.HostClaimed, infrastructurev1.WaitingForBootstrapDataReason, "see its TalosConfig")
+		l.Eventually(func() string { return l.Kubectl("get", "machine", "m2", "-o", "jsonpath={.status.conditions}") }).
+			Should(ContainSubstring("copied is also the hostname of m1"))
+		l.Steady()
+		l.untouched("first", "second")
+	})
 }

@@ -20,7 +20,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// compete creates more Machines than hosts.
+// compete creates more Machines than there are TalosHosts, so that they compete for them.
 func (l *lab) compete(hosts, machines int) {
 	l.Watch.Pause(invariants.Disturbances)
 	l.Create(bareCluster())
@@ -66,7 +66,7 @@ func (l *lab) expectExclusiveClaims() {
 	l.Expect(l.holders()).To(Equal(labeled))
 }
 
-func TestTwoManagersClaimExclusively(t *testing.T) {
+func TestTwoManagersNeverClaimTheSameHost(t *testing.T) {
 	const hosts = 8
 
 	l := newLab(t, infrav1.FidelityLight)
@@ -129,7 +129,8 @@ func (c *crash) send(next http.RoundTripper, request *http.Request) (*http.Respo
 	return nil, errors.Join(errCrashed, response.Body.Close())
 }
 
-// crashUntil restarts the manager after each write until done. Every third manager survives one write, so that the call after it is made.
+// crashUntil restarts the manager after each write until done. Every third manager survives one write, so that the Talos call after it is
+// made.
 func (l *lab) crashUntil(done func() bool) (crashes int) {
 	var current *crash
 
@@ -163,7 +164,7 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return f(request) }
 
-func TestManagerKilledAtEachStep(t *testing.T) {
+func TestManagerKilledAtEachStepStillProvisionsAndReleasesHosts(t *testing.T) {
 	const hosts = 2
 
 	l := newLab(t, infrav1.FidelityLight)

@@ -46,8 +46,8 @@ var (
 	bootStick  = talossim.Disk{Name: "sdb", Size: 16 << 30, Transport: "usb", ISO: true}
 )
 
-// It is not parallel, because three API servers and a second set of managers use both cores of a small machine.
-func TestFromInitToSelfHosted(t *testing.T) {
+// The test is not parallel, because three API servers and a second set of managers use both cores of a small host.
+func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 	l, factory := newLab(t, infrav1.FidelityFull), factorysim.Start(t, storage.Extensions()...)
 
 	l.Step("init, then kubectl apply", func() {
@@ -96,14 +96,14 @@ func (l *lab) workload() client.Client {
 	return workload
 }
 
-func (l *lab) startLonghorn() (longhorn *longhornsim.Sim) {
+func (l *lab) startLonghorn(settings map[string]string) (longhorn *longhornsim.Sim) {
 	config, err := stage.KubernetesConfig(l.Ctx, l.Client, l.Key(cluster))
 	l.Expect(err).NotTo(HaveOccurred())
 
 	l.Eventually(func() (err error) {
 		longhorn, err = longhornsim.Start(l.Ctx, longhornsim.Options{
 			Config: config, Machines: l.World(), Pace: model.Pace{RebuildBytes: 1 << 30},
-			Settings: map[string]string{model.SettingCreateDefaultDiskLabeled: "true"},
+			Settings: settings,
 		})
 
 		return err
@@ -112,8 +112,18 @@ func (l *lab) startLonghorn() (longhorn *longhornsim.Sim) {
 	return longhorn
 }
 
+func (l *lab) awaitLonghornDisks(longhorn *longhornsim.Sim) {
+	for _, name := range []string{firstWorker, secondWorker} {
+		l.Eventually(func(g Gomega) {
+			state, err := longhorn.State(l.Ctx)
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(state.Nodes).To(HaveKeyWithValue(name, HaveField("Status.DiskStatus", HaveLen(1))))
+		}).Should(Succeed())
+	}
+}
+
 func (l *lab) removesAndReusesLonghornWorker() {
-	longhorn, worker := l.startLonghorn(), l.nodes[firstWorker]
+	longhorn, worker := l.startLonghorn(map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}), l.nodes[firstWorker]
 	defer func() { l.Expect(longhorn.Stop()).To(Succeed()) }()
 
 	stallRebuilds := func(stall bool) {
@@ -121,14 +131,7 @@ func (l *lab) removesAndReusesLonghornWorker() {
 	}
 
 	l.Step("the reset of a Longhorn worker waits for its evacuation", func() {
-		for _, name := range []string{firstWorker, secondWorker} {
-			l.Eventually(func(g Gomega) {
-				state, err := longhorn.State(l.Ctx)
-				g.Expect(err).NotTo(HaveOccurred())
-				g.Expect(state.Nodes).To(HaveKeyWithValue(name, HaveField("Status.DiskStatus", HaveLen(1))))
-			}).Should(Succeed())
-		}
-
+		l.awaitLonghornDisks(longhorn)
 		l.Expect(longhorn.Create(l.Ctx, longhornsim.NewVolume("data").Size(256<<20, 64<<20).On(firstWorker))).To(Succeed())
 		stallRebuilds(true)
 
@@ -136,7 +139,7 @@ func (l *lab) removesAndReusesLonghornWorker() {
 		l.Patch(object, firstWorker, func() { object.Spec.Delete.Strategy = bootstrapv1.StorageStrategyEvict })
 
 		machine := l.removeWorker(firstWorker, 1)
-		l.Says(&clusterv1.Machine{}, machine, controlplanev1.MachineStorageEvacuatedCondition, metav1.ConditionFalse)
+		l.AwaitCondition(&clusterv1.Machine{}, machine, controlplanev1.MachineStorageEvacuatedCondition, metav1.ConditionFalse)
 		l.Consistently(worker.CallCount, 3*time.Second).WithArguments("Reset").Should(BeZero())
 
 		stallRebuilds(false)
@@ -214,7 +217,7 @@ func (l *lab) movesIntoItself() {
 	l.Expect(l.changes()).To(Equal(before))
 }
 
-func TestClusterTemplate(t *testing.T) {
+func TestClusterTemplateYieldsAWorkingClusterOnHosts(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityInMemory)
@@ -256,7 +259,7 @@ func TestSingleHostNeedsNoEndpoint(t *testing.T) {
 	l.Expect(string(node.Config())).To(ContainSubstring(`disk.dev_path == "/dev/vda"`))
 }
 
-func TestTalos112Host(t *testing.T) {
+func TestHostThatBootsTalos112IsProvisionedWithThatVersion(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityInMemory)
@@ -280,7 +283,7 @@ func TestChangingTheExtensionsUpgradesTheNodes(t *testing.T) {
 
 	l.Step("a misspelled extension stops before any node", func() {
 		setExtensions("siderolabs/iscsi-tool")
-		l.Says(config, cluster, bootstrapv1.SchematicsRegisteredCondition, metav1.ConditionFalse, "no extension siderolabs/iscsi-tool")
+		l.AwaitCondition(config, cluster, bootstrapv1.SchematicsRegisteredCondition, metav1.ConditionFalse, "no extension siderolabs/iscsi-tool")
 		l.Eventually(func() string { plan, _ := l.Ichor("plan"); return plan }).Should(ContainSubstring("no extension siderolabs/iscsi-tool"))
 	})
 
@@ -289,7 +292,7 @@ func TestChangingTheExtensionsUpgradesTheNodes(t *testing.T) {
 		object.Spec.ClusterName, object.Spec.Preset, object.Spec.Volume.Type = cluster, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StorageVolumeDirectory
 
 		l.Create(builder.These{object})
-		l.Says(object, "longhorn", bootstrapv1.ExtensionsPresentCondition, metav1.ConditionFalse, "siderolabs/util-linux-tools to the Talos schematic in TalosClusterConfig c")
+		l.AwaitCondition(object, "longhorn", bootstrapv1.ExtensionsPresentCondition, metav1.ConditionFalse, "siderolabs/util-linux-tools to the Talos schematic in TalosClusterConfig c")
 	})
 
 	l.Step("the corrected list is installed", func() {

@@ -19,6 +19,29 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// make test runs only this scenario of the package; make test-hosts runs the others.
+func TestHostIsProvisionedAndReleased(t *testing.T) {
+	t.Parallel()
+
+	l := newLab(t, infrav1.FidelityInMemory)
+
+	l.Step("init, then kubectl apply", func() {
+		l.create(1, 1)
+
+		for name, node := range l.nodes {
+			l.HostIs(name, provisioned, infrastructurev1.ProvisionedReason)
+			l.Expect(node.CallCount("ApplyConfiguration")).To(Equal(1), name)
+		}
+	})
+
+	l.Step("scaling down returns the worker's host to maintenance mode", func() {
+		l.Gone(&clusterv1.Machine{}, l.removeWorker(firstWorker, 0))
+		l.HostIs(firstWorker, available, infrastructurev1.AvailableReason)
+		l.Expect(l.nodes[firstWorker].CallCount("Reset")).To(Equal(1))
+		l.Expect(l.nodes[firstWorker].Maintenance()).To(BeTrue())
+	})
+}
+
 func TestControlPlaneHostIsResetAfterLeavingEtcd(t *testing.T) {
 	t.Parallel()
 
@@ -94,7 +117,7 @@ func TestHostIsRetainedIfItsDrainIsSkipped(t *testing.T) {
 	l.Expect(l.nodes[firstWorker].CallCount("Reset")).To(BeZero())
 }
 
-func TestReleasePolicies(t *testing.T) {
+func TestDeletedMachinesReleaseTheirHostsByPolicy(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityLight)

@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 	scenario.Main(m, &suite, stage.Options{Hosts: true, Machines: machines.Options{Schematics: map[string][]string{longhornSchematic: storage.Extensions()}}})
 }
 
-// lab is a site with simulated hosts.
+// lab is a scenario with simulated bare-metal hosts.
 type lab struct {
 	*site.Site
 
@@ -85,7 +85,7 @@ func (l *lab) forgetHosts() {
 	l.Expect(client.IgnoreNotFound(suite.Client.Delete(ctx, object))).To(Succeed())
 }
 
-// boot starts the machines that init names c-ROLE-1, c-ROLE-2 and so on, and returns their addresses.
+// boot starts the machines that `clusterctl ichor init` names c-ROLE-1, c-ROLE-2 and so on, and returns their addresses.
 func (l *lab) boot(role string, count int, disks ...talossim.Disk) string {
 	var nodes []*talossim.Node
 
@@ -98,7 +98,7 @@ func (l *lab) boot(role string, count int, disks ...talossim.Disk) string {
 	return site.Addresses(nodes...)
 }
 
-// create runs init and applies its output, and waits for the cluster.
+// create runs `clusterctl ichor init`, applies the manifests and waits for the cluster.
 func (l *lab) create(controlPlanes, workers int, flags ...string) {
 	l.T.Helper()
 
@@ -120,7 +120,7 @@ func (l *lab) addHost(name string, change ...func(*infrastructurev1.TalosHostSpe
 	l.Create(builder.These{host})
 }
 
-// bareCluster is a Cluster without a control-plane provider. Its control-plane Machines boot, and nothing bootstraps them. It has a
+// bareCluster returns a Cluster without a control-plane provider. Its control-plane Machines boot, and nothing bootstraps them. It has a
 // SimCluster, because Cluster API requires a control plane or an infrastructure object.
 func bareCluster() *builder.ClusterBuilder {
 	return builder.Cluster(cluster).Light().Config(func(spec *bootstrapv1.TalosClusterConfigSpec) {

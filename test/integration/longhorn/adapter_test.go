@@ -29,10 +29,10 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// namespace is not Longhorn's default, so every read must find it.
+// namespace differs from Longhorn's default, so that every read has to discover it.
 const namespace = "storage"
 
-func TestSimulatedCRDs(t *testing.T) {
+func TestAdapterWorksWithSimulatedCRDs(t *testing.T) {
 	t.Parallel()
 
 	g, cluster := NewWithT(t), harness.ForTest(t, harness.Options{})
@@ -43,7 +43,7 @@ func TestSimulatedCRDs(t *testing.T) {
 	testAdapter(t, cluster, crds)
 }
 
-func TestRealCRDs(t *testing.T) {
+func TestAdapterWorksWithRealCRDs(t *testing.T) {
 	t.Parallel()
 
 	dir := os.Getenv("ICHOR_LONGHORN_CRDS")
@@ -56,7 +56,7 @@ func TestRealCRDs(t *testing.T) {
 	testAdapter(t, harness.ForTest(t, harness.Options{}), crds)
 }
 
-// check runs storage check and returns its exit status and output.
+// check runs `clusterctl ichor storage check` and returns its exit status and output.
 func check(kubeconfig, node string) string {
 	streams, _, out, errOut := genericiooptions.NewTestIOStreams()
 	code := cli.Main([]string{"clusterctl-ichor", "storage", "check", "--for", "reboot", "--node", node, "--kubeconfig", kubeconfig}, "test", streams)

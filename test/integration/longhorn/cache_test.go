@@ -28,7 +28,7 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// connection stands in for the ClusterCache. It counts the requests to the test cluster, and can delay the events of its watches.
+// connection is a fake ClusterCache. It counts the requests to the test cluster, and can delay the events of its watches.
 type connection struct {
 	clustercache.ClusterCache
 
@@ -37,7 +37,7 @@ type connection struct {
 
 	lists, watches, open atomic.Int32
 
-	// delay holds back all events while it is locked.
+	// delay blocks all watch events while it is locked.
 	delay sync.RWMutex
 }
 
@@ -53,7 +53,7 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (r roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return r(request) }
 
-// observe also shortens each watch to a second, so that the cache has to resume it.
+// observe counts a request, and shortens each watch to a second so that the cache has to resume it.
 func (c *connection) observe(next http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(request *http.Request) (*http.Response, error) {
 		query := request.URL.Query()
@@ -100,7 +100,7 @@ func (e events) Close() error {
 	return e.ReadCloser.Close()
 }
 
-// connect returns connections with a cache. stop ends the cache as the manager does.
+// connect returns cached connections to the test cluster. stop ends the cache as the manager does.
 func (f fixture) connect(t *testing.T, idle time.Duration) (_ workload.Clusters, _ *connection, stop func()) {
 	c := &connection{client: f.c, config: rest.CopyConfig(f.config)}
 	c.config.Wrap(c.observe)
@@ -150,7 +150,7 @@ func (f fixture) testCache(t *testing.T) {
 	f.Expect(c.lists.Swap(0)).To(Equal(oneRead), "concurrent callers share the initial lists")
 	f.Expect(cached().OK()).To(BeTrue())
 
-	// The cache lags, and still permits the deletion.
+	// Freeze the cache in a state that still permits the deletion.
 	c.delay.Lock()
 	f.must(f.Create(f.ctx, longhornsim.NewVolume("local").On("c").Locality(lh.DataLocalityStrictLocal)))
 	f.Expect(cached().OK()).To(BeTrue())

@@ -11,12 +11,14 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // configured waits until the running config of each node matches, and the cluster is up to date.
@@ -40,6 +42,13 @@ func (c *cluster) tamper(machine, from, to string, mode machineapi.ApplyConfigur
 	c.Expect(talosctl.Close()).To(Succeed())
 }
 
+func (c *cluster) countEvents(reason string) int {
+	events := &corev1.EventList{}
+	c.Expect(c.Client.List(c.Ctx, events, client.InNamespace(c.Namespace), client.MatchingFields{"reason": reason})).To(Succeed())
+
+	return len(events.Items)
+}
+
 func (c *cluster) applied(patch string, count int) {
 	c.t.Helper()
 	c.eventually(func(g Gomega) {
@@ -49,7 +58,7 @@ func (c *cluster) applied(patch string, count int) {
 	})
 }
 
-func TestConfigChanges(t *testing.T) {
+func TestConfigChangesAreAppliedRevertedAndCheckedForDrift(t *testing.T) {
 	c := parallel(t, shape{controlPlanes: 3, workers: 2, talos: talos114})
 
 	c.Step("apply a sysctl", func() {
@@ -57,6 +66,10 @@ func TestConfigChanges(t *testing.T) {
 		c.configured(ContainSubstring("262145"), c.all()...)
 		c.applied("sysctl", 5)
 		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "TRY", "NO_REBOOT")))
+
+		c.Eventually(func() int { return c.countEvents("OperationEnded") }).Should(BeNumerically(">=", 5))
+		c.Expect(c.countEvents("OperationStarted")).To(BeNumerically("<", c.countEvents("OperationEnded")),
+			"a change that has passed on another node gets one event")
 	})
 	c.Step("report and repair drift", func() {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ConfigChanges = controlplanev1.ReportConfigChanges })
@@ -91,7 +104,7 @@ installer: {image: "registry.example.com/installer:v1.14.1"}, provisioning: {dis
 	})
 }
 
-func TestChangeThatCutsTheNodeOff(t *testing.T) {
+func TestChangeThatCutsTheNodeOffIsUndone(t *testing.T) {
 	c := parallel(t, shape{workers: 2, talos: talos114})
 
 	c.first("w1")
@@ -100,19 +113,24 @@ func TestChangeThatCutsTheNodeOff(t *testing.T) {
 	c.Expect(c.Node("w1").Crash(c.Ctx)).To(Succeed())
 	c.Steady()
 
-	c.Create(c.patch("firewall", `{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}}`).Role(bootstrapv1.MachineRoleWorker))
+	c.Create(c.patch("firewall", `{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}}`).Role(bootstrapv1.MachineRoleWorker).
+		With(func(patch *bootstrapv1.TalosConfigPatch) {
+			patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: "firewall"}
+		}))
 	c.reports(controlplanev1.OperationFailedReason, "NetworkDefaultActionConfig", "undid the change", "The rollout is stopped")
 	c.Expect(c.changes()).To(Equal([]string{"w1 STAGED", "w1 TRY"}))
 
-	c.Create(c.patch("apid", `{kind: NetworkRuleConfig, networkRuleConfig: {name: apid, portSelector: {ports: [50000], protocol: tcp}, ingress: [{subnet: 127.0.0.0/8}]}}`).
+	c.Create(c.patch("ports",
+		`{kind: NetworkRuleConfig, networkRuleConfig: {name: node, portSelector: {ports: [10250, 50000], protocol: tcp}, ingress: [{subnet: 127.0.0.0/8}]}}`,
+		`{kind: NetworkRuleConfig, networkRuleConfig: {name: flannel, portSelector: {ports: [4789], protocol: udp}, ingress: [{subnet: 127.0.0.0/8}]}}`).
 		Role(bootstrapv1.MachineRoleWorker))
 	c.configured(ContainSubstring("ingress: block"), c.workers...)
 	c.Expect(c.changes()).To(ConsistOf(each(c.workers, "TRY", "NO_REBOOT")))
 }
 
-// The invariant after each step searches all objects, events and logs for the password.
-func TestRegistryPasswordRotation(t *testing.T) {
-	scenario.OnlyLong(t)
+// After each step, the scenario searches all objects, events and logs for the password.
+func TestRotatedRegistryPasswordReachesNodesWithoutLeaking(t *testing.T) {
+	tier.OnlyLong(t)
 	t.Parallel()
 
 	for talos, calls := range map[string][]string{talos113: {"STAGED", "Reboot"}, talos114: {"TRY", "NO_REBOOT"}} {

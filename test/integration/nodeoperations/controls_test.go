@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestWindowsAndGates(t *testing.T) {
+func TestMaintenanceWindowsAndGatesDelayOperations(t *testing.T) {
 	c := parallel(t, shape{workers: 2})
 	c.first("w1")
 

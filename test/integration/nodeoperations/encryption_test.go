@@ -18,8 +18,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// The invariant after each step searches all objects, events and logs for the passphrases.
-func TestDiskKeyRotation(t *testing.T) {
+// After each step, the scenario searches all objects, events and logs for the passphrases.
+func TestDiskKeyIsRotatedOnlyThroughASecondSlot(t *testing.T) {
 	const (
 		oldPassphrase, newPassphrase = "old-Wm4kT8sQ2zX6vB0n", "new-Pd7gJ3cL9rY5hF1e"
 

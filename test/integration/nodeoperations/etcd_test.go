@@ -17,10 +17,11 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-func TestSnapshots(t *testing.T) {
+func TestEtcdSnapshotsAreUploadedAndFailuresReported(t *testing.T) {
 	c := parallel(t, shape{})
 	directory := t.TempDir()
 	stored := func() ([]string, error) {
@@ -59,8 +60,8 @@ func TestSnapshots(t *testing.T) {
 	c.Expect(c.ControlPlane().Status.EtcdSnapshot.Failure).To(BeEmpty())
 }
 
-func TestRestoreAfterLosingAllNodes(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestEtcdIsRestoredAfterLosingAllNodes(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{controlPlanes: 3, talos: talos114, full: true})
 	file := filepath.Join(t.TempDir(), "snapshot")
@@ -80,4 +81,21 @@ func TestRestoreAfterLosingAllNodes(t *testing.T) {
 	read := &corev1.ConfigMap{}
 	c.Eventually(func() error { return c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(written), read) }).Should(Succeed())
 	c.Expect(read).To(Equal(written))
+}
+
+func TestRestoreReadsReplicasFromTheSnapshot(t *testing.T) {
+	tier.OnlyLong(t)
+
+	c := newCluster(t, shape{controlPlanes: 1, workers: 1, talos: talos114, full: true})
+	file, sim := filepath.Join(t.TempDir(), "snapshot"), c.installLonghorn()
+
+	c.addVolume(sim, "on-control-plane", "w1", c.controlPlanes[0])
+	c.addVolume(sim, "on-worker", "w1", "w1")
+	c.Expect(c.run("etcd", "snapshot", file)).To(HavePrefix("Saved"))
+	c.addVolume(sim, "later", "w1", "w1")
+	c.Expect(c.run("etcd", "restore", file)).To(ContainSubstring("still on a worker: later, on-control-plane;"))
+
+	c.Power(c.controlPlanes[0], infrav1.PowerOff)
+	c.Expect(c.run("etcd", "restore", file)).To(ContainSubstring("still on a worker: on-control-plane;"))
+	c.Expect(c.run("etcd", "restore", file, "--accept-volume-loss")).To(ContainSubstring("--confirm="))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -58,9 +59,9 @@ func TestFailuresStopTheRollout(t *testing.T) {
 	})
 }
 
-// The MachineHealthCheck would remediate the node after one second.
-func TestNodeNeverReturns(t *testing.T) {
-	scenario.OnlyLong(t)
+// The MachineHealthCheck would remediate the node after one second if the upgrade did not suspend remediation.
+func TestNodeNeverReturnsFromRebootAndBlocksTheUpgradeUntilDeleted(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 2})
 	c.first("w1")
@@ -84,7 +85,7 @@ func TestNodeNeverReturns(t *testing.T) {
 	c.upgraded(talos114, "w2")
 }
 
-func TestMachineDeletedMidway(t *testing.T) {
+func TestMachineDeletedMidwayDoesNotBlockTheUpgrade(t *testing.T) {
 	c := parallel(t, shape{workers: 2})
 	c.first("w1")
 
@@ -98,7 +99,7 @@ func TestMachineDeletedMidway(t *testing.T) {
 }
 
 func TestAbortEndsARunningInstall(t *testing.T) {
-	scenario.OnlyLong(t)
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 2})
 	c.first("w1")
@@ -120,7 +121,7 @@ func TestAbortEndsARunningInstall(t *testing.T) {
 }
 
 func TestUnreadableMachineDoesNotFreezeThePlan(t *testing.T) {
-	scenario.OnlyLong(t)
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 2})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.MaxUnavailableWorkers = new(intstr.FromInt32(2)) })
@@ -134,8 +135,8 @@ func TestUnreadableMachineDoesNotFreezeThePlan(t *testing.T) {
 	c.Expect(c.installs("w1")).To(BeZero())
 }
 
-func TestRebootHangs(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestRebootHangsAreReportedAndTheUpgradeResumes(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 2})
 	c.first("w1")
@@ -150,8 +151,8 @@ func TestRebootHangs(t *testing.T) {
 	c.Expect(c.installs("w1")).To(Equal(1))
 }
 
-func TestCanaryNeverBecomesReady(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestCanaryNeverBecomingReadyStopsTheRollout(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 3})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) {
@@ -172,7 +173,7 @@ func TestCanaryNeverBecomesReady(t *testing.T) {
 }
 
 func TestRevertedSchematicRepairsTheNode(t *testing.T) {
-	scenario.OnlyLong(t)
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 1})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ReadyTimeoutSeconds = 3600 })
@@ -186,8 +187,8 @@ func TestRevertedSchematicRepairsTheNode(t *testing.T) {
 	c.Expect(c.changes()).To(Equal([]string{"w1 Reboot", "w1 Rollback"}))
 }
 
-func TestNoRollbackAfterEtcdStorageRose(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestNoRollbackAfterEtcdUpgradedItsStorageVersion(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })

@@ -23,9 +23,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -35,7 +36,7 @@ func manifests(g Gomega, path string) []*unstructured.Unstructured {
 	content, err := os.ReadFile("../../../" + path)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	objects, err := harness.DecodeYAML(content)
+	objects, err := management.DecodeYAML(content)
 	g.Expect(err).NotTo(HaveOccurred())
 
 	return objects
@@ -72,8 +73,8 @@ func (c *cluster) runKubernetes(version string, names ...string) bool {
 	})
 }
 
-func TestKubernetesUpgrade(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{full: true})
 	node, tcp := c.Node(c.controlPlanes[0]), &controlplanev1.TalosControlPlane{}
@@ -95,8 +96,8 @@ func TestKubernetesUpgrade(t *testing.T) {
 	c.Expect(proxy.Spec.Template.Spec.Containers[0].Image).To(HaveSuffix(nextKubernetes))
 }
 
-func TestKubernetesUpgradeThroughClusterClass(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
+	tier.OnlyLong(t)
 
 	created := suite.New(t)
 

@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -30,7 +31,7 @@ defaults: {enforce: strict}}`
 	auditNothing = `{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None, verbs: [watch]}, {level: Metadata}]}`
 )
 
-// apiServerPatches are the same changes for one config contract.
+// apiServerPatches are the test's API server changes, in the format of one Talos config contract.
 type apiServerPatches struct{ missingFile, badAdmission, lateCrash, auditPolicy, certSANs string }
 
 func legacyAPIServer(fields string) string {
@@ -72,7 +73,7 @@ func (c *cluster) useRealDelays() {
 	}
 }
 
-// availability samples the API servers during a change.
+// availability samples which API servers are serving during a config change.
 type availability struct {
 	// fewestServing is the smallest number of API servers that served at once, and stopped the number that stopped at all.
 	fewestServing, stopped int
@@ -139,7 +140,7 @@ func (c *cluster) availabilityDuring(change func()) availability {
 func (c *cluster) undone(patch, quoted string) {
 	c.t.Helper()
 	c.reports(controlplanev1.OperationFailedReason, "undid the change", quoted, "The rollout is stopped")
-	c.Says(&bootstrapv1.TalosConfigPatch{}, patch, bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionFalse, quoted)
+	c.AwaitCondition(&bootstrapv1.TalosConfigPatch{}, patch, bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionFalse, quoted)
 	c.applied(patch, 0)
 
 	for _, name := range c.controlPlanes {
@@ -148,14 +149,14 @@ func (c *cluster) undone(patch, quoted string) {
 }
 
 func TestLiveChangesKeepTheAPIAvailable(t *testing.T) {
-	scenario.OnlyLong(t)
+	tier.OnlyLong(t)
 	t.Parallel()
 
 	for talos, patches := range patchesByTalos {
 		t.Run(talos, func(t *testing.T) {
 			c := parallel(t, shape{controlPlanes: 3, talos: talos})
 
-			// The in-memory Kubernetes API cannot take kube-proxy's manifest, so its stage has to be skipped.
+			// The in-memory Kubernetes API cannot accept kube-proxy's manifest, so skip that stage of the upgrade.
 			c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Network.KubeProxy = bootstrapv1.Disabled })
 			c.patchControlPlane("vip", `{kind: Layer2VIPConfig, layer2VIPConfig: {name: 192.0.2.100, link: eth0}}`)
 			c.applied("vip", 3)
@@ -209,9 +210,9 @@ func (c *cluster) upgradeKubernetes() {
 	c.reports(controlplanev1.PlanOperationRunningReason, "upgrade kubelet", "step SyncManifests")
 }
 
-// The only API server is down with the change, so the undo cannot depend on the workload cluster.
+// The change takes down the only API server, so the undo cannot depend on the workload cluster.
 func TestLiveChangeIsUndoneAfterAManagerRestart(t *testing.T) {
-	scenario.OnlyLong(t)
+	tier.OnlyLong(t)
 
 	c := newCluster(t, shape{})
 	name := c.controlPlanes[0]
@@ -232,7 +233,7 @@ func TestLiveChangeIsUndoneAfterAManagerRestart(t *testing.T) {
 }
 
 func TestLiveChangeRepairsANodeThatNeverJoined(t *testing.T) {
-	scenario.OnlyLong(t)
+	tier.OnlyLong(t)
 	t.Parallel()
 
 	const quoted = `service kubelet is failing: failed to run Kubelet: unknown policy: "fastest"`
@@ -264,7 +265,7 @@ func TestLiveChangeRepairsANodeThatNeverJoined(t *testing.T) {
 				g.Expect(c.plan().Nodes).To(ContainElement(HaveField("Message", ContainSubstring(quoted))))
 			})
 			correct("workers")
-			c.Says(&clusterv1.Machine{}, "w1", clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue)
+			c.AwaitCondition(&clusterv1.Machine{}, "w1", clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue)
 
 			await(t, c.Scenario, s).Expect(c.Node("w1").Boots()).To(Equal(1))
 		})
@@ -272,7 +273,7 @@ func TestLiveChangeRepairsANodeThatNeverJoined(t *testing.T) {
 }
 
 func TestLiveChangeThatBreaksAKubeletIsUndone(t *testing.T) {
-	scenario.OnlyLong(t)
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 2, talos: talos114})
 	c.first("w1")
@@ -284,6 +285,6 @@ func TestLiveChangeThatBreaksAKubeletIsUndone(t *testing.T) {
 
 	c.patchRole(bootstrapv1.MachineRoleWorker, "kubelet", "{kind: KubeletConfig, kubeletConfig: {config: {cpuManagerPolicy: fastest}}}")
 	c.undone("kubelet", `unknown policy: "fastest"`)
-	c.Says(&bootstrapv1.TalosConfigPatch{}, "sysctl", bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionTrue)
+	c.AwaitCondition(&bootstrapv1.TalosConfigPatch{}, "sysctl", bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionTrue)
 	c.Expect(c.changes()).To(Equal([]string{"w1 TRY", "w1 NO_REBOOT"}))
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 	"github.com/maesh-dev/ichor/test/tools"
 )
@@ -48,7 +49,7 @@ var (
 	componentPattern = regexp.MustCompile(`\\"component\\":\\"([\w-]+)`)
 )
 
-// transition names the step that a request records: "cp Drain", "worker kubelet Apply", "worker end" or "lease".
+// transition names the operation step that an API request records: "cp Drain", "worker kubelet Apply", "worker end" or "lease".
 func transition(request *http.Request, body []byte) string {
 	name := "worker "
 	if strings.Contains(request.URL.Path, "/machines/cp-") {
@@ -160,8 +161,8 @@ func (c *cluster) upgradedOnce(names ...string) {
 	}
 }
 
-func TestManagerKilledAtEachStep(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestManagerKilledAtEachStepUpgradesEachNodeOnce(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := newCluster(t, shape{controlPlanes: 3, workers: 1})
 	c.Step("upgrade", func() {
@@ -178,8 +179,8 @@ func TestManagerKilledAtEachStep(t *testing.T) {
 	})
 }
 
-func TestTwoManagers(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestTwoManagersUpgradeEachNodeOnce(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := newCluster(t, shape{controlPlanes: 3, workers: 2})
 
@@ -200,8 +201,8 @@ func TestTwoManagers(t *testing.T) {
 	})
 }
 
-func TestMoveDuringInstall(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestMoveDuringAnInstallDoesNotRepeatTheUpgrade(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := newCluster(t, shape{workers: 2})
 	c.first("w1")
@@ -211,9 +212,15 @@ func TestMoveDuringInstall(t *testing.T) {
 
 	defer func() { c.Expect(target.Stop()).To(Succeed()) }()
 
+	c.Create(c.patch("sysctl", `{kind: Config, config: {machine: {sysctls: {vm.max_map_count: "262145"}}}}`))
+	c.configured(ContainSubstring("262145"), c.all()...)
+	c.changes()
+
 	c.Node("w1").SetFaults(talossim.Faults{InstallHeld: true})
 	c.upgradeWorkers()
 	c.atStep("w1", nodeops.StepInstall)
+
+	lastGood := c.lastGoodConfig("w1")
 
 	c.Expect(installation.LabelCRDs(c.Ctx, suite.ManagementCluster.Client())).To(Succeed())
 	c.Expect(installation.LabelCRDs(c.Ctx, target.ManagementCluster.Client())).To(Succeed())
@@ -226,6 +233,7 @@ func TestMoveDuringInstall(t *testing.T) {
 
 	moved := *c
 	moved.Scenario = c.At(target)
+	moved.Expect(lastGood != "" && moved.lastGoodConfig("w1") == lastGood).To(BeTrue(), "the last good config has moved")
 	moved.Node("w1").SetFaults(talossim.Faults{})
 	moved.upgradedOnce(c.workers...)
 }
@@ -244,8 +252,8 @@ func (c *cluster) provideInClusterConfig() {
 	c.t.Setenv("KUBECONFIG", dir+"/kubeconfig")
 }
 
-func TestManagerEvictedByItsOwnDrain(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestManagerEvictedByItsOwnDrainResumesTheUpgrade(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := newCluster(t, shape{workers: 2, full: true})
 	c.provideInClusterConfig()

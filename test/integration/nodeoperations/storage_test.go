@@ -26,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -69,7 +70,7 @@ func (c *cluster) addVolume(sim *longhornsim.Sim, name, user string, replicas ..
 	}).Should(Succeed())
 }
 
-// intact checks that no volume was ever without a usable replica, and that each has all of them.
+// intact checks that no Longhorn volume was ever without a usable replica, and that each now has all its replicas.
 func (c *cluster) intact(sim *longhornsim.Sim) {
 	c.Expect(sim.Violations()).To(BeEmpty())
 
@@ -95,9 +96,9 @@ func (c *cluster) addPod(name, node string) *corev1.Pod {
 	return pod
 }
 
-// Real etcd members and API servers. The scenario checks quorum ten times a second.
-func TestUpgradeWithVolumes(t *testing.T) {
-	scenario.OnlyLong(t)
+// The cluster has real etcd members and API servers. The scenario checks quorum ten times a second.
+func TestTalosUpgradeKeepsLonghornVolumesReadable(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := newCluster(t, shape{controlPlanes: 3, workers: 5, talos: talos112, full: true})
 	sim := c.installLonghorn()
@@ -123,8 +124,8 @@ func TestUpgradeWithVolumes(t *testing.T) {
 	})
 }
 
-func TestDrainAndStorageObstacles(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestDrainAndStorageObstaclesDelayAnUpgrade(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 2, full: true})
 	sim := c.installLonghorn()
@@ -209,8 +210,8 @@ webhooks:
 	return webhook
 }
 
-func TestSingleReplicaStrategies(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 1, full: true})
 	sim := c.installLonghorn()
@@ -227,7 +228,7 @@ func TestSingleReplicaStrategies(t *testing.T) {
 	c.upgraded(talos114, "w1")
 	c.intact(sim)
 	c.Expect(c.longhornNode(sim, "w1")).To(And(HaveField("Spec.AllowScheduling", true), HaveField("Spec.EvictionRequested", false)))
-	c.Says(storage, "longhorn", "Ready", metav1.ConditionTrue)
+	c.AwaitCondition(storage, "longhorn", "Ready", metav1.ConditionTrue)
 
 	c.addVolume(sim, "stopped", "", "w1")
 	c.Patch(storage, "longhorn", func() {
@@ -238,9 +239,9 @@ func TestSingleReplicaStrategies(t *testing.T) {
 	c.upgraded("v1.14.2", "w1")
 }
 
-// Longhorn keeps the PodDisruptionBudget of the instance manager in both cases, so evicting it would never succeed.
-func TestInstanceManagerThatLonghornKeeps(t *testing.T) {
-	scenario.OnlyLong(t)
+// Longhorn never removes the instance manager's PodDisruptionBudget in these cases, so evicting the pod would never succeed.
+func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 2, full: true})
 	sim, controlPlane := c.installLonghorn(), c.controlPlanes[0]
@@ -276,8 +277,8 @@ func TestInstanceManagerThatLonghornKeeps(t *testing.T) {
 	})
 }
 
-func TestDrainRules(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestUpgradeRespectsMachineDrainRulesAndPodLabels(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 1, full: true})
 	sim := c.installLonghorn()
@@ -309,8 +310,8 @@ func TestDrainRules(t *testing.T) {
 }
 
 // longhorn-manager exits at startup if the new image lacks iscsi-tools.
-func TestStorageNeverRecovers(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestStorageNeverRecoversAfterARebootAndStopsTheRollout(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 2, full: true})
 	sim := c.installLonghorn()
@@ -333,7 +334,7 @@ func TestStorageNeverRecovers(t *testing.T) {
 			g.Expect(conditions.IsFalse(c.machine("w1"), clusterv1.MachineOwnerRemediatedCondition)).To(BeTrue())
 		})
 
-		// The Machine has no MachineSet, which would delete it now.
+		// Delete the Machine as its MachineSet would during remediation.
 		c.Delete(&clusterv1.Machine{}, "w1")
 		c.workers = []string{"w2"}
 		c.upToDate()
@@ -341,8 +342,8 @@ func TestStorageNeverRecovers(t *testing.T) {
 	})
 }
 
-func TestEvictionWithoutProgress(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestEvictionWithoutProgressIsReported(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 1, full: true})
 	sim := c.installLonghorn()
@@ -352,7 +353,7 @@ func TestEvictionWithoutProgress(t *testing.T) {
 	storage.Spec.ClusterName, storage.Spec.Preset = scenario.Cluster, bootstrapv1.StoragePresetLonghornV1
 	storage.Spec.Volume.Type, storage.Spec.Reboot.Strategy = bootstrapv1.StorageVolumeDirectory, bootstrapv1.StorageStrategyEvict
 	c.Create(builder.These{storage})
-	c.Says(storage, "longhorn", "Ready", metav1.ConditionTrue)
+	c.AwaitCondition(storage, "longhorn", "Ready", metav1.ConditionTrue)
 
 	c.Expect(sim.SetFaults(c.Ctx, func(f *model.Faults) { f.RebuildStalls["*"] = true })).To(Succeed())
 	c.upgradeWorkers()
@@ -365,8 +366,8 @@ func TestEvictionWithoutProgress(t *testing.T) {
 	c.intact(sim)
 }
 
-func TestSingleNode(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestSingleNodeUpgradeRequiresAllowDowntime(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{full: true})
 	node, sim := c.controlPlanes[0], c.installLonghorn()

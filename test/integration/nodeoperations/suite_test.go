@@ -42,7 +42,7 @@ import (
 const (
 	talos112, talos113, talos114 = "v1.12.11", "v1.13.9", "v1.14.1"
 
-	// kubernetesVersion is supported by all three.
+	// kubernetesVersion is supported by all three Talos versions in these tests.
 	kubernetesVersion = "v1.35.4"
 )
 
@@ -78,7 +78,7 @@ type cluster struct {
 	calls *[]string
 }
 
-// parallel creates a cluster for a test that runs beside others.
+// parallel creates a cluster and marks the test as parallel.
 func parallel(t *testing.T, s shape) *cluster {
 	t.Helper()
 	t.Parallel()
@@ -94,7 +94,7 @@ func newCluster(t *testing.T, s shape) *cluster {
 	return await(t, created, create(created, s))
 }
 
-// create creates the objects of a cluster, and returns its shape with the defaults.
+// create creates the objects of a cluster, and returns its description with the defaults filled in.
 func create(created *scenario.Scenario, s shape) shape {
 	s.controlPlanes, s.talos = max(s.controlPlanes, 1), cmp.Or(s.talos, talos113)
 	sim := builder.Sim{Fidelity: infrav1.FidelityInMemory, MachineSpec: infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + s.talos}}
@@ -282,7 +282,7 @@ func (c *cluster) setVersion(version string) {
 	c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Talos.Version, spec.Talos.Pools = version, nil })
 }
 
-// setTarget gives some workers their own version or schematic.
+// setTarget pins some workers to their own Talos version or schematic.
 func (c *cluster) setTarget(target nodeops.System, workers ...string) {
 	c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) {
 		spec.Talos.Pools = []bootstrapv1.TalosPool{{Name: "pool", MachineSelector: named(workers...), Version: target.Version, SchematicID: target.Schematic}}
@@ -302,7 +302,7 @@ func (c *cluster) configure(change func(*controlplanev1.NodeOperationsSpec)) {
 	c.eventually(func(g Gomega) { g.Expect(c.ControlPlane().Status.ObservedGeneration).To(Equal(tcp.Generation)) })
 }
 
-// first makes one worker go before the others.
+// first makes the given worker the first to be upgraded.
 func (c *cluster) first(worker string) {
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) {
 		spec.Pools, spec.Order.Pools = []controlplanev1.NodeOperationsPool{{Name: "first", MachineSelector: named(worker)}}, []string{"first"}
@@ -319,12 +319,14 @@ func (c *cluster) retry(machine string, faults talossim.Faults) {
 	c.edit(machine, func(meta *metav1.ObjectMeta) { delete(meta.Annotations, controlplanev1.OperationFailedAnnotation) })
 }
 
-func (c *cluster) patch(name, document string) *builder.PatchBuilder {
-	var parsed machineconfigv1alpha1.Document
+func (c *cluster) patch(name string, documents ...string) *builder.PatchBuilder {
+	parsed := make([]machineconfigv1alpha1.Document, len(documents))
 
-	c.Expect(yaml.UnmarshalStrict([]byte(document), &parsed)).To(Succeed())
+	for i, document := range documents {
+		c.Expect(yaml.UnmarshalStrict([]byte(document), &parsed[i])).To(Succeed())
+	}
 
-	return builder.Patch(scenario.Cluster, name, parsed)
+	return builder.Patch(scenario.Cluster, name, parsed...)
 }
 
 // run runs the CLI against the management cluster and returns its output.
@@ -337,7 +339,7 @@ func (c *cluster) run(args ...string) string {
 	return out.String()
 }
 
-// each returns "MACHINE CALL" for each Machine and call.
+// each returns the expected calls, as "MACHINE CALL" for each Machine and call.
 func each(names []string, calls ...string) []string {
 	var all []string
 

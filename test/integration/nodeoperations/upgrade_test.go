@@ -15,11 +15,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestUpgrade(t *testing.T) {
+func TestTalosIsUpgradedAndDowngradedInPlace(t *testing.T) {
 	c := parallel(t, shape{controlPlanes: 3, workers: 2, talos: talos112})
 
 	c.Step("skip a minor version", func() {
@@ -53,7 +54,7 @@ func TestUpgrade(t *testing.T) {
 }
 
 // A cluster from a release without node operations has neither the activation annotation nor a record of its running configs.
-func TestActivation(t *testing.T) {
+func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c := parallel(t, shape{workers: 1})
 	tcp := &controlplanev1.TalosControlPlane{}
 
@@ -85,7 +86,7 @@ func TestActivation(t *testing.T) {
 	c.upgraded(talos114, "w1")
 }
 
-func TestPauseAndChangedTarget(t *testing.T) {
+func TestUpgradeRespectsAPauseAndAChangedTargetVersion(t *testing.T) {
 	c := parallel(t, shape{workers: 1})
 	object := &clusterv1.Cluster{}
 
@@ -108,8 +109,8 @@ func TestPauseAndChangedTarget(t *testing.T) {
 	c.Expect(c.installs("w1")).To(Equal(2))
 }
 
-func TestBootVersion(t *testing.T) {
-	scenario.OnlyLong(t)
+func TestMachinesAreUpgradedFromTheirBootVersion(t *testing.T) {
+	tier.OnlyLong(t)
 
 	c := parallel(t, shape{})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })

@@ -17,17 +17,17 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
-	"github.com/maesh-dev/ichor/test/framework/rights"
+	"github.com/maesh-dev/ichor/test/framework/permissions"
 )
 
-// createControlPlane creates one that is paused, of which a manager that reconciles it says so.
+// createControlPlane creates a paused control plane. A manager that reconciles it sets the Paused condition.
 func createControlPlane(t *testing.T, namespace string, labels map[string]string) client.Object {
 	t.Helper()
 
 	g := NewWithT(t)
 	g.Expect(client.IgnoreAlreadyExists(admin.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}))).To(Succeed())
 
-	objects := builder.ControlPlane("c", "t", 1).On(builder.Generic{}).With(func(controlPlane *controlplanev1.TalosControlPlane) {
+	objects := builder.ControlPlane("c", "t", 1).With(func(controlPlane *controlplanev1.TalosControlPlane) {
 		controlPlane.Namespace, controlPlane.Name, controlPlane.GenerateName, controlPlane.Labels = namespace, "", "cp-", labels
 		controlPlane.Annotations = map[string]string{clusterv1.PausedAnnotation: ""}
 	}).Objects()
@@ -37,7 +37,7 @@ func createControlPlane(t *testing.T, namespace string, labels map[string]string
 	return made
 }
 
-// isReconciled says whether a manager has said that the control plane is paused.
+// isReconciled reports whether a manager has set the control plane's Paused condition.
 func isReconciled(ctx context.Context, g Gomega, object client.Object) bool {
 	found := &controlplanev1.TalosControlPlane{}
 	g.Expect(admin.Get(ctx, client.ObjectKeyFromObject(object), found)).To(Succeed())
@@ -45,10 +45,10 @@ func isReconciled(ctx context.Context, g Gomega, object client.Object) bool {
 	return len(found.Status.Conditions) > 0
 }
 
-// The control-plane manager as it is installed elects a leader, asks who reads its metrics, and says and does nothing that it may not.
+// The installed manager elects a leader, authenticates metrics requests, leaks no secret and makes no forbidden request.
 //
-// contract: with leader election one manager works and another takes over, and diagnostics are for those who may read them.
-func TestControlPlaneManager(t *testing.T) {
+// contract: with leader election one manager works and another takes over, and diagnostics require authorization.
+func TestControlPlaneManagerRunsAsInstalled(t *testing.T) {
 	g := NewWithT(t)
 	user, namespace := installation.ControlPlane.User(), installation.ControlPlane.Namespace
 	elect := []string{"--leader-elect", "--leader-elect-namespace=" + namespace, "--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms"}
@@ -57,7 +57,7 @@ func TestControlPlaneManager(t *testing.T) {
 	scraper := newScraper(t)
 
 	reconciled := func(object client.Object) {
-		g.Eventually(func(g Gomega) bool { return isReconciled(t.Context(), g, object) }, patience, interval).Should(BeTrue())
+		g.Eventually(func(g Gomega) bool { return isReconciled(t.Context(), g, object) }, waitTimeout, interval).Should(BeTrue())
 	}
 
 	reconciled(createControlPlane(t, "controlplanes", nil))
@@ -65,7 +65,7 @@ func TestControlPlaneManager(t *testing.T) {
 	g.Expect(first.scrape(scraper)).To(ContainSubstring(`controller="taloscontrolplane"`))
 	g.Expect(first.get("https://", "/metrics", nil).Code).To(Or(Equal(http.StatusUnauthorized), Equal(http.StatusForbidden)))
 
-	// A node dies, and another manager takes over.
+	// Simulate a node failure: kill the leader, so that another manager takes over.
 	second := startControlPlane(t, "controlplane-second", user, elect...)
 	g.Expect(first.Kill()).To(Succeed())
 	reconciled(createControlPlane(t, "controlplanes", nil))
@@ -74,12 +74,12 @@ func TestControlPlaneManager(t *testing.T) {
 	requests, err := cluster.Requests(user)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	granted, faults := rights.Granted(controlPlane.Others, installation.ControlPlane.Account)
+	granted, faults := permissions.Granted(controlPlane.Others, installation.ControlPlane.Account)
 	g.Expect(faults).To(BeEmpty(), "no wildcard")
 
 	var lacking, unused []string
 
-	for _, fault := range rights.Compare(granted, requests) {
+	for _, fault := range permissions.Compare(granted, requests) {
 		if strings.HasPrefix(fault, "missing: ") {
 			lacking = append(lacking, fault)
 		} else {
@@ -89,14 +89,14 @@ func TestControlPlaneManager(t *testing.T) {
 
 	g.Expect(lacking).To(BeEmpty())
 
-	// What is there for the process itself is used. What is there for machines is used by the scenarios.
+	// Only the permissions that the process itself needs must be used here. The control-plane scenarios use those for machines.
 	for _, fault := range unused {
 		g.Expect(fault).NotTo(Or(ContainSubstring("authentication.k8s.io"), ContainSubstring("authorization.k8s.io"), ContainSubstring("in namespace "+namespace)))
 	}
 }
 
-// contract: a manager with --namespace reconciles the objects of that namespace alone, and one with --watch-filter those with the label.
-func TestControlPlaneNamespaceAndWatchFilter(t *testing.T) {
+// contract: a manager with --namespace reconciles only that namespace, and one with --watch-filter only labeled objects.
+func TestControlPlaneManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	const account = "namespaced-controlplane-manager"
 
 	g := NewWithT(t)
@@ -105,8 +105,8 @@ func TestControlPlaneNamespaceAndWatchFilter(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(argsOf(g, overlay)).To(ContainElement("--namespace=" + exampleNamespace))
 
-	// The ServiceAccount of the whole installation has more rights, so the overlay's go to another one.
-	bindings := installation.Rights(overlay)
+	// The default ServiceAccount has cluster-wide permissions, so bind the overlay's to a different one.
+	bindings := installation.RBACObjects(overlay)
 	for _, component := range bindings {
 		rename(g, component, account)
 	}
@@ -119,9 +119,9 @@ func TestControlPlaneNamespaceAndWatchFilter(t *testing.T) {
 	user := "system:serviceaccount:" + installation.ControlPlane.Namespace + ":" + account
 	m := startControlPlane(t, "controlplane-namespaced", user, "--namespace="+exampleNamespace, "--watch-filter=mine", "--insecure-diagnostics")
 
-	g.Eventually(func(g Gomega) bool { return isReconciled(t.Context(), g, mine) }, patience, interval).Should(BeTrue())
+	g.Eventually(func(g Gomega) bool { return isReconciled(t.Context(), g, mine) }, waitTimeout, interval).Should(BeTrue())
 	later := createControlPlane(t, exampleNamespace, labelled)
-	g.Eventually(func(g Gomega) bool { return isReconciled(t.Context(), g, later) }, patience, interval).Should(BeTrue())
+	g.Eventually(func(g Gomega) bool { return isReconciled(t.Context(), g, later) }, waitTimeout, interval).Should(BeTrue())
 	g.Expect(isReconciled(t.Context(), g, theirs)).To(BeFalse())
 	g.Expect(isReconciled(t.Context(), g, elsewhere)).To(BeFalse())
 	g.Expect(m.Stop()).To(Succeed())

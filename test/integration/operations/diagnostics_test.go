@@ -16,7 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/internal/management"
 )
 
 // The ServiceAccount whose token Prometheus sends.
@@ -34,7 +34,7 @@ func newScraper(t *testing.T) string {
 	return token(t, prometheus)
 }
 
-// token makes a ServiceAccount and a token for it.
+// token creates a ServiceAccount and returns a token for it.
 func token(t *testing.T, name string) string {
 	t.Helper()
 
@@ -53,7 +53,7 @@ type answer struct {
 	Body string
 }
 
-// get asks the diagnostics endpoint, or puts when there is a body.
+// get sends a GET to the diagnostics endpoint, or a PUT if there is a body.
 func (m *manager) get(scheme, path string, header http.Header, body ...string) answer {
 	m.t.Helper()
 
@@ -69,10 +69,10 @@ func (m *manager) get(scheme, path string, header http.Header, body ...string) a
 
 	request.Header = header
 
-	// The manager makes a certificate of its own when it starts.
+	// The manager generates a self-signed certificate at startup.
 	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}}
 
-	response, err := (&http.Client{Transport: transport, Timeout: patience}).Do(request)
+	response, err := (&http.Client{Transport: transport, Timeout: waitTimeout}).Do(request)
 	g.Expect(err).NotTo(HaveOccurred())
 
 	defer response.Body.Close() //nolint:errcheck // it has been read
@@ -100,7 +100,7 @@ func (m *manager) scrape(token string) string {
 	return got.Body
 }
 
-// valueOf is the value of a series in a scrape, -1 when there is none.
+// valueOf returns the value of a series in a scrape, or -1 if it is missing.
 func valueOf(text, series string) float64 {
 	for line := range strings.Lines(text) {
 		rest, ok := strings.CutPrefix(line, series+" ")
@@ -116,29 +116,29 @@ func valueOf(text, series string) float64 {
 	return -1
 }
 
-// The endpoint knows who asks, and whether they may.
+// checkDiagnostics checks that the endpoint authenticates and authorizes requests.
 func checkDiagnostics(t *testing.T, m *manager, scraper string) {
 	g := NewWithT(t)
-	stranger := token(t, "stranger")
+	unauthorized := token(t, "stranger")
 
 	for _, path := range []string{"/metrics", "/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/heap", "/debug/flags/v"} {
 		g.Expect(m.get("https://", path, nil).Code).To(Equal(http.StatusUnauthorized), path)
-		// controller-runtime does not tell a token that is none from an authentication that does not work.
+		// controller-runtime does not distinguish an invalid token from a failure to authenticate.
 		g.Expect(m.get("https://", path, bearer("nonsense")).Code).To(BeElementOf(http.StatusUnauthorized, http.StatusInternalServerError), path)
-		g.Expect(m.get("https://", path, bearer(stranger)).Code).To(Equal(http.StatusForbidden), path)
+		g.Expect(m.get("https://", path, bearer(unauthorized)).Code).To(Equal(http.StatusForbidden), path)
 	}
 
-	// The documented role is for metrics alone.
+	// The documented role grants only metrics.
 	g.Expect(m.get("https://", "/metrics", bearer(scraper)).Code).To(Equal(http.StatusOK))
 	g.Expect(m.get("https://", "/debug/pprof/", bearer(scraper)).Code).To(Equal(http.StatusForbidden))
 	g.Expect(m.get("https://", "/debug/flags/v", bearer(scraper), "3").Code).To(Equal(http.StatusForbidden))
 
 	admin := token(t, "debugger")
-	roles, err := harness.DecodeYAML([]byte(debuggerYAML))
+	roles, err := management.DecodeYAML([]byte(debuggerYAML))
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(cluster.Apply(t.Context(), roles...)).To(Succeed())
 
-	g.Eventually(func() int { return m.get("https://", "/debug/pprof/", bearer(admin)).Code }, patience, interval).Should(Equal(http.StatusOK))
+	g.Eventually(func() int { return m.get("https://", "/debug/pprof/", bearer(admin)).Code }, waitTimeout, interval).Should(Equal(http.StatusOK))
 	g.Expect(m.get("https://", "/debug/pprof/heap", bearer(admin)).Body).NotTo(BeEmpty())
 	g.Expect(m.get("https://", "/debug/pprof/cmdline", bearer(admin)).Body).To(ContainSubstring("--diagnostics-address"))
 
@@ -161,12 +161,12 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: debugger
 subjects: [{kind: ServiceAccount, name: debugger, namespace: monitoring}]
 `
 
-// Without protection there are metrics for everybody, over HTTP, and nothing else.
-func TestInsecureDiagnostics(t *testing.T) {
+// With insecure diagnostics, metrics are served over HTTP without authentication.
+func TestInsecureDiagnosticsServeOnlyMetrics(t *testing.T) {
 	g := NewWithT(t)
 	m := start(t, "insecure", managerUser, "--insecure-diagnostics", "--concurrency=3")
 
-	g.Eventually(func() answer { return m.get("http://", "/metrics", nil) }, patience, interval).Should(And(
+	g.Eventually(func() answer { return m.get("http://", "/metrics", nil) }, waitTimeout, interval).Should(And(
 		HaveField("Code", http.StatusOK), HaveField("Body", ContainSubstring(`controller_runtime_max_concurrent_reconciles{controller="talosconfig"} 3`))))
 
 	for _, path := range []string{"/debug/pprof/", "/debug/pprof/heap", "/debug/flags/v"} {

@@ -14,9 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// A manager that is killed between a cluster's first Secrets leaves some of them. The next one makes what is missing of the bundle that is
-// there, and every machine gets a config of that.
-func TestKilledBetweenTheFirstSecrets(t *testing.T) {
+// The next manager derives the missing Secrets from the existing secrets bundle, and every machine's config uses that bundle.
+func TestSecretsAreCompletedAfterTheManagerIsKilled(t *testing.T) {
 	tier.OnlyLong(t)
 
 	for _, last := range append([]string{secrets.BundleName("c")}, secrets.AuthorityNames("c")...) {

@@ -11,9 +11,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Of two managers one works, and both serve webhooks. When the leader dies the other takes over, and when a leader is
-// asked to end it gives its lease back first.
-func TestLeaderElection(t *testing.T) {
+// One of two managers reconciles, and both serve webhooks. The other takes over when the leader dies, and a terminated leader releases its
+// lease first.
+func TestStandbyManagerTakesOverFromTheLeader(t *testing.T) {
 	w := newTenant(t, "leaders")
 	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
 
@@ -33,7 +33,7 @@ func TestLeaderElection(t *testing.T) {
 	w.Expect(valueOf(second.metrics(), `controller_runtime_reconcile_total{controller="talosconfig",result="success"}`)).To(BeNumerically("<=", 0))
 	w.Expect(second.metrics()).NotTo(ContainSubstring("ichor_bootstrap_object_conditions"), "the leader alone counts objects")
 
-	// A node dies.
+	// Simulate a node failure by killing the leader.
 	w.Expect(first.Kill()).To(Succeed())
 	w.machine("w-2")
 	w.ready("w-2")
@@ -41,7 +41,7 @@ func TestLeaderElection(t *testing.T) {
 	w.Expect(second.created()).To(BeEquivalentTo(1))
 	w.Expect(w.ready("w-1").ResourceVersion).To(Equal(before.ResourceVersion), "what the first has written stays")
 
-	// A rollout: the lease is free before the leader is gone.
+	// As in a rollout, the lease is released before the leader exits.
 	holder := holderOf(w)
 	w.Expect(holder).NotTo(BeEmpty())
 	w.Expect(second.Stop()).To(Succeed())
@@ -61,14 +61,14 @@ func (m *manager) metrics() string {
 	return m.get("http://", "/metrics", nil).Body
 }
 
-// leads says whether the manager reports that it is the leader.
+// leads reports whether the manager considers itself the leader.
 func (m *manager) leads() bool {
 	m.t.Helper()
 
 	return valueOf(m.metrics(), `leader_election_master_status{name="ichor-bootstrap-manager-leader-election"}`) == 1
 }
 
-// created is how many data Secrets the manager has created.
+// created returns how many data Secrets the manager has created.
 func (m *manager) created() float64 {
 	m.t.Helper()
 

@@ -12,7 +12,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// objectKinds are what each controller's lines name their object by.
+// objectKinds maps each controller to the log key for its object.
 var objectKinds = map[string]string{
 	"clustersecrets":     "Cluster",
 	"talosconfig":        "TalosConfig",
@@ -20,8 +20,8 @@ var objectKinds = map[string]string{
 	"talosconfigpatch":   "TalosConfigPatch",
 }
 
-// checkLog reads the log as a collector does. Lines of our controllers name their objects as Cluster API's do, and say
-// something that begins like a sentence and is none.
+// checkLog parses the log as a collector does. Ichor's controllers must use Cluster API's object keys, and messages that are capitalized
+// without a final period.
 func checkLog(t *testing.T, w *tenant, log string) {
 	g := NewWithT(t)
 
@@ -41,7 +41,7 @@ func checkLog(t *testing.T, w *tenant, log string) {
 		kind := objectKinds[controller]
 		g.Expect(kind).NotTo(BeEmpty(), "a controller that the test does not know: %s", line)
 
-		// The other tests' objects are here, too.
+		// The log also mentions other tests' objects.
 		if object, ok := entry[kind].(map[string]any); ok && object["namespace"] != w.namespace {
 			continue
 		}
@@ -65,6 +65,6 @@ func checkLog(t *testing.T, w *tenant, log string) {
 	}
 
 	g.Expect(rendered).To(BeTrue())
-	g.Expect(slices.Sorted(maps.Keys(ours))).To(Equal(slices.Sorted(maps.Keys(objectKinds))), "every controller says something: %v", ours)
+	g.Expect(slices.Sorted(maps.Keys(ours))).To(Equal(slices.Sorted(maps.Keys(objectKinds))), "every controller logs something: %v", ours)
 	g.Expect(ours["talosconfig"]).To(BeNumerically(">", 5))
 }

@@ -18,20 +18,20 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/metrics"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
-	"github.com/maesh-dev/ichor/test/framework/rights"
+	"github.com/maesh-dev/ichor/test/framework/permissions"
 )
 
-// maxEvents bounds what is told of everything that work does. What it waits for comes one by one, so that each thing that is missing may be
-// told, and a fault that cannot be written into the status is told again and again, more slowly each time.
+// maxEvents bounds the number of events in the test. Each missing input may get its own event, and an error that cannot be written to the
+// status is repeated with backoff.
 const maxEvents = 50
 
-// The manager as it is installed goes through all of its work. It has every right that it needs and no other; what it says
-// in metrics, logs and events is right, complete and free of secrets; and it says nothing twice.
-func TestManager(t *testing.T) {
+// The installed manager exercises all its features. It has exactly the RBAC permissions that it needs, and its metrics, logs and events are
+// correct, complete, free of secrets and not repeated.
+func TestBootstrapManagerRunsAsInstalled(t *testing.T) {
 	g := NewWithT(t)
 	m := start(t, "whole", managerUser, "--leader-elect", "--leader-elect-namespace="+systemNamespace, "--v=5")
 	w := newTenant(t, "whole")
@@ -54,9 +54,9 @@ func TestManager(t *testing.T) {
 		g.Expect(events).To(HaveKeyWithValue("TalosConfig w-2: Warning DataSecretRecreated", BeEquivalentTo(1)))
 		g.Expect(events).To(HaveKeyWithValue("Cluster c: Normal SecretsBundleCreated", BeEquivalentTo(1)))
 		g.Expect(events).To(HaveKeyWithValue("TalosConfig pool: Normal DataSecretUpdated", BeNumerically(">=", 1)))
-		g.Expect(events).To(HaveKeyWithValue("TalosConfig w-1: Warning InvalidReference", BeNumerically(">=", 3)), "each change of what is wrong is told")
+		g.Expect(events).To(HaveKeyWithValue("TalosConfig w-1: Warning InvalidReference", BeNumerically(">=", 3)), "each change of the error is reported")
 
-		// Each is one of the things that work has done, or has waited for; a storm would have hundreds.
+		// Each event corresponds to an action or a wait in this test. An event storm would have hundreds.
 		total := int32(0)
 		for _, count := range events {
 			total += count
@@ -72,21 +72,21 @@ func TestManager(t *testing.T) {
 
 	g.Expect(m.Stop()).To(Succeed())
 
-	t.Run("a manager that finds everything done says and does nothing", func(t *testing.T) { checkSteady(t, w, events) })
+	t.Run("a manager that finds everything done writes nothing", func(t *testing.T) { checkSteady(t, w, events) })
 
 	requests, err := cluster.Requests(managerUser)
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(len(requests)).To(BeNumerically(">", 100))
 
-	granted, faults := rights.Granted(components.Others, installation.Bootstrap.Account)
+	granted, faults := permissions.Granted(components.Others, installation.Bootstrap.Account)
 	g.Expect(faults).To(BeEmpty())
 	g.Expect(len(granted)).To(BeNumerically(">", 20))
-	g.Expect(rights.Compare(granted, requests)).To(BeEmpty(), "the rights in config/bootstrap/rbac are those that the manager needs")
+	g.Expect(permissions.Compare(granted, requests)).To(BeEmpty(), "config/bootstrap/rbac grants exactly the permissions that the manager needs")
 }
 
-// work has the manager do everything that it can.
+// work exercises every feature of the bootstrap manager.
 func work(w *tenant) {
-	// A machine that waits for its inputs: one is missing, wrong, wrong in another way, wrong in the first way again.
+	// A machine waits for an input that is missing, then invalid, invalid in another way, and invalid in the first way again.
 	w.machine("w-1")
 	w.faulty("w-1", "InvalidReference", `"registry"`)
 
@@ -107,13 +107,13 @@ func work(w *tenant) {
 	w.secret(builder.WireguardSecret, map[string]string{builder.WireguardKey: "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="})
 	w.ready("w-1")
 
-	// A pool, whose config follows its inputs.
+	// Create a MachinePool, whose config is updated when its inputs change.
 	w.pool("pool")
 	w.ready("pool")
 	w.secret("registry", map[string]string{"password": "hunter3-hunter3"})
 	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).Should(ContainSubstring("hunter3-hunter3"))
 
-	// Bootstrap data that is deleted before the machine has joined.
+	// Delete bootstrap data before the machine has joined.
 	w.machine("w-2")
 	first := w.ready("w-2")
 	w.Expect(admin.Delete(w.t.Context(), first)).To(Succeed())
@@ -123,7 +123,7 @@ func work(w *tenant) {
 		g.Expect(again.UID).NotTo(Equal(first.UID))
 	}).Should(Succeed())
 
-	// A data Secret that has lost its label, and a cluster's Secret that a restore has stripped of it.
+	// A data Secret and a cluster-wide Secret lose their labels, as in a restore.
 	data := w.ready("w-2")
 	w.Expect(admin.Patch(w.t.Context(), data, client.RawPatch("application/merge-patch+json",
 		[]byte(`{"metadata":{"labels":{"cluster.x-k8s.io/cluster-name":"x"}}}`)))).To(Succeed())
@@ -134,7 +134,7 @@ func work(w *tenant) {
 
 	repeatEvent(w)
 
-	// The API server's events come after the objects.
+	// Events are recorded after the objects change.
 	w.Eventually(func() map[string]int32 { return eventsOf(w) }).Should(And(
 		HaveKey("TalosConfig w-2: Warning DataSecretRecreated"), HaveKey("TalosConfig pool: Normal DataSecretUpdated")))
 	w.Eventually(func() map[string]int32 { return eventsOf(w) }).Should(HaveKeyWithValue("TalosConfig w-1: Warning InvalidReference", BeNumerically(">=", 3)))
@@ -160,14 +160,13 @@ metadata: {name: frozen}
 spec: {policyName: frozen, validationActions: [Deny]}
 `
 
-// repeatEvent has the manager tell the same thing of the same version of an object twice, which makes a series of one event:
-// the status cannot be written, so the fault is found again.
+// repeatEvent blocks status writes, so that the manager reports the same error twice for one object version, which creates an event series.
 func repeatEvent(w *tenant) {
-	policy, err := harness.DecodeYAML([]byte(frozenYAML))
+	policy, err := management.DecodeYAML([]byte(frozenYAML))
 	w.Expect(err).NotTo(HaveOccurred())
 	w.Expect(cluster.Apply(w.t.Context(), policy...)).To(Succeed())
 
-	// The API server heeds a policy some time after it has taken it.
+	// The policy takes a moment to become effective.
 	w.Eventually(func() error {
 		config := &bootstrapv1.TalosConfig{}
 		w.get(config, "w-1")
@@ -207,7 +206,7 @@ func eventsOf(w *tenant) map[string]int32 {
 	return counts
 }
 
-// kinds are those that each controller reconciles.
+// kinds maps each controller to the kind that it reconciles.
 var kinds = map[string]client.ObjectList{
 	"clustersecrets":     &clusterv1.ClusterList{},
 	"talosconfig":        &bootstrapv1.TalosConfigList{},
@@ -215,10 +214,10 @@ var kinds = map[string]client.ObjectList{
 	"talosconfigpatch":   &bootstrapv1.TalosConfigPatchList{},
 }
 
-// enough is how often each object is reconciled while nothing changes.
+// enough is the number of reconciles that each object must get while nothing changes.
 const enough = 3
 
-// checkSteady starts a second manager after the first and waits until each of its controllers has looked at everything.
+// checkSteady starts a second manager after the first, and waits until each controller has reconciled everything.
 func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 	g := NewWithT(t)
 
@@ -233,13 +232,13 @@ func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 		want[controller] = BeNumerically(">=", enough*meta.LenList(list))
 	}
 
-	// Its client lists before it watches, as it does with an API server that has no streaming lists.
+	// This manager's client lists before it watches, as with an API server without streaming lists.
 	m := startWith(t, []string{"KUBE_FEATURE_WatchListClient=false"}, "again", managerUser,
 		"--feature-gates=ReconcilerRateLimiting=false", "--insecure-diagnostics", "--sync-period=2s")
-	g.Eventually(m.reconciles, patience, interval).Should(HaveLen(len(kinds)), "a controller that the test does not know")
+	g.Eventually(m.reconciles, waitTimeout, interval).Should(HaveLen(len(kinds)), "a controller that the test does not know")
 
 	for controller := range kinds {
-		g.Eventually(m.reconciles, patience, interval).Should(HaveKeyWithValue(controller, want[controller]))
+		g.Eventually(m.reconciles, waitTimeout, interval).Should(HaveKeyWithValue(controller, want[controller]))
 	}
 
 	g.Expect(m.metrics()).NotTo(MatchRegexp(`(?m)^controller_runtime_reconcile_errors_total{controller="\w+"} [1-9]`))
@@ -253,7 +252,7 @@ func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 	reads := map[string]int{}
 
 	for _, request := range requests[len(before):] {
-		// What fills the caches is not counted.
+		// Requests that fill the caches do not count.
 		if request.Namespace != w.namespace || request.Verb == "watch" || request.Verb == "list" && !request.Live() {
 			continue
 		}
@@ -263,14 +262,14 @@ func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 		reads[request.URI]++
 	}
 
-	// Nothing remembers for a new manager what the MachinePool's config was rendered from, and what was reported on: each of those who
-	// render reads once, which is the pool's TalosConfig, the TalosClusterConfig and two TalosConfigPatches.
+	// A new manager has no memoized renders, so each renderer reads once: the pool's TalosConfig, the TalosClusterConfig and two
+	// TalosConfigPatches.
 	for uri, count := range reads {
 		g.Expect(count).To(BeNumerically("<=", 4), "nothing is read live again: %s", uri)
 	}
 }
 
-// reconciles is how many each controller has ended.
+// reconciles returns the number of completed reconciles per controller.
 func (m *manager) reconciles() map[string]int {
 	m.t.Helper()
 
@@ -294,7 +293,7 @@ func (m *manager) reconciles() map[string]int {
 	return found
 }
 
-// waitForReports waits until what is said of TalosConfigPatches stays the same for longer than changes are gathered.
+// waitForReports waits until the TalosConfigPatches' status is stable for longer than the batching delay.
 func waitForReports(t *testing.T, w *tenant) {
 	versions := func(g Gomega) map[string]string {
 		list := &bootstrapv1.TalosConfigPatchList{}
@@ -310,10 +309,10 @@ func waitForReports(t *testing.T, w *tenant) {
 
 	NewWithT(t).Eventually(func(g Gomega) {
 		g.Consistently(versions, "7s", interval).Should(Equal(versions(g)))
-	}, patience, interval).Should(Succeed())
+	}, waitTimeout, interval).Should(Succeed())
 }
 
-// checkMetrics wants every metric of the table, with its type and labels, and no other of ours.
+// checkMetrics checks that the manager exports exactly the documented Ichor metrics, with their types and labels.
 func checkMetrics(t *testing.T, text string) {
 	g := NewWithT(t)
 	known := map[string]bool{}
@@ -358,7 +357,7 @@ func expirySeries(certificate string) string {
 	return fmt.Sprintf(`ichor_bootstrap_certificate_expiry_timestamp_seconds{certificate=%q,cluster="c",namespace="whole"}`, certificate)
 }
 
-// clientset is for what controller-runtime's client has no method for.
+// clientset is for calls that controller-runtime's client does not support.
 func clientset(t *testing.T) kubernetes.Interface {
 	t.Helper()
 

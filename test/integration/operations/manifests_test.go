@@ -16,16 +16,16 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/cluster-api/util"
 
-	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 )
 
-// shipped returns the objects of a file in config.
+// shipped returns the objects of a manifest below config/.
 func shipped(g Gomega, name string) []*unstructured.Unstructured {
 	content, err := os.ReadFile(filepath.Join(root, "config", name))
 	g.Expect(err).NotTo(HaveOccurred())
 
-	objects, err := harness.DecodeYAML(content)
+	objects, err := management.DecodeYAML(content)
 	g.Expect(err).NotTo(HaveOccurred())
 
 	return objects
@@ -67,7 +67,7 @@ func TestPodMonitorFindsTheManagers(t *testing.T) {
 					ResourceAttributes: &authorizationv1.ResourceAttributes{Namespace: deployment.Namespace, Verb: "watch", Resource: "pods"},
 				},
 			}, metav1.CreateOptions{})
-		}, patience, interval).Should(HaveField("Status.Allowed", BeTrue()))
+		}, waitTimeout, interval).Should(HaveField("Status.Allowed", BeTrue()))
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 )
 
-// tenant is a namespace with the Cluster "c", in which the test plays Cluster API.
+// tenant is a namespace with the Cluster "c", in which the test acts as Cluster API.
 type tenant struct {
 	*WithT
 
@@ -26,18 +26,20 @@ type tenant struct {
 	namespace string
 }
 
-// newTenant makes the namespace and the Cluster, whose infrastructure is there.
+// newTenant creates the namespace and a provisioned Cluster.
 func newTenant(t *testing.T, namespace string) *tenant {
 	t.Helper()
 
 	w := &tenant{WithT: NewWithT(t), t: t, namespace: namespace}
-	w.SetDefaultEventuallyTimeout(patience)
+	w.SetDefaultEventuallyTimeout(waitTimeout)
 	w.SetDefaultEventuallyPollingInterval(interval)
 
-	// The namespace of the overlays is that of several tests.
+	// The namespace may exist, because several tests share the one that the kustomize overlays use.
 	made := admin.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})
 	w.Expect(client.IgnoreAlreadyExists(made)).To(Succeed())
-	w.create(builder.GenericCluster("c").Config(func(config *bootstrapv1.TalosClusterConfigSpec) {
+	w.create(builder.Cluster("c").With(func(cluster *clusterv1.Cluster) {
+		cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "c.example.com", Port: 6443}
+	}).Config(func(config *bootstrapv1.TalosClusterConfigSpec) {
 		config.Registries = []bootstrapv1.Registry{{
 			Host: "registry.example.com", Username: "ichor", AuthSecretRef: &corev1.LocalObjectReference{Name: "registry"},
 		}}
@@ -46,7 +48,7 @@ func newTenant(t *testing.T, namespace string) *tenant {
 	owner := &clusterv1.Cluster{}
 	w.get(owner, "c")
 
-	// A manager may write at the same time.
+	// Use a patch, because a manager may write to the Cluster at the same time.
 	before := owner.DeepCopy()
 	owner.Status.Initialization.InfrastructureProvisioned = new(true)
 	w.Expect(admin.Status().Patch(t.Context(), owner, client.MergeFrom(before))).To(Succeed())
@@ -93,7 +95,7 @@ func (w *tenant) secret(name string, values map[string]string) {
 	}).Should(Succeed())
 }
 
-// labelled sets a label of a TalosConfig that is to be created.
+// labelled returns an option that sets a label on a TalosConfig before it is created.
 func labelled(key, value string) func(*bootstrapv1.TalosConfig) {
 	return func(config *bootstrapv1.TalosConfig) { config.Labels[key] = value }
 }
@@ -101,16 +103,16 @@ func labelled(key, value string) func(*bootstrapv1.TalosConfig) {
 // machine creates a Machine and the TalosConfig that it owns.
 func (w *tenant) machine(name string, change ...func(*bootstrapv1.TalosConfig)) {
 	w.t.Helper()
-	w.owned(builder.Machine("c", name).On(builder.Generic{}), change...)
+	w.owned(builder.Machine("c", name), change...)
 }
 
-// pool is machine for a MachinePool.
+// pool creates a MachinePool and the TalosConfig that it owns.
 func (w *tenant) pool(name string, change ...func(*bootstrapv1.TalosConfig)) {
 	w.t.Helper()
-	w.owned(builder.Pool("c", name, 1).On(builder.Generic{}), change...)
+	w.owned(builder.Pool("c", name, 1), change...)
 }
 
-// owned creates the objects of a builder, whose last is the owner of the TalosConfig: nobody plays Cluster API, which would say so.
+// owned creates a builder's objects and makes the last one own the TalosConfig, as Cluster API would.
 func (w *tenant) owned(of builder.Builder, change ...func(*bootstrapv1.TalosConfig)) {
 	w.t.Helper()
 
@@ -118,7 +120,7 @@ func (w *tenant) owned(of builder.Builder, change ...func(*bootstrapv1.TalosConf
 	slices.Reverse(objects)
 
 	owner := objects[0]
-	kind := owner.GetObjectKind().GroupVersionKind() // which the API server's answer does not have
+	kind := owner.GetObjectKind().GroupVersionKind() // the API server's response omits it
 
 	for _, object := range objects {
 		if config, ok := object.(*bootstrapv1.TalosConfig); ok {
@@ -151,7 +153,7 @@ func (w *tenant) ready(name string) *corev1.Secret {
 	return secret
 }
 
-// faulty waits until the config cannot be rendered, for the reason and with the words.
+// faulty waits until rendering fails with the given reason and text.
 func (w *tenant) faulty(name, reason, words string) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
@@ -165,7 +167,7 @@ func (w *tenant) faulty(name, reason, words string) {
 	}).Should(Succeed())
 }
 
-// untouched says that no manager has written to the TalosConfig, nor for it.
+// untouched checks that no manager has written the TalosConfig or its Secret.
 func (w *tenant) untouched(name string) {
 	w.t.Helper()
 

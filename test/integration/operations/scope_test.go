@@ -13,13 +13,13 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 )
 
-// The namespace that config/bootstrap/namespaced has as an example.
+// The example namespace in config/bootstrap/namespaced.
 const exampleNamespace = "my-clusters"
 
-// contract: a manager with --namespace reconciles the objects of that namespace alone, and one with --watch-filter those with the label.
-// A manager for one namespace needs only that namespace's objects, also by its rights; one with a watch filter reconciles
-// only what has its label.
-func TestNamespaceAndWatchFilter(t *testing.T) {
+// A namespaced manager also needs RBAC permissions only in that namespace.
+//
+// contract: a manager with --namespace reconciles only that namespace, and one with --watch-filter only labeled objects.
+func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	const account = "namespaced-manager"
 
 	g := NewWithT(t)
@@ -28,8 +28,8 @@ func TestNamespaceAndWatchFilter(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(argsOf(g, overlay)).To(ContainElement("--namespace=" + exampleNamespace))
 
-	// The ServiceAccount of the whole installation has more rights, so the overlay's go to another one.
-	bindings := installation.Rights(overlay)
+	// The default ServiceAccount has cluster-wide permissions, so bind the overlay's to a different one.
+	bindings := installation.RBACObjects(overlay)
 	for _, component := range bindings {
 		rename(g, component, account)
 	}
@@ -45,11 +45,11 @@ func TestNamespaceAndWatchFilter(t *testing.T) {
 	w.machine("unlabelled")
 	w.machine("another", labelled(clusterv1.WatchLabel, "theirs"))
 
-	// Cluster API's feature gates are those of production: some of what they turn on must be told what the cache of one namespace has seen.
+	// Use Cluster API's production feature gates, because some of their features must track what a namespaced cache has seen.
 	user := "system:serviceaccount:" + systemNamespace + ":" + account
 	m := startWith(t, nil, "namespaced", user, "--namespace="+exampleNamespace, "--watch-filter=mine", "--insecure-diagnostics")
 
-	// It does its whole work, and what it does first does not keep it from going on.
+	// The manager completes all its work, and its first write does not block later ones.
 	w.machine("mine", labelled(clusterv1.WatchLabel, "mine"))
 	w.pool("pool", labelled(clusterv1.WatchLabel, "mine"))
 	w.ready("mine")
@@ -79,7 +79,7 @@ func TestNamespaceAndWatchFilter(t *testing.T) {
 	}
 }
 
-// rename gives the rights of the manager's ServiceAccount to another one, beside what the whole installation has.
+// rename binds the manager's RBAC permissions to a different ServiceAccount, alongside the default installation.
 func rename(g *WithT, component *unstructured.Unstructured, account string) {
 	if component.GetKind() == "ServiceAccount" {
 		component.SetName(account)

@@ -10,7 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// leaks says where a secret is and must not be: in the log of any program that has run, or in any object that is no Secret.
+// leaks reports secrets found in any process's log or in any object other than a Secret.
 func leaks(ctx context.Context) error {
 	found, err := search.Leaks(ctx, "")
 	for _, leak := range found {
@@ -20,7 +20,7 @@ func leaks(ctx context.Context) error {
 	return err
 }
 
-// checkSecrets looks for every secret in everything that is none, and that it looks for something.
+// checkSecrets searches for leaked secrets, and verifies that there are secrets to search for.
 func checkSecrets(t *testing.T, w *tenant) {
 	g := NewWithT(t)
 

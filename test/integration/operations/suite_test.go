@@ -16,18 +16,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/bootstrap/setup"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
-	"github.com/maesh-dev/ichor/test/sim/standin"
+	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
 const (
-	// patience bounds every wait, on a machine that does other things too.
-	patience = 3 * time.Minute
-	interval = 50 * time.Millisecond
+	// waitTimeout is the timeout for every wait, generous enough for a busy host.
+	waitTimeout = 3 * time.Minute
+	interval    = 50 * time.Millisecond
 )
 
 var (
@@ -41,7 +39,7 @@ var (
 	components installation.Components
 	search     *invariants.Search
 
-	// The same of the control-plane provider.
+	// The binary and components of the control-plane provider.
 	controlPlaneProgram string
 	controlPlane        installation.Components
 )
@@ -81,8 +79,13 @@ func run(m *testing.M) (code int, err error) {
 		return 1, err
 	}
 
-	// Nobody plays an infrastructure provider. Its objects are there because a cluster has them.
-	crds = slices.Concat(crds, controlPlane.CRDs, standin.CRDs())
+	// No infrastructure provider runs. Its CRDs are needed only because a Cluster references its objects.
+	infrastructure, err := harness.ReadCRDs(filepath.Join(root, "test", "sim", "infrastructure", "config", "crd", "bases"))
+	if err != nil {
+		return 1, err
+	}
+
+	crds = slices.Concat(crds, controlPlane.CRDs, infrastructure)
 
 	if cluster, err = harness.StartManagementCluster(ctx, harness.Options{CRDs: crds, Audit: true}); err != nil {
 		return 1, err
@@ -90,12 +93,7 @@ func run(m *testing.M) (code int, err error) {
 
 	defer func() { err = errors.Join(err, cluster.Stop()) }()
 
-	scheme := setup.NewScheme()
-	if err := controlplanev1.AddToScheme(scheme); err != nil {
-		return 1, err
-	}
-
-	if admin, err = client.New(cluster.Config(), client.Options{Scheme: scheme}); err != nil {
+	if admin, err = client.New(cluster.Config(), client.Options{Scheme: stage.NewScheme()}); err != nil {
 		return 1, err
 	}
 
@@ -104,7 +102,7 @@ func run(m *testing.M) (code int, err error) {
 	}
 
 	for _, each := range []installation.Components{components, controlPlane} {
-		if err := cluster.Apply(ctx, installation.Rights(each.Others)...); err != nil {
+		if err := cluster.Apply(ctx, installation.RBACObjects(each.Others)...); err != nil {
 			return 1, err
 		}
 	}
@@ -114,29 +112,29 @@ func run(m *testing.M) (code int, err error) {
 	return code, leaks(ctx)
 }
 
-// manager is a manager that runs.
+// manager is a running manager process.
 type manager struct {
 	*harness.Provider
 
 	t *testing.T
 }
 
-// start runs the program as a user, and ends it with the test. A test that failed shows its log. An object is reconciled more than once a
-// second, and not as slowly as in production.
+// start runs the manager as the given user until the test ends, and prints its log on failure. The limit of one reconcile per object per
+// second is off.
 func start(t *testing.T, name, user string, args ...string) *manager {
 	t.Helper()
 
 	return startWith(t, nil, name, user, append([]string{"--feature-gates=ReconcilerRateLimiting=false"}, args...)...)
 }
 
-// startWith is start with variables of the environment, and with Cluster API's feature gates as they are by default.
+// startWith is like start, with extra environment variables and Cluster API's default feature gates.
 func startWith(t *testing.T, env []string, name, user string, args ...string) *manager {
 	t.Helper()
 
 	return launch(t, program, installation.Bootstrap, env, name, user, args...)
 }
 
-// startControlPlane is start for the program of the control-plane provider.
+// startControlPlane is like start, for the control-plane manager.
 func startControlPlane(t *testing.T, name, user string, args ...string) *manager {
 	t.Helper()
 
@@ -151,7 +149,7 @@ func launch(t *testing.T, program string, of installation.Provider, env []string
 	kubeconfig, err := cluster.UserKubeconfig(user, of.Groups()...)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	webhooks, err := cluster.NewWebhookServer(name)
+	webhooks, err := cluster.NewWebhookServer()
 	g.Expect(err).NotTo(HaveOccurred())
 
 	provider, err := cluster.StartProvider(t.Context(), harness.ProviderOptions{

@@ -40,8 +40,8 @@ var (
 // patches is how many TalosConfigPatches apply to every Machine.
 const patches = 20
 
-// patience bounds every wait on a busy machine.
-const patience = 10 * time.Minute
+// waitTimeout is the timeout for every wait, generous enough for a busy host.
+const waitTimeout = 10 * time.Minute
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -49,7 +49,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// meter reads what the manager has done since the last time.
+// meter measures the manager's activity since the previous reading.
 type meter struct {
 	*WithT
 	t        *testing.T
@@ -59,11 +59,11 @@ type meter struct {
 	before   cost
 }
 
-// cost is what reports have cost.
+// cost is what the manager spent on updating the status of patches and TalosClusterConfigs.
 type cost struct {
 	patchReconciles, configReconciles int
 
-	// reads are live reads of Secrets and ConfigMaps, of anybody, and writes those of the status of what is reported on.
+	// reads counts all live reads of Secrets and ConfigMaps, and writes counts status writes to the reported objects.
 	reads, writes int
 
 	processor, took time.Duration
@@ -96,7 +96,7 @@ func (m *meter) total() cost {
 		}
 	}
 
-	// The 14th and 15th field are what it used, in hundredths of a second; the second, in parentheses, may hold spaces.
+	// Fields 14 and 15 are the CPU time in hundredths of a second. Field 2, in parentheses, may contain spaces.
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.manager.PID()))
 	m.Expect(err).NotTo(HaveOccurred())
 
@@ -113,11 +113,11 @@ func (m *meter) total() cost {
 	return now
 }
 
-// settle is how long changes are gathered.
+// settle is the delay over which changes are batched.
 const settle = 5 * time.Second
 
-// bounded checks that reports were made as often as changes are gathered, and not as often as something changed: for each object at most
-// once in that time, and once more to wait for it.
+// bounded checks that each object's status was computed at most once per batching delay, plus one reconcile to wait for it, instead of once
+// per change.
 func (m *meter) bounded(spent cost) {
 	m.t.Helper()
 
@@ -126,21 +126,21 @@ func (m *meter) bounded(spent cost) {
 	m.Expect(spent.configReconciles).To(BeNumerically("<=", 2*windows))
 }
 
-// quiet is how long no report must have been made for a step to be over. Changes are gathered for 5 seconds.
+// quiet is the time without status updates after which a step is over. Changes are batched for 5 seconds.
 const quiet = 8 * time.Second
 
-// step does something, waits until it shows and all is quiet, and returns what that has cost.
+// step performs a change, waits until it is reported and the manager is idle, and returns the cost.
 func (m *meter) step(name string, do func(), shows func(g Gomega)) cost {
 	m.t.Helper()
 
 	began := time.Now()
 
 	do()
-	m.Eventually(shows, patience, time.Second).Should(Succeed())
+	m.Eventually(shows, waitTimeout, time.Second).Should(Succeed())
 
 	last := m.before
 	now := m.total()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 
 	for since := time.Now(); time.Since(since) < quiet && time.Now().Before(deadline); {
 		m.Expect(scale.Pause(m.t.Context(), time.Second)).To(Succeed())
@@ -187,8 +187,8 @@ func newMeter(t *testing.T, world *scale.World, namespace string) *meter {
 	return m
 }
 
-// Machines by the hundred, each of them under twenty patches: a change is looked at once, for all patches together.
-func TestPatches(t *testing.T) {
+// The test has hundreds of Machines, each with twenty patches.
+func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 	world, g := start(t)
 	ctx := t.Context()
 
@@ -251,11 +251,11 @@ func TestPatches(t *testing.T) {
 	})
 
 	m.bounded(changed)
-	m.Expect(changed.writes).To(Equal(1), "what is said of the others stays")
+	m.Expect(changed.writes).To(Equal(1), "the status of the others is unchanged")
 }
 
-// One TalosClusterConfig for many Clusters: a Secret that changes has the cluster that it belongs to judged, and no other.
-func TestClusterConfigs(t *testing.T) {
+// The test has many Clusters that share one TalosClusterConfig.
+func TestSecretChangeRechecksOnlyItsOwnCluster(t *testing.T) {
 	world, g := start(t)
 	ctx := t.Context()
 	namespace := "configs"
@@ -295,7 +295,7 @@ func TestClusterConfigs(t *testing.T) {
 
 	good := secret.Data[secrets.BundleKey]
 
-	// A cache that is behind another is made up for by a live read of that Secret, and never of all.
+	// When the caches disagree, only that Secret is read live, never all of them.
 	broken := m.step("a bundle is broken", func() {
 		secret.Data[secrets.BundleKey] = []byte("nonsense")
 		g.Expect(world.Admin.Update(ctx, secret)).To(Succeed())
@@ -303,10 +303,10 @@ func TestClusterConfigs(t *testing.T) {
 	m.Expect(broken.reads).To(BeNumerically("<=", 2))
 	m.Expect(broken.writes).To(Equal(1))
 
-	mended := m.step("and mended", func() {
+	fixed := m.step("and fixed", func() {
 		secret.Data[secrets.BundleKey] = good
 		g.Expect(world.Admin.Update(ctx, secret)).To(Succeed())
 	}, says(metav1.ConditionTrue))
-	m.Expect(mended.reads).To(BeNumerically("<=", 2))
-	m.Expect(mended.writes).To(Equal(1))
+	m.Expect(fixed.reads).To(BeNumerically("<=", 2))
+	m.Expect(fixed.writes).To(Equal(1))
 }

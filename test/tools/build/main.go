@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command build makes the test tools: all of them, or those named as arguments. It does nothing for those that are there.
+// Command build builds the test tools named as arguments, or all of them. It skips cached tools.
 package main
 
 import (
@@ -9,7 +9,9 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -29,8 +31,10 @@ func main() {
 func run(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("build", flag.ExitOnError)
 	asJSON := flags.Bool("print", false, "print the paths as JSON, by name, on the standard output")
+	output := flags.String("output", "", "also copy the tools into this directory")
+	platform := flags.String("platform", "", "build static binaries for a release, such as darwin_arm64")
 	flags.Usage = func() {
-		fmt.Fprintf(flags.Output(), "Usage: build [-print] [TOOL...]\n\nTools: %s\nCache: $%s, or ichor/test-tools in the user's cache directory\n\n",
+		fmt.Fprintf(flags.Output(), "Usage: build [FLAG...] [TOOL...]\n\nTools: %s\nCache: $%s, or ichor/test-tools in the user's cache directory\n\n",
 			strings.Join(tools.Names(), " "), tools.CacheEnv)
 		flags.PrintDefaults()
 	}
@@ -46,10 +50,17 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	builder.Platform = *platform
 	paths := make(map[string]string, len(names))
 	for _, name := range names {
 		if paths[name], err = builder.Path(ctx, name); err != nil {
 			return err
+		}
+		if *output == "" {
+			continue
+		}
+		if err := exec.CommandContext(ctx, "cp", paths[name], filepath.Join(*output, name)).Run(); err != nil {
+			return fmt.Errorf("copy %s to %s: %w", name, *output, err)
 		}
 	}
 	if !*asJSON {

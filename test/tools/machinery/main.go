@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command machinery-validate loads machine configurations as strictly as a Talos node does and validates them, with the
-// machinery of the Talos minor that it is built against. It answers whether a node of that minor would take a
-// configuration which newer machinery wrote.
+// Command machinery-validate loads and validates machine configs as strictly as a Talos node does, with the machinery of the Talos minor
+// that it is built against. It shows whether a node of that minor would accept a config that newer machinery wrote.
 //
 // It lies in a module of its own because one program can hold one version of machinery only. The module has one go.mod
 // file for each minor: go.mod for the newest, talos-<minor>.mod for the others.
@@ -28,17 +27,17 @@ type verdict struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// mode says where a node runs, which decides what its configuration needs.
+// mode is the platform on which a node runs, which determines what its config must contain.
 type mode string
 
 var modes = map[mode]struct{}{"metal": {}, "cloud": {}, "container": {}}
 
 func (m mode) String() string { return string(m) }
 
-// RequiresInstall is true on metal alone: cloud images are installed already.
+// RequiresInstall is true only on metal, because cloud images are already installed.
 func (m mode) RequiresInstall() bool { return m == "metal" }
 
-// InContainer tells that the kernel is not the node's own.
+// InContainer reports whether the node runs in a container, without its own kernel.
 func (m mode) InContainer() bool { return m == "container" }
 
 func main() {
@@ -94,8 +93,8 @@ func read(file string, stdin io.Reader) ([]byte, error) {
 	return os.ReadFile(file)
 }
 
-// validate never panics on a bad configuration: some checks of machinery follow pointers that a damaged document leaves
-// empty, and that is a finding, not a reason to end.
+// validate returns a panic as a validation error, because some of machinery's checks dereference pointers that a damaged document leaves
+// nil.
 func validate(content []byte, m mode) (v verdict) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -106,7 +105,7 @@ func validate(content []byte, m mode) (v verdict) {
 	if err != nil {
 		return verdict{Error: fmt.Sprintf("load: %v", err)}
 	}
-	// Local leaves out the checks of the machine that the program runs on, which is not the node.
+	// WithLocal skips the checks that inspect this host, which is not the node.
 	warnings, err := config.Validate(m, validation.WithLocal())
 	if err != nil {
 		return verdict{Error: fmt.Sprintf("validate: %v", err), Warnings: warnings}

@@ -1,4 +1,4 @@
-# Unit tests for promtool. TestAlerts extracts rules.yaml from config/monitoring/alerts.yaml.
+# Unit tests for promtool. TestAlertsPassPromtool extracts rules.yaml from config/monitoring/alerts.yaml.
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:
@@ -50,6 +50,22 @@ tests:
     - exp_labels: {severity: critical, namespace: team, cluster: a, reason: OperationStuck}
       exp_annotations:
         summary: A node operation in Cluster a has failed or is stuck. Run clusterctl ichor plan.
+
+- name: an endpoint is down
+  interval: 1m
+  input_series:
+  - series: ichor_control_plane_endpoint_up{namespace="team",cluster="a"}
+    values: 1 1 0x5
+  - series: ichor_control_plane_endpoint_up{namespace="team",cluster="b"}
+    values: 1x7
+  alert_rule_test:
+  - {eval_time: 2m, alertname: IchorControlPlaneEndpointDown, exp_alerts: []}
+  - eval_time: 3m
+    alertname: IchorControlPlaneEndpointDown
+    exp_alerts:
+    - exp_labels: {severity: critical, namespace: team, cluster: a}
+      exp_annotations:
+        summary: The control-plane endpoint of Cluster a is down. Run clusterctl ichor plan.
 
 - name: no node can be assessed
   interval: 1m

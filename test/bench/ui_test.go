@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/test/framework/tier"
+)
+
+// The measurement fails unless every page is complete. The limits are not checked, because the cluster is small.
+func TestUIBenchmarkLoadsEveryPage(t *testing.T) {
+	tier.OnlyLong(t)
+
+	g := NewWithT(t)
+
+	results, err := measureUI(t.Context(), sizes{fleet: 60, volumes: 60})
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(results).To(HaveLen(len(uiPages) + 1))
+	g.Expect(named(results, "ui: memory").measured).To(BeNumerically(">", 1))
+}

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane_test
+
+import (
+	"context"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/secret"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+)
+
+// refuse labels the namespaces in which Machine creation is rejected.
+const refuse = "test.ichor.maesh.dev/no-machines"
+
+// The manager runs with exactly its installed permissions and exercises each: cleanup after a rejected Machine, bootstrap, the kubeconfig,
+// user-supplied CAs, adoption, in-place propagation and deletion. Other scenarios' requests count too, but this one is sufficient alone.
+func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
+	s := newScenario(t)
+	t.Parallel()
+
+	s.refuseMachines(true)
+	// Setting the config contract makes admission read the patches when the control plane is created.
+	tcp := replaced(infrav1.SimMachineSpec{}, 1).With(func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.TalosConfigSpec.ConfigContract = "v1.14" })
+	s.Create(builder.Cluster(play.Cluster).On(builder.Sim{Fidelity: infrav1.FidelityLight}).ControlPlane(tcp))
+
+	// The manager keeps retrying to create the Machine.
+	s.Eventually(func(g Gomega) {
+		g.Expect(s.controlPlane().Status.Plan.Message).To(ContainSubstring("no Machine here"))
+	}).Should(Succeed())
+	s.Expect(s.machineList()).To(BeEmpty())
+
+	for _, list := range []client.ObjectList{&bootstrapv1.TalosConfigList{}, &infrav1.SimMachineList{}} {
+		s.Eventually(func(g Gomega) {
+			g.Expect(s.Client.List(s.ctx, list, client.InNamespace(s.namespace))).To(Succeed())
+			g.Expect(list).To(HaveField("Items", Or(BeEmpty(), HaveLen(1))), "the rejected Machine's dependents are deleted, except those of the current attempt")
+		}).Should(Succeed())
+	}
+
+	s.refuseMachines(false)
+	s.bootstrappedOnce()
+	s.renewKubeconfig()
+	s.acceptOwnAuthority()
+
+	s.change(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold"}
+	})
+	s.Eventually(func(g Gomega) { g.Expect(s.machineList()[0].Labels).To(HaveKey("tier")) }).Should(Succeed())
+
+	s.protectStorage()
+	s.orphan()
+	s.deleteCluster()
+
+	unfit, err := s.MissingAndUnusedPermissions()
+	s.Expect(err).NotTo(HaveOccurred())
+	s.Expect(unfit).To(BeEmpty())
+}
+
+// protectStorage uses the permissions of the storage controllers: status, hooks, the drain rule and the lease.
+func (s *scenario) protectStorage() {
+	s.t.Helper()
+
+	storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
+	storage.Spec.ClusterName, storage.Spec.Preset = play.Cluster, bootstrapv1.StoragePresetLonghornV1
+	storage.Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"pool": "storage"}}
+
+	s.Create(builder.These{storage}, builder.Machine(play.Cluster, "worker").Label("pool", "storage"))
+	s.AwaitCondition(storage, storage.Name, bootstrapv1.TalosStorageReadyCondition, metav1.ConditionFalse, "worker")
+	s.Eventually(func() error {
+		return s.Client.Get(s.ctx, s.key(play.Cluster+"-longhorn"), &clusterv1.MachineDrainRule{})
+	}).Should(Succeed())
+	s.Delete(&clusterv1.Machine{}, "worker")
+}
+
+// refuseMachines turns on or off an admission policy that rejects Machines in the namespace.
+func (s *scenario) refuseMachines(on bool) {
+	s.t.Helper()
+
+	namespace := &corev1.Namespace{}
+	s.Expect(s.Client.Get(s.ctx, client.ObjectKey{Name: s.namespace}, namespace)).To(Succeed())
+	before := namespace.DeepCopy()
+
+	if !on {
+		delete(namespace.Labels, refuse)
+		s.Expect(s.Client.Patch(s.ctx, namespace, client.MergeFrom(before))).To(Succeed())
+
+		return
+	}
+
+	metav1.SetMetaDataLabel(&namespace.ObjectMeta, refuse, "")
+	s.Expect(s.Client.Patch(s.ctx, namespace, client.MergeFrom(before))).To(Succeed())
+
+	named := metav1.ObjectMeta{Name: "no-machines-" + s.namespace}
+	policy := &admissionv1.ValidatingAdmissionPolicy{ObjectMeta: named, Spec: admissionv1.ValidatingAdmissionPolicySpec{
+		MatchConstraints: &admissionv1.MatchResources{
+			NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{refuse: "", corev1.LabelMetadataName: s.namespace}},
+			ResourceRules: []admissionv1.NamedRuleWithOperations{{RuleWithOperations: admissionv1.RuleWithOperations{
+				Operations: []admissionv1.OperationType{admissionv1.Create},
+				Rule: admissionv1.Rule{
+					APIGroups: []string{clusterv1.GroupVersion.Group}, APIVersions: []string{"*"}, Resources: []string{"machines"},
+				},
+			}}},
+		},
+		Validations: []admissionv1.Validation{{Expression: "false", Message: "no Machine here"}},
+	}}
+	binding := &admissionv1.ValidatingAdmissionPolicyBinding{ObjectMeta: named, Spec: admissionv1.ValidatingAdmissionPolicyBindingSpec{
+		PolicyName: named.Name, ValidationActions: []admissionv1.ValidationAction{admissionv1.Deny},
+	}}
+
+	for _, object := range []client.Object{policy, binding} {
+		s.Expect(s.Client.Create(s.ctx, object)).To(Succeed())
+		s.t.Cleanup(func() { NewWithT(s.t).Expect(s.Client.Delete(context.Background(), object)).To(Succeed()) })
+	}
+
+	// The policy takes a moment to become effective.
+	probe := &clusterv1.Machine{
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "probe"},
+		Spec: clusterv1.MachineSpec{
+			ClusterName: "another", Bootstrap: clusterv1.Bootstrap{DataSecretName: new("none")},
+			InfrastructureRef: clusterv1.ContractVersionedObjectReference{APIGroup: infrav1.GroupVersion.Group, Kind: "SimMachine", Name: "probe"},
+		},
+	}
+	s.Eventually(func() error { return s.Client.Create(s.ctx, probe.DeepCopy(), client.DryRunAll) }).Should(MatchError(ContainSubstring("no Machine here")))
+}
+
+// acceptOwnAuthority adds an accepted CA from a user's Secret. It is the cluster's Kubernetes CA, which signs no node certificate.
+func (s *scenario) acceptOwnAuthority() {
+	s.t.Helper()
+
+	authority := &corev1.Secret{}
+	s.Expect(s.Client.Get(s.ctx, s.key(secret.Name("c", secret.ClusterCA)), authority)).To(Succeed())
+	s.Expect(s.Client.Create(s.ctx, &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "accepted"},
+		Data:       map[string][]byte{"talos.crt": authority.Data[secret.TLSCrtDataName]},
+	})).To(Succeed())
+
+	config := &bootstrapv1.TalosClusterConfig{}
+	s.Patch(config, "c", func() { config.Spec.AcceptedCAsSecretRef = &corev1.LocalObjectReference{Name: "accepted"} })
+}
+
+// orphan removes the Machine's owner reference, and waits until the control plane adopts it.
+func (s *scenario) orphan() {
+	s.t.Helper()
+
+	machine := &clusterv1.Machine{}
+	s.Patch(machine, s.machineList()[0].Name, func() { machine.OwnerReferences = nil })
+	s.Eventually(func(g Gomega) {
+		found := s.machineList()[0]
+		g.Expect(metav1.GetControllerOf(&found)).To(HaveValue(HaveField("Kind", "TalosControlPlane")))
+	}).Should(Succeed())
+}

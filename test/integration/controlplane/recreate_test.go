@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+)
+
+// A user deletes and recreates the control plane of an existing Cluster. A restore might still be in progress, so the plan asks for
+// confirmation, which the user gives.
+//
+// contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
+func TestRecreatedControlPlaneNeedsConfirmation(t *testing.T) {
+	tier.OnlyLong(t)
+
+	s := newScenario(t)
+	t.Parallel()
+
+	cluster := clusterOf(infrav1.FidelityInMemory, 1)
+	s.Create(cluster)
+
+	first := s.settled(1)[0].Name
+	tcp := s.controlPlane()
+	s.Expect(s.Client.Delete(s.ctx, tcp)).To(Succeed())
+	s.Eventually(func() bool { return apierrors.IsNotFound(s.Client.Get(s.ctx, s.key("cp"), tcp)) }).Should(BeTrue())
+	s.Expect(s.machineList()).To(BeEmpty())
+
+	s.Watch.Pause(invariants.Bootstrap) // never resumed: a second bootstrap is expected
+
+	again := &controlplanev1.TalosControlPlane{
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "cp", Labels: tcp.Labels, OwnerReferences: tcp.OwnerReferences}, Spec: tcp.Spec,
+	}
+	s.Expect(s.Client.Create(s.ctx, again)).To(Succeed())
+	s.Plans(controlplanev1.PlanControlPlaneLostReason, controlplanev1.EtcdLostAnnotation, first)
+	s.Steady()
+	s.Expect(s.machineList()).To(BeEmpty())
+
+	s.change(func(tcp *controlplanev1.TalosControlPlane) {
+		metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.EtcdLostAnnotation, first)
+	})
+
+	s.Expect(s.Settled(1)[0].Name).NotTo(Equal(first))
+	s.Expect(s.Bootstraps()).To(Equal(2), "number of etcd clusters created")
+	s.Steady()
+	s.deleteCluster()
+}

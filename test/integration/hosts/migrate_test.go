@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/migrate"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/talosctl"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/oldproviders"
+)
+
+var installOldCRDs = sync.OnceValue(func() error { return suite.ManagementCluster.InstallCRDs(context.Background(), oldproviders.CRDs()...) })
+
+// old is a Cluster managed by Sidero Labs' Talos providers, which keep running throughout the migration.
+type old struct {
+	*lab
+
+	// machines holds the UID of each Machine at the start.
+	machines map[string]string
+}
+
+// newOld creates a Cluster with one worker under Sidero Labs' providers. specs returns the TalosConfig spec for each role.
+func newOld(t *testing.T, minor int, controlPlanes int64, specs func(generator *talosctl.Cluster, role string) map[string]any) *old {
+	t.Helper()
+
+	o := &old{lab: &lab{Site: site.New(t, suite)}}
+	o.Expect(installOldCRDs()).To(Succeed())
+
+	generator, err := talosctl.New(cluster, "", minor)
+	o.Expect(err).NotTo(HaveOccurred())
+
+	objects := builder.Cluster(cluster).InMemory().ControlPlane(builder.These{oldproviders.Object(oldproviders.ControlPlane, "cp", nil)}).Objects()
+	o.Create(builder.These{objects[0], objects[len(objects)-1], builder.Sim{}.Template("cp")})
+
+	created := &clusterv1.Cluster{}
+	o.Eventually(func(g Gomega) {
+		g.Expect(o.Client.Get(o.Ctx, o.Key(cluster), created)).To(Succeed())
+		g.Expect(created.Spec.ControlPlaneEndpoint.IsValid()).To(BeTrue())
+	}).Should(Succeed())
+
+	generator.Endpoint = "https://" + created.Spec.ControlPlaneEndpoint.String()
+
+	workers := builder.Workers(cluster, "workers", 1).With(func(d *clusterv1.MachineDeployment) {
+		d.Spec.Template.Spec.Version, d.Spec.Template.Spec.Bootstrap.ConfigRef.APIGroup = talosctl.Kubernetes, oldproviders.Template.Group
+	}).Objects()
+	workers[1] = oldproviders.Object(oldproviders.Template, "workers", map[string]any{"template": map[string]any{"spec": specs(generator, "worker")}})
+
+	o.Create(builder.These(workers), builder.These{oldproviders.Object(oldproviders.ControlPlane, "cp", map[string]any{
+		"replicas": controlPlanes, "version": talosctl.Kubernetes, "controlPlaneConfig": map[string]any{"controlplane": specs(generator, "controlplane")},
+		"infrastructureTemplate": map[string]any{"apiVersion": infrav1.GroupVersion.String(), "kind": "SimMachineTemplate", "name": "cp"},
+	})})
+
+	var running sync.WaitGroup
+
+	ctx, stop := context.WithCancel(o.Ctx)
+	providers := &oldproviders.Providers{Client: o.Client, Cluster: o.Key(cluster), Generator: generator, Report: func(err error) { t.Log(err) }}
+
+	running.Go(func() { providers.Run(ctx) })
+	t.Cleanup(func() { stop(); running.Wait() })
+
+	o.Machines(int(controlPlanes) + 1)
+	o.Eventually(func(g Gomega) {
+		output, exit := o.migrate()
+		g.Expect(exit).To(BeZero(), output)
+	}).Should(Succeed())
+
+	o.machines = o.machineUIDs()
+
+	return o
+}
+
+func (o *old) migrate(flags ...string) (string, int) {
+	return o.Ichor(append([]string{"migrate", "--cluster", cluster}, flags...)...)
+}
+
+func (o *old) mustMigrate(flags ...string) string {
+	o.T.Helper()
+
+	output, exit := o.migrate(flags...)
+	o.Expect(exit).To(BeZero(), output)
+
+	return output
+}
+
+func (o *old) machineUIDs() map[string]string {
+	list, uids := &clusterv1.MachineList{}, map[string]string{}
+	o.Expect(o.Client.List(o.Ctx, list, client.InNamespace(o.Namespace))).To(Succeed())
+
+	for _, machine := range list.Items {
+		if machine.DeletionTimestamp.IsZero() {
+			uids[machine.Name] = string(machine.UID)
+		}
+	}
+
+	return uids
+}
+
+// undisturbed checks that no Machine was replaced, and that the first bootstrap is the only call that has changed a node.
+func (o *old) undisturbed() {
+	o.T.Helper()
+	o.Expect(o.machineUIDs()).To(Equal(o.machines))
+
+	for name := range o.machines {
+		o.Expect(o.Node(name).Boots()).To(Equal(1))
+		o.Expect(o.Node(name).Calls()).NotTo(ContainElement(And(HaveField("Changes", true), Not(HaveField("Method", "Bootstrap")))))
+	}
+}
+
+// wiring returns what a migration changes: the owners, hooks, specs and pause state of the Cluster's objects, and the names of all others.
+func (o *old) wiring() string {
+	const fields = `{range .items[*]}{.apiVersion} {.kind} {.metadata.name} {.metadata.ownerReferences[?(@.controller)].apiVersion} ` +
+		`{.metadata.labels.bootstrap\.ichor\.maesh\.dev/machine} {.metadata.annotations.cluster\.x-k8s\.io/paused} ` +
+		`{.metadata.annotations.pre-terminate\.delete\.hook\.machine\.cluster\.x-k8s\.io/ichor-etcd} {.spec}{"\n"}{end}`
+
+	return o.Kubectl("get", "-o", "jsonpath="+fields, "clusters,machines,machinesets,machinedeployments,talosclusterconfigs,talosconfigpatches,"+
+		"taloscontrolplanes.controlplane.cluster.x-k8s.io,taloscontrolplanes.controlplane.ichor.maesh.dev,"+
+		"talosconfigs.bootstrap.cluster.x-k8s.io,talosconfigs.bootstrap.ichor.maesh.dev,talosconfigtemplates.bootstrap.ichor.maesh.dev")
+}
+
+// interrupt runs the migration for at most the given number of steps, and reports whether more remained.
+func interrupt(ctx context.Context, journal *migrate.Journal, steps int, run func(*migrate.Journal, context.Context) error) (interrupted bool, _ error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	journal.Report = func(string) {
+		if steps--; steps < 0 {
+			cancel()
+		}
+	}
+
+	if err := run(journal, ctx); steps >= 0 {
+		return false, err
+	}
+
+	return true, nil
+}
+
+// inSingleSteps runs the migration, interrupting it after every step and resuming it from its stored journal.
+func (o *old) inSingleSteps(run func(*migrate.Journal, context.Context) error) {
+	for interrupted := true; interrupted; {
+		journal, err := migrate.Open(o.Ctx, o.Client, o.Key(cluster))
+		o.Expect(err).NotTo(HaveOccurred())
+
+		interrupted, err = interrupt(o.Ctx, journal, 1, run)
+		o.Expect(err).NotTo(HaveOccurred())
+	}
+}
+
+func patchedSpecs(_ *talosctl.Cluster, role string) map[string]any {
+	return map[string]any{
+		"generateType": role, "hostname": map[string]any{"source": map[string]string{"controlplane": "MachineName", "worker": "InfrastructureName"}[role]},
+		"strategicPatches": []any{"machine: {registries: {config: {registry.example.com: {auth: {username: puller, password: " + talosctl.RegistryPassword + "}}}}}"},
+	}
+}
+
+func TestMigrationSurvivesAnInterruptionOrARollbackAtEachStep(t *testing.T) {
+	t.Parallel()
+
+	o := newOld(t, 11, 1, func(generator *talosctl.Cluster, role string) map[string]any {
+		spec := patchedSpecs(generator, role)
+		spec["configPatches"] = []any{map[string]any{"op": "add", "path": "/machine/nodeLabels", "value": map[string]any{"role": role}}}
+
+		return spec
+	})
+	before := o.wiring()
+
+	o.Expect(o.mustMigrate()).To(And(ContainSubstring("role: controlplane"), Not(ContainSubstring(talosctl.RegistryPassword))))
+	o.Expect(o.wiring()).To(Equal(before), "after the dry run")
+
+	o.mustMigrate("--apply")
+
+	stored, err := migrate.Open(o.Ctx, o.Client, o.Key(cluster))
+	o.Expect(err).NotTo(HaveOccurred())
+
+	o.inSingleSteps((*migrate.Journal).Rollback)
+
+	for steps := range stored.Steps {
+		o.Eventually(o.wiring).Should(Equal(before), "before a run of %d steps", steps)
+		o.undisturbed()
+
+		journal, err := migrate.Begin(o.Ctx, o.Client, &stored.Plan)
+		o.Expect(err).NotTo(HaveOccurred())
+		o.Expect(interrupt(o.Ctx, journal, steps, (*migrate.Journal).Apply)).To(BeTrue())
+		o.mustMigrate("--rollback")
+	}
+
+	o.Expect(migrate.Begin(o.Ctx, o.Client, &stored.Plan)).Error().NotTo(HaveOccurred())
+	o.inSingleSteps((*migrate.Journal).Apply)
+	o.finish(1)
+}
+
+func (o *old) finish(controlPlanes int) {
+	o.T.Helper()
+	o.mustMigrate("--finish")
+	o.Settled(controlPlanes)
+	o.UpToDate(controlPlanes + 1)
+	o.Plans(controlplanev1.PlanUpToDateReason)
+
+	o.Expect(o.wiring()).NotTo(ContainSubstring("v1alpha3"))
+	o.Consistently(o.machineUIDs, 2*time.Second).Should(Equal(o.machines))
+	o.undisturbed()
+
+	for name := range o.machines {
+		o.Expect(o.Client.Get(o.Ctx, o.Key(name+"-bootstrap-data"), &corev1.Secret{})).To(Succeed())
+	}
+
+	o.Expect(o.Client.Get(o.Ctx, o.Key(cluster+"-kubeconfig"), &corev1.Secret{})).To(Succeed())
+}
+
+func TestAMigratedClusterGetsNewMachinesFromIchor(t *testing.T) {
+	t.Parallel()
+
+	o := newOld(t, 13, 3, patchedSpecs)
+	o.mustMigrate("--apply")
+	o.finish(3)
+
+	workers := &clusterv1.MachineDeployment{}
+	o.Patch(workers, "workers", func() { workers.Spec.Replicas = new(int32(2)) })
+	o.UpToDate(5)
+
+	added := slices.DeleteFunc(slices.Collect(maps.Keys(o.machineUIDs())), func(name string) bool { return o.machines[name] != "" })
+	o.Expect(string(o.Node(added[0]).Config())).To(And(ContainSubstring("hostname: "+added[0]), ContainSubstring(talosctl.RegistryPassword)))
+}
+
+func TestMigrationRebuildsTheBundleForGenerateTypeNone(t *testing.T) {
+	t.Parallel()
+
+	o := newOld(t, 12, 1, func(generator *talosctl.Cluster, role string) map[string]any {
+		config, err := generator.Config(role == "controlplane")
+		NewWithT(t).Expect(err).NotTo(HaveOccurred())
+
+		return map[string]any{"generateType": "none", "data": string(config)}
+	})
+
+	o.mustMigrate("--apply")
+	o.finish(1)
+}
+
+// The simulated old provider must have the destructive behavior that migrate --finish protects against.
+func TestDeletingTheOldControlPlaneByHandDeletesTheMachines(t *testing.T) {
+	t.Parallel()
+
+	o := newOld(t, 13, 1, patchedSpecs)
+	o.mustMigrate("--apply")
+
+	defer o.Watch.Pause(invariants.Leaves)()
+
+	controlPlane := oldproviders.Object(oldproviders.ControlPlane, "cp", nil)
+	o.Patch(controlPlane, "cp", func() { controlPlane.SetAnnotations(nil) })
+	o.Expect(o.Client.Delete(o.Ctx, controlPlane, client.PropagationPolicy(metav1.DeletePropagationOrphan))).To(Succeed())
+	o.Eventually(o.machineUIDs).ShouldNot(HaveKey(o.ControlPlaneMachines()[0].Name))
+}
+
+func TestMigrationRejectsClustersThatItCannotTakeOver(t *testing.T) {
+	t.Parallel()
+
+	o := newOld(t, 13, 1, patchedSpecs)
+
+	rejects := func(want string) {
+		t.Helper()
+
+		output, exit := o.migrate("--apply")
+		o.Expect(fmt.Sprint(exit, output)).To(MatchRegexp("^1.*" + want))
+		o.Expect(migrate.Open(o.Ctx, o.Client, o.Key(cluster))).To(BeNil())
+	}
+
+	o.Create(builder.Patch(cluster, cluster+"-cluster", builder.Sysctl("vm.swappiness", "1")))
+	rejects("TalosConfigPatch c-cluster already exists")
+
+	config := oldproviders.Object(oldproviders.Config, "", nil)
+	o.Patch(config, o.ControlPlaneMachines()[0].Spec.Bootstrap.ConfigRef.Name, func() {
+		o.Expect(unstructured.SetNestedField(config.Object, true, "spec", "restrictJoin")).To(Succeed())
+	})
+	rejects("sets restrictJoin")
+
+	o.Create(builder.Pool(cluster, "pool", 0))
+	rejects("has MachinePool pool")
+
+	withClass := &clusterv1.Cluster{Spec: clusterv1.ClusterSpec{Topology: clusterv1.Topology{Version: talosctl.Kubernetes}}}
+	o.Expect(migrate.Prepare(o.Ctx, o.Client, withClass, migrate.Options{})).Error().To(MatchError(ContainSubstring("uses a ClusterClass")))
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations_test
+
+import (
+	"regexp"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func (c *cluster) lastGoodConfig(machine string) string {
+	secret := &corev1.Secret{}
+	c.Expect(c.Client.Get(c.Ctx, c.Key(machine+"-last-good-config"), secret)).To(Succeed())
+
+	return string(secret.Data["value"])
+}
+
+// insistOnChange forces a reverted change by setting the annotation that the plan suggests, as a user would.
+func (c *cluster) insistOnChange() {
+	id := regexp.MustCompile(regexp.QuoteMeta(controlplanev1.InsistAnnotation) + `=(\w+)`).FindStringSubmatch(c.plan().Message)
+	c.Expect(id).To(HaveLen(2), c.plan().Message)
+
+	tcp := c.ControlPlane()
+	c.Patch(tcp, tcp.Name, func() { metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.InsistAnnotation, id[1]) })
+}
+
+func TestChangeIsRevertedAfterAFailureOnTheLastNode(t *testing.T) {
+	c := parallel(t, shape{workers: 2, talos: talos114})
+
+	c.Create(builder.Patch(scenario.Cluster, "earlier", builder.Sysctl("fs.aio-max-nr", "65537")))
+	c.configured(ContainSubstring("65537"), c.all()...)
+
+	good := map[string]string{}
+	for _, name := range c.all() {
+		good[name] = string(c.Node(name).Config())
+	}
+
+	c.Step("a node fails after the change has reached all nodes", func() {
+		c.Create(builder.Patch(scenario.Cluster, "sysctl", builder.Sysctl("vm.max_map_count", "262145")))
+		c.configured(ContainSubstring("262145"), c.all()...)
+		c.Node("w2").SetFaults(talossim.Faults{NodeNotReady: true})
+		c.reports(controlplanev1.OperationFailedReason, "undid the change", "Machine w2 is unhealthy")
+
+		for _, name := range c.all() {
+			c.eventually(func(g Gomega) { g.Expect(string(c.Node(name).Config()) == good[name]).To(BeTrue(), name) })
+			c.Expect(c.lastGoodConfig(name) == good[name]).To(BeTrue(), name)
+		}
+	})
+	c.Step("the rollout stays stopped after the node has recovered", func() {
+		c.Node("w2").SetFaults(talossim.Faults{})
+		c.AwaitCondition(&bootstrapv1.TalosConfigPatch{}, "sysctl", bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionFalse, "Machine w2 is unhealthy")
+		c.applied("sysctl", 0)
+		c.applied("earlier", 3)
+		c.changes()
+		c.Steady()
+		c.Expect(c.changes()).To(BeEmpty())
+	})
+	c.Step("insist on the change", func() {
+		c.insistOnChange()
+		c.configured(ContainSubstring("262145"), c.all()...)
+		c.Node("w2").SetFaults(talossim.Faults{NodeNotReady: true})
+		c.reports(controlplanev1.PlanUpToDateReason, "not all are healthy: Machine w2")
+	})
+}
+
+func TestDeadEndpointIsReported(t *testing.T) {
+	c := parallel(t, shape{workers: 1})
+
+	c.Node(c.controlPlanes[0]).PowerOff()
+	c.reports(controlplanev1.EndpointDownReason, "the control-plane endpoint is down")
+
+	c.Expect(c.Node(c.controlPlanes[0]).PowerOn(c.Ctx)).To(Succeed())
+	c.upToDate()
+}

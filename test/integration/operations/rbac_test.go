@@ -1,0 +1,332 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package operations_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	"github.com/onsi/gomega/types"
+	authorizationv1 "k8s.io/api/authorization/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/bootstrap/setup"
+	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+)
+
+const (
+	managerRole = "ichor-bootstrap-manager-role"
+
+	// goesOn is the timeout for recovery after a permission is restored: one minute, plus time for the work.
+	goesOn = 2 * time.Minute
+)
+
+// take removes verbs on a resource from the manager's ClusterRole, and returns a function that restores them.
+func (w *tenant) take(resource string, verbs ...string) (give func()) {
+	w.t.Helper()
+
+	role := &rbacv1.ClusterRole{}
+	w.Expect(admin.Get(w.t.Context(), client.ObjectKey{Name: managerRole}, role)).To(Succeed())
+
+	whole, group := slices.Clone(role.DeepCopy().Rules), ""
+
+	for i := range role.Rules {
+		if rule := &role.Rules[i]; slices.Contains(rule.Resources, resource) {
+			left := slices.DeleteFunc(slices.Clone(rule.Verbs), func(verb string) bool { return slices.Contains(verbs, verb) })
+			group = rule.APIGroups[0]
+			rule.Verbs = left
+		}
+	}
+
+	role.Rules = slices.DeleteFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return len(rule.Verbs) == 0 })
+	w.Expect(admin.Update(w.t.Context(), role)).To(Succeed())
+
+	give = func() {
+		ctx := context.WithoutCancel(w.t.Context())
+		w.Expect(admin.Get(ctx, client.ObjectKey{Name: managerRole}, role)).To(Succeed())
+		role.Rules = whole
+		w.Expect(admin.Update(ctx, role)).To(Succeed())
+	}
+	w.t.Cleanup(give)
+
+	// A role change takes a moment to become effective.
+	name, subresource, _ := strings.Cut(resource, "/")
+	for _, verb := range verbs {
+		w.Eventually(func(g Gomega) bool {
+			review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
+				User: managerUser, Groups: installation.Bootstrap.Groups(),
+				ResourceAttributes: &authorizationv1.ResourceAttributes{Namespace: w.namespace, Verb: verb, Group: group, Resource: name, Subresource: subresource},
+			}}
+			g.Expect(admin.Create(w.t.Context(), review)).To(Succeed())
+
+			return review.Status.Allowed
+		}).Should(BeFalse(), verb)
+	}
+
+	return give
+}
+
+// awaitCondition waits until the condition of an object has the reason and the message.
+func awaitCondition[T conditions.Getter](w *tenant, object T, name, conditionType, reason string, message ...types.GomegaMatcher) {
+	w.t.Helper()
+	w.Eventually(func(g Gomega) {
+		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, any(object).(client.Object))).To(Succeed())
+
+		condition := conditions.Get(object, conditionType)
+		g.Expect(condition).NotTo(BeNil())
+		g.Expect(condition.Status).NotTo(Equal(metav1.ConditionTrue), "%s", condition.Message)
+		g.Expect(condition.Reason).To(Equal(reason), "%s", condition.Message)
+		g.Expect(condition.Message).To(And(message...))
+	}).WithTimeout(goesOn).Should(Succeed())
+}
+
+// isReady waits until an object is ready.
+func isReady[T conditions.Getter](w *tenant, object T, name string) {
+	w.t.Helper()
+	w.Eventually(func(g Gomega) {
+		g.Expect(admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, any(object).(client.Object))).To(Succeed())
+		g.Expect(conditions.IsTrue(object, bootstrapv1.TalosConfigReadyCondition)).To(BeTrue(), "%v", object.GetConditions())
+	}).WithTimeout(goesOn).Should(Succeed())
+}
+
+// steady checks that the object is not written while the manager keeps retrying.
+func (w *tenant) steady(object client.Object, name string) {
+	w.t.Helper()
+	w.get(object, name)
+
+	before := object.GetResourceVersion()
+	w.Consistently(func() string {
+		w.get(object, name)
+
+		return object.GetResourceVersion()
+	}, "5s", "200ms").Should(Equal(before), "%T %s is written for each try", object, name)
+}
+
+// The manager reports the missing permission once on each waiting object, loses nothing, and resumes when it is restored. Machines that
+// have their config are unaffected.
+func TestRevokedPermissionsAreReportedAndRecover(t *testing.T) {
+	tier.OnlyLong(t)
+
+	w := newTenant(t, "permissions")
+	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
+	w.secret(builder.WireguardSecret, map[string]string{builder.WireguardKey: "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="})
+	w.create(builder.References("c", "storage"))
+
+	// As in production: at most one reconcile per object per second, with exponential backoff.
+	m := startWith(t, nil, "permissions", managerUser, "--leader-elect=false", "--insecure-diagnostics")
+	w.machine("w-1")
+	before := w.ready("w-1")
+	w.pool("pool")
+	w.ready("pool")
+
+	bundle := &corev1.Secret{}
+	w.get(bundle, secrets.BundleName("c"))
+
+	machine := &bootstrapv1.TalosConfig{}
+	w.get(machine, "w-1")
+
+	w.withoutReads()
+	w.withoutCreates()
+	w.withoutPatches()
+	w.withoutStatus()
+	w.withoutTheRest()
+
+	after := &corev1.Secret{}
+	w.get(after, "w-1")
+	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion), "a machine keeps what it was given")
+	w.get(after, secrets.BundleName("c"))
+	w.Expect(after.UID).To(Equal(bundle.UID))
+	w.Expect(after.Data).To(Equal(bundle.Data))
+
+	now := &bootstrapv1.TalosConfig{}
+	w.get(now, "w-1")
+	w.Expect(now.ResourceVersion).To(Equal(machine.ResourceVersion), "%v", now.Status.Conditions)
+	w.Expect(m.Stop()).To(Succeed())
+}
+
+const mayNotRead = "the controller is not allowed to read Secret registry (Forbidden): restore the RBAC permissions"
+
+func (w *tenant) withoutReads() {
+	give := w.take("secrets", "get")
+
+	// Change the Secret while the manager cannot read it.
+	w.secret("registry", map[string]string{"password": "hunter3-hunter3"})
+	w.machine("w-2")
+
+	awaitCondition(w, &bootstrapv1.TalosConfig{}, "w-2", "DataSecretAvailable", "NotAvailable", ContainSubstring(mayNotRead))
+	awaitCondition(w, &bootstrapv1.TalosConfig{}, "w-2", "Ready", "NotReady", ContainSubstring(mayNotRead))
+	awaitCondition(w, &bootstrapv1.TalosConfig{}, "pool", "ConfigRendered", "RenderFailed", ContainSubstring(mayNotRead))
+	awaitCondition(w, &bootstrapv1.TalosClusterConfig{}, "c", "Ready", "NotRead", ContainSubstring(mayNotRead))
+	awaitCondition(w, &bootstrapv1.TalosClusterConfig{}, "c", "RegistriesResolved", "NotRead", ContainSubstring(mayNotRead))
+	awaitCondition(w, &bootstrapv1.TalosConfigPatch{}, "references", "Valid", "NotRead", ContainSubstring("is not allowed to read Secret"))
+	w.steady(&bootstrapv1.TalosConfig{}, "w-2")
+	w.steady(&bootstrapv1.TalosConfig{}, "pool")
+	w.steady(&bootstrapv1.TalosClusterConfig{}, "c")
+
+	give()
+	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).WithTimeout(goesOn).Should(ContainSubstring("hunter3-hunter3"))
+	isReady(w, &bootstrapv1.TalosConfig{}, "w-2")
+	isReady(w, &bootstrapv1.TalosClusterConfig{}, "c")
+	isReady(w, &bootstrapv1.TalosConfigPatch{}, "references")
+}
+
+func (w *tenant) withoutCreates() {
+	give := w.take("secrets", "create")
+	w.machine("w-3")
+	awaitCondition(w, &bootstrapv1.TalosConfig{}, "w-3", "DataSecretAvailable", "NotAvailable", ContainSubstring("The API server rejected Secret w-3"), ContainSubstring("cannot create resource"))
+	w.steady(&bootstrapv1.TalosConfig{}, "w-3")
+	give()
+	isReady(w, &bootstrapv1.TalosConfig{}, "w-3")
+}
+
+func (w *tenant) withoutPatches() {
+	give := w.take("secrets", "patch")
+	w.secret("registry", map[string]string{"password": "hunter4-hunter4"})
+	awaitCondition(w, &bootstrapv1.TalosConfig{}, "pool", "ConfigRendered", "RenderFailed",
+		ContainSubstring("The API server rejected the update of Secret pool: Forbidden"), ContainSubstring("missing RBAC permissions"))
+	w.steady(&bootstrapv1.TalosConfig{}, "pool")
+	give()
+	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).WithTimeout(goesOn).Should(ContainSubstring("hunter4-hunter4"))
+	isReady(w, &bootstrapv1.TalosConfig{}, "pool")
+}
+
+func (w *tenant) withoutStatus() {
+	give := w.take("talosconfigs/status", "patch")
+	w.machine("w-4")
+	w.Eventually(func() map[string]int32 { return eventsOf(w) }).Should(HaveKeyWithValue("TalosConfig w-4: Warning StatusRefused", BeEquivalentTo(1)))
+
+	config := &bootstrapv1.TalosConfig{}
+	w.get(config, "w-4")
+	w.Expect(config.Status.Conditions).To(BeEmpty())
+	give()
+	isReady(w, config, "w-4")
+	w.Expect(eventsOf(w)).To(HaveKeyWithValue("TalosConfig w-4: Warning StatusRefused", BeEquivalentTo(1)), "it is reported once")
+}
+
+// withoutTheRest revokes the remaining RBAC permissions, which no machine depends on.
+func (w *tenant) withoutTheRest() {
+	give := w.take("events", "create", "patch")
+	w.machine("w-5")
+	w.ready("w-5")
+	give()
+
+	// Open watches continue until they end, but a newly started manager cannot begin reconciling.
+	give = w.take("secrets", "list", "watch")
+	w.machine("w-6")
+	w.ready("w-6")
+	give()
+	w.secret("registry", map[string]string{"password": "hunter6-hunter6"})
+	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).WithTimeout(goesOn).Should(ContainSubstring("hunter6-hunter6"))
+}
+
+// A manager that may not list a kind logs that kind, acts on nothing, and starts once it gets the permission. It exits if the wait times
+// out.
+func TestManagerWaitsForMissingListPermission(t *testing.T) {
+	tier.OnlyLong(t)
+
+	w := newTenant(t, "startless")
+	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
+
+	give := w.take("secrets", "list", "watch")
+	w.ends()
+
+	m := startWith(t, nil, "startless", managerUser, "--leader-elect=false", "--insecure-diagnostics")
+	w.machine("w-1")
+	w.Eventually(m.Log).Should(And(ContainSubstring("Failed to watch"), ContainSubstring("cannot list resource")))
+	w.Consistently(func() error {
+		return admin.Get(t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "w-1"}, &corev1.Secret{})
+	}, "3s", "200ms").Should(MatchError(ContainSubstring("not found")))
+
+	give()
+	w.ready("w-1")
+	w.Expect(m.Stop()).To(Succeed())
+}
+
+// ends runs an in-process manager with a short cache sync timeout, and checks that it exits. Its error names the first kind that it waited
+// for; the log names the forbidden one.
+func (w *tenant) ends() {
+	w.t.Helper()
+
+	config, err := cluster.UserConfig(managerUser, installation.Bootstrap.Groups()...)
+	w.Expect(err).NotTo(HaveOccurred())
+
+	webhooks, err := cluster.NewWebhookServer()
+	w.Expect(err).NotTo(HaveOccurred())
+
+	options := setup.NewOptions()
+	options.HealthAddress, options.LeaderElect = "0", false
+	options.WebhookPort, options.WebhookCertDir = webhooks.Port, webhooks.CertDir
+	options.Diagnostics.DiagnosticsAddress, options.Diagnostics.InsecureDiagnostics = "0", true
+	options.Diagnostics.TLSMinVersion = "VersionTLS12"
+
+	mgr, err := setup.NewManager(w.t.Context(), config, options, func(o *ctrl.Options) {
+		o.Controller.CacheSyncTimeout, o.Controller.SkipNameValidation = 5*time.Second, new(true)
+	})
+	w.Expect(err).NotTo(HaveOccurred())
+
+	ctx, cancel := context.WithTimeout(w.t.Context(), goesOn)
+	defer cancel()
+
+	err = mgr.Start(ctx)
+	w.Expect(ctx.Err()).NotTo(HaveOccurred(), "it ends by itself")
+	w.Expect(err).To(MatchError(ContainSubstring("timed out waiting for cache to be synced")))
+}
+
+// The leader logs why it exits, and the next manager takes over.
+func TestLeaderExitsWhenItCannotRenewItsLease(t *testing.T) {
+	tier.OnlyLong(t)
+
+	w := newTenant(t, "leases")
+	w.secret("registry", map[string]string{"password": "hunter2-hunter2"})
+
+	elect := []string{
+		"--leader-elect", "--leader-elect-namespace=" + systemNamespace, "--insecure-diagnostics",
+		"--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms",
+	}
+	first := start(t, "leases-first", managerUser, elect...)
+	w.Eventually(first.leads).Should(BeTrue())
+
+	role := &rbacv1.Role{}
+	key := client.ObjectKey{Namespace: systemNamespace, Name: "ichor-bootstrap-leader-election-role"}
+	w.Expect(admin.Get(t.Context(), key, role)).To(Succeed())
+
+	whole := role.DeepCopy()
+	role.Rules = slices.DeleteFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return slices.Contains(rule.Resources, "leases") })
+	w.Expect(role.Rules).NotTo(HaveLen(len(whole.Rules)))
+	w.Expect(admin.Update(t.Context(), role)).To(Succeed())
+
+	give := func() {
+		ctx := context.WithoutCancel(t.Context())
+		w.Expect(admin.Get(ctx, key, role)).To(Succeed())
+		role.Rules = whole.Rules
+		w.Expect(admin.Update(ctx, role)).To(Succeed())
+	}
+	t.Cleanup(give)
+
+	w.Eventually(first.Done()).WithTimeout(time.Minute).Should(BeClosed())
+
+	log, err := first.Log()
+	w.Expect(err).NotTo(HaveOccurred())
+	w.Expect(log).To(And(ContainSubstring("leader election lost"), ContainSubstring("cannot get resource")))
+	w.machine("w-1")
+	give()
+
+	second := start(t, "leases-second", managerUser, elect...)
+	w.ready("w-1")
+	w.Expect(second.Stop()).To(Succeed())
+	w.Expect(admin.Get(t.Context(), client.ObjectKey{Namespace: systemNamespace, Name: "ichor-bootstrap-manager-leader-election"}, &coordinationv1.Lease{})).To(Succeed())
+}

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package ui_test
+
+import (
+	"io"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/webui"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+)
+
+// documentedRole returns the RBAC Role that the UI's how-to page recommends.
+func (w *world) documentedRole() *rbacv1.Role {
+	page, err := os.ReadFile("../../../docs/how-to/ui.md")
+	w.Expect(err).NotTo(HaveOccurred())
+
+	_, manifest, _ := strings.Cut(string(page), "```yaml\n")
+	manifest, _, _ = strings.Cut(manifest, "```")
+
+	role := &rbacv1.Role{}
+	w.Expect(yaml.UnmarshalStrict([]byte(manifest), role)).To(Succeed())
+
+	return role
+}
+
+func (w *world) lackPermissions(t *testing.T) {
+	const user = "viewer"
+
+	role := w.documentedRole()
+	complete := role.DeepCopy().Rules
+
+	for i := range role.Rules {
+		role.Rules[i].Resources = slices.DeleteFunc(role.Rules[i].Resources, func(resource string) bool { return resource == "events" || resource == "secrets" })
+	}
+
+	w.Create(builder.These{role, &rbacv1.RoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Name: user}, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: role.Name},
+		Subjects: []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: user}},
+	}})
+
+	kubeconfig, err := w.UserKubeconfig(user)
+	w.Expect(err).NotTo(HaveOccurred())
+
+	ui, machine := webui.Start(t, "--kubeconfig", kubeconfig, "-n", w.Namespace), w.cluster+"/machines/db-1"
+
+	w.shows(t, ui, w.cluster, "nodes", `^# Machine .* db-1 `)
+	w.shows(t, ui, w.cluster, "events", `Unavailable Failed to read Events: .*cannot list resource "events".* Grant this RBAC permission`)
+	w.shows(t, ui, w.cluster, "etcd", `Unavailable .*cannot get resource "secrets"`)
+	w.shows(t, ui, w.cluster+"/storage", "verdicts", `Unavailable .*cannot get resource "secrets"`)
+	w.shows(t, ui, machine, "running", `Unavailable .*cannot get resource "secrets"`)
+	w.shows(t, ui, machine, "config", `Unavailable .*cannot get resource "secrets".* /params/vm.swappiness 10 Cluster`)
+
+	if _, err := chromium(); err == nil {
+		b := openBrowser(t, ui)
+		b.open(w.cluster)
+		b.checkPage("forbidden")
+	}
+
+	w.Patch(role, role.Name, func() { role.Rules = complete })
+
+	for _, path := range []string{"/", w.cluster, w.cluster + "/storage", machine} {
+		w.Eventually(func() ([]string, error) {
+			page, err := ui.Get(path)
+
+			return page.Values("data-notice"), err
+		}).Should(BeEmpty(), path)
+	}
+
+	requests, err := w.Requests(user)
+	w.Expect(err).NotTo(HaveOccurred())
+	w.Expect(requests).To(HaveEach(HaveField("Verb", BeElementOf("get", "list", "watch"))))
+}
+
+// cable is a proxy to the test's API server that can be disconnected.
+type cable struct {
+	net.Listener
+
+	mu        sync.Mutex
+	unplugged bool
+	open      []net.Conn
+}
+
+func newCable(t *testing.T, to string) *cable {
+	t.Helper()
+
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+
+	c := &cable{Listener: listener}
+
+	t.Cleanup(func() {
+		_ = c.Close()
+		c.unplug(true)
+	})
+
+	go func() {
+		for {
+			near, err := c.Accept()
+			if err != nil {
+				return
+			}
+
+			c.forward(near, to)
+		}
+	}()
+
+	return c
+}
+
+func (c *cable) forward(near net.Conn, to string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if c.unplugged {
+		_ = near.Close()
+
+		return
+	}
+
+	far, err := net.Dial("tcp", to)
+	if err != nil {
+		_ = near.Close()
+
+		return
+	}
+
+	c.open = append(c.open, near, far)
+
+	go func() { _, _ = io.Copy(far, near) }()
+	go func() { _, _ = io.Copy(near, far) }()
+}
+
+func (c *cable) unplug(unplugged bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for _, conn := range c.open {
+		_ = conn.Close()
+	}
+
+	c.unplugged, c.open = unplugged, nil
+}
+
+func (w *world) loseWatch(t *testing.T) {
+	server, err := url.Parse(w.Config().Host)
+	w.Expect(err).NotTo(HaveOccurred())
+
+	cable := newCable(t, server.Host)
+	ui := webui.Start(t, "--kubeconfig", w.KubeconfigPath(), "--server", "https://"+cable.Addr().String(), "-A")
+	config := w.cluster + "/machines/db-1?q=dirty_ratio"
+
+	w.shows(t, ui, config, "config", `^0 of \d+ values`)
+
+	cable.unplug(true)
+	w.Create(builder.Patch(scenario.Cluster, "while-unplugged", builder.Sysctl("vm.dirty_ratio", "7")))
+	w.shows(t, ui, w.cluster, "nodes", `^Stale .*Machines.* Last known data is from .* db-1 `)
+	w.shows(t, ui, config, "config", `^Stale .* 0 of \d+ values`)
+
+	cable.unplug(false)
+	w.shows(t, ui, config, "config", `^1 of \d+ values.* TalosConfigPatch while-unplugged`)
+	w.shows(t, ui, w.cluster, "nodes", `^# Machine `)
+}
+
+func (w *world) loseWorkloadCluster(t *testing.T) {
+	w.shows(t, w.ui, w.cluster+"/storage", "verdicts", `under each node's TalosStorage Node Status`)
+
+	w.Watch.Pause(invariants.Quorum)
+	w.Watch.Allow(len(w.controlPlanes) + len(workers))
+
+	for _, name := range w.controlPlanes {
+		w.Power(name, infrav1.PowerOff)
+	}
+
+	w.shows(t, w.ui, w.cluster+"/storage", "verdicts", `Stale .*the storage of Cluster .* Last known data is from .* db-1 Ready 1 Unknown`)
+	w.shows(t, w.ui, w.cluster+"/storage", "volumes", `Stale .* default/orders`)
+	w.shows(t, w.ui, w.cluster, "etcd", `Not responding`)
+	w.shows(t, w.ui, w.cluster+"/machines/"+w.controlPlanes[0], "running", `(Stale|Unavailable) Failed to read the node of Machine`)
+	w.shows(t, w.ui, w.cluster+"/machines/"+w.controlPlanes[0], "config", `/params/vm.swappiness 10`)
+	w.shows(t, w.ui, w.cluster, "nodes", `^# Machine .* db-1 `)
+
+	if _, err := chromium(); err == nil {
+		b := openBrowser(t, w.ui)
+		b.open(w.cluster)
+		b.checkPage("unreachable-cluster")
+		b.open(w.cluster + "/storage")
+		b.checkPage("unreachable-storage")
+	}
+}

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up_test
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	"github.com/onsi/gomega/gbytes"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+	"github.com/maesh-dev/ichor/test/tools"
+)
+
+const nextTalos = "v1.14.1"
+
+// The test is not parallel, because four API servers use both cores of a small host.
+func TestUpFromAReleaseArchiveCreatesASelfHostedCluster(t *testing.T) {
+	l := newLab(t, unpacked, talossim.Options{Full: true}, 3, 1)
+
+	output := l.up(0, "--yes")
+	l.Expect(output).To(And(ContainSubstring("ERASES"), ContainSubstring("Back that directory up"), ContainSubstring("lab-worker-1: Up to date")))
+	l.Expect(l.kubernetesNodes()).To(HaveLen(4))
+	l.Expect(os.Stat(l.state())).To(HaveField("Mode()", os.ModeDir|0o700))
+	l.Expect(os.Stat(l.state("talosconfig"))).To(HaveField("Mode()", os.FileMode(0o600)))
+
+	l.upgradesAlthoughKilled()
+
+	l.edit("cluster.yaml", "version: v1.35.4", "version: v1.36.1")
+	l.up(0, "--yes")
+	l.Expect(l.kubernetesNodes()).To(HaveEach(HaveField("Status.NodeInfo.KubeletVersion", "v1.36.1")))
+	l.Expect(l.calls("Reset")).To(BeZero(), "the worker is updated in place")
+
+	watch := l.startUp("--watch")
+	l.Eventually(watch.output).Should(gbytes.Say("All nodes are up to date"))
+	l.listensOnlyOnLoopback()
+	l.Expect(l.exits(l.startUp(), 2)).To(ContainSubstring("is in use by 'up' in process %d", watch.Process.Pid))
+	l.Expect(l.succeeds("plan", "--dir", folder)).To(ContainSubstring("4 of 4 nodes are up to date"))
+	l.succeeds("etcd", "snapshot", "--dir", folder, "snapshot")
+
+	l.movesIntoItself(watch)
+	l.Expect(l.watch.Check(t.Context())).To(Succeed())
+}
+
+func (l *lab) upgradesAlthoughKilled() {
+	l.edit("cluster.yaml", "version: "+site.BootTalos, "version: "+nextTalos)
+
+	l.Expect(l.up(2)).To(And(ContainSubstring("Reboots lab-cp-1, lab-cp-2, lab-cp-3, lab-worker-1"), ContainSubstring("--yes")))
+	l.Expect(l.calls(installMethod)).To(BeZero())
+
+	l.killAt(installMethod, "lab-cp-1", "lab-cp-2", "lab-cp-3")
+	l.killAt("Reboot", "lab-cp-1", "lab-cp-2", "lab-cp-3")
+	l.killAt("Reboot", "lab-worker-1")
+	l.Expect(l.up(0, "--yes")).NotTo(ContainSubstring("Back that directory up"))
+
+	for name, node := range l.nodes {
+		l.Expect(node.Version()).To(Equal(nextTalos), name)
+		l.Expect(node.CallCount("Reset")).To(BeZero(), name)
+	}
+
+	l.Expect(l.kubernetesNodes()).To(HaveEach(HaveField("Spec.Unschedulable", false)))
+}
+
+// killAt runs `clusterctl ichor up`, and kills it when one of the nodes receives the given call.
+func (l *lab) killAt(method string, nodes ...string) {
+	var killed atomic.Bool
+
+	up := l.startUp("--yes")
+
+	for _, name := range nodes {
+		l.nodes[name].OnCall(func(_ context.Context, called string, _ any) {
+			if called == method && killed.CompareAndSwap(false, true) {
+				_ = up.Process.Kill() // exits checks the result.
+			}
+		})
+	}
+
+	l.exits(up, -1)
+	l.Eventually(l.Processes).Should(BeEmpty())
+}
+
+// listensOnlyOnLoopback checks that all listeners are on loopback, and that none serves a client without a certificate.
+func (l *lab) listensOnlyOnLoopback() {
+	const loopback = "0100007F"
+
+	anonymous := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}, Timeout: time.Minute}
+	listeners := l.listeners()
+
+	l.Expect(listeners).To(HaveLen(6), "two of etcd, the API server, and three webhook servers")
+
+	for _, listener := range listeners {
+		address, hexPort, _ := strings.Cut(listener, ":")
+		l.Expect(address).To(Equal(loopback))
+
+		port, err := strconv.ParseInt(hexPort, 16, 0)
+		l.Expect(err).NotTo(HaveOccurred())
+
+		if response, err := anonymous.Get("https://" + management.Address(int(port)) + "/version"); err == nil {
+			l.Expect(response).To(HaveHTTPStatus(http.StatusUnauthorized))
+			l.Expect(response.Body.Close()).To(Succeed())
+		}
+	}
+}
+
+// listeners returns the addresses of the user's listening TCP sockets, as /proc formats them.
+func (l *lab) listeners() (addresses []string) {
+	const (
+		addressColumn, stateColumn, inodeColumn = 1, 3, 9
+		listening                               = "0A"
+	)
+
+	pids, err := l.Processes()
+	l.Expect(err).NotTo(HaveOccurred())
+
+	sockets := map[string]bool{}
+
+	for _, pid := range pids {
+		descriptors, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
+		for _, descriptor := range descriptors {
+			target, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/%s", pid, descriptor.Name()))
+			sockets[target] = true
+		}
+	}
+
+	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		content, _ := os.ReadFile(table) // IPv6 may be disabled.
+
+		for line := range strings.Lines(string(content)) {
+			if columns := strings.Fields(line); columns[stateColumn] == listening && sockets["socket:["+columns[inodeColumn]+"]"] {
+				addresses = append(addresses, columns[addressColumn])
+			}
+		}
+	}
+
+	return addresses
+}
+
+func (l *lab) movesIntoItself(watch *command) {
+	ctx, before := l.t.Context(), l.changes()
+
+	itself, err := stage.Start(context.WithoutCancel(ctx), stage.Options{Hosts: true, Existing: l.workloadConfig()})
+	l.Expect(err).NotTo(HaveOccurred())
+
+	defer func() { l.Expect(itself.Stop()).To(Succeed()) }()
+
+	l.Expect(installation.LabelCRDs(ctx, itself.ManagementCluster.Client())).To(Succeed())
+
+	move, err := tools.ClusterctlCommand(ctx, l.t.TempDir(), "move", "--kubeconfig", l.state("management.kubeconfig"), "--to-kubeconfig", itself.KubeconfigPath())
+	l.Expect(err).NotTo(HaveOccurred())
+
+	output, err := move.CombinedOutput()
+	l.Expect(err).NotTo(HaveOccurred(), "%s", output)
+
+	l.Eventually(watch.output).Should(gbytes.Say("The Cluster was moved"))
+	l.Expect(watch.Process.Signal(syscall.SIGINT)).To(Succeed())
+	l.exits(watch, 0)
+	l.Expect(l.up(1, "--yes")).To(ContainSubstring("was moved to another management cluster"))
+
+	l.Eventually(func(g Gomega) {
+		plan, _ := site.CLI("plan", "--kubeconfig", itself.KubeconfigPath())
+		g.Expect(plan).To(ContainSubstring("4 of 4 nodes are up to date"))
+
+		hosts := &infrastructurev1.TalosHostList{}
+		g.Expect(itself.Client.List(ctx, hosts)).To(Succeed())
+		g.Expect(hosts.Items).To(And(HaveLen(4), HaveEach(HaveField("Status.Phase", infrastructurev1.HostProvisioned))))
+	}).Should(Succeed())
+	l.Expect(l.changes()).To(Equal(before))
+}

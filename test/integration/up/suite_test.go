@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	"github.com/onsi/gomega/gbytes"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/tools/release"
+	"github.com/maesh-dev/ichor/internal/tools/release/packaging"
+	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/scratch"
+	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/workstation"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+	"github.com/maesh-dev/ichor/test/tools"
+)
+
+const (
+	folder = "lab"
+
+	timeout = 5 * time.Minute
+)
+
+// installed is the directory that make install produces, and unpacked is a copy extracted from a release archive.
+var installed, unpacked string
+
+func TestMain(m *testing.M) {
+	ctrl.SetLogger(harness.NewLogger(io.Discard))
+
+	dir, err := scratch.Dir("install")
+	if err == nil {
+		err = install(context.Background(), dir)
+	}
+
+	code := 1
+	if err == nil {
+		code = m.Run()
+	}
+
+	if err := errors.Join(err, scratch.Remove(dir)); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+
+		code = 1
+	}
+
+	os.Exit(code)
+}
+
+// install builds and packs the binaries with default flags, because a static build would recompile every dependency.
+func install(ctx context.Context, dir string) error {
+	platform := runtime.GOOS + "_" + runtime.GOARCH
+	installed, unpacked = filepath.Join(dir, platform), filepath.Join(dir, "unpacked")
+
+	root, err := tools.RepositoryRoot()
+	if err := errors.Join(err, os.Chmod(dir, 0o755), os.Mkdir(unpacked, 0o755), workstation.Install(ctx, installed)); err != nil {
+		return err
+	}
+
+	if err := packaging.WriteArchives(dir, release.Options{Root: root, Version: workstation.Version, Output: dir}); err != nil {
+		return err
+	}
+
+	archive := filepath.Join(dir, "clusterctl-ichor_"+workstation.Version+"_"+platform+".tar.gz")
+
+	return exec.CommandContext(ctx, "tar", "-xzf", archive, "-C", unpacked).Run()
+}
+
+// lab is a user's workstation with simulated bare-metal hosts.
+type lab struct {
+	*WithT
+	*workstation.Workstation
+
+	t        *testing.T
+	world    *talossim.World
+	watch    *invariants.Watch
+	endpoint string
+
+	// nodes holds the machines by the names of their TalosHosts.
+	nodes map[string]*talossim.Node
+}
+
+// newLab boots the hosts and runs `clusterctl ichor init`. The cluster's invariants are checked until the test ends.
+func newLab(t *testing.T, bin string, options talossim.Options, controlPlanes, workers int) *lab {
+	t.Helper()
+
+	l := &lab{WithT: NewWithT(t), t: t, nodes: map[string]*talossim.Node{}}
+	l.SetDefaultEventuallyTimeout(timeout)
+	l.SetDefaultEventuallyPollingInterval(100 * time.Millisecond)
+
+	var err error
+
+	l.Workstation, err = workstation.New(bin)
+	l.Expect(err).NotTo(HaveOccurred())
+	t.Cleanup(l.removeHome)
+
+	l.world, err = talossim.New(options)
+	l.Expect(err).NotTo(HaveOccurred())
+
+	endpoint, err := l.world.NewEndpoint("6443")
+	l.Expect(err).NotTo(HaveOccurred())
+	t.Cleanup(func() { l.Expect(errors.Join(endpoint.Close(), l.world.Close())).To(Succeed()) })
+
+	l.endpoint, _ = endpoint.Address()
+	l.watch = invariants.Start(t.Context(), invariants.Options{Nodes: l.world.Nodes, Transcript: l.world.Transcript, Bootstraps: l.world.Bootstraps})
+	t.Cleanup(l.watch.Stop)
+
+	l.succeeds("init", folder, "--vip", l.endpoint, "--kubernetes-version", "v1.35.4",
+		"--control-plane", l.boot("cp", controlPlanes), "--worker", l.boot("worker", workers))
+
+	return l
+}
+
+func (l *lab) removeHome() {
+	if l.t.Failed() {
+		logs, _ := filepath.Glob(l.state("logs", "ichor-*.log"))
+		output, _ := exec.Command("tail", append([]string{"-n", "10"}, logs...)...).Output()
+		l.t.Logf("%s", output)
+	}
+
+	l.Expect(scratch.Remove(l.Home)).To(Succeed())
+}
+
+func (l *lab) boot(role string, count int) string {
+	var nodes []*talossim.Node
+
+	for i := range count {
+		name := fmt.Sprintf("%s-%s-%d", folder, role, i+1)
+
+		node, err := l.world.Start(l.t.Context(), talossim.NodeOptions{Name: name, Blank: true, Metal: true, Image: "ghcr.io/siderolabs/installer:" + site.BootTalos}, nil)
+		l.Expect(err).NotTo(HaveOccurred())
+
+		l.nodes[name], nodes = node, append(nodes, node)
+	}
+
+	return site.Addresses(nodes...)
+}
+
+// state returns a path in the directory where `clusterctl ichor up` keeps its state.
+func (l *lab) state(elements ...string) string {
+	return filepath.Join(append([]string{l.Home, ".local", "state", "ichor", "default_" + folder + "_" + l.endpoint}, elements...)...)
+}
+
+// command is a running command of the CLI.
+type command struct {
+	*exec.Cmd
+
+	output *gbytes.Buffer
+	exit   chan int
+}
+
+func (l *lab) start(args ...string) *command {
+	c := &command{Cmd: l.Command(l.t.Context(), args...), output: gbytes.NewBuffer(), exit: make(chan int, 1)}
+	c.Stdout, c.Stderr = c.output, c.output
+
+	l.Expect(c.Start()).To(Succeed())
+
+	go func() {
+		_ = c.Wait() // The exit code has the result.
+		c.exit <- c.ProcessState.ExitCode()
+	}()
+
+	return c
+}
+
+// exits waits for a command to end with a code, and returns its output. The code of a killed command is -1.
+func (l *lab) exits(c *command, code int) string {
+	l.t.Helper()
+
+	var actual int
+
+	l.Eventually(c.exit).Should(Receive(&actual), func() string { return string(c.output.Contents()) })
+
+	output := string(c.output.Contents())
+	l.t.Logf("%s $ %s\n%s", time.Now().Format(time.TimeOnly), strings.Join(slices.DeleteFunc(slices.Clone(c.Args[1:]), isSimulatorFlag), " "), output)
+	l.Expect(actual).To(Equal(code), "exit code")
+
+	return output
+}
+
+func isSimulatorFlag(argument string) bool {
+	return slices.Contains(workstation.SimulatorFlags, argument)
+}
+
+func (l *lab) succeeds(args ...string) string {
+	l.t.Helper()
+
+	return l.exits(l.start(args...), 0)
+}
+
+func (l *lab) startUp(flags ...string) *command {
+	return l.start(slices.Concat([]string{"up", folder}, workstation.SimulatorFlags, flags)...)
+}
+
+// up runs `clusterctl ichor up` to completion, and checks that it leaves no process behind.
+func (l *lab) up(code int, flags ...string) string {
+	l.t.Helper()
+
+	output := l.exits(l.startUp(flags...), code)
+	l.Expect(l.Processes()).To(BeEmpty())
+
+	return output
+}
+
+// edit replaces text in one of the cluster's manifest files.
+func (l *lab) edit(file, old, replacement string) {
+	l.t.Helper()
+
+	content, err := os.ReadFile(filepath.Join(l.Home, folder, file))
+	l.Expect(err).NotTo(HaveOccurred())
+	l.Expect(string(content)).To(ContainSubstring(old))
+	l.write(file, strings.ReplaceAll(string(content), old, replacement))
+}
+
+func (l *lab) write(file, content string) {
+	l.Expect(os.WriteFile(filepath.Join(l.Home, folder, file), []byte(content), 0o644)).To(Succeed())
+}
+
+func (l *lab) remove(file string) {
+	l.Expect(os.Remove(filepath.Join(l.Home, folder, file))).To(Succeed())
+}
+
+// calls counts the calls of some methods on all nodes.
+func (l *lab) calls(methods ...string) (count int) {
+	for _, node := range l.nodes {
+		for _, method := range methods {
+			count += node.CallCount(method)
+		}
+	}
+
+	return count
+}
+
+func (l *lab) changes() int { return l.calls("ApplyConfiguration", installMethod, "Reboot", "Reset") }
+
+// installMethod is the method that installs a Talos upgrade.
+const installMethod = "LifecycleService/Upgrade"
+
+// workloadConfig reads the kubeconfig that `clusterctl ichor up` has written.
+func (l *lab) workloadConfig() *rest.Config {
+	config, err := clientcmd.BuildConfigFromFlags("", l.state("kubeconfig"))
+	l.Expect(err).NotTo(HaveOccurred())
+
+	config.QPS = -1
+
+	return config
+}
+
+func (l *lab) kubernetesNodes() []corev1.Node {
+	workload, err := client.New(l.workloadConfig(), client.Options{})
+	l.Expect(err).NotTo(HaveOccurred())
+
+	list := &corev1.NodeList{}
+	l.Expect(workload.List(l.t.Context(), list)).To(Succeed())
+
+	return list.Items
+}
