@@ -40,6 +40,22 @@ spec:
           protocol: tcp
         ingress:
           - subnet: 10.0.0.0/8
+    - kind: NetworkRuleConfig
+      networkRuleConfig:
+        name: flannel
+        portSelector:
+          ports: [4789]
+          protocol: udp
+        ingress:
+          - subnet: 10.0.0.0/8
+    - kind: NetworkRuleConfig
+      networkRuleConfig:
+        name: node-exporter
+        portSelector:
+          ports: [9100]
+          protocol: tcp
+        ingress:
+          - subnet: 10.0.0.0/8
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
@@ -80,7 +96,7 @@ spec:
       kubeNodeConfig:
         labels:
           example.com/rack: r2
-  # Do not copy this deletion. It demonstrates a validate warning: without the rule, the machine's Talos API is unreachable.
+  # Removes a document that an earlier layer added.
   deletions:
     - kind: NetworkRuleConfig
-      name: kubelet
+      name: node-exporter

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func TestWriteFields(t *testing.T) {
+func TestSchemaFieldsAreWrittenAsTableRows(t *testing.T) {
 	const source = `
 properties:
   pools:

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestCheck(t *testing.T) {
+func TestBrokenDocumentationLinksAreFound(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		page string
