@@ -263,14 +263,16 @@ linters:
           files: ["${base-path}/bootstrap/**"]
           deny:
             - {pkg: "github.com/maesh-dev/ichor/cmd", desc: "imports run one way"}
-            - {pkg: "github.com/maesh-dev/ichor/controlplane", desc: "the two providers never import each other"}
+            - {pkg: "github.com/maesh-dev/ichor/controlplane", desc: "the providers never import each other"}
+            - {pkg: "github.com/maesh-dev/ichor/infrastructure", desc: "the providers never import each other"}
             - {pkg: "github.com/maesh-dev/ichor/internal/codegen", desc: "the generator runs at build time"}
 
         controlplane:
           list-mode: lax
           files: ["${base-path}/controlplane/**"]
           deny:
-            - {pkg: "github.com/maesh-dev/ichor/bootstrap", desc: "the two providers never import each other"}
+            - {pkg: "github.com/maesh-dev/ichor/bootstrap", desc: "the providers never import each other"}
+            - {pkg: "github.com/maesh-dev/ichor/infrastructure", desc: "the providers never import each other"}
             - {pkg: "github.com/maesh-dev/ichor/cmd", desc: "imports run one way"}
             - {pkg: "github.com/maesh-dev/ichor/internal/codegen", desc: "the generator runs at build time"}
 

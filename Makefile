@@ -64,7 +64,7 @@ clean: ## Remove build output
 ##@ Generate
 
 .PHONY: generate
-generate: generate-documents generate-deepcopy generate-crds generate-rbac generate-webhooks generate-metrics generate-steps generate-api-reference generate-infrastructure generate-longhorn ## Regenerate all generated files
+generate: generate-documents generate-deepcopy generate-crds generate-rbac generate-webhooks generate-metrics generate-flags generate-steps generate-api-reference generate-infrastructure generate-longhorn ## Regenerate all generated files
 
 .PHONY: generate-documents
 generate-documents: ## Generate the typed Talos documents and their reference from Talos machinery
@@ -111,6 +111,10 @@ generate-api-reference: generate-crds ## The API reference in docs/api.md
 .PHONY: generate-metrics
 generate-metrics: generate-deepcopy ## The table of metrics in docs/observability.md
 	go run ./internal/tools/metricsdoc
+
+.PHONY: generate-flags
+generate-flags: generate-deepcopy ## The reference of the managers' flags in docs/flags.md
+	go run ./internal/tools/flagsdoc
 
 .PHONY: generate-steps
 generate-steps: generate-deepcopy ## The state diagram and table in docs/node-operations.md
@@ -185,15 +189,20 @@ RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./inter
 # One line per tested package: its path, then the imports of its tests.
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
-# Slow suites that test the test environment, packaging, load or chaos. Only make test-long runs them.
-LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/(reports|hosts)|realtalos|stress|release/packaging)$$
+# Slow suites that test the test environment, packaging, load or chaos. make test-long runs them all.
+LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/(reports|hosts|up)|realtalos|stress|release/packaging)$$
+# Suites that make test leaves to make test-slow, to stay within its time budget.
+SLOW_PACKAGES = /test/(e2e|sim/talossim|integration/(longhorn|operations|ui))$$
+SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(LONG_PACKAGES)'
+# The TalosHosts scenario of make test. make test-hosts runs the others.
+HOSTS_SCENARIO = ^TestHostIsProvisionedAndReleased$$
 # Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
 # Trade memory for CPU time in the compiler, the linker and the servers.
-test-unit test-integration test-failures test-hosts: export GOGC ?= 300
+test-unit test-integration test-slow test-failures test-hosts test-up: export GOGC ?= 300
 # kubectl's libraries import kustomize, whose Go plugin support forces a slower external link.
-test-unit test-integration test-failures test-hosts: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
+test-unit test-integration test-slow test-failures test-hosts test-up: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
 
 .PHONY: test
 test: ## Run the unit, integration and race tests
@@ -209,7 +218,14 @@ test-unit: ## Run the tests that need no test tools
 test-integration: test-tools ## Run the suites that start servers, one at a time
 	@# Compile first, so that the compiler does not starve a running suite.
 	@go list -export -test ./... >/dev/null
-	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(LONG_PACKAGES)') $(TESTFLAGS)
+	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -vE '$(SLOW_PACKAGES)') $(TESTFLAGS)
+	$(GO_TEST) -timeout 15m ./test/integration/hosts -run '$(HOSTS_SCENARIO)' $(TESTFLAGS)
+
+.PHONY: test-slow
+test-slow: test-tools ## Test the installed managers, the web view, CAPD, the Longhorn adapter and the Talos simulator
+	@go list -export -test ./... >/dev/null
+	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
+	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
 
 .PHONY: test-race
 test-race: ## Run the tests of RACE_PACKAGES with the race detector
@@ -218,7 +234,7 @@ test-race: ## Run the tests of RACE_PACKAGES with the race detector
 # The scenarios of the long tier in which something fails or the manager restarts. Each name matches as a prefix.
 FAILURE_SCENARIOS = LiveChange ManagerKilled ManagerEvicted TwoManagers MoveDuring NodeNeverReturns RebootHangs CanaryNever AbortEnds UnreadableMachine \
 	RevertedSchematic NoRollback DrainAndStorageObstacles StorageNeverRecovers EvictionWithoutProgress ObstaclesAndQueue Remediation \
-	ReplacementWithoutSpareHost
+	ReplacementWithoutSpareHost Harmful
 # The scenarios in which the scheduler, the executors and their background tasks run at once.
 RACE_SCENARIOS = TwoManagers MachineDeletedMidway ChangeThatCutsTheNodeOff
 tests-named = '^Test($(subst $() ,|,$(strip $(1))))'
@@ -230,7 +246,11 @@ test-failures: test-tools ## Run the failure and restart scenarios of upgrades, 
 
 .PHONY: test-hosts
 test-hosts: test-tools ## Create, upgrade, move and release clusters on simulated TalosHosts
-	$(GO_TEST) -timeout 20m ./test/integration/hosts $(TESTFLAGS)
+	$(GO_TEST) -timeout 30m ./test/integration/hosts -skip '$(HOSTS_SCENARIO)' $(TESTFLAGS)
+
+.PHONY: test-up
+test-up: test-tools ## Install Ichor, and create, upgrade, adopt and move clusters on simulated hosts with the up command
+	$(GO_TEST) -count=1 -timeout 30m ./test/integration/up $(TESTFLAGS)
 
 .PHONY: test-real
 test-real: test-tools ## ERASES the Talos machines at HOSTS, and tests on them; see test/README.md
@@ -306,8 +326,24 @@ $(BIN)/ichor-infrastructure-manager:
 
 INSTALL_DIR ?= $(or $(shell go env GOBIN),$(shell go env GOPATH)/bin)
 
+# The directory next to the CLI with everything that its up command runs.
+COMPONENTS := ichor-components
+THIRD_PARTY := etcd kube-apiserver kube-controller-manager capi-core-manager-loopback core-components.yaml
+
+# $(call components,DIRECTORY,PLATFORM) writes that directory, except for Ichor's managers. Without a platform, it uses the tests' cache.
+components = mkdir -p $(1); cp NOTICE $(1); go run ./test/tools/build -output $(1) -platform "$(2)" $(THIRD_PARTY); \
+	for provider in $(MANAGERS); do $(TOOL) kustomize build config/$$provider/default >$(1)/$$provider-components.yaml; done
+
 .PHONY: install
-install: $(BIN)/clusterctl-ichor ## Install the clusterctl and kubectl plugin into INSTALL_DIR (default: Go's bin directory)
+install: build install-cli ## Install the CLI and what its up command runs into INSTALL_DIR (default: Go's bin directory)
+	rm -rf $(BIN)/$(COMPONENTS)
+	$(call components,$(BIN)/$(COMPONENTS),)
+	cp $(MANAGERS:%=$(BIN)/ichor-%-manager) $(BIN)/$(COMPONENTS)
+	rm -rf '$(INSTALL_DIR)/$(COMPONENTS)'
+	cp -R $(BIN)/$(COMPONENTS) '$(INSTALL_DIR)'
+
+.PHONY: install-cli
+install-cli: $(BIN)/clusterctl-ichor ## Install only the clusterctl and kubectl plugin, which is enough for every command except up
 	mkdir -p '$(INSTALL_DIR)'
 	install -m 755 $< '$(INSTALL_DIR)'
 	ln -sf clusterctl-ichor '$(INSTALL_DIR)/kubectl-ichor'
@@ -346,7 +382,9 @@ images: ## Build the manager images as OCI layouts in _artifacts/images, without
 	go run ./internal/tools/release/cmd -images $(BIN)/images -push=$(or $(PUSH),false) -version '$(REPOSITORY_VERSION)' -registry '$(REGISTRY)' -output _artifacts/images
 
 .PHONY: cli-archives
-cli-archives: ## Write the CLI archives and their checksums into _artifacts/release
+cli-archives: ## Write the archives of the CLI and its components, with checksums, into _artifacts/release
 	rm -rf $(BIN)/archives
 	$(call cross-build,$(BIN)/archives,$(CLI_PLATFORMS),clusterctl-ichor,./cmd/clusterctl-ichor)
+	$(foreach p,$(MANAGERS),$(call cross-build,$(BIN)/archives,$(CLI_PLATFORMS),$(COMPONENTS)/ichor-$(p)-manager,./$(p));)
+	$(foreach p,$(CLI_PLATFORMS),$(call components,$(BIN)/archives/$(p)/$(COMPONENTS),$(p));)
 	go run ./internal/tools/release/cmd -archives $(BIN)/archives -version '$(REPOSITORY_VERSION)' -output '$(RELEASE_DIR)'

@@ -15,8 +15,8 @@ import (
 
 var root = filepath.Join("..", "..", "..")
 
-// Only versions that clusterctl takes are built, and each refusal says what to do.
-func TestVersion(t *testing.T) {
+// Each error for an invalid version includes the remedy.
+func TestOnlyVersionsThatClusterctlAcceptsAreBuilt(t *testing.T) {
 	metadata, err := os.ReadFile(filepath.Join(root, MetadataFile))
 	if err != nil {
 		t.Fatal(err)
@@ -45,8 +45,8 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-// A release needs the name of a registry, before anything is written.
-func TestNoRegistry(t *testing.T) {
+// Without an image registry, the release writes no files.
+func TestReleaseRequiresARegistry(t *testing.T) {
 	output := filepath.Join(t.TempDir(), "out")
 
 	err := Write(t.Context(), Options{Root: root, Version: "v0.1.0", Output: output})
@@ -59,8 +59,8 @@ func TestNoRegistry(t *testing.T) {
 	}
 }
 
-// The files of a release have its images and fit their checksums; a repository keeps its other versions.
-func TestFiles(t *testing.T) {
+// Adding a release to a clusterctl repository keeps its other versions.
+func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 	output := t.TempDir()
 	options := Options{Root: root, Version: "v0.1.0", Registry: "registry.example.com/ichor", Output: filepath.Join(output, "release")}
 
@@ -134,7 +134,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-// checkSums holds the checksums to the files that lie beside them, each of them and no other, in the form that sha256sum reads.
+// checkSums verifies that the checksum file covers exactly the files next to it, in sha256sum format.
 func checkSums(t *testing.T, directory string) {
 	t.Helper()
 

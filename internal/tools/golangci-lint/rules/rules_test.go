@@ -35,10 +35,9 @@ type finding struct {
 
 func (f finding) String() string { return f.FromLinter + ": " + f.Text }
 
-// TestRules runs the repository's own rules over testdata/rules, a module with the repository's layout, in which a
-// comment `// want "regexp" ...` stands on each line that must be reported. Anything else that is reported is a failure
-// too, so that a rule which starts to refuse good code is noticed as well.
-func TestRules(t *testing.T) {
+// The repository's lint rules run over testdata/rules, a module with the repository's layout. A comment `// want "regexp" ...` marks each
+// line that must be reported. Any other finding fails the test too, which catches a rule that rejects good code.
+func TestLintRulesReportExactlyTheMarkedLines(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata/rules")); err != nil {
 		t.Fatal(err)
@@ -80,7 +79,7 @@ func run(t *testing.T, dir string) []finding {
 	cmd := exec.CommandContext(t.Context(), path, "run", "--output.json.path=stdout", "--output.text.path=stderr",
 		"--show-stats=false", "./...")
 	cmd.Dir = dir
-	// A cache of its own: results for an earlier state of the rules must not answer.
+	// Use a separate cache, so that results for an earlier version of the rules are not reused.
 	cmd.Env = append(os.Environ(), "GOLANGCI_LINT_CACHE="+t.TempDir(), "GOWORK=off")
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
@@ -100,7 +99,7 @@ var (
 	quoted      = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 )
 
-// wanted gives the expressions of all want comments under dir by "file:line".
+// wanted returns the expressions of all want comments under dir, by "file:line".
 func wanted(t *testing.T, dir string) map[string][]*regexp.Regexp {
 	t.Helper()
 	wants := map[string][]*regexp.Regexp{}

@@ -15,9 +15,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/tools/release"
 )
 
-const cli = "clusterctl-ichor"
+const (
+	cli = "clusterctl-ichor"
 
-// WriteArchives writes a tar.gz with the CLI and the license for each platform, and a checksum file.
+	// components is the directory next to the CLI with what its up command runs.
+	components = "ichor-components"
+)
+
+// WriteArchives writes a tar.gz with the CLI, its components and the license for each platform, and a checksum file.
 func WriteArchives(binaries string, o release.Options) error {
 	found, err := find(binaries, "*_*", cli)
 	if err != nil {
@@ -31,7 +36,12 @@ func WriteArchives(binaries string, o release.Options) error {
 	var sums []byte
 
 	for _, binary := range found {
-		content, err := compress(entry{cli, binary, 0o755}, entry{"LICENSE", filepath.Join(o.Root, "LICENSE"), 0o644})
+		entries, err := archiveEntries(filepath.Dir(binary), o.Root)
+		if err != nil {
+			return err
+		}
+
+		content, err := compress(entries...)
 		if err != nil {
 			return err
 		}
@@ -45,6 +55,23 @@ func WriteArchives(binaries string, o release.Options) error {
 	}
 
 	return os.WriteFile(filepath.Join(o.Output, cli+"_SHA256SUMS"), sums, 0o644)
+}
+
+func archiveEntries(platform, root string) ([]entry, error) {
+	entries := []entry{{cli, filepath.Join(platform, cli), 0o755}, {"LICENSE", filepath.Join(root, "LICENSE"), 0o644}}
+
+	files, err := find(platform, components, "*")
+
+	for _, file := range files {
+		mode := int64(0o755)
+		if filepath.Ext(file) == ".yaml" || filepath.Base(file) == "NOTICE" {
+			mode = 0o644
+		}
+
+		entries = append(entries, entry{components + "/" + filepath.Base(file), file, mode})
+	}
+
+	return entries, err
 }
 
 func find(binaries, platforms, binary string) ([]string, error) {

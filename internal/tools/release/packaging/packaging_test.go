@@ -50,7 +50,7 @@ func run(t *testing.T, dir string, command ...string) string {
 	return string(output)
 }
 
-func TestImages(t *testing.T) {
+func TestImagesAreWrittenAndPushed(t *testing.T) {
 	g, o, binaries := NewWithT(t), newOptions(t), t.TempDir()
 	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
 	t.Cleanup(server.Close)
@@ -94,7 +94,7 @@ func TestImages(t *testing.T) {
 	}
 }
 
-func TestCLIOutsideTheCheckout(t *testing.T) {
+func TestCLIWorksOutsideTheCheckout(t *testing.T) {
 	g, o, binaries, elsewhere := NewWithT(t), newOptions(t), t.TempDir(), t.TempDir()
 
 	// A clone has another path, so Ichor's packages are compiled again.

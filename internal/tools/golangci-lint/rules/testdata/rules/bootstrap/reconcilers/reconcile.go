@@ -10,7 +10,7 @@ import (
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/maesh-dev/ichor/controlplane"  // want "depguard: .*the two providers never import each other"
+	"github.com/maesh-dev/ichor/controlplane"  // want "depguard: .*the providers never import each other"
 	"github.com/maesh-dev/ichor/test/talossim" // want "depguard: .*shipped code does not depend on the test world"
 )
 
