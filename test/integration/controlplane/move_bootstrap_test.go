@@ -50,8 +50,8 @@ func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 	// clusterctl deletes all Machines in the source.
 	s.Watch.Pause(invariants.Disturbances)
 	s.createEveryKind()
+	instances := s.createPool(1).Spec.ProviderIDList
 	s.settled(1)
-	s.poolRuns(1)
 	workers := s.workers(builder.KubernetesVersion, nil)
 
 	// The status reconcilers label referenced objects for the move.
@@ -67,7 +67,7 @@ func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 
 	moved := s.at(target)
 	s.Expect(moved.workers(builder.KubernetesVersion, nil)).To(Equal(workers), "no Machine was replaced")
-	moved.poolRuns(1)
+	s.Expect(moved.poolRuns(1).Spec.ProviderIDList).To(Equal(instances), "no instance was replaced")
 	s.Eventually(moved.fingerprints).Should(Equal(before))
 	s.Expect(s.fingerprints(s)).To(BeEmpty(), "nothing remains in the source")
 	moved.regeneratedNothing()
@@ -99,7 +99,7 @@ func (s *scenario) createEveryKind() {
 				Host: "registry.example.com", Username: "ichor", AuthSecretRef: &corev1.LocalObjectReference{Name: "registry"},
 			}}
 		}),
-		builder.Workers("c", "workers", 1), spotPool(1),
+		builder.Workers("c", "workers", 1),
 	)
 }
 

@@ -88,9 +88,9 @@ func TestMachinePoolBootsFromOneConfig(t *testing.T) {
 	t.Parallel()
 
 	s.Watch.Pause(invariants.Disturbances)
-	s.Create(clusterOf(infrav1.FidelityInMemory, 1), spotPool(2))
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
 
-	pool := s.poolRuns(2)
+	pool := s.createPool(2)
 	s.Expect(pool.Spec.Template.Spec.Bootstrap.DataSecretName).To(HaveValue(Equal("pool")))
 	s.Expect(s.configOf("pool")).To(containing([]string{poolLabel + ": spot", ":" + builder.KubernetesVersion, "auto: stable"}))
 
@@ -156,11 +156,17 @@ func TestConfigTemplateWorksInAClusterClass(t *testing.T) {
 
 const poolLabel = "node.cluster.x-k8s.io/pool"
 
-// spotPool returns a MachinePool whose label propagates to its Nodes.
-func spotPool(replicas int32) builder.Builder {
-	return builder.Pool("c", "pool", replicas).Label(poolLabel, "spot").Config(func(config *bootstrapv1.TalosConfigSpec) {
+// createPool creates a MachinePool whose label propagates to its Nodes, and waits for them. It first waits for the control plane:
+// until that is initialized, Cluster API does not watch a pool's Nodes, and can miss them until its next resync.
+func (s *scenario) createPool(replicas int32) *clusterv1.MachinePool {
+	s.t.Helper()
+
+	s.AwaitCondition(&clusterv1.Cluster{}, "c", clusterv1.ClusterControlPlaneInitializedCondition, metav1.ConditionTrue)
+	s.Create(builder.Pool("c", "pool", replicas).Label(poolLabel, "spot").Config(func(config *bootstrapv1.TalosConfigSpec) {
 		config.Hostname.Source = bootstrapv1.HostnameSourceAutomatic
-	})
+	}))
+
+	return s.poolRuns(int(replicas))
 }
 
 // poolRuns waits until the MachinePool has the given number of instances, each with a Node.

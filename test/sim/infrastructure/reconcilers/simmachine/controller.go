@@ -29,6 +29,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/report"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/reconcilers/simcluster"
 )
 
 // +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=simmachines,verbs=list;watch;patch
@@ -81,6 +82,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (resul
 	object := &infrav1.SimMachine{}
 	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+
+	if simcluster.Moved(object) {
+		return ctrl.Result{}, nil
 	}
 
 	machine, cluster, err := r.owners(ctx, object)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -29,8 +30,14 @@ type instance struct {
 	machine *machines.Machine
 }
 
-// below returns the common prefix of a pool's provider IDs.
+// below returns the common prefix of a pool's provider IDs. A move changes the pool's UID, so the listed IDs take precedence.
 func below(object *infrav1.SimMachinePool) string {
+	if listed := object.Spec.ProviderIDList; len(listed) > 0 {
+		prefix, _ := path.Split(listed[0])
+
+		return prefix
+	}
+
 	return fmt.Sprintf("sim:///%s/%s/%s/", object.Namespace, object.Name, object.UID)
 }
 
@@ -103,7 +110,7 @@ func (r *Reconciler) make(of machines.Cluster, object *infrav1.SimMachinePool) (
 
 // run boots the machines that have never run, and reports the state of all.
 func (r *Reconciler) run(ctx context.Context, object *infrav1.SimMachinePool, all []instance, config []byte) {
-	var ill []string
+	var stopped []string
 
 	object.Spec.ProviderIDList, object.Status.Instances = nil, nil
 
@@ -113,7 +120,7 @@ func (r *Reconciler) run(ctx context.Context, object *infrav1.SimMachinePool, al
 		err := each.machine.Provision(ctx, config, object.Spec.Machine.FirstBoot == infrav1.FirstBootMaintenance)
 		if err != nil || each.machine.Node.State() == talossim.NodeWaiting || !each.machine.Node.On() || each.machine.Node.Failure() != nil {
 			// Omit the node's message, which may quote its config.
-			ill = append(ill, each.machine.Node.Name())
+			stopped = append(stopped, each.machine.Node.Name())
 		}
 
 		object.Spec.ProviderIDList = append(object.Spec.ProviderIDList, each.id)
@@ -127,8 +134,8 @@ func (r *Reconciler) run(ctx context.Context, object *infrav1.SimMachinePool, al
 	object.Status.Ready = new(true)
 	object.Status.Initialization.Provisioned = new(true)
 
-	if len(ill) > 0 {
-		setReady(object, metav1.ConditionFalse, infrav1.MachinesNotRunningReason, "machines that do not run: "+strings.Join(ill, ", "))
+	if len(stopped) > 0 {
+		setReady(object, metav1.ConditionFalse, infrav1.MachinesNotRunningReason, "machines that do not run: "+strings.Join(stopped, ", "))
 
 		return
 	}
