@@ -128,7 +128,7 @@ func (r *Reader) Patches(ctx context.Context, namespace string) ([]*machineconfi
 		return nil, fmt.Errorf("list TalosConfigPatches: %w", err)
 	}
 
-	return r.patches.all(list), nil
+	return r.patches.all(namespace, list), nil
 }
 
 // Err returns any error that blocks rendering before live reads: multiple TalosClusterConfigs, or one with an invalid

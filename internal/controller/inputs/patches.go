@@ -9,44 +9,55 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// maxParsedPatches bounds the memory for parsed patches.
-const maxParsedPatches = 4096
+// maxPatchNamespaces bounds the namespaces whose parsed patches are kept.
+const maxPatchNamespaces = 4096
 
-// patchCache keeps TalosConfigPatches ready to be merged: each is parsed once per generation, whatever the number of machines.
-type patchCache struct{ parsed *lru.Cache }
+// patchCache parses each TalosConfigPatch once per version, whatever the number of machines. It keeps only the last list of a
+// namespace, because a deleted or edited patch can take megabytes.
+type patchCache struct{ byNamespace *lru.Cache }
+
+// parsedPatches holds the patches of one list by name. It is not modified once it is cached.
+type parsedPatches map[string]*machineconfig.Patch
 
 // PatchVersion identifies one state of a patch: its spec and its allow annotation. Other metadata does not affect rendering.
 func PatchVersion(patch *bootstrapv1.TalosConfigPatch) Version {
 	return Version{UID: patch.UID, Generation: patch.Generation, Allow: patch.Annotations[bootstrapv1.AllowAnnotation]}
 }
 
-func newPatchCache() *patchCache { return &patchCache{lru.New(maxParsedPatches)} }
+func newPatchCache() *patchCache { return &patchCache{lru.New(maxPatchNamespaces)} }
 
-// get returns the patch ready to be merged. Two callers may parse the same patch at once; either result will do.
-func (c *patchCache) get(object *bootstrapv1.TalosConfigPatch) *machineconfig.Patch {
-	version := PatchVersion(object)
+// all parses the patches of a namespace. Concurrent callers may parse the same patch; either result is valid.
+func (c *patchCache) all(namespace string, list *bootstrapv1.TalosConfigPatchList) []*machineconfig.Patch {
+	cached, _ := c.byNamespace.Get(namespace)
+	previous, _ := cached.(parsedPatches)
 
-	if cached, ok := c.parsed.Get(version); ok {
-		if patch, ok := cached.(*machineconfig.Patch); ok {
-			return patch
-		}
-	}
-
-	patch := machineconfig.ParsePatch(object)
-	c.parsed.Add(version, patch)
-
-	return patch
-}
-
-// all returns the patches of a list ready to be merged.
-func (c *patchCache) all(list *bootstrapv1.TalosConfigPatchList) []*machineconfig.Patch {
 	patches := make([]*machineconfig.Patch, len(list.Items))
+	changed := len(previous) != len(patches)
 
 	for i := range list.Items {
-		// Copy the item, so that a cached patch does not retain the whole list.
-		object := list.Items[i]
-		patches[i] = c.get(&object)
+		patch, found := previous[list.Items[i].Name]
+		if !found || PatchVersion(patch.Object()) != PatchVersion(&list.Items[i]) {
+			// Copy the item, so that a cached patch does not retain the whole list.
+			object := list.Items[i]
+			patch = machineconfig.ParsePatch(&object)
+			changed = true
+		}
+
+		patches[i] = patch
+	}
+
+	if changed {
+		c.store(namespace, patches)
 	}
 
 	return patches
+}
+
+func (c *patchCache) store(namespace string, patches []*machineconfig.Patch) {
+	byName := make(parsedPatches, len(patches))
+	for _, patch := range patches {
+		byName[patch.Object().Name] = patch
+	}
+
+	c.byNamespace.Add(namespace, byName)
 }
