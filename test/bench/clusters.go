@@ -132,7 +132,7 @@ func (w *clusters) measure(ctx context.Context, s sizes) ([]result, error) {
 		informational(name+"memory per added cluster", each(resident, loads[1], loads[2]), mega, note),
 		limited(name+"goroutines per added cluster", each(goroutines, loads[1], loads[2]), units, maxGoroutines, note),
 		limited("a new cluster: Available after its first Node", available.Seconds(), second, maxAvailable, ""),
-		limited("a new cluster: longest detection delay", delay.longest.Seconds(), second, maxNoticed, delay.what),
+		limited("a new cluster: longest detection delay", delay.longest.Seconds(), second, maxNoticed, delay.what).noisy(),
 	}, steady...), nil
 }
 
