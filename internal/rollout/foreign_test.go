@@ -103,7 +103,7 @@ func (w *world) foreignEvent(h *history) {
 	switch w.rng.IntN(5) {
 	case 0, 1:
 		w.outOfReach = !w.outOfReach && w.noted
-		h.add("the foreign control plane is out of reach: %t", w.outOfReach)
+		h.add("the foreign control plane is unreachable: %t", w.outOfReach)
 	case 2:
 		some := w.rng.IntN(2) == 0
 		h.add("the Machines of the foreign control plane are brought: %s", map[bool]string{true: "some of them", false: "all"}[some])

@@ -342,7 +342,7 @@ func (w *world) heal(h *history) {
 		n.reachable, n.earlier = true, nil
 
 		if n.ails {
-			w.template = "mended"
+			w.template = "fixed"
 		}
 	}
 }

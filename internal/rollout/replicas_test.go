@@ -280,7 +280,7 @@ func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
-		"none has a scheduler, and all are as the spec wants them": {
+		"none has a scheduler, and all are up to date": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
 				unscheduled(s, 0, 1, 2)

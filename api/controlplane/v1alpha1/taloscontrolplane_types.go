@@ -208,7 +208,7 @@ type PlanStatus struct {
 // +kubebuilder:printcolumn:name="Current",type="integer",JSONPath=".status.replicas",description="How many machines there are"
 // +kubebuilder:printcolumn:name="Ready",type="integer",JSONPath=".status.readyReplicas",description="How many machines are ready"
 // +kubebuilder:printcolumn:name="Available",type="integer",JSONPath=".status.availableReplicas",description="How many machines are available"
-// +kubebuilder:printcolumn:name="Up-to-date",type="integer",JSONPath=".status.upToDateReplicas",description="How many machines are as the spec wants them"
+// +kubebuilder:printcolumn:name="Up-to-date",type="integer",JSONPath=".status.upToDateReplicas",description="How many machines are up to date"
 // +kubebuilder:printcolumn:name="Version",type="string",JSONPath=".spec.version",description="Kubernetes version"
 // +kubebuilder:printcolumn:name="Plan",type="string",JSONPath=".status.plan.reason",description="What happens next, or what blocks it"
 // +kubebuilder:printcolumn:name="Talos",type="string",JSONPath=".status.nodes.talosVersion",description="Oldest Talos version of any node"

@@ -41,7 +41,7 @@ func Denied(kind string) (DeniedKind, bool) {
 	return denied, ok
 }
 
-// OwnedField is a field that only its owner may set, whatever a schema lets pass: whoever renders compares it with what the owner says.
+// OwnedField is a field that only its owner may set, even if the schema accepts it. A render compares it with the owner's value.
 // It stands within no list and no map.
 //
 // +kubebuilder:object:generate=false

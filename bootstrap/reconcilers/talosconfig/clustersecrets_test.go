@@ -288,7 +288,7 @@ func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w.Expect(err).NotTo(HaveOccurred())
 
 	theirs := talosconfig(w, other, time.Now(), time.Hour)
-	w.secret("c-talosconfig", map[string]string{"talosconfig": string(theirs), "notes": "of ours"})
+	w.secret("c-talosconfig", map[string]string{"talosconfig": string(theirs), "notes": "user data"})
 	w.create(clusterConfigYAML)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
@@ -302,7 +302,7 @@ func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w.rotate("mine no more")
 	w.Eventually(func() string { return parsed(w).Contexts["c"].CA }).Should(Equal(base64.StdEncoding.EncodeToString(w.opened().Certs.OS.Crt)))
 	w.get(secret, "c-talosconfig")
-	w.Expect(secret.Data).To(HaveKeyWithValue("notes", []byte("of ours")))
+	w.Expect(secret.Data).To(HaveKeyWithValue("notes", []byte("user data")))
 	w.Expect(parsed(w).Contexts["c"].Endpoints).To(Equal([]string{"192.0.2.1"}))
 }
 

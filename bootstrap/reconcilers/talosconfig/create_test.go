@@ -114,7 +114,7 @@ func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 			}
 
 			if err == nil || errors.Is(err, reconcile.TerminalError(nil)) {
-				t.Errorf("got %v, want an error that is tried again", err)
+				t.Errorf("got %v, want a retryable error", err)
 			}
 
 			for _, part := range []string{token[:10], token[12:], base64.StdEncoding.EncodeToString(config)[20:60]} {
@@ -225,7 +225,7 @@ func TestFailedSecretAdoptionIsReported(t *testing.T) {
 			}
 
 			if err == nil || errors.Is(err, reconcile.TerminalError(nil)) {
-				t.Errorf("got %v, want an error that is tried again", err)
+				t.Errorf("got %v, want a retryable error", err)
 			}
 		})
 	}

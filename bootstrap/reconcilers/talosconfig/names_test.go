@@ -128,7 +128,7 @@ func TestUnlabeledSecretIsStillFound(t *testing.T) {
 	w.Eventually(func() string { return conditions.GetReason(w.config("w-1"), dataSecret) }).Should(Equal("Available"))
 
 	// The name conflict is detected without rendering the config or trying to create the Secret.
-	w.secret("w-2", map[string]string{"value": "somebody's"})
+	w.secret("w-2", map[string]string{"value": "foreign"})
 	w.machine("w-2", worker, "")
 	w.condition("w-2", dataSecret, "ForeignSecret")
 

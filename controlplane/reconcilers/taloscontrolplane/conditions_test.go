@@ -147,12 +147,12 @@ func TestConditionsReachAndLeaveEveryReason(t *testing.T) {
 		"a member that has not started": {both(says(member, not, "", 3), members(func(all []etcd.Member) { all[2].Learner, all[2].Name = true, "" }), func(seen *observation) {
 			seen.snapshot.Machines[2].Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent, Problem: "service etcd is preparing"}
 		}), members3, "False NotHealthy: Member 3 (Machine cp-3) has not started: service etcd is preparing"},
-		"a member out of reach": {
+		"an unreachable member": {
 			both(says(member, maybe, "", 3), unheard(3)), members3, "Unknown HealthUnknown: Member 3 (Machine cp-3) is on a node that reports no etcd status: no route to host",
 		},
 		"member briefly unreachable":                 {unheard(3), members3, "True Healthy: "},
 		"unreachable member that was unhealthy":      {both(says(member, not, "", 3), unheard(3)), members3, "False NotHealthy: Member 3 (Machine cp-3) is on a node that reports no etcd status"},
-		"a machine out of reach, and its components": {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-3"},
+		"an unreachable machine and its components": {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-3"},
 		"unreachable machine and the serving count":  {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), available, "True Available: "},
 		"one member unreachable, another unhealthy": {
 			both(says(member, maybe, "", 3), unheard(3), says(member, not, "", 2), func(seen *observation) {
@@ -319,7 +319,7 @@ func TestEveryMachineErrorIsReported(t *testing.T) {
 	}
 
 	seen := healthyPlane()
-	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Rest{}, Message: "All is well"}, errors.Join(fails["a"], fails["c"]))
+	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Rest{}, Message: "All Machines are healthy"}, errors.Join(fails["a"], fails["c"]))
 
 	for _, each := range []string{"a is refused", "c is refused"} {
 		if !strings.Contains(seen.controlPlane.Status.Plan.Message, each) {

@@ -102,6 +102,6 @@ func TestPlanReportsAPoweredOffMachineImmediately(t *testing.T) {
 	p.reconcile()
 
 	if machine := l.machines()[0]; conditions.Get(&machine, controlplanev1.MachineTalosHealthyCondition).Reason != controlplanev1.MachineConnectionDownReason {
-		t.Error("the condition does not say that the machine is out of reach")
+		t.Error("the condition does not report the machine as unreachable")
 	}
 }

@@ -262,7 +262,7 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 	before := &metav1.Condition{Type: "X", Status: metav1.ConditionTrue, Reason: controlplanev1.MachineHealthyReason}
 	never := &metav1.Condition{Type: "X", Status: metav1.ConditionUnknown, Reason: controlplanev1.MachineNotInspectedReason}
 	now := unknown("X", controlplanev1.MachineNotInspectedReason, "Machine cp-1: connection refused")
-	bad := no("X", controlplanev1.MachineNotHealthyReason, "it is ill")
+	bad := no("X", controlplanev1.MachineNotHealthyReason, "it is unhealthy")
 
 	tests := map[string]struct {
 		now    metav1.Condition

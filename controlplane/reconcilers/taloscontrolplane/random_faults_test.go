@@ -87,7 +87,7 @@ func (l *life) reach() {
 		faults := node.Faults()
 		faults.Unreachable = !faults.Unreachable
 		node.SetFaults(faults)
-		l.say("    a node is out of reach: %t", faults.Unreachable)
+		l.say("    a node is unreachable: %t", faults.Unreachable)
 	}
 }
 

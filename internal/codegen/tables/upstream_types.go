@@ -100,7 +100,7 @@ func upstreamEnums() []model.ScalarRow {
 }
 
 func upstreamEnum(goType string, values ...string) model.ScalarRow {
-	return model.ScalarRow{Go: goType, Enum: values, Reason: "whoever reads it takes these values only"}
+	return model.ScalarRow{Go: goType, Enum: values, Reason: "its consumer accepts only these values"}
 }
 
 func upstreamLimits() []model.Limit {

@@ -103,7 +103,7 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 			}
 
 			t.Logf("killed %d times, %d outages, %d of them before etcd was bootstrapped", k.times, o.count, o.early)
-			s.Expect(o.count).To(BeNumerically(">", 0), "how often a node was out of reach")
+			s.Expect(o.count).To(BeNumerically(">", 0), "how often a node was unreachable")
 
 			early += o.early
 			s.deleteCluster()
@@ -117,7 +117,7 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 	g := NewWithT(t)
 
 	// The first run kills at the first read before Bootstrap, when a node exists. In other runs it depends on timing.
-	g.Expect(early).To(BeNumerically(">", 0), "how often a node was out of reach before etcd was bootstrapped")
+	g.Expect(early).To(BeNumerically(">", 0), "how often a node was unreachable before etcd was bootstrapped")
 
 	for _, step := range []string{
 		"get taloscontrolplanes", "patch machines", "patch machines/status", "patch secrets", "patch simmachines", "patch taloscontrolplanes",

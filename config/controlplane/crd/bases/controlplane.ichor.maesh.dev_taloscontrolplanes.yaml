@@ -46,7 +46,7 @@ spec:
       jsonPath: .status.availableReplicas
       name: Available
       type: integer
-    - description: How many machines are as the spec wants them
+    - description: How many machines are up to date
       jsonPath: .status.upToDateReplicas
       name: Up-to-date
       type: integer
