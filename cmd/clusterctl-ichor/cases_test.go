@@ -17,7 +17,7 @@ import (
 const caseFiles = "testdata/cases/"
 
 // The CLI runs on patches and configs of the kinds that Talos users write.
-func TestRealWorldInputsAreHandled(t *testing.T) {
+func TestRealWorldInputsYieldTheExpectedOutputAndExitCode(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -92,14 +92,14 @@ func readCase(t *testing.T, name string) string {
 	return string(data)
 }
 
-func TestLargeRealWorldManifestIsHandled(t *testing.T) {
+func TestConvertRejectsAnOversizedInlineManifestWithAlternatives(t *testing.T) {
 	t.Parallel()
 
 	got := run(readCase(t, "large-inline-manifest")+strings.Repeat("        # a line of a long manifest\n", 50000), "convert", "--name", "x", "--contract", "v1.12", "-f", "-")
 	NewWithT(t).Expect(got.String()).To(MatchRegexp(`(?s)^exit status 1.*"large" is too large.*1 MiB.*extraManifests.*ClusterResourceSet`))
 }
 
-func TestRealWorldGitOpsFolderIsHandled(t *testing.T) {
+func TestValidateSkipsKustomizeAndSOPSFilesInAGitOpsFolder(t *testing.T) {
 	t.Parallel()
 	g, dir := NewWithT(t), t.TempDir()
 
@@ -142,7 +142,7 @@ func TestConvertReadsCommonTextEncodings(t *testing.T) {
 	NewWithT(t).Expect(got.code).To(Equal(2), "a document without a separator must not be dropped")
 }
 
-func TestRealWorldClusterSettingsAreHandled(t *testing.T) {
+func TestConvertPointsToClusterFieldsForTheEndpointAndPodSubnets(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 

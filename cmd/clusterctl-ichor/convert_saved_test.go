@@ -81,7 +81,7 @@ func TestConvertExplainsProblemsInEditedConfigs(t *testing.T) {
 	}
 }
 
-func TestConvertNamesConfigsWithoutASeparator(t *testing.T) {
+func TestConvertReportsAMissingSeparatorBetweenTwoConfigs(t *testing.T) {
 	const config = "version: v1alpha1\nmachine: {type: worker}\n---\napiVersion: v1alpha1\nkind: HostnameConfig\nhostname: a\n"
 
 	got := run(config+config, "convert", "-f", "-", "--name", "a")

@@ -79,7 +79,7 @@ func TestExistingSecretsFileIsNotOverwritten(t *testing.T) {
 }
 
 // Talos accepts a setting in the legacy v1alpha1 document, but the newer document kind overrides it regardless of patch order.
-func TestConvertWarnsAboutTheLegacyForm(t *testing.T) {
+func TestConvertNotesLegacySettingsThatTheConfigContractReplaces(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 

@@ -139,7 +139,7 @@ func TestWholeConfigSurvivesARoundTrip(t *testing.T) {
 }
 
 // Additional trusted CAs fit neither into the patch nor into the secrets bundle, and must not be dropped silently.
-func TestAdditionalCAsInAWholeConfigAreNotDropped(t *testing.T) {
+func TestConvertRejectsACompleteConfigWithAdditionalAcceptedCAs(t *testing.T) {
 	t.Parallel()
 
 	got := run("", "convert", "-f", "../../internal/machineconfig/testdata/golden/v1.14/worker-all-settings.yaml")

@@ -109,7 +109,7 @@ func TestAdoptFactorsSettingsIntoLayers(t *testing.T) {
 	}
 }
 
-func TestAdoptKeepsTheSettingsOfASingleNodeFromNewMachines(t *testing.T) {
+func TestAdoptPutsNodeSpecificSettingsOfASingleNodeInItsHostFile(t *testing.T) {
 	t.Parallel()
 
 	a := newAdoption(t, 13)
@@ -120,7 +120,7 @@ func TestAdoptKeepsTheSettingsOfASingleNodeFromNewMachines(t *testing.T) {
 	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)RegistryAuthConfig.*layer: Cluster`))
 }
 
-func TestAdoptKeepsTheIdentityOfACluster(t *testing.T) {
+func TestAdoptPreservesTheClusterNameAndEndpoint(t *testing.T) {
 	t.Parallel()
 
 	for _, minor := range []int{5, 14} {
@@ -146,7 +146,7 @@ func TestAdoptReadsConfigsOfSeveralGenerations(t *testing.T) {
 	a.Expect(a.file("host-lab-worker.yaml")).To(ContainSubstring("configContract: v1.14"))
 }
 
-func TestAdoptGivesNewWorkersTheContractOfTheOthers(t *testing.T) {
+func TestAdoptGivesNewWorkersTheConfigContractOfExistingWorkers(t *testing.T) {
 	t.Parallel()
 
 	a := newAdoption(t, 6)
@@ -159,7 +159,7 @@ func TestAdoptGivesNewWorkersTheContractOfTheOthers(t *testing.T) {
 	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(`(?s)kind: TalosConfigTemplate\nmetadata.*configContract: v1.14`))
 }
 
-func TestAdoptStillGivesNewWorkersAHostname(t *testing.T) {
+func TestAdoptKeepsStaticHostnamesOutOfTheSharedClusterFile(t *testing.T) {
 	t.Parallel()
 
 	a := newAdoption(t, 13)
@@ -207,7 +207,7 @@ func TestAdoptKeepsUnrecognizedCredentialsOutOfTheFolder(t *testing.T) {
 	a.Expect(os.ReadFile(a.secrets)).To(ContainSubstring("hunter2"))
 }
 
-func TestAdoptNeedsAnAddressForEachNodeOfAFile(t *testing.T) {
+func TestAdoptCreatesAHostPerAddressAndMarksConfigsWithoutOneIncomplete(t *testing.T) {
 	t.Parallel()
 
 	a := newAdoption(t, 13)

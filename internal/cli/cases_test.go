@@ -23,7 +23,7 @@ func editedCase(t *testing.T, name string, replacements ...string) string {
 	return edited(t, "../cases/"+name, replacements...)
 }
 
-func TestMistakesAreReportedWithTheirCause(t *testing.T) {
+func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {
 	t.Parallel()
 
 	const booleanID = "beae13f16e26563d27c050eb9088af54497944b1133f6302b1d54d7b864f408f"
@@ -98,7 +98,7 @@ func TestValidateRejectsTheStaticAddressOfAnotherHost(t *testing.T) {
 	g.Expect(code).To(Equal(1))
 }
 
-func TestDiffShowsAnotherSecretsBundle(t *testing.T) {
+func TestDiffReportsAChangedSecretsBundleAsImpossibleOrUnknown(t *testing.T) {
 	t.Parallel()
 
 	cluster := editedCase(t, "default-dhcp-off/before.yaml", "spec:\n  clusterName: lab\n  talos:", "spec:\n  secretsRef: {name: own}\n  clusterName: lab\n  talos:")

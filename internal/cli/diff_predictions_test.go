@@ -137,7 +137,7 @@ func TestDiffPredictsWhichVersionChangesAreAllowed(t *testing.T) {
 	}
 }
 
-func TestImpossibleChangeFailsOnlyOnRequest(t *testing.T) {
+func TestDiffFailsOnAnImpossibleChangeOnlyWithFailOnImpossible(t *testing.T) {
 	g := NewWithT(t)
 
 	for _, name := range []string{"skipped-minor", "pinned-installer", "only-key-replaced"} {

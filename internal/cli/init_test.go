@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestInitRejectsFlagsBeforeContactingHosts(t *testing.T) {
+func TestInitRejectsInvalidFlagsBeforeContactingHosts(t *testing.T) {
 	occupied := t.TempDir()
 	NewWithT(t).Expect(os.WriteFile(filepath.Join(occupied, "cluster.yaml"), nil, 0o600)).To(Succeed())
 
@@ -50,7 +50,7 @@ func TestInteractivePromptIsRepeatedUntilAnswered(t *testing.T) {
 	g.Expect(ask(question)).Error().To(MatchError(io.EOF))
 }
 
-func TestInitDoesNotPickADiskThatOnlyTheKernelCanRead(t *testing.T) {
+func TestInitDoesNotAutoSelectADiskWithMBRPartitionsForLonghorn(t *testing.T) {
 	g := NewWithT(t)
 
 	node, err := talossim.ForTest(t, talossim.Options{}).Start(t.Context(), talossim.NodeOptions{

@@ -42,7 +42,7 @@ func legacyDocument(content string) string {
 	return "documents: [{kind: Config, config: {" + content + "}}]"
 }
 
-func TestValidateAndDiffRejectOutages(t *testing.T) {
+func TestValidateAndDiffRejectPatchesThatWouldCauseAnOutage(t *testing.T) {
 	t.Parallel()
 
 	for rule, spec := range map[string]string{
@@ -81,7 +81,7 @@ func TestValidateAndDiffRejectOutages(t *testing.T) {
 	}
 }
 
-func TestPatchCanAllowANewAPIPortBeforeTheVirtualIPIsSet(t *testing.T) {
+func TestAllowAnnotationPermitsANewAPIServerPortBeforeTheVIPIsSet(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)

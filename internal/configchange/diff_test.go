@@ -173,7 +173,7 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 			"growth enabled":        vary(volume, "maxSize: 1GiB", "maxSize: 1GiB, grow: true"),
 			"EPHEMERAL limit gone":  {from: fmt.Sprintf(ephemeral, "provisioning: {maxSize: 9GiB}")},
 			"both forms removed":    {from: "machine: {env: {a: b}}---{kind: EnvironmentConfig, variables: {a: b}}"},
-			// Talos 1.14 mounts EPHEMERAL with nosuid and nodev once it has a document.
+			// Moving the settings adds a VolumeConfig for EPHEMERAL. Talos 1.14 then mounts that volume with nosuid and nodev, which needs a reboot.
 			"moved encryption on 1.14": movedEncryption,
 		},
 		configchange.Reinstall: {"kernel argument": {to: fmt.Sprintf(install, "extraKernelArgs: [x]")}},
@@ -274,7 +274,7 @@ func TestEncryptionKeyChangesAreClassified(t *testing.T) {
 }
 
 // If Talos machinery cannot load a config, every change counts as significant and no disk encryption key counts as kept.
-func TestConfigWithUnknownFieldIsComparedConservatively(t *testing.T) {
+func TestChangesToAnUnloadableConfigAreClassifiedAsRebootOrImpossible(t *testing.T) {
 	const format = "---{kind: UserVolumeConfig, name: v, future: true, encryption: {provider: luks2, keys: [{slot: 0, nodeID: {}}%s]}}---{kind: FutureConfig, a: %d}"
 
 	changes := configchange.Diff(parse(fmt.Sprintf(format, "", 1)), parse(fmt.Sprintf(format, ", {slot: 1, tpm: {}}", 2)), talos114, configchange.Node{})

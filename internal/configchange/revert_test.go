@@ -47,7 +47,7 @@ func TestRevertedConfigKeepsIrreversibleChanges(t *testing.T) {
 	}
 }
 
-func TestReturnToTheConfigBeforeADeletedPatchIsRecognized(t *testing.T) {
+func TestChangesThatOnlyRestoreThePreviousConfigAreRecognized(t *testing.T) {
 	const (
 		rule   = "---{kind: NetworkRuleConfig, name: x}"
 		first  = "---{kind: KubeAuthorizerConfig, name: a}"

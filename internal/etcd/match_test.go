@@ -125,7 +125,7 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 	}
 }
 
-func TestMachinesEtcdMembershipIsKnownOnlyWithEvidence(t *testing.T) {
+func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {

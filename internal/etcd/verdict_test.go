@@ -249,7 +249,7 @@ func TestTakingAMemberDownRequiresEnoughHealthyMembers(t *testing.T) {
 	}
 }
 
-func TestEtcdLeaderCandidatesAreSelected(t *testing.T) {
+func TestLeaderCandidatesAreHealthyVotersByPreferenceThenAppliedIndex(t *testing.T) {
 	t.Parallel()
 
 	ahead := func(hosts []etcd.Host) []etcd.Host {

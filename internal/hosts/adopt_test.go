@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/hosts"
 )
 
-func TestAnAdoptedHostGetsNoCallUnlessItsPolicyIsReset(t *testing.T) {
+func TestAdoptedHostIsNotModifiedUnlessReleasedWithTheResetPolicy(t *testing.T) {
 	member := func(s *hosts.Snapshot) { s.Node.Mode = hosts.Member }
 
 	for name, test := range map[string]struct {

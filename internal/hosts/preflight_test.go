@@ -28,7 +28,7 @@ func TestSubnetLookupFallsBackToTalosDefaults(t *testing.T) {
 	g.Expect(hosts.HasServiceFamily(cluster, "2001:db8::1")).To(BeFalse())
 }
 
-func TestPlaceholderUUIDFollowsTalosEntropyCheck(t *testing.T) {
+func TestEmptyOrLowEntropyUUIDsAreDetectedAsPlaceholders(t *testing.T) {
 	t.Parallel()
 
 	for uuid, want := range map[string]bool{

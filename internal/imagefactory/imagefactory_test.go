@@ -40,7 +40,7 @@ func TestTheFormerNameOfAnExtensionIsAccepted(t *testing.T) {
 	g.Expect(imagefactory.Register(t.Context(), spec, use("siderolabs/amdgpu-firmware"))).To(MatchError(ContainSubstring("no extension")))
 }
 
-func TestErrorsDoNotQuoteTheServer(t *testing.T) {
+func TestRegistrationErrorsOmitTheResponseBody(t *testing.T) {
 	respond := func(status int) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(status)

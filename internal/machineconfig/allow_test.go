@@ -59,7 +59,7 @@ func TestAllowAnnotationCannotOverrideTalosOrSecretRules(t *testing.T) {
 	}
 }
 
-func TestAllowingComponentFlagsDoesNotEndangerEtcd(t *testing.T) {
+func TestDangerousEtcdFlagsAreRejectedEvenIfComponentFlagsAreAllowed(t *testing.T) {
 	t.Parallel()
 
 	for _, flag := range []string{"force-new-cluster", "force-new-cluster=true", "initial-cluster", "initial-cluster-state", "unsafe-no-fsync=true"} {
@@ -131,7 +131,7 @@ func TestPatchThatLosesDataIsRejectedUnlessAllowed(t *testing.T) {
 	}
 }
 
-func TestDeletedProxyDocumentWarns(t *testing.T) {
+func TestDeletingTheKubeProxyDocumentWarnsUnlessKubeProxyIsDisabled(t *testing.T) {
 	t.Parallel()
 	g, in, deletions := NewWithT(t), input(t, "v1.14", true), "deletions: [{kind: KubeProxyConfig}]"
 

@@ -64,7 +64,7 @@ func TestEveryContractRendersAValidConfig(t *testing.T) {
 
 // Each encryption key in the secrets bundle must be listed under its own cipher's provider, as on the API server that wrote the cluster's
 // data.
-func TestEncryptionKeysKeepTheirProviders(t *testing.T) {
+func TestEachEncryptionKeyIsRenderedUnderTheProviderOfItsCipher(t *testing.T) {
 	t.Parallel()
 
 	const (

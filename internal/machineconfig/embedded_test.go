@@ -297,7 +297,7 @@ func renderTalos(t *testing.T, contract, document string) error {
 	return err
 }
 
-func TestDuplicateEntriesAreRejected(t *testing.T) {
+func TestDuplicateAuthorizerTypesAndInvalidAuthorizerNamesAreRejected(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct{ contract, document, want string }{

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-func TestInfrastructureLimitsCauseWarnings(t *testing.T) {
+func TestIgnoredAPIServerPortAndOversizedAWSUserDataCauseWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
 		port  int32
 		kind  string

@@ -172,7 +172,7 @@ func TestPlatformDeterminesWhetherAnInstallDiskIsRequired(t *testing.T) {
 }
 
 // Ichor sets no hostname if Talos chooses it, and a patch's hostname takes precedence.
-func TestHostnameFollowsItsSourceUnlessPatched(t *testing.T) {
+func TestAutomaticSourceSetsNoHostnameAndPatchesOverrideTheMachineName(t *testing.T) {
 	t.Parallel()
 
 	for _, source := range []bootstrapv1.HostnameSource{"", bootstrapv1.HostnameSourceAutomatic} {

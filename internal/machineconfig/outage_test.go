@@ -155,7 +155,7 @@ func TestOldServiceAccountIssuerCanBeRemovedOnceItNoLongerSigns(t *testing.T) {
 	g.Expect(machineconfig.Render(onNode(t, issuers("'https://b'"), issuers("'https://a', 'https://b'")))).Error().To(MatchError(ofRule("token-issuer")))
 }
 
-func TestEndpointVIPMustStayOnOneMachine(t *testing.T) {
+func TestAtLeastOneControlPlaneMachineMustKeepTheEndpointVIP(t *testing.T) {
 	t.Parallel()
 
 	for _, spec := range []string{vipDocument, legacySpec("machine: {network: {interfaces: [{interface: eth0, dhcp: true, vip: {ip: 192.0.2.10}}]}}")} {
@@ -174,7 +174,7 @@ func TestEndpointVIPMustStayOnOneMachine(t *testing.T) {
 	}
 }
 
-func TestExternalEndpointOnlyWarnsOfANewAPIPort(t *testing.T) {
+func TestChangingTheAPIServerPortBehindAnExternalEndpointOnlyWarns(t *testing.T) {
 	t.Parallel()
 
 	g, before := NewWithT(t), vipCluster(t, "v1.13", true)

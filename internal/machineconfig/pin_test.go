@@ -12,7 +12,7 @@ import (
 )
 
 // A Machine keeps the Talos config contract of its first render. A MachinePool uses the requested contract for its new instances.
-func TestContractIsPinnedForMachinesButNotPools(t *testing.T) {
+func TestConfigContractIsPinnedForMachinesButNotMachinePools(t *testing.T) {
 	tests := map[string]struct {
 		kind, spec, status, want string
 	}{

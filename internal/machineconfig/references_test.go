@@ -182,7 +182,7 @@ func TestOnlyUnavailableReferencesAreOmittedFromAPatch(t *testing.T) {
 }
 
 // Free-form content from Secrets and ConfigMaps may hold values that are forbidden in plain fields.
-func TestReferencedContentIsRenderedAndHidden(t *testing.T) {
+func TestContentFromSecretsIsRenderedButMaskedInOtherOutput(t *testing.T) {
 	t.Parallel()
 
 	const (

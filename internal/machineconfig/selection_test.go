@@ -259,7 +259,7 @@ func TestPatchesAreSelectedAndOrderedForAMachine(t *testing.T) {
 	}
 }
 
-func TestMachineInputIsBuiltFromTheMachine(t *testing.T) {
+func TestRenderInputCopiesTheFieldsOfAMachineOrMachinePool(t *testing.T) {
 	t.Parallel()
 
 	taints := []clusterv1.MachineTaint{{Key: "a", Effect: corev1.TaintEffectNoSchedule, Propagation: clusterv1.MachineTaintPropagationAlways}}

@@ -94,7 +94,7 @@ func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 
 // An object that sets a value in both the legacy and the new form is named once. Documents generated from the cluster's settings are named
 // too.
-func TestConflictingFormsInOneObjectNameItOnce(t *testing.T) {
+func TestLegacyAndModernFormConflictWarningNamesEachSourceOnce(t *testing.T) {
 	t.Parallel()
 
 	in := input(t, "v1.14", false)

@@ -207,7 +207,7 @@ var wrongTogether = map[string]struct{ contract, document, want string }{
 	"address of a metric":                  {"v1.14", document("KubeProxyConfig", "config: {metricsBindAddress: 0.0.0.0}"), "KubeProxyConfig: /config/metricsBindAddress: must be an IP address and a port"},
 }
 
-func TestErrorsInTheMergedConfigAreRejected(t *testing.T) {
+func TestPatchThatMakesTheMergedConfigInvalidIsAdmittedButFailsToRender(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range wrongTogether {

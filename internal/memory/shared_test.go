@@ -100,7 +100,7 @@ func TestUniqueValuesDoNotGrowThePoolWithoutBound(t *testing.T) {
 }
 
 // The caches of several kinds use the string pool concurrently.
-func TestSharingIsSafeForConcurrentUse(t *testing.T) {
+func TestStringPoolIsSafeForConcurrentUse(t *testing.T) {
 	shared := NewShared()
 
 	var wait sync.WaitGroup

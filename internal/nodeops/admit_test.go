@@ -217,7 +217,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func TestHeldMachineDeletionsProceedOneAtATime(t *testing.T) {
+func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 	for name, test := range map[string]struct {
 		a, b            nodeops.Deletion
 		rebooting, want string

@@ -8,7 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestAnAPIServerRestartsOnlyIfOthersServe(t *testing.T) {
+func TestRestartOfAWorkingAPIServerWaitsForOtherAPIServersToBeReady(t *testing.T) {
 	var (
 		serving  = nodeops.APIServer{Responded: true, PodReady: true}
 		down     = nodeops.APIServer{NotReady: "refused", PodReady: true}

@@ -310,7 +310,7 @@ var stories = map[string]func(*cluster){
 	},
 }
 
-func TestTranscripts(t *testing.T) {
+func TestOperationTranscriptsMatchGoldenFiles(t *testing.T) {
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster()

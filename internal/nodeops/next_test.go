@@ -204,7 +204,7 @@ func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
 	}
 }
 
-func TestFirstFailureIsKeptUntilTheTargetChanges(t *testing.T) {
+func TestRecordedFailureIsReplacedOnlyIfTheOperationKindOrGoalDiffers(t *testing.T) {
 	for _, earlier := range []nodeops.Failure{
 		{Kind: nodeops.KindUpgrade, Goal: upgrade.Goal, Message: "earlier"},
 		{Kind: nodeops.KindUpgrade, Goal: "other", Message: "earlier"},
@@ -221,7 +221,7 @@ func TestFirstFailureIsKeptUntilTheTargetChanges(t *testing.T) {
 }
 
 // A node that runs a config applied by Ichor has not drifted, even if that change is then reverted.
-func TestHistoryRecordsAConfigOnceItMayBeActive(t *testing.T) {
+func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
 	for step, want := range map[nodeops.Step]string{nodeops.StepApply: "", nodeops.StepDrain: "", nodeops.StepTry: "hash", nodeops.StepReboot: "hash"} {
 		state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}
 

@@ -23,7 +23,7 @@ func TestPlanListsControlPlanesWithImpossibleChanges(t *testing.T) {
 	}
 }
 
-func TestPlanShowsTheVersionOfANodeThatReboots(t *testing.T) {
+func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
 	running := nodeops.State{Record: nodeops.Record{ID: "id", Work: upgrade, Before: nodeops.Before{System: before}}}
 
 	for name, test := range map[string]struct {

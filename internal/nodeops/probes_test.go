@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestProbesApplyToWhatAChangeCanBreak(t *testing.T) {
+func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 	change := func(kind string, path ...string) configchange.Change {
 		return configchange.Change{Kind: kind, Path: path, Effect: configchange.Restart}
 	}

@@ -99,7 +99,7 @@ func TestABackgroundCallEndsAtTheDeadlineOfItsStep(t *testing.T) {
 	}
 }
 
-func TestRestartWhileTheManagerWasDownDoesNotFailTheChange(t *testing.T) {
+func TestChangeUnconfirmedDuringManagerDowntimeDoesNotStopTheRollout(t *testing.T) {
 	l := newLiveChange()
 	l.run(t, func(l *liveChange) bool { return restartsThen(serves)(l) && l.trying() < 25*time.Second })
 

@@ -39,7 +39,7 @@ func TestPoolInheritsTheClustersDrainSettings(t *testing.T) {
 	}
 }
 
-func TestModesStrategiesAndLocksMakeOperationsReportOnly(t *testing.T) {
+func TestPlanOnlyReplaceOnDeleteAndLockLabelBlockNodeOperations(t *testing.T) {
 	type objects struct {
 		spec    *controlplanev1.TalosControlPlaneSpec
 		pool    *controlplanev1.NodeOperationsPool

@@ -12,7 +12,7 @@ import (
 )
 
 // cp02 is being deleted and waits at its pre-terminate hook, while etcd is to be bootstrapped on cp01.
-func TestMachineDeletionIsHandledWhileBootstrapIsPending(t *testing.T) {
+func TestPendingBootstrapKeepsTheHookUnlessTheDeletedMachineBlocksIt(t *testing.T) {
 	t.Parallel()
 
 	silent := func(i int) func(*rollout.Snapshot) {
@@ -70,7 +70,7 @@ func TestMachineDeletionIsHandledWhileBootstrapIsPending(t *testing.T) {
 }
 
 // The only Machine's pre-terminate hook was removed before any API server responded. Its etcd and API server came up afterwards.
-func TestOnlyMachineDeletedBeforeInitializationIsHandled(t *testing.T) {
+func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {

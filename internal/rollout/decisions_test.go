@@ -160,7 +160,7 @@ func decides(t *testing.T, cases map[string]planCase) {
 // Ownership, hooks, records and the etcd bootstrap are handled before scaling and replacement.
 //
 // contract: orphans are adopted, and the hook is restored.
-func TestPlanHandlesOwnersHooksRecordsAndEtcdFirst(t *testing.T) {
+func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T) {
 	t.Parallel()
 	decides(t, map[string]planCase{
 		"at rest":       {3, func(*rollout.Snapshot) {}, decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason}},

@@ -55,7 +55,7 @@ func load(t *testing.T, name string) *storedObjects {
 
 // Objects stored by earlier versions must not differ from the spec that they were created from. Never edit a fixture; add a file for each
 // new stored format.
-func TestObjectsStoredByEarlierVersionsAreUpToDate(t *testing.T) {
+func TestMachinesStoredByEarlierIchorReleasesNeedNoReplacement(t *testing.T) {
 	t.Parallel()
 
 	files, err := os.ReadDir(filepath.Join("testdata", "stored"))
@@ -75,7 +75,7 @@ func TestObjectsStoredByEarlierVersionsAreUpToDate(t *testing.T) {
 }
 
 // contract: changes to metadata, timeouts, taints and readiness gates do not replace a machine.
-func TestDifferencesListOnlyReasonsToReplace(t *testing.T) {
+func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {
@@ -270,7 +270,7 @@ func TestMachineSnapshotIsBuiltFromItsObjects(t *testing.T) {
 	}
 }
 
-func TestRecordedMembersAreBoundedAndKeepTheLatest(t *testing.T) {
+func TestOnlyTheLatestEightEtcdMemberIDsAreRecorded(t *testing.T) {
 	t.Parallel()
 
 	var all []etcd.MemberID

@@ -241,7 +241,7 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 	}
 }
 
-func TestWaitingForHealthNamesOneMachine(t *testing.T) {
+func TestPlanMessageNamesOnlyOneOfSeveralUnhealthyMachines(t *testing.T) {
 	t.Parallel()
 
 	s, _ := open("creation")

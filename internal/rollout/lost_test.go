@@ -70,7 +70,7 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 	}
 }
 
-func TestOverdueFirstAPIServerGetsAdvice(t *testing.T) {
+func TestPlanSuggestsDeletingTheMachineIfTheFirstAPIServerIsOverdue(t *testing.T) {
 	t.Parallel()
 
 	const advice = "delete Machine cp01"

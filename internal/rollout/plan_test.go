@@ -80,7 +80,7 @@ func TestMessageFitsIntoThePlanStatus(t *testing.T) {
 }
 
 // Without a Cluster, Cluster API does not reconcile the Machines. The plan explains why they remain.
-func TestDeletionWithoutAClusterIsExplained(t *testing.T) {
+func TestPlanSuggestsRecreatingAMissingClusterToFinishMachineDeletion(t *testing.T) {
 	t.Parallel()
 
 	const advice = "recreate the Cluster"

@@ -16,7 +16,7 @@ import (
 )
 
 // contract: remediation is forecast, limited, and deferred while it is unsafe.
-func TestRemediationIsLimitedAndDeferred(t *testing.T) {
+func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 	t.Parallel()
 
 	last := func(ago time.Duration, retries int) *rollout.RemediationRecord {
@@ -130,7 +130,7 @@ func TestRemediationIsLimitedAndDeferred(t *testing.T) {
 // The machine that the user wants replaced first waits for a replacement, which in turn waits for another machine's dead member.
 //
 // contract: one machine at a time is remediated.
-func TestNextRemediationUnblocksAStuckReplacement(t *testing.T) {
+func TestMachineWhoseDeadEtcdMemberBlocksAReplacementIsRemediatedFirst(t *testing.T) {
 	t.Parallel()
 
 	s := settled(5)

@@ -39,7 +39,7 @@ func TestEtcdRestoreSuspendsTheRollout(t *testing.T) {
 	}
 }
 
-func TestLostControlPlaneOffersRestoreFirst(t *testing.T) {
+func TestPlanSuggestsRestoreBeforeEmptyEtcdWhenAllMachinesAreLost(t *testing.T) {
 	t.Parallel()
 
 	s := settled(3)

@@ -91,7 +91,7 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 
 // Despite the record, Machines with etcd data count as restored, an empty machine can be deleted, and a member that matches no Machine is
 // kept.
-func TestRecordOfAnotherControlPlaneBlocksOnlyBootstrap(t *testing.T) {
+func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {

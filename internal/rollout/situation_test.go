@@ -208,7 +208,7 @@ func word(m etcd.MemberState) string {
 
 // An etcd member that matches the deleting Machine only by address is removed. Only the workload cluster's Nodes can show which Machine it
 // belongs to.
-func TestNodesAreReadToMatchADeletingMachinesMember(t *testing.T) {
+func TestRemovingAnEtcdMemberMatchedOnlyByAddressRequiresReadingNodes(t *testing.T) {
 	t.Parallel()
 
 	s := settled(3)
@@ -239,7 +239,7 @@ func TestNodesAreReadToMatchADeletingMachinesMember(t *testing.T) {
 }
 
 // Etcd's Status call repeats one member's alarm on every member.
-func TestAlarmCountsAgainstOnlyOneMember(t *testing.T) {
+func TestEtcdAlarmReportedByAllMembersMarksOnlyItsOwnMemberUnhealthy(t *testing.T) {
 	t.Parallel()
 
 	s := settled(3)

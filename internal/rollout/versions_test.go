@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-func TestVersionChangesAreValidated(t *testing.T) {
+func TestKubernetesMinorSkipsAndDowngradesAreRejectedOrCauseWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
 		oldest, newest, wanted string
 		neverServed            bool

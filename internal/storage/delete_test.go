@@ -69,7 +69,7 @@ func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	})
 }
 
-func TestDeletionHandlesVolumesThatWereNeverAttached(t *testing.T) {
+func TestNeverAttachedVolumeOnlyWarnsOnDeletionIfItsReplicaCannotMove(t *testing.T) {
 	const warning = "was never attached and loses an empty replica"
 
 	unused := all(data("a b"), empty("a"), empty("b"))

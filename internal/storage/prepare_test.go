@@ -265,7 +265,7 @@ func TestStorageConfigDoesNotDependOnTheOrderOfTags(t *testing.T) {
 	}
 }
 
-func TestZeroReservationRendersAsUnset(t *testing.T) {
+func TestZeroStorageReservedRendersAsUnsetWithAWarning(t *testing.T) {
 	t.Parallel()
 
 	prepare := func(reserved *resource.Quantity) (annotation, warnings string) {

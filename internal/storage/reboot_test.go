@@ -52,7 +52,7 @@ func TestRebootNeedsHealthyReplicasElsewhere(t *testing.T) {
 	})
 }
 
-func TestRepairKeepsTheLastReplicaOfAnAttachedVolume(t *testing.T) {
+func TestNodeRepairIsBlockedByTheLastHealthyReplicaOfAnAttachedVolume(t *testing.T) {
 	const last = "blocked NoHealthyReplicaElsewhere"
 
 	two := all(data("a b"), attached("c"))
@@ -144,7 +144,7 @@ func TestRequiredReplicasDependOnUsableNodes(t *testing.T) {
 	})
 }
 
-func TestRebootNeedsConsentForDowntime(t *testing.T) {
+func TestRebootThatTakesAVolumeOfflineRequiresAnExplicitOptIn(t *testing.T) {
 	const (
 		onlyReplica = "blocked OnlyReplicaOnNode"
 		local       = "blocked StrictLocal"

@@ -11,7 +11,7 @@ import (
 )
 
 // Nodes c and d are the workers. In a case without a current state, the workload cluster's API is unreachable.
-func TestRestoreKeepsOnlyTheSnapshotsReplicas(t *testing.T) {
+func TestVolumesThatAnEtcdRestoreWouldLoseAreListed(t *testing.T) {
 	for name, test := range map[string]struct {
 		snapshot, current given
 		lost              string

@@ -58,7 +58,7 @@ func TestMissingLonghornObjectsMakeTheStorageCheckUnknown(t *testing.T) {
 	})
 }
 
-func TestIncompleteDumpsAreDetected(t *testing.T) {
+func TestStorageCheckDetectsObjectsMissingFromALonghornDump(t *testing.T) {
 	dump := func(c *cluster) { c.Dump = true }
 	inState := func(state string) change { return edit(func(v *storage.Volume) { v.Status.State = state }) }
 	scheduled := func(name string) change {

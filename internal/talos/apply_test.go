@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestConfirmThroughAnEndpoint(t *testing.T) {
+func TestTryModeConfigIsConfirmedThroughATalosEndpoint(t *testing.T) {
 	const (
 		block = "apiVersion: v1alpha1\nkind: NetworkDefaultActionConfig\ningress: block\n"
 		allow = "apiVersion: v1alpha1\nkind: NetworkRuleConfig\nname: apid\nportSelector: {ports: [50000], protocol: tcp}\ningress: [{subnet: 127.0.0.0/8}]\n"
@@ -49,7 +49,7 @@ func TestConfirmThroughAnEndpoint(t *testing.T) {
 	w.Expect(worker.Config()).To(Equal(open))
 }
 
-func TestProbeReadsBootLoaderAndKeys(t *testing.T) {
+func TestProbeReportsUKIBootAndFailedDiskEncryptionKeySyncs(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 
 	config, err := w.cluster.Config(machine.TypeControlPlane,
@@ -65,7 +65,7 @@ func TestProbeReadsBootLoaderAndKeys(t *testing.T) {
 	w.Expect(w.open(machineOf(n)).Probe(w.ctx, "cp1")).To(HaveField("FailedKeySyncs", map[string]int{"EPHEMERAL": 1}))
 }
 
-func TestSharingVerifiesTheNodeOncePerConnection(t *testing.T) {
+func TestSharedConnectionIsReusedPerNodeUntilACallFails(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	w.growBare(2)
 
@@ -90,7 +90,7 @@ func TestSharingVerifiesTheNodeOncePerConnection(t *testing.T) {
 	w.Expect(connections(first)).To(Equal(4))
 }
 
-func TestSharedConnectionStillDetectsARebootBeforeTry(t *testing.T) {
+func TestTryModeApplyOnASharedConnectionFailsIfTheNodeRebooted(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	w.growBare(1)
 

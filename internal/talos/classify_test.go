@@ -14,7 +14,7 @@ import (
 )
 
 // A host keeps its maintenance certificate for some seconds after it has left maintenance mode.
-func TestHostWithAMaintenanceCertificateCountsAsStarting(t *testing.T) {
+func TestMaintenanceCertificateIsReportedAsNotReadyRatherThanForeign(t *testing.T) {
 	for name, want := range map[string]error{constants.MaintenanceServiceCommonName: ErrNotReady, "node": ErrForeign} {
 		g := NewWithT(t)
 

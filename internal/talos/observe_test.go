@@ -234,7 +234,7 @@ func TestTalosAPIErrorsAreClassifiedAndExplained(t *testing.T) {
 	}
 }
 
-func TestForeignAndUnconfiguredNodesAreRecognized(t *testing.T) {
+func TestNodesOfOtherClustersAndInMaintenanceModeAreRecognized(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})
@@ -413,7 +413,7 @@ func TestNodeProbeReportsTheNodesEtcdState(t *testing.T) {
 }
 
 // The cases cover every state that only resembles a node without etcd data.
-func TestNodeIsReportedWithoutEtcdDataOnlyIfVerified(t *testing.T) {
+func TestEtcdDataIsUnknownIfItsAbsenceCannotBeVerified(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]func(*world){

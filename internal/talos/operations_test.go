@@ -123,7 +123,7 @@ func TestLeadershipIsForwardedToAnotherMember(t *testing.T) {
 	w.Expect(w.observe(w.nodes[0]).Etcd.Leader).NotTo(Equal(member(w.nodes[0])))
 }
 
-func TestLeaveEtcdVerifiesTheMemberFirst(t *testing.T) {
+func TestLeaveEtcdChecksTheMemberIDBeforeAndTheMemberListAfter(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})

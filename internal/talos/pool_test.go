@@ -87,7 +87,7 @@ func TestConnectionsToDeletedMachinesAreClosed(t *testing.T) {
 	w.Expect(node.Err).To(MatchError(talos.ErrStopped), "a client that was forgotten is of no use")
 }
 
-func TestConnectionsAreReusedAndReplaced(t *testing.T) {
+func TestConnectionIsReusedUntilItsCertificateNeedsRenewal(t *testing.T) {
 	t.Parallel()
 
 	clock := frozenClock()

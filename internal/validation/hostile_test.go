@@ -22,7 +22,7 @@ const (
 )
 
 // Validation checks sizes and counts first, and stops after enough errors.
-func TestHostilePatchHasBoundedAllocations(t *testing.T) {
+func TestValidatingAHostilePatchStaysWithinAllocationLimits(t *testing.T) {
 	specs := hostile.Specs()
 
 	for _, name := range slices.Sorted(maps.Keys(specs)) {

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestOversizedSelectorIsRejectedByCountAlone(t *testing.T) {
+func TestOversizedSelectorIsRejectedWithoutValidatingItsEntries(t *testing.T) {
 	labels, values := make([]string, 65), make([]string, 257)
 	for i := range labels {
 		labels[i] = fmt.Sprintf("l%d: a b", i)

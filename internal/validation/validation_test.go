@@ -251,7 +251,7 @@ func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 	}
 }
 
-func TestSuspiciousObjectsCauseWarnings(t *testing.T) {
+func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {

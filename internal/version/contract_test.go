@@ -115,7 +115,7 @@ func TestSupportedContractsFollowTheMachineryVersion(t *testing.T) {
 }
 
 // Machinery must generate a config for every accepted contract, and must not confuse it with the current one.
-func TestMachineryProducesEveryContract(t *testing.T) {
+func TestMachineryGeneratesValidConfigsForEveryVersionContract(t *testing.T) {
 	t.Parallel()
 
 	for minor := 0; ; minor++ {

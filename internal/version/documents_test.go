@@ -135,7 +135,7 @@ func TestTooNewErrorNamesTheField(t *testing.T) {
 }
 
 // The kinds are read from machinery's source. A new kind needs a row, or an older Talos would be sent a document that it rejects.
-func TestKindsTableMatchesMachinery(t *testing.T) {
+func TestKindsTableListsExactlyTheDocumentKindsOfTalosMachinery(t *testing.T) {
 	t.Parallel()
 
 	registered := registeredKinds(t)

@@ -12,7 +12,7 @@ import (
 )
 
 // A newer machinery may bring a newer etcd, whose flags need a review.
-func TestEtcdOfTheNewestTalosIsKnown(t *testing.T) {
+func TestEtcdVersionOfTheNewestTalosMatchesMachinery(t *testing.T) {
 	t.Parallel()
 
 	want := strings.TrimPrefix(constants.DefaultEtcdVersion, "v")

@@ -153,7 +153,7 @@ func testDrains(t *testing.T, cases map[string]drainCase) {
 	}
 }
 
-func TestDrainDeterminesWhichPodsStay(t *testing.T) {
+func TestDrainEvictsWorkloadPodsAndSkipsExemptPods(t *testing.T) {
 	testDrains(t, map[string]drainCase{
 		"workload":                {workload: objects{newPod("a", "")}, want: evictsA},
 		"recreated":               {workload: objects{newPod("a", "", afterCordon)}},
@@ -165,7 +165,7 @@ func TestDrainDeterminesWhichPodsStay(t *testing.T) {
 	})
 }
 
-func TestDrainRespectsThePodLabel(t *testing.T) {
+func TestDrainLabelOnAPodSkipsItOrWaitsForItsCompletion(t *testing.T) {
 	testDrains(t, map[string]drainCase{
 		"skip":                  {workload: objects{newPod("a", labelSkip)}},
 		"skip in any case":      {workload: objects{newPod("a", clusterv1.PodDrainLabel+"=Skip")}},
@@ -200,7 +200,7 @@ func TestDrainRespectsMachineDrainRules(t *testing.T) {
 	})
 }
 
-func TestDrainHandlesLonghornPods(t *testing.T) {
+func TestDrainEvictsLonghornPodsLastUnlessSkippedPodsNeedThem(t *testing.T) {
 	const (
 		shares        = longhorn.ComponentLabel + "=share-manager"
 		evictsManager = "waiting for pods to terminate: longhorn-system/manager"

@@ -105,7 +105,7 @@ func TestPodCountsAsReachableIfItSendsAnyResponse(t *testing.T) {
 	}
 }
 
-func TestLocalAPIUsersAreFoundByTheirEnvironment(t *testing.T) {
+func TestDaemonSetsUsingALocalhostAPIEndpointAreFoundByEnvVars(t *testing.T) {
 	t.Parallel()
 
 	daemonSet := func(name, host string) (set appsv1.DaemonSet) {

@@ -16,7 +16,7 @@ import (
 const (
 	// lightScenario is the test in test/framework/scenario that creates a Cluster of five simulated machines, bootstraps it, waits for it
 	// to settle and deletes it.
-	lightScenario = "TestLightClusterIsBootstrappedAndDeleted"
+	lightScenario = "TestClusterWithoutKubernetesIsBootstrappedAndDeleted"
 
 	// The limit in seconds, excluding startup of the test environment.
 	maxScenario = 10

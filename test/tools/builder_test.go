@@ -96,7 +96,7 @@ func TestFailedBuildLeavesNoFilesInTheCache(t *testing.T) {
 	}
 }
 
-func TestCleansUpAfterKilledBuild(t *testing.T) {
+func TestNextBuildDeletesFilesLeftByAKilledBuild(t *testing.T) {
 	b := fakeCatalog(t)
 	leftover := filepath.Join(b.Cache, leftoverPrefix(catalog[0])+"123")
 	write(t, filepath.Join(leftover, "small"), "half a program")
@@ -134,7 +134,7 @@ func TestUnknownToolErrorListsTheValidNames(t *testing.T) {
 }
 
 // The test compares the tool catalog with the go.mod files, and builds no tool.
-func TestCatalogMatchesTheNestedModules(t *testing.T) {
+func TestEveryCatalogToolHasAPinnedVersionAndItsOwnCacheDirectory(t *testing.T) {
 	b, err := NewBuilder(nil)
 	if err != nil {
 		t.Fatal(err)

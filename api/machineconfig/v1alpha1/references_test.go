@@ -95,7 +95,7 @@ func TestUnresolvableReferencesAreErrors(t *testing.T) {
 	}
 }
 
-func TestReferencesWithoutValuesCountAsMissing(t *testing.T) {
+func TestTalosJSONWithoutAResolverReportsReferencesAsMissing(t *testing.T) {
 	_, err := decode(t, wireguard).TalosJSON(nil)
 
 	unusable, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err)

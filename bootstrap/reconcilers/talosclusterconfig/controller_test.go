@@ -145,7 +145,7 @@ func TestPersistentReadFailuresAreReportedOnce(t *testing.T) {
 
 // An object that admission once accepted but now rejects would fail clusterctl move. Its status warns of that in advance, and lists the
 // objects that a move would leave behind.
-func TestObjectThatCannotBeRecreatedIsReported(t *testing.T) {
+func TestClusterConfigThatWouldFailAMoveIsReportedAsNotMovable(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: named("config")}
 	config.Spec.ClusterSelector = &metav1.LabelSelector{}
 	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}

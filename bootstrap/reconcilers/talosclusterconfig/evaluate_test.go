@@ -28,7 +28,7 @@ import (
 
 // A user's secrets bundle must not be in use by another Cluster. No watch covers that Cluster's bundle, so the check is requeued until the
 // bundle has been copied.
-func TestSharedBundleCheckIsRequeued(t *testing.T) {
+func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 	g := NewWithT(t)
 	scheme := runtime.NewScheme()
 

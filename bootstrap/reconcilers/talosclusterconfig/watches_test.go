@@ -15,7 +15,7 @@ import (
 
 // A status update requeues a TalosClusterConfig only when it first lists Clusters, because one may have been created in between. An
 // untargeted Cluster requeues only those that already list Clusters.
-func TestOwnStatusRequeuesOnlyWhenItFirstListsClusters(t *testing.T) {
+func TestStatusUpdateRequeuesOnlyWhenItFirstReportsNoMatchingCluster(t *testing.T) {
 	with := func(version string, conditions ...metav1.Condition) *bootstrapv1.TalosClusterConfig {
 		config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "c", Generation: 1, ResourceVersion: version}}
 		config.Status.Conditions = conditions

@@ -114,7 +114,7 @@ func TestLostBundleIsReported(t *testing.T) {
 }
 
 // A restored backup has no owner references, and clusterctl move depends on them. The Cluster becomes the owner again, under its new UID.
-func TestRestoredSecretsGetTheirOwnerBack(t *testing.T) {
+func TestSecretsRestoredFromBackupRegainTheirOwnerReference(t *testing.T) {
 	w := running(t)
 
 	owner := &clusterv1.Cluster{}

@@ -127,7 +127,7 @@ func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 }
 
 // After an attempt to create the data Secret, conditions no longer report waiting. More specific conditions are kept.
-func TestWaitingConditionsAreClearedAfterAnAttempt(t *testing.T) {
+func TestDataSecretCreationAttemptReplacesWaitingConditions(t *testing.T) {
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}}
 	down := fmt.Errorf("secret c-talos: create: %w", apierrors.NewInternalError(errors.New("failed calling webhook: hunter2")))
 	refused := outcome{dataSecret: bad("NotAvailable", "The API server rejected Secret w-1: no team")}

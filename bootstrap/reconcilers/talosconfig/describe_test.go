@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-func TestAnnotationsReachTheStatusOnlyWithinCRDLimits(t *testing.T) {
+func TestOnlyAnnotationValuesWithinCRDLimitsAreCopiedToStatus(t *testing.T) {
 	hash := strings.Repeat("0a", 32)
 	good := bootstrapv1.RenderedInput{Kind: "Machine", Name: "w-1", Generation: new(int64(1)), Layer: "Base"}
 

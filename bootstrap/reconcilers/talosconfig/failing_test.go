@@ -80,7 +80,7 @@ func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 }
 
 // No watch event signals that a bundle's CAs have become valid, so the reconciler must requeue.
-func TestBundleThatIsNotYetValidIsRequeued(t *testing.T) {
+func TestReconcileIsRequeuedWhileTheBundlesCAsAreNotYetValid(t *testing.T) {
 	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticeDelay} {
 		if got := noticed(outcome{bundle: good(bootstrapv1.SecretsBundleAvailableReason, message)}); got.RequeueAfter != want {
 			t.Errorf("%q: got %s", message, got.RequeueAfter)

@@ -85,7 +85,7 @@ func TestNothingIsRenderedWhilePaused(t *testing.T) {
 
 // The data Secret is never rewritten, because the machine may already have booted from it.
 // contract: after the data Secret exists, changes are ignored.
-func TestWrittenConfigNeverChanges(t *testing.T) {
+func TestDataSecretIsNotRewrittenWhenItsInputsChange(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.secret("registry", map[string]string{"password": "before"})
@@ -259,7 +259,7 @@ metadata: {name: w-1}
 	w.Expect(conditions.GetReason(w.config("w-1"), rendered)).To(Equal(bootstrapv1.TalosConfigAdoptedReason))
 }
 
-func TestUserBundleIsCopiedOnce(t *testing.T) {
+func TestUserBundleChangedAfterBeingCopiedBlocksNewMachines(t *testing.T) {
 	w := newWorld(t)
 	theirs := w.userBundle("mine")
 	w.cluster()

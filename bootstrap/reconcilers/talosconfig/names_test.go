@@ -30,7 +30,7 @@ func TestReservedSecretNamesAreRejected(t *testing.T) {
 }
 
 // A machine config stored under the name of a cluster-wide Secret is reported, and is neither used nor modified.
-func TestMachineConfigInAClusterSecretIsReported(t *testing.T) {
+func TestBootstrapDataUnderAReservedSecretNameIsReported(t *testing.T) {
 	t.Parallel()
 
 	for _, name := range []string{"c-talos", "c-etcd"} {

@@ -44,7 +44,7 @@ func TestNewMachineGetsAHarmfulPatchOnlyIfANodeRunsIt(t *testing.T) {
 	w.Expect(string(w.ready("w-2").Data["value"])).To(ContainSubstring("vm.overcommit_memory"))
 }
 
-func TestCopiedHostnameBlocksUntilEitherPatchIsFixed(t *testing.T) {
+func TestDuplicateHostnameBlocksRenderingUntilOnePatchIsDeleted(t *testing.T) {
 	const hostname = `
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch

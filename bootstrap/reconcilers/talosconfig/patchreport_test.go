@@ -53,7 +53,7 @@ func (w *world) runs(name string, generation int) {
 	})
 }
 
-func TestPatchReportsItsMachinesEffectsAndBlockers(t *testing.T) {
+func TestPatchStatusReportsMachineCountsEffectivenessAndErrors(t *testing.T) {
 	w := newCluster(t)
 	w.create(patchYAML)
 	w.patchReports("sysctls", "Valid", "True", "Valid")

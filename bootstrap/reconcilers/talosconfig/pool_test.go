@@ -164,7 +164,7 @@ func TestPoolKeepsItsSecretWhenTheRenderFails(t *testing.T) {
 
 // Instances share the config, so it must not name any of them.
 // contract: the bootstrap data of a MachinePool is valid for every instance.
-func TestPoolConfigHasNoInstanceSpecificName(t *testing.T) {
+func TestMachineNameAsHostnameIsRejectedForAMachinePool(t *testing.T) {
 	w := newCluster(t)
 
 	before := w.pool()

@@ -301,7 +301,7 @@ spec:
 `
 
 // A reconcile reads no object twice, and a user's bundle is read once for all machines.
-func TestLiveReadsAreNotRepeated(t *testing.T) {
+func TestReconcileReadsEachSecretFromTheAPIServerAtMostOnce(t *testing.T) {
 	w := newWorld(t)
 	w.secret("registry", map[string]string{"password": registryPassword})
 	w.userBundle("mine")

@@ -50,7 +50,7 @@ spec:
 
 // End to end: a cluster with only Machines gets its secrets, each Machine gets its config, and Cluster API copies the data Secret names.
 // contract: the data Secret has the name, label, type, owner and key that the infrastructure provider expects.
-func TestMachinesGetTheirConfigs(t *testing.T) {
+func TestEachMachineGetsADataSecretWithItsRenderedConfig(t *testing.T) {
 	w := newWorld(t)
 	w.secret("registry", map[string]string{"password": registryPassword})
 	w.cluster()
@@ -128,7 +128,7 @@ func (w *world) events(name string) func() []string {
 }
 
 // A TalosConfig needs one write for its data Secret and one for its status, and none afterwards.
-func TestReadyTalosConfigCostsTwoWrites(t *testing.T) {
+func TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite(t *testing.T) {
 	w := newWorldAlone(t)
 	w.bundle()
 	w.cluster()
@@ -206,7 +206,7 @@ func (w *world) reconcileAgain(name string) {
 }
 
 // Choosing a Talos config contract does not imply an installation. A machine that boots from a platform image must not install on disk "".
-func TestNothingIsInstalledWithoutADisk(t *testing.T) {
+func TestConfigHasNoInstallSettingsWithoutAnInstallDisk(t *testing.T) {
 	w := newCluster(t)
 	w.machine("w-1", worker, "")
 

@@ -116,7 +116,7 @@ func TestLeftoverSecretsAreAdoptedOnceAMachineUsesThem(t *testing.T) {
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 }
 
-func TestTargetingFollowsClusterAndMachineLabels(t *testing.T) {
+func TestSelectorsAreReevaluatedWhenClusterOrMachineLabelsChange(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
 	w.cluster()
@@ -234,7 +234,7 @@ func labelWrites(w *world) (writes int) {
 	return writes
 }
 
-func TestPatchReportFollowsAChangedConfigContract(t *testing.T) {
+func TestPatchIsRevalidatedWhenAMachinesConfigContractChanges(t *testing.T) {
 	w := newCluster(t)
 	w.create(patchYAML)
 	// Only the older Talos config contract supports kernel arguments.
@@ -251,7 +251,7 @@ func TestPatchReportFollowsAChangedConfigContract(t *testing.T) {
 }
 
 // Non-Latin text and lists of maximum length are reported within the size limit of a condition.
-func TestConditionsFitLongAndNonLatinMessages(t *testing.T) {
+func TestLongAndNonLatinMessagesStayWithinTheConditionSizeLimit(t *testing.T) {
 	w := newCluster(t)
 	w.machine("w-1", worker, "")
 

@@ -73,7 +73,7 @@ func TestWatchFilterAssignsEachClustersStorageToOneManager(t *testing.T) {
 	}
 }
 
-func TestUnlabeledClusterIsCheckedForLonghorn(t *testing.T) {
+func TestUnlabeledClusterIsCheckedForLonghornWithoutAWatchFilter(t *testing.T) {
 	var queried atomic.Bool
 
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { queried.Store(true) }))

@@ -107,7 +107,7 @@ func (w *watched) reconcile(ctx context.Context, initialized bool) bool {
 
 // A starting node is noticed within two seconds, without probing healthy nodes more often. A node that never responds is not probed at that
 // rate forever.
-func TestStartingNodeIsNoticedQuickly(t *testing.T) {
+func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 	t.Parallel()
 
 	w := newWatched()
@@ -147,7 +147,7 @@ func TestStartingNodeIsNoticedQuickly(t *testing.T) {
 
 // A node whose Machine's pre-terminate hook was removed can still join etcd until its infrastructure is deleted, within seconds. A Machine
 // also waits for a node that is shutting down.
-func TestDeletingNodeIsProbedFrequently(t *testing.T) {
+func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {

@@ -87,7 +87,7 @@ func both(changes ...func(*observation)) func(*observation) {
 // Every condition reason is reachable from both better and worse states, and none is sticky.
 //
 // contract: a control plane is available while etcd has quorum, one machine serves and the certificates exist.
-func TestConditionsReachAndLeaveEveryReason(t *testing.T) {
+func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 	const (
 		available  = controlplanev1.AvailableCondition
 		member     = controlplanev1.MachineEtcdMemberHealthyCondition

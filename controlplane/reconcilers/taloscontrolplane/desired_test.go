@@ -31,7 +31,7 @@ func planeWith(change func(*controlplanev1.TalosControlPlane)) *controlplanev1.T
 // An existing Machine keeps the settings that it was created with when the template changes.
 //
 // contract: a Machine is created with a control plane's labels, owner, hook and readiness gates; the user's gates are added.
-func TestNewMachineHasOwnerHookAndGates(t *testing.T) {
+func TestNewMachineHasOwnerReferencePreTerminateHookAndReadinessGates(t *testing.T) {
 	tcp := planeWith(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold", clusterv1.ClusterNameLabel: "a lie"}
 		tcp.Spec.MachineTemplate.Spec.ReadinessGates = []clusterv1.MachineReadinessGate{
@@ -88,7 +88,7 @@ func TestNewMachineHasOwnerHookAndGates(t *testing.T) {
 }
 
 // contract: status.versions is sorted semantically, and the kubelet's version takes precedence over the spec's.
-func TestVersionsAreSortedAndPreferTheKubelet(t *testing.T) {
+func TestStatusVersionsAreSortedAndUseTheKubeletVersionOverTheSpec(t *testing.T) {
 	machine := func(version, kubelet string) *clusterv1.Machine {
 		m := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: version}}
 		if kubelet != "" {

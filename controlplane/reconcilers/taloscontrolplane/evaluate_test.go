@@ -21,7 +21,7 @@ import (
 
 // A NotReady Node counts as a failure only once another Machine's Node is ready. The evaluation also reports whether a node is shutting
 // down, which determines whether other operations may run.
-func TestNodeReadinessIsEvaluatedRelativeToPeers(t *testing.T) {
+func TestNotReadyNodeIsUnhealthyOnlyIfAnotherNodeIsReady(t *testing.T) {
 	ready := func(*talos.Node) {}
 	waits := func(n *talos.Node) {
 		n.Ready, n.Unmet = false, []talos.Unmet{{Name: nodeReadyCheck, Reason: "node is not ready"}}

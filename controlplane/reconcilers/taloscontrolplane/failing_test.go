@@ -158,7 +158,7 @@ func TestRejectedMachineLeavesNothingBehind(t *testing.T) {
 
 // If the manager cannot tell whether a Machine was created, it keeps the TalosConfig and infrastructure machine, and deletes them once they
 // are old.
-func TestLeftoverDependentsAreDeletedWhenOld(t *testing.T) {
+func TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay(t *testing.T) {
 	l, p := grown(t)
 	well := p.Client
 

@@ -62,7 +62,7 @@ func authorityAt(t *testing.T, cluster *clusterv1.Cluster, then time.Time) *core
 }
 
 // Cluster API's client certificates are valid from the CA's start time, so an old CA must not make a new kubeconfig look due for renewal.
-func TestNewKubeconfigWithAnOldCAIsNotStale(t *testing.T) {
+func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 	t.Parallel()
 
 	const year = 365 * 24 * time.Hour

@@ -155,7 +155,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 	}
 }
 
-func TestProviderWritesToNewObjectsDoNotBlockCreation(t *testing.T) {
+func TestApplyingANewObjectToleratesConcurrentWritesByItsProvider(t *testing.T) {
 	t.Parallel()
 
 	l := newLetGo(t)

@@ -89,7 +89,7 @@ func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 }
 
 // Two managers may record etcd members for one Machine. A stale writer must not overwrite the other's record.
-func TestConcurrentMemberRecordsAreNotLost(t *testing.T) {
+func TestStaleWriteDoesNotOverwriteTheEtcdMembersAnnotation(t *testing.T) {
 	l, p := grown(t)
 	tcp, m := l.controlPlane(), l.machines()[0]
 

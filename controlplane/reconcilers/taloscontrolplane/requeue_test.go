@@ -106,7 +106,7 @@ func TestWaitsAndConflictsAreNotRecordedAsFailures(t *testing.T) {
 	}
 }
 
-func TestEtcdBootstrapWaitsForTheNode(t *testing.T) {
+func TestEtcdBootstrapTreatsOnlyANotReadyNodeErrorAsAWait(t *testing.T) {
 	record := rollout.BootstrapRecord{Machine: "cp-1"}
 	tcp := planeWith(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Annotations = map[string]string{controlplanev1.BootstrapAnnotation: record.Marshal()}
@@ -142,7 +142,7 @@ func TestEtcdBootstrapWaitsForTheNode(t *testing.T) {
 	}
 }
 
-func TestWaitDoesNotHideAFailedStatusWrite(t *testing.T) {
+func TestStatusWriteErrorTakesPrecedenceOverAWaitError(t *testing.T) {
 	wait, failure := &notYetError{talos.ErrNotReady}, errors.New("write status")
 
 	if err := stepError(wait, failure); !errors.Is(err, failure) || errors.Is(err, wait) {

@@ -13,7 +13,7 @@ import (
 )
 
 // A validation rule added after an object was created tolerates the existing value, and allows fixing it.
-func TestSharedBundleRuleToleratesExistingValues(t *testing.T) {
+func TestSecretsRefWithClusterSelectorIsRejectedOnlyWhenNewlyCombined(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)

@@ -47,7 +47,7 @@ func imageOf(g Gomega, settings string) string {
 	return image
 }
 
-func TestInstallerImagesConvertToSettings(t *testing.T) {
+func TestKnownInstallerImagesConvertToVersionSchematicAndPlatform(t *testing.T) {
 	t.Parallel()
 
 	for image, want := range map[string]string{

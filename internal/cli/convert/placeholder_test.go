@@ -34,7 +34,7 @@ func replaceSecrets(config string, replacement func() string) string {
 }
 
 // A config may have placeholders in place of its secrets. They do not change the converted patch, but no secrets bundle is written.
-func TestPlaceholdersDoNotChangeThePatch(t *testing.T) {
+func TestPlaceholdersForSecretsDoNotChangeTheConvertedPatch(t *testing.T) {
 	t.Parallel()
 
 	for seed := range uint64(48) {
@@ -92,7 +92,7 @@ func FuzzPlaceholder(f *testing.F) {
 	})
 }
 
-func TestBlankKeysInAConfigCountAsPlaceholders(t *testing.T) {
+func TestEmptyPrivateKeysAreReportedAsPlaceholders(t *testing.T) {
 	config := completeConfig(t, version.Supported()[0], machine.TypeControlPlane, "/dev/sda")
 
 	got := mustConvert(t, regexp.MustCompile(`(?m)^( +key:) .*$`).ReplaceAllString(config, `$1 ""`))

@@ -54,7 +54,7 @@ func TestSecretContentBecomesReferences(t *testing.T) {
 }
 
 // The test forces a decision about each document kind that a newer Talos machinery adds.
-func TestEveryKindIsOfferedOrRejectedWithAReason(t *testing.T) {
+func TestEveryTalosDocumentKindIsSupportedOrRejectedWithAReason(t *testing.T) {
 	t.Parallel()
 
 	for _, kind := range version.Kinds() {

@@ -146,7 +146,7 @@ func TestEveryObjectOfARandomDumpIsDecoded(t *testing.T) {
 	}
 }
 
-func TestTruncatedListLosesNoObject(t *testing.T) {
+func TestTruncatedListFailsToDecodeOrYieldsEveryObject(t *testing.T) {
 	g := NewWithT(t)
 
 	for seed := range uint64(seeds) {

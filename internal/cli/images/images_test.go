@@ -40,7 +40,7 @@ func TestImagesOfAMachineConfigAreCollected(t *testing.T) {
 	g.Expect(list.Warnings.UnsortedList()).To(ConsistOf(ContainSubstring("those of v1.13.9 are listed"), ContainSubstring("downloads from URLs")))
 }
 
-func TestNewestReleaseMatchesMachinery(t *testing.T) {
+func TestImageVersionsOfTheNewestTalosReleaseMatchMachineryDefaults(t *testing.T) {
 	r := releases[len(releases)-1]
 	NewWithT(t).Expect([]string{r.coreDNS, r.etcd, r.flannel, r.networkPolicies}).To(Equal([]string{
 		constants.DefaultCoreDNSVersion, constants.DefaultEtcdVersion, constants.FlannelVersion, constants.KubeNetworkPoliciesVersion,

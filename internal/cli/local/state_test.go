@@ -65,7 +65,7 @@ func TestLocalStateLockHasOneHolder(t *testing.T) {
 	second.Unlock()
 }
 
-func TestMissingComponentsAreNamed(t *testing.T) {
+func TestBinaryMissingFromTheComponentsDirectoryIsNamedInTheError(t *testing.T) {
 	g, dir := NewWithT(t), t.TempDir()
 
 	for _, name := range []string{"kube-apiserver", "kube-controller-manager"} {

@@ -67,7 +67,7 @@ func outcome(options scaffold.Options, found ...scaffold.Host) string {
 
 func choice(value string) map[string]string { return map[string]string{address: value} }
 
-func TestInstallDiskIsChosenOrExplained(t *testing.T) {
+func TestInstallDiskIsSelectedOrTheErrorSaysWhyNot(t *testing.T) {
 	for name, test := range map[string]struct {
 		disks disks
 		flag  map[string]string
@@ -89,7 +89,7 @@ func TestInstallDiskIsChosenOrExplained(t *testing.T) {
 	}
 }
 
-func TestLonghornDiskIsChosenOrExplained(t *testing.T) {
+func TestLonghornDiskIsSelectedOrTheErrorAsksForAChoice(t *testing.T) {
 	installed := with(nvme, infrastructurev1.DiskSystem)
 
 	for name, test := range map[string]struct {

@@ -91,7 +91,7 @@ func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
 	}
 }
 
-func TestReplacingAHostNamesBothHosts(t *testing.T) {
+func TestPreviewOfAHostReplacementListsTheDeletedAndTheErasedHost(t *testing.T) {
 	g := NewWithT(t)
 	c := &changes{stored: objectsOf(g, stored), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}}}
 
@@ -100,7 +100,7 @@ func TestReplacingAHostNamesBothHosts(t *testing.T) {
 	g.Expect(p.disruptions).To(Equal(map[string][]string{deletes: {"worker"}, erases: {"spare (192.0.2.22)"}}))
 }
 
-func TestAScaleDownThatIsAlreadyStoredNeedsConsent(t *testing.T) {
+func TestPreviewListsAnAlreadyAppliedScaleDownAsDisruptive(t *testing.T) {
 	g := NewWithT(t)
 	c := &changes{stored: objectsOf(g, strings.Replace(stored, "replicas: 1", "replicas: 0", 1))}
 

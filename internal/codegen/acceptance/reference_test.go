@@ -133,7 +133,7 @@ var tableRow = regexp.MustCompile("(?m)^\\| `([^`]+)`[^|]*\\| ((?:[^|\\\\]|\\\\.
 
 // For every field whose merge behavior the reference documents, a fully set document is patched in that field, and the result must match
 // the description.
-func TestMergeBehavesAsTheReferenceDocuments(t *testing.T) {
+func TestFieldsMergeAsDescribedInTheReferenceDocs(t *testing.T) {
 	api := buildModel(t)
 	pages := referencePages(t, api)
 	newFiller := fillers(api)

@@ -315,7 +315,7 @@ func expect(t *testing.T, who string, err error, want string) {
 	}
 }
 
-func TestFormsThatUpstreamWouldRejectAreRejected(t *testing.T) {
+func TestEmbeddedConfigsThatViolateTheirUpstreamSchemaAreRejected(t *testing.T) {
 	const (
 		kubelet = `{"kind":"KubeletConfig","kubeletConfig":{"config":%s}}`
 		proxy   = `{"kind":"KubeProxyConfig","kubeProxyConfig":{"config":%s}}`

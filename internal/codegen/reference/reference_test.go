@@ -115,7 +115,7 @@ func TestReferencePagesDescribeEachKind(t *testing.T) {
 	}
 }
 
-func TestGeneratorTableRowsThatMatchNothingAreErrors(t *testing.T) {
+func TestTasksAndExamplesForUnknownKindsOrFieldsAreErrors(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-func TestHandwrittenNotesCoverWhatOnlyTheReferenceDocuments(t *testing.T) {
+func TestEveryReferenceOnlyFieldHasAHandwrittenNote(t *testing.T) {
 	t.Parallel()
 
 	for _, field := range inReferenceOnly() {

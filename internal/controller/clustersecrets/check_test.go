@@ -137,7 +137,7 @@ func TestErrorsInExistingClusterSecretsAreFound(t *testing.T) {
 	})
 }
 
-func TestErrorsAreFoundBeforeTheSecretsBundleIsCreated(t *testing.T) {
+func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T) {
 	ref := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
 	ref.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "mine"}
 

@@ -262,7 +262,7 @@ func TestConcurrentlyCreatedBundleIsUsed(t *testing.T) {
 
 // Two workers that add missing metadata to an adopted bundle neither undo nor fail on each other's changes. The cluster's contract is
 // pinned once.
-func TestConcurrentAdoptionPinsTheContractOnce(t *testing.T) {
+func TestConcurrentBundleAdoptionsPinTheConfigContractOnce(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	d.bundle(func(secret *corev1.Secret) { secret.OwnerReferences, secret.Labels, secret.Annotations = nil, nil, nil })
 

@@ -101,7 +101,7 @@ func TestReconcileWaitsUntilCachesReflectEarlierWrites(t *testing.T) {
 }
 
 // Writes are passed to Cluster API's controller, which waits for its cache, unless that feature is off.
-func TestWritesAreForwardedToClusterAPIOnlyWithRateLimiting(t *testing.T) {
+func TestClusterAPIWaitsForTheCacheOnlyIfRateLimitingGateIsEnabled(t *testing.T) {
 	g := newGuard(nil, nil)
 	built := newGuard(nil, nil)
 

@@ -83,7 +83,7 @@ func TestStaleCacheIsDetected(t *testing.T) {
 	}
 }
 
-func TestForbiddenListNamesTheKind(t *testing.T) {
+func TestErrorForAForbiddenListCallNamesTheKind(t *testing.T) {
 	denied := interceptor.Funcs{List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
 		return apierrors.NewForbidden(bootstrapv1.GroupVersion.WithResource("talosclusterconfigs").GroupResource(), "", errors.New("no"))
 	}}

@@ -98,7 +98,7 @@ func TestSecretFieldsMatchTalosRedaction(t *testing.T) {
 }
 
 // Each field that Ichor masks in addition to those that Talos redacts must exist and be treated as secret.
-func TestAdditionalSecretFieldsExist(t *testing.T) {
+func TestFieldsMaskedBeyondTalosRedactionExistInMachinery(t *testing.T) {
 	kinds := allKinds(t)
 
 	for kind, patterns := range contentSecrets {

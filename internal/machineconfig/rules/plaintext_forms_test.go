@@ -13,7 +13,7 @@ import (
 )
 
 // The search also covers document kinds that patches cannot hold yet.
-func TestSecretVariablesAreFoundInEveryForm(t *testing.T) {
+func TestSecretEnvironmentVariablesAreDetectedInMapsAndLists(t *testing.T) {
 	t.Parallel()
 
 	patch, err := merge.Load([]byte(`
@@ -86,7 +86,7 @@ func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 }
 
 // The search also covers document kinds that patches cannot hold yet.
-func TestPlainSecretsAreFoundInModernKinds(t *testing.T) {
+func TestPlaintextSecretsAreDetectedInNonLegacyDocuments(t *testing.T) {
 	t.Parallel()
 
 	const head = "apiVersion: v1alpha1\nkind: "

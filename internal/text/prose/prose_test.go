@@ -95,7 +95,7 @@ func TestSameFindingOnManyMachinesIsReportedOnce(t *testing.T) {
 }
 
 // The message fits for any number of findings and any length of messages and names.
-func TestFindingsFitIntoACondition(t *testing.T) {
+func TestFindingsStayWithinTheConditionMessageSizeLimit(t *testing.T) {
 	var f Findings
 
 	for i := range 300 {

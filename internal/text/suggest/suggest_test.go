@@ -43,7 +43,7 @@ func TestMisspelledNameGetsASimilarSuggestion(t *testing.T) {
 	}
 }
 
-func TestNamesThatContainTheWordAreSuggested(t *testing.T) {
+func TestPartialNameSuggestsTheOnlyNameThatStartsOrEndsWithIt(t *testing.T) {
 	t.Parallel()
 
 	fields := []string{"bondMode", "vlanMode", "lacpRate", "hardwareAddr", "mtu", "minSize"}

@@ -33,7 +33,7 @@ var from = flag.String("from", "0cd6985,be2f60d,8162c0b", "Comma-separated Git r
 
 const newerTalos = "v1.14.2"
 
-func TestUpgradeLeavesNodesAloneAndContinuesOperations(t *testing.T) {
+func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.T) {
 	ctrl.SetLogger(harness.NewLogger(io.Discard))
 
 	for revision := range strings.SplitSeq(*from, ",") {

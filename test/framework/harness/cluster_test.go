@@ -67,7 +67,7 @@ func TestManagementClusterStartsServesAndStops(t *testing.T) {
 	})
 }
 
-func TestNonEmptyDirectoryIsRejected(t *testing.T) {
+func TestManagementClusterDoesNotStartInANonEmptyDirectory(t *testing.T) {
 	g := NewWithT(t)
 	dir := t.TempDir()
 	g.Expect(os.WriteFile(filepath.Join(dir, "precious"), nil, 0o600)).To(Succeed())

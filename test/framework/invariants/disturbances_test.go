@@ -44,7 +44,7 @@ func (c *cluster) join(kind machine.Type, name string) *talossim.Node {
 }
 
 // A machine counts from the moment its member leaves etcd until it is gone, regardless of its node's health.
-func TestLeavingMachinesCountAsDisrupted(t *testing.T) {
+func TestMachineIsDisruptedFromLeavingEtcdUntilItIsDestroyed(t *testing.T) {
 	tests := map[string]struct {
 		do    func(c *cluster, nodes []*talossim.Node)
 		fault string

@@ -20,7 +20,7 @@ import (
 
 const keyLine = "MC4CAQAwBQYDK2VwBCIEIHrPMtW4cV5ZfHnRZ"
 
-func TestLeakIsFoundVerbatimEncodedAndByLine(t *testing.T) {
+func TestLeakedSecretIsFoundAsPlainTextBase64OrOneOfItsLines(t *testing.T) {
 	texts := Texts{}
 	texts.Add("hunter2-hunter2!", "ns/registry password")
 	texts.Add("-----BEGIN KEY-----\n"+keyLine+"\n-----END KEY-----\n", "ns/c-ca tls.key")
@@ -49,7 +49,7 @@ func TestLeakIsFoundVerbatimEncodedAndByLine(t *testing.T) {
 	}
 }
 
-func TestSensitiveValuesDependOnTheSecretKey(t *testing.T) {
+func TestSecretDataIsClassifiedAsSensitiveOrPublicByKeyName(t *testing.T) {
 	tests := map[string]struct {
 		name, key, value string
 		secret, public   []string

@@ -185,7 +185,7 @@ func TestScaleDownViolatesNoInvariant(t *testing.T) {
 	c.Expect(c.broken()).To(BeEmpty())
 }
 
-func TestDestroyingAMachineWithItsMemberCountsAsMissing(t *testing.T) {
+func TestDestroyingTwoOfThreeEtcdMembersViolatesTheQuorumInvariant(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
 	for _, node := range c.Nodes()[1:] {

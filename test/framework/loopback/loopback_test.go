@@ -68,7 +68,7 @@ func TestAddressRequiresAllPortsToBeFree(t *testing.T) {
 	g.Expect(err).To(MatchError(ContainSubstring("takes them from all")))
 }
 
-func TestPortsAreUniqueAndCanBeAwaited(t *testing.T) {
+func TestReservedPortsAreUniqueAndWaitForPortBlocksUntilRelease(t *testing.T) {
 	g, mine, yours := NewWithT(t), reservations(t), reservations(t)
 	seen := map[int]bool{}
 

@@ -12,7 +12,7 @@ import (
 )
 
 // The five nodes run a model of etcd and no Kubernetes. make bench measures the duration of this test.
-func TestLightClusterIsBootstrappedAndDeleted(t *testing.T) {
+func TestClusterWithoutKubernetesIsBootstrappedAndDeleted(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 

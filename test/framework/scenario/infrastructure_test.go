@@ -69,7 +69,7 @@ func TestSimProviderFollowsTheInfrastructureContract(t *testing.T) {
 	s.DeleteCluster()
 }
 
-func TestPausedMachineIsLeftAloneAndReportsIt(t *testing.T) {
+func TestPausedSimMachineReportsPausedAndDefersSpecChanges(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 

@@ -169,7 +169,7 @@ func TestExistingErrorsDoNotBlockUpdates(t *testing.T) {
 }
 
 // In a list with merge keys, an existing error is tolerated as long as its item keeps its key.
-func TestExistingRegistryErrorIsToleratedByKey(t *testing.T) {
+func TestExistingRegistryErrorIsToleratedWhenTheEntryChangesIndex(t *testing.T) {
 	g := NewWithT(t)
 
 	stored := object("TalosClusterConfig", "stored", `{clusterName: a, registries: [{host: ghcr.io, authSecretRef: {name: Old_Name}}]}`)

@@ -44,7 +44,7 @@ func TestManagerMeetsTheRestrictedPodSecurityStandard(t *testing.T) {
 
 // The manager has liveness and readiness probes, resource requests and a read-only file system. Its replicas elect a leader, and nothing in
 // the pod prevents running several.
-func TestDeploymentIsProductionReady(t *testing.T) {
+func TestManagerDeploymentHasProbesResourcesAndLeaderElection(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 		deployment := convert[appsv1.Deployment](t, p.one(t, "Deployment"))
@@ -127,7 +127,7 @@ func TestCRDsFollowClusterAPIConventions(t *testing.T) {
 }
 
 // contract: an aggregated role gives the core manager all permissions on the objects that it clones, owns and watches.
-func TestAggregatedRoleGrantsCoreItsPermissions(t *testing.T) {
+func TestAggregatedRoleGrantsClusterAPIAccessToTheReferencedKinds(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 
@@ -166,7 +166,7 @@ func TestAggregatedRoleGrantsCoreItsPermissions(t *testing.T) {
 
 // contract: the status fields that Cluster API reads exist at the expected paths, without the terminal failures of older contracts.
 // contract: a template has metadata and a spec, and no defaults, because the topology controller compares dry runs.
-func TestSchemasFollowTheContract(t *testing.T) {
+func TestBootstrapCRDSchemasFollowTheClusterAPIContract(t *testing.T) {
 	g := NewWithT(t)
 
 	for _, component := range bootstrap.components {

@@ -112,7 +112,7 @@ func TestInvalidControlPlanesAreRejectedOnCreate(t *testing.T) {
 	}
 }
 
-func TestSuspiciousControlPlanesCauseWarnings(t *testing.T) {
+func TestControlPlaneSettingsThatMayHaveNoEffectCauseWarnings(t *testing.T) {
 	for want, spec := range map[string]string{
 		"require the Cluster API feature gate MachineTaintPropagation": "{version: v1.36.1, " + machines(", taints: [{key: example.com/a, effect: NoSchedule, propagation: Always}]") + "}",
 		"spec.talosConfigSpec.platform: is Cloud":                      controlPlane(", talosConfigSpec: {platform: Cloud, install: {disk: /dev/sda}}"),
@@ -129,7 +129,7 @@ func TestSuspiciousControlPlanesCauseWarnings(t *testing.T) {
 // A new Kubernetes version is checked against those that the machines run, and must not be a downgrade.
 //
 // contract: the version goes up one minor at a time.
-func TestVersionCanOnlyAdvanceOneMinor(t *testing.T) {
+func TestKubernetesVersionCannotSkipOrDowngradeARunningMinor(t *testing.T) {
 	const (
 		served = "initialization: {controlPlaneInitialized: true}, "
 		both   = "{" + served + "versions: [{version: v1.34.2, replicas: 1}, {version: v1.35.3, replicas: 2}]}"
@@ -209,7 +209,7 @@ func changeVersion(t *testing.T, from, status, mark, to string) error {
 }
 
 // Even if the control plane is invalid, its finalizers can be removed and its deletion timeouts shortened.
-func TestDeletingControlPlaneCanAlwaysBeUpdated(t *testing.T) {
+func TestControlPlaneBeingDeletedAcceptsUpdatesEvenIfInvalid(t *testing.T) {
 	g := NewWithT(t)
 
 	stored := object("TalosControlPlane", "deleted", controlPlane(""))

@@ -102,7 +102,7 @@ func TestTalosConfigWithAReservedNameIsRejected(t *testing.T) {
 	g.Expect(admin.Create(t.Context(), generated, client.DryRunAll)).To(Succeed())
 }
 
-func TestSuspiciousObjectsCauseWarnings(t *testing.T) {
+func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 	tests := map[string]struct{ kind, spec, want string }{
 		"label for all machines": {"TalosConfigPatch", "{layer: Cluster, clusterName: warned, documents: [{kind: KubeNodeConfig, kubeNodeConfig: {labels: {node-role.kubernetes.io/x: ''}}}]}", "the patch selects workers too, which then get no config"},
 		"name of a secret":       {"TalosConfigPatch", "{layer: Cluster, clusterName: a, documents: [{kind: Config, config: {machine: {env: {API_TOKEN: hunter2}}}}]}", "the variable API_TOKEN appears to hold a secret"},

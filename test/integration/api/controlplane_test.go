@@ -117,7 +117,7 @@ func TestSchemaRejectsInvalidControlPlanes(t *testing.T) {
 }
 
 // contract: a template has none of the fields that the topology controller sets.
-func TestTemplateOmitsTopologyFields(t *testing.T) {
+func TestTemplateRejectsFieldsThatTheTopologyControllerSets(t *testing.T) {
 	t.Parallel()
 
 	for _, field := range []string{"replicas: 3", "version: v1.36.1", "machineTemplate: {spec: {infrastructureRef: {apiGroup: a.b, kind: K, name: n}}}"} {

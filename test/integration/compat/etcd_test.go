@@ -80,7 +80,7 @@ func TestEtcdFlagValueChecksMatchTheBinary(t *testing.T) {
 }
 
 // Ichor must reject the same request origins as etcd.
-func TestEtcdOriginChecksMatchTheBinary(t *testing.T) {
+func TestIchorRejectsTheSameCORSOriginsAsTheEtcdBinary(t *testing.T) {
 	t.Parallel()
 
 	etcd, err := tools.Path(t.Context(), tools.Etcd)

@@ -47,7 +47,7 @@ var reference = regexp.MustCompile("`([a-z][a-z0-9/]*\\.Test\\w+)(?:/([^`]+))?`"
 var namesRule = regexp.MustCompile(`(?m)^contract: `)
 
 // Every row of RULES.md and FAILURES.md names a test, every named test exists, and every test with a contract rule is listed.
-func TestRulesAndFailuresListsNameExistingTests(t *testing.T) {
+func TestEveryRowOfTheRulesAndFailuresDocsNamesAnExistingTest(t *testing.T) {
 	g := NewWithT(t)
 	tests := testFunctions(t)
 	listed := map[string]bool{}

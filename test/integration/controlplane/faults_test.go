@@ -19,7 +19,7 @@ import (
 
 // Talos chooses the hostnames, and the platform reports a shared address for every node. The control plane still comes up, replaces the
 // etcd leader's machine, and is deleted.
-func TestGeneratedHostnamesAndSharedAddressesWork(t *testing.T) {
+func TestControlPlaneWorksWithTalosGeneratedHostnamesAndASharedAddress(t *testing.T) {
 	tier.OnlyLong(t)
 
 	s := newScenario(t)
@@ -56,7 +56,7 @@ var troubles = map[string]struct {
 
 // One of three machines gets a fault. The Machine and the plan report it, no other machine is disrupted, and everything recovers
 // afterwards. All faults run concurrently, each on its own control plane, because an unreachable node is reported only after minutes.
-func TestFaultOnOneMachineIsReportedAndRecovers(t *testing.T) {
+func TestFaultOnOneMachineIsReportedAndDisruptsNoOtherMachine(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()

@@ -24,7 +24,7 @@ import (
 // machine is deleted while its member is listed. The machines run no Kubernetes, so there is nothing to drain.
 //
 // contract: the pre-terminate hook is held until the Machine's member has left etcd.
-func TestMachineIsDeletedAfterItsMemberLeaves(t *testing.T) {
+func TestMachineIsDeletedOnlyAfterItsEtcdMemberIsRemoved(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()

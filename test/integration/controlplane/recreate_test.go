@@ -19,7 +19,7 @@ import (
 // confirmation, which the user gives.
 //
 // contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
-func TestRecreatedControlPlaneNeedsConfirmation(t *testing.T) {
+func TestRecreatedControlPlaneBootstrapsEtcdOnlyAfterConfirmation(t *testing.T) {
 	tier.OnlyLong(t)
 
 	s := newScenario(t)

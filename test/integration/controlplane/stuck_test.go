@@ -191,7 +191,7 @@ func playAll(t *testing.T, all map[string]*scenario, played map[string]situation
 
 // A node that accepts connections but never responds does not block status for other nodes or control planes. TestUnresponsiveNodesDoNotDelayTheOthers
 // in internal/talos measures the delay.
-func TestUnresponsiveNodeBlocksNoOtherStatus(t *testing.T) {
+func TestUnresponsiveNodeDoesNotBlockStatusUpdatesOfOtherMachines(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()

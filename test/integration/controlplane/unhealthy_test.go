@@ -61,7 +61,7 @@ func TestControlPlaneScalesUpWithoutANetworkPlugin(t *testing.T) {
 // first.
 //
 // contract: a Talos problem stops a rollout at its first machine, but does not block the correction.
-func TestWaitingServiceStopsTheRolloutUntilFixed(t *testing.T) {
+func TestExtensionServiceThatBlocksBootStopsTheRolloutUntilFixed(t *testing.T) {
 	tier.OnlyLong(t)
 
 	s := newScenario(t)
@@ -123,7 +123,7 @@ func TestNotReadyNodeIsReplacedFirst(t *testing.T) {
 
 // The only machine never finishes booting, and the user deletes it. A replacement is created before it leaves etcd, although Talos is
 // unhealthy on both.
-func TestOnlyMachineIsReplacedDespiteUnhealthyTalos(t *testing.T) {
+func TestDeletedSoleMachineIsReplacedEvenIfTalosIsUnhealthy(t *testing.T) {
 	tier.OnlyLong(t)
 
 	s := newScenario(t)

@@ -142,7 +142,7 @@ func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 	e.finish()
 }
 
-func TestUpgradeAndDeletionShareTheLease(t *testing.T) {
+func TestMachineDeletionWaitsWhileAnUpgradeHoldsTheDisruptionLease(t *testing.T) {
 	t.Parallel()
 	tier.OnlyLong(t)
 

@@ -166,7 +166,7 @@ func (s state) object(t *testing.T) *unstructured.Unstructured {
 
 // Argo CD distinguishes healthy, progressing, degraded and suspended. Flux with the expressions distinguishes waiting and failed. kstatus
 // alone never reports failure.
-func TestGitOpsToolsDistinguishEveryState(t *testing.T) {
+func TestArgoCDFluxAndKstatusReportTheExpectedHealthForEachState(t *testing.T) {
 	expressions := fluxExpressions(t)
 
 	for _, states := range []map[string]state{talosConfigs(), others()} {

@@ -158,7 +158,7 @@ func (r *running) upgrade(version string) {
 	r.UpToDate(len(r.nodes))
 }
 
-func TestAdoptedClustersHaveAnEmptyPlanAndUpgrade(t *testing.T) {
+func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
 	for _, shape := range []struct {
 		from, to                      string
 		minor, controlPlanes, workers int
@@ -232,7 +232,7 @@ func TestManifestsOfAnAdoptionApplyInAnyOrder(t *testing.T) {
 }
 
 // The test is not parallel, because two sets of managers and servers use both cores of a small host.
-func TestAnAdoptedClusterManagesItselfAndIsLeftAgain(t *testing.T) {
+func TestAdoptedClusterManagesItselfAndCanStopUsingIchor(t *testing.T) {
 	r := newRunning(t, infrav1.FidelityFull, "v1.13.9", 8, 1, 2)
 	r.writeManifests()
 	r.manageItself()

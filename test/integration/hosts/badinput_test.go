@@ -139,7 +139,7 @@ func TestInvalidObjectsAreRejected(t *testing.T) {
 	l.Expect(l.Client.Update(l.Ctx, object)).To(MatchError(ContainSubstring("immutable")))
 }
 
-func TestHostsThatWouldNotWorkAreNotErased(t *testing.T) {
+func TestHostIsNotErasedIfItsSchematicIsInvalidOrItsHostnameIsTaken(t *testing.T) {
 	t.Parallel()
 
 	l, factory := newLab(t, infrav1.FidelityLight), factorysim.Start(t, storage.Extensions()...)

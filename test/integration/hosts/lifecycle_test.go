@@ -259,7 +259,7 @@ func TestSingleHostNeedsNoEndpoint(t *testing.T) {
 	l.Expect(string(node.Config())).To(ContainSubstring(`disk.dev_path == "/dev/vda"`))
 }
 
-func TestHostThatBootsTalos112IsProvisionedWithThatVersion(t *testing.T) {
+func TestHostBootedFromAnOlderTalosIsProvisionedWithThatVersion(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityInMemory)

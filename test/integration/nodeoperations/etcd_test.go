@@ -83,7 +83,7 @@ func TestEtcdIsRestoredAfterLosingAllNodes(t *testing.T) {
 	c.Expect(read).To(Equal(written))
 }
 
-func TestRestoreReadsReplicasFromTheSnapshot(t *testing.T) {
+func TestEtcdRestoreFindsAtRiskLonghornVolumesLiveOrInTheSnapshot(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := newCluster(t, shape{controlPlanes: 1, workers: 1, talos: talos114, full: true})

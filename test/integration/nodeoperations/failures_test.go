@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestFailuresStopTheRollout(t *testing.T) {
+func TestFailedPullInstallOrBootStopsTheTalosUpgrade(t *testing.T) {
 	c := parallel(t, shape{workers: 2})
 	c.first("w1")
 
@@ -120,7 +120,7 @@ func TestAbortEndsARunningInstall(t *testing.T) {
 	c.upgraded(talos114, c.workers...)
 }
 
-func TestUnreadableMachineDoesNotFreezeThePlan(t *testing.T) {
+func TestUnreadableMachineDoesNotBlockUpgradingOtherMachines(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 2})

@@ -100,7 +100,7 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 }
 
 // The only etcd member does not start after the reboot, so the undo can use only the Talos API.
-func TestHarmfulRebootIsUndoneOnASingleNode(t *testing.T) {
+func TestHarmfulPatchThatBreaksEtcdAfterARebootIsUndoneOnASingleNode(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := parallel(t, shape{talos: talos114})
@@ -113,7 +113,7 @@ func TestHarmfulRebootIsUndoneOnASingleNode(t *testing.T) {
 	c.Expect(c.Node(c.controlPlanes[0]).Boots()).To(Equal(3))
 }
 
-func TestHarmfulPatchIsDeletedDuringItsOperationOnASingleNode(t *testing.T) {
+func TestHarmfulPatchDeletedWhileBeingAppliedIsUndoneOnASingleNode(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := parallel(t, shape{talos: talos114})

@@ -342,7 +342,7 @@ func TestStorageNeverRecoversAfterARebootAndStopsTheRollout(t *testing.T) {
 	})
 }
 
-func TestEvictionWithoutProgressIsReported(t *testing.T) {
+func TestEvictionWithoutProgressOfLonghornReplicasIsReportedAsStuck(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 1, full: true})

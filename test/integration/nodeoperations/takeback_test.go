@@ -72,7 +72,7 @@ func TestChangeIsRevertedAfterAFailureOnTheLastNode(t *testing.T) {
 	})
 }
 
-func TestDeadEndpointIsReported(t *testing.T) {
+func TestUnreachableControlPlaneEndpointIsReported(t *testing.T) {
 	c := parallel(t, shape{workers: 1})
 
 	c.Node(c.controlPlanes[0]).PowerOff()

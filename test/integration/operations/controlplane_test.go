@@ -48,7 +48,7 @@ func isReconciled(ctx context.Context, g Gomega, object client.Object) bool {
 // The installed manager elects a leader, authenticates metrics requests, leaks no secret and makes no forbidden request.
 //
 // contract: with leader election one manager works and another takes over, and diagnostics require authorization.
-func TestControlPlaneManagerRunsAsInstalled(t *testing.T) {
+func TestControlPlaneManagerFailsOverAndProtectsMetricsWithShippedRBAC(t *testing.T) {
 	g := NewWithT(t)
 	user, namespace := installation.ControlPlane.User(), installation.ControlPlane.Namespace
 	elect := []string{"--leader-elect", "--leader-elect-namespace=" + namespace, "--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms"}

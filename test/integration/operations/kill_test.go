@@ -15,7 +15,7 @@ import (
 )
 
 // The next manager derives the missing Secrets from the existing secrets bundle, and every machine's config uses that bundle.
-func TestSecretsAreCompletedAfterTheManagerIsKilled(t *testing.T) {
+func TestMissingSecretsAreDerivedFromTheBundleAfterTheManagerIsKilled(t *testing.T) {
 	tier.OnlyLong(t)
 
 	for _, last := range append([]string{secrets.BundleName("c")}, secrets.AuthorityNames("c")...) {

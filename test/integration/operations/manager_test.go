@@ -31,7 +31,7 @@ const maxEvents = 50
 
 // The installed manager exercises all its features. It has exactly the RBAC permissions that it needs, and its metrics, logs and events are
 // correct, complete, free of secrets and not repeated.
-func TestBootstrapManagerRunsAsInstalled(t *testing.T) {
+func TestBootstrapManagerHasExactRBACAndCorrectMetricsLogsAndEvents(t *testing.T) {
 	g := NewWithT(t)
 	m := start(t, "whole", managerUser, "--leader-elect", "--leader-elect-namespace="+systemNamespace, "--v=5")
 	w := newTenant(t, "whole")

@@ -79,7 +79,7 @@ func TestSnapshotVolumeIsWritable(t *testing.T) {
 	g.Expect(pod.SecurityContext.FSGroup).To(HaveValue(Equal(*pod.Containers[0].SecurityContext.RunAsGroup)))
 }
 
-func TestExtensionSelectsOnlyLabeledNamespaces(t *testing.T) {
+func TestRuntimeExtensionConfigSelectsOnlyLabeledNamespaces(t *testing.T) {
 	g := NewWithT(t)
 
 	var declared metav1.LabelSelector

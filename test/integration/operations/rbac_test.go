@@ -118,7 +118,7 @@ func (w *tenant) steady(object client.Object, name string) {
 
 // The manager reports the missing permission once on each waiting object, loses nothing, and resumes when it is restored. Machines that
 // have their config are unaffected.
-func TestRevokedPermissionsAreReportedAndRecover(t *testing.T) {
+func TestManagerReportsRevokedPermissionsAndResumesOnceRestored(t *testing.T) {
 	tier.OnlyLong(t)
 
 	w := newTenant(t, "permissions")

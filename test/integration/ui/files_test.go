@@ -213,7 +213,7 @@ func useFrame(b *browser) {
 	b.sees("#connection", "^$")
 }
 
-func TestBrowserMarksPageOfStoppedCommand(t *testing.T) {
+func TestPageIsMarkedStaleWhenTheUICommandStops(t *testing.T) {
 	findChromium(t)
 
 	ui := webui.Start(t, "-f", demoFiles)

@@ -126,7 +126,7 @@ func TestHungProcessIsRestarted(t *testing.T) {
 }
 
 // One successful probe makes the Pod ready again.
-func TestReadinessFollowsTheFailureThreshold(t *testing.T) {
+func TestPodBecomesUnreadyOnlyAfterConsecutiveProbeFailures(t *testing.T) {
 	g := NewWithT(t)
 
 	var readiness, liveness atomic.Int32

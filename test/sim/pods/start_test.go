@@ -65,7 +65,7 @@ func TestExtraFlagsFollowTheContainerArguments(t *testing.T) {
 }
 
 // The error names the unsupported environment variable.
-func TestEnvironmentIsCopiedOrRejectedIfUnsupported(t *testing.T) {
+func TestContainerEnvVarsAreResolvedAndUnsupportedSourcesRejected(t *testing.T) {
 	field := func(path string) *corev1.EnvVarSource {
 		return &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: path}}
 	}

@@ -9,7 +9,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-func TestAddressInUseIsReportedAndRecovers(t *testing.T) {
+func TestNodeReportsAnAddressInUseAndCanListenOnceItIsFree(t *testing.T) {
 	g := NewWithT(t)
 	world := ForTest(t, Options{})
 	n, err := world.NewNode(NodeOptions{Name: "n"})

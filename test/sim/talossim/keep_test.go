@@ -17,7 +17,7 @@ import (
 )
 
 // Restored machines keep their state and addresses, and those that were powered on boot once more.
-func TestMachinesAreRestoredInANewWorld(t *testing.T) {
+func TestMachinesKeepTheirStateAcrossASimulatorRestart(t *testing.T) {
 	t.Parallel()
 
 	options := talossim.Options{Keep: true, Dir: t.TempDir()}

@@ -198,7 +198,7 @@ func eachSeed(t *testing.T, try func(t *testing.T, seed uint64)) {
 }
 
 // Without failures, no order of operations leaves a volume with fewer copies than desired.
-func TestRoutineOperationsNeverLoseACopy(t *testing.T) {
+func TestRoutineOperationsNeverLeaveAVolumeWithTooFewReplicas(t *testing.T) {
 	t.Parallel()
 
 	moved := 0
