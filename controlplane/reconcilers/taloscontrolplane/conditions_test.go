@@ -150,10 +150,10 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 		"an unreachable member": {
 			both(says(member, maybe, "", 3), unheard(3)), members3, "Unknown HealthUnknown: Member 3 (Machine cp-3) is on a node that reports no etcd status: no route to host",
 		},
-		"member briefly unreachable":                 {unheard(3), members3, "True Healthy: "},
-		"unreachable member that was unhealthy":      {both(says(member, not, "", 3), unheard(3)), members3, "False NotHealthy: Member 3 (Machine cp-3) is on a node that reports no etcd status"},
+		"member briefly unreachable":                {unheard(3), members3, "True Healthy: "},
+		"unreachable member that was unhealthy":     {both(says(member, not, "", 3), unheard(3)), members3, "False NotHealthy: Member 3 (Machine cp-3) is on a node that reports no etcd status"},
 		"an unreachable machine and its components": {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-3"},
-		"unreachable machine and the serving count":  {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), available, "True Available: "},
+		"unreachable machine and the serving count": {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), available, "True Available: "},
 		"one member unreachable, another unhealthy": {
 			both(says(member, maybe, "", 3), unheard(3), says(member, not, "", 2), func(seen *observation) {
 				seen.snapshot.Machines[1].Etcd.Self, seen.snapshot.Machines[1].Etcd.Problem = 0, "service etcd has failed"
