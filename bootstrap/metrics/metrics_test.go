@@ -220,7 +220,7 @@ func machineWithData() *clusterv1.Machine {
 	return machine
 }
 
-// collected returns the sorted samples as name{label values, ordered by label name} value.
+// collected returns the collector's samples, sorted, each as "NAME{LABEL VALUES} VALUE". The label values are ordered by label name.
 func collected(t *testing.T, collector prometheus.Collector) []string {
 	t.Helper()
 

@@ -110,7 +110,7 @@ func TestMoveLabelIsWrittenOnce(t *testing.T) {
 		w.expectMovable(1, metav1.ConditionFalse, bootstrapv1.MoveLabelRemovedReason)
 	}
 
-	// The user has added the label to the Secret's own manifest.
+	// Simulate a user who adds the clusterctl move label to the Secret's own manifest.
 	secret := &corev1.Secret{}
 	w.Expect(w.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "s"}, secret)).To(Succeed())
 	secret.Labels[label] = "yes"
@@ -119,7 +119,7 @@ func TestMoveLabelIsWrittenOnce(t *testing.T) {
 	w.Expect(w.labels()).To(HaveKeyWithValue(label, "yes"))
 }
 
-// Objects of a paused Cluster may be moving to another management cluster.
+// The Labeller writes nothing while a Cluster is paused, because its objects may be moving to another management cluster.
 func TestMoveLabelIsNotWrittenWhilePaused(t *testing.T) {
 	w := newWorld(t)
 	w.expectMovable(0, metav1.ConditionFalse, bootstrapv1.MovePausedReason, "c")
@@ -127,7 +127,8 @@ func TestMoveLabelIsNotWrittenWhilePaused(t *testing.T) {
 	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 }
 
-// If RBAC or a webhook rejects the label, the manager continues without it and retries later. The rejection message may quote a Secret.
+// If RBAC or a webhook rejects the clusterctl move label, the manager continues and retries later. The condition omits the text of the
+// rejection, which may quote a Secret.
 func TestRejectedMoveLabelIsRetriedLater(t *testing.T) {
 	for answer, refusal := range map[string]error{
 		"Forbidden": apierrors.NewForbidden(corev1.Resource("secrets"), "s", errors.New("its value is hunter2")),

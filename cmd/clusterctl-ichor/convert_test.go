@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 )
 
-// Only the owner of the secrets file can read it.
+// convert writes credentials only to the secrets file, which only its owner can read.
 func TestCredentialsGoOnlyToTheSecretsFile(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -51,7 +51,7 @@ type: Opaque
 	g.Expect(entries).To(HaveLen(1), "nothing half-written is left behind")
 }
 
-// An existing secrets file may hold the only copy of its credentials.
+// convert must not overwrite an existing secrets file, which may hold the only copy of some credentials.
 func TestExistingSecretsFileIsNotOverwritten(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

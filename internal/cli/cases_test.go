@@ -132,7 +132,8 @@ func TestDiffReportsChangesToSecretsPoolsAndHosts(t *testing.T) {
 	const pool, image, secret = "pool-renamed/before.yaml", "image-not-installed/before.yaml", "secret-hides-change/before.yaml"
 
 	for name, tc := range map[string]struct {
-		// Unless there are edits, the changed manifests are in after.yaml, next to the original ones.
+		// before is the file with the original manifests. The changed manifests are that file with edits applied or, if there are no edits,
+		// after.yaml in the same directory.
 		before, flags string
 		edits         []string
 		code          int
@@ -185,7 +186,8 @@ func TestDiffReportsAnUnknownEffectForEncryptedValues(t *testing.T) {
 		return tempFile(t, fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: %q}, stringData: {passphrase: 'ENC[%s]'}, sops: {version: 3.9.0}}", name, value))
 	}
 
-	// Talos rejects a placeholder for a manifest, so the whole document is left out.
+	// manifest returns a patch whose inline manifest comes from a missing ConfigMap. Talos rejects a placeholder as a manifest, so diff
+	// leaves out the whole document.
 	manifest := func(swappiness string) string {
 		return hostPatch(t, "", legacyDocument("machine: {sysctls: {vm.swappiness: '"+swappiness+"'}}, "+
 			"cluster: {inlineManifests: [{name: a, contentsFrom: {configMapKeyRef: {name: a, key: a}}}]}"))

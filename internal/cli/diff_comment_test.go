@@ -33,7 +33,8 @@ var commentLine = regexp.MustCompile(`^(|### Machine config changes|#### Message
 
 var backtickRun = regexp.MustCompile("`+")
 
-// isCodeItem follows CommonMark: a code span ends at the next run of backticks with the length of its first one.
+// isCodeItem reports whether a line is a Markdown list item that consists of one code span. In CommonMark, a code span ends at the next run
+// of backticks that is as long as the opening run.
 func isCodeItem(line string) bool {
 	runs := backtickRun.FindAllString(line, -1)
 	if len(runs) < 2 || len(runs[0]) > 80 {
@@ -75,7 +76,7 @@ func expectOnlyCode(t *testing.T, comment string) {
 	}
 }
 
-// commentWith returns a pull request comment in which every user-controlled string is text.
+// commentWith returns a pull request comment in which every user-controlled string comes from a call of text.
 func commentWith(t *testing.T, machines int, text func() string) string {
 	t.Helper()
 

@@ -293,7 +293,7 @@ func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 	}
 }
 
-// The package problems is loaded once, because that takes much longer than all cases together.
+// loaded caches the package testdata/errors/problems, because loading it takes much longer than all test cases together.
 var loaded *load.Catalog
 
 func problems(t *testing.T) *load.Catalog {

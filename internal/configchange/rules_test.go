@@ -124,7 +124,8 @@ func TestChangeToAnyFieldIsDetected(t *testing.T) {
 		"discovery": "enabled: true", "cni": "name: flannel", "cluster": "controlPlane: {endpoint: 'https://a'}", "machine": "type: controlplane",
 	}
 
-	// Talos reads these fields only while it installs, or not at all. A provider has one valid value, and keys need PEM.
+	// Skip the fields that Talos reads only during installation or not at all. Also skip the encryption providers, which have only one
+	// valid value, and publicKeys, which must be PEM.
 	ignored := []string{
 		"UnattendedInstallConfig/reboot", "Config/persist", "Config/machine/install/bootloader", "Config/machine/install/diskSelector/name",
 		"Config/machine/features/rbac", "Config/machine/features/apidCheckExtKeyUsage", "Config/cluster/apiServer/disablePodSecurityPolicy",

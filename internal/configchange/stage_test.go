@@ -18,7 +18,7 @@ func TestChangesAreSplitIntoOrderedStages(t *testing.T) {
 		moved      = "---{kind: VolumeConfig, name: STATE, encryption: " + encryption + "}"
 	)
 
-	// Each stage lists every location that it changes, after the component that it upgrades.
+	// want has one string per stage: the component that the stage upgrades, if any, followed by every config location that it changes.
 	tests := map[string]struct {
 		edit
 		want []string
@@ -35,7 +35,8 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 			"kubelet Config:/machine/kubelet/extraArgs/a Config:/machine/kubelet/image",
 			"Config:/machine/install/extraKernelArgs",
 		}},
-		// A fix must not wait for the other nodes' API servers, because their upgrade waits for this node to become healthy.
+		// A fix for an already upgraded API server must not wait for the other nodes' API servers to be upgraded, because those upgrades
+		// wait for this node to become healthy.
 		"repair of an upgraded component": {
 			edit{from: "cluster: {apiServer: {image: new, extraArgs: {removed: x}}, scheduler: {image: old}}", to: "cluster: {apiServer: {image: new}, scheduler: {image: new}}"},
 			[]string{"Config:/cluster/apiServer/extraArgs/removed", "kube-scheduler Config:/cluster/scheduler/image"},

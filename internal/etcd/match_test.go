@@ -118,7 +118,8 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 		})
 	}
 
-	// An etcd member that matches two Machines is assigned to neither. Both are named, so that it is not removed while either exists.
+	// An etcd member that matches two Machines is assigned to neither. Both are listed as candidates, so that the member is not removed
+	// while either Machine exists.
 	m, _ := etcd.Assess(append(edited(silent(world(3), "cp3"), "cp3", func(h *etcd.Host) { h.Recorded = nil }), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(3)
 	if diff := cmp.Diff([]string{"cp3", "twin"}, m.Candidates); diff != "" {
 		t.Error(diff)

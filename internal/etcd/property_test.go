@@ -73,9 +73,9 @@ func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 	}
 }
 
-// Two consecutive raft configurations differ by one member, and each random node reports one of them or is unreachable. Once a quorum of
-// its voters has the newer one, the older one is never agreed on alone, no split cluster is reported, and an uncontradicted list is agreed
-// on.
+// An older and a newer etcd member list differ by one member. Each node randomly reports one of the lists or is unreachable. etcd.Assess
+// must never report a split cluster, nor agreement while nodes report both lists. Once a quorum of the newer list's voters reports that
+// list, Assess must not agree on the older one, and must agree on the newer one if no node reports the older one.
 func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 	t.Parallel()
 

@@ -84,7 +84,7 @@ func TestMachinesPreferDifferentHosts(t *testing.T) {
 		preferred[chosen.Name] = true
 	}
 
-	// Uniformly random choices would give about 63 distinct hosts.
+	// The Machines must spread over at least half of the 100 hosts. Uniformly random choices would give about 63 distinct hosts.
 	if len(preferred) < count/2 {
 		t.Errorf("%d Machines prefer only %d hosts", count, len(preferred))
 	}

@@ -101,7 +101,8 @@ var unregistered = hosts.Install{
 func awaited(s *hosts.Snapshot) { s.Record.Schematic = "abc" }
 
 func TestHostAdvancesThroughItsLifecyclePhases(t *testing.T) {
-	// want is the next phase, the call if there is one, and the reason. The part after a colon must be in the message.
+	// row is a test case. want holds the next phase, the call if there is one, and the reason. Any text after a colon must be in the
+	// message.
 	type row struct {
 		changes []change
 		want    string

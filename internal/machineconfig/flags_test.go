@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
-// The flags that the rule cluster-secret rejects are from the deny lists of Talos 1.12 to 1.14. Talos denies none of the others.
+// The validation rule "cluster-secret" rejects the flags that are on the deny lists of Talos 1.12 to 1.14. The other flags in this test are
+// on none of those lists.
 func TestCredentialAndDataFlagsAreRejectedOrCauseWarnings(t *testing.T) {
 	t.Parallel()
 

@@ -254,7 +254,7 @@ func TestHostnameThatTalosWouldTruncateIsRejected(t *testing.T) {
 	}
 }
 
-// A container sees its host's files, so it can mount directories that a booted Talos cannot have.
+// Talos in a container sees its host's files, so its kubelet may mount directories that cannot exist on a machine that boots Talos.
 func TestContainersMayMountHostDirectories(t *testing.T) {
 	t.Parallel()
 

@@ -26,7 +26,7 @@ var (
 	apiServerUpgrade = nodeops.Work{Kind: nodeops.KindConfig, Signature: "kubernetes", Component: "kube-apiserver"}
 )
 
-// fleet returns the Machines cp1, cp2, a1, a2, b1 and b2. The workers are in the pools a and b, and need an upgrade.
+// fleet is a test cluster with the Machines cp1, cp2, a1, a2, b1 and b2. The workers are in the pools a and b, and need an upgrade.
 type fleet struct{ nodeops.Cluster }
 
 func newFleet() *fleet {

@@ -16,7 +16,8 @@ import (
 
 // The invariants are checked against the model's true state, never against what the planner concludes.
 
-// longestStep is the longest step deadline, which is that of an undo, plus the period in which a node can still finish.
+// longestStep bounds how long a step of a node operation may last. It is the deadline for undoing a change, which is the longest step
+// deadline, plus the extra time in which the node can still finish.
 const longestStep = readyTimeout + 6*time.Minute
 
 // audit holds the history of a node that the invariant checks need.

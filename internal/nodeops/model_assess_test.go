@@ -63,7 +63,7 @@ func (n *node) takeBack(a *nodeops.Assessment) {
 	a.Work.Summary = "take back: " + a.Work.Summary
 }
 
-// returnsTo reports whether every change in the next stage restores a value from the other config.
+// returnsTo reports whether every change in the next stage restores a value from kept, a previous config of the node.
 func (n *node) returnsTo(kept machineConfig) bool {
 	restores := func(active, desired, previous string) bool { return desired == active || desired == previous }
 

@@ -76,7 +76,7 @@ func parseConfig(data []byte) machineConfig {
 	return machineConfig{values[0], values[1], values[2], values[3]}
 }
 
-// fault is a failure that lasts for a while. Its text completes a sentence about a node or the cluster.
+// fault is a failure that lasts for a while. Its value is a phrase such as "is powered off", whose subject is a node or the cluster.
 type fault string
 
 const (

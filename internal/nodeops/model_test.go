@@ -27,8 +27,8 @@ const (
 	forever = 1000 * time.Hour
 )
 
-// cluster models three control-plane nodes with a virtual IP and three workers with Longhorn. Admit and Next drive it as they drive the
-// scheduler and the executor. All that survives a tick of the manager is the lease and the Machines' annotations.
+// cluster models three control-plane nodes with a virtual IP and three workers with Longhorn. nodeops.Admit and nodeops.Next make the
+// decisions, as they do for the real controllers. The simulated manager keeps only the lease and the Machines' annotations between ticks.
 type cluster struct {
 	now     time.Time
 	nodes   []*node

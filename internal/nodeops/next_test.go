@@ -220,7 +220,8 @@ func TestRecordedFailureIsReplacedOnlyIfTheOperationKindOrGoalDiffers(t *testing
 	}
 }
 
-// A node that runs a config applied by Ichor has not drifted, even if that change is then reverted.
+// The config hash is recorded as soon as the node may run the new config. That config then does not count as drift, even if the change is
+// later reverted.
 func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
 	for step, want := range map[nodeops.Step]string{nodeops.StepApply: "", nodeops.StepDrain: "", nodeops.StepTry: "hash", nodeops.StepReboot: "hash"} {
 		state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}

@@ -211,7 +211,7 @@ func TestAPendingRebootDoesNotHoldUpTheDeletionOfAHarmfulPatch(t *testing.T) {
 	c.insistOnChange()
 	c.converge()
 
-	// The first reboot shows the harm, and stops the rollout of the files.
+	// Change the files, which needs a reboot. The first rebooted node cannot rejoin etcd through the firewall, which stops the rollout.
 	c.setFiles("cp", "a")
 	c.settle()
 

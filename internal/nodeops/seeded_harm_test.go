@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// TestDeletingAHarmfulPatchRestoresTheCluster applies one harmful patch, which the user may insist on, while nodes and the manager
-// restart and calls fail. Deleting the patch must then be all that the user has to do.
+// TestDeletingAHarmfulPatchRestoresTheCluster applies one harmful patch while nodes and the manager restart and calls fail. In some runs
+// the user forces the patch after it was reverted. Deleting the patch must be enough to restore the cluster.
 func TestDeletingAHarmfulPatchRestoresTheCluster(t *testing.T) { runSeeds(t, runHarmfulSequence) }
 
 func runHarmfulSequence(seed uint64) *cluster {

@@ -171,7 +171,8 @@ func (w *world) create(a rollout.CreateMachine) {
 		w.against("a machine is created while another is being deleted")
 	}
 
-	// A joining learner soon finishes, but a voter that is down may stay down.
+	// Creating a machine is a violation while an etcd voter is down, because the voter may stay down. A learner soon finishes joining, so
+	// it is not counted.
 	if up, all := w.voters(0); up < all && len(w.nodes) > 0 {
 		w.against("a machine is created while %d of %d voters are down: etcd may reject it", all-up, all)
 	}
@@ -229,7 +230,8 @@ func (w *world) delete(machine string) {
 	w.userDeletes(n)
 }
 
-// remediate records which machine is being replaced. Only one is at a time, unless it blocks the previous replacement from joining.
+// remediate records which machine is being replaced. It reports a violation if a remediation starts before the previous one has its
+// replacement, unless this machine blocks that replacement from joining.
 func (w *world) remediate(record rollout.RemediationRecord) {
 	if last := w.remediation; last != nil && last.Machine != record.Machine && w.node(last.Machine) == nil {
 		replaced := false

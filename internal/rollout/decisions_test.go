@@ -94,8 +94,8 @@ func strange(s *rollout.Snapshot, i int) {
 	m.Etcd, m.RecordedMembers, m.HadAddress = etcd.View{Answered: true, Data: etcd.DataAbsent}, nil, true
 }
 
-// joining removes the hook of cp04, which never responded, and starts cp03, whose node has a different hostname. Etcd has had a learner
-// with that name for a while, and cp03 was probed before it appeared.
+// joining returns a change in which cp04 is being deleted, has lost its hook and does not respond, while cp03 is joining etcd. etcd has
+// listed cp03's learner, under the hostname talos-b, for the given time. cp03's own probe is older, so the learner matches no Machine.
 func joining(since time.Duration) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		for i := range 2 {

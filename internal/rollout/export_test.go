@@ -7,7 +7,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// PlanNoting runs Orphans, lets see record the result in s.Orphans, and runs Plan. It saves tests from evaluating etcd twice.
+// PlanNoting passes the etcd members that match no Machine to see, which may record them in s.Orphans, and then returns the plan. Unlike
+// calling Orphans and Plan, it evaluates etcd only once.
 func PlanNoting(s Snapshot, see func([]etcd.MemberID)) Decision {
 	p := newPlanner(&s)
 	see(orphansOf(p.etcd))

@@ -18,8 +18,8 @@ import (
 func (w *world) foreignControlPlane() {
 	members := []int{1, 3, 3}[w.rng.IntN(3)]
 
-	// A single etcd member loses quorum if a local node joins and is deleted before its join is visible, so local nodes join only larger
-	// clusters.
+	// Let local nodes join only a foreign etcd with several members. A single-member etcd would lose quorum if a local node joined and was
+	// deleted before the controller saw the join.
 	w.discovers, w.bootstraps = members > 1 && w.rng.IntN(2) == 0, 1
 
 	for range members {

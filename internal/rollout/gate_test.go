@@ -66,7 +66,8 @@ var before = map[string]gateCase{
 	"The infrastructure machine is cloned from the template.":  {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
 }
 
-// gateCases make each safety gate block, keyed by list and reason. A case with a suffix after "|" must pass the gate.
+// gateCases holds the cases that make each safety gate block, keyed by the gate's list in rollout.Gates and then by its description. A case
+// whose key has a suffix after "|" must pass the gate instead.
 var gateCases = map[string]map[string]gateCase{
 	"first machine": before,
 	"creation": with(before, map[string]gateCase{
@@ -186,7 +187,7 @@ func open(list string) (rollout.Snapshot, string) {
 	return s, "cp05"
 }
 
-// Each gate of the safety specification closes for its reason, and all are open otherwise.
+// Each check of rollout.Gates blocks with its own reason when its precondition is broken, and passes otherwise.
 //
 // contract: one operation runs at a time, and none starts until every machine has a Node and is healthy and the topology has settled.
 func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {

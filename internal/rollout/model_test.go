@@ -50,7 +50,8 @@ type world struct {
 	orphans          map[etcd.MemberID]time.Time
 	freed            []string // addresses
 
-	// hostnames is true if node hostnames differ from Machine names; apart, if members use peer addresses that the Machines do not list.
+	// hostnames is true if node hostnames differ from Machine names. apart is true if etcd members use peer addresses that the Machines do
+	// not list.
 	hostnames, apart bool
 
 	lost string // the machine whose etcd the user declared lost

@@ -31,8 +31,8 @@ func left(since time.Duration, members ...etcd.MemberID) func(*rollout.Snapshot)
 	}
 }
 
-// A member that matches no Machine is removed only after the timeout, when no better information can arrive, and when the others are a
-// quorum of the current membership, not just of the remaining one.
+// An etcd member that matches no Machine is removed only if the timeout has passed and no better information can arrive. The other members
+// must also be a quorum of the current membership, not just of the membership after the removal.
 func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 	t.Parallel()
 
@@ -116,9 +116,9 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 	}
 }
 
-// A Machine that never had an address is deleted while a node without a Machine may only be rebooting. That node's member gets the usual
-// timeout. A member with the Machine's name belongs to the Machine and needs no timeout. One that is still joining is removed while it has
-// no vote.
+// A Machine that never had an address is deleted while an etcd member matches no Machine. That member's node may only be rebooting, so the
+// member is removed only after the usual timeout. A member that has the Machine's name needs no timeout. A member that is still joining is
+// removed while it has no vote.
 func TestDeletingUnprovisionedMachineSparesUnmatchedMembers(t *testing.T) {
 	t.Parallel()
 

@@ -127,7 +127,8 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 	}
 }
 
-// The machine that the user wants replaced first waits for a replacement, which in turn waits for another machine's dead member.
+// The user has requested remediation of cp01, which must wait until an earlier remediation has its replacement. That replacement cannot
+// join while cp02's etcd member is dead, so cp02 is remediated first.
 //
 // contract: one machine at a time is remediated.
 func TestMachineWhoseDeadEtcdMemberBlocksAReplacementIsRemediatedFirst(t *testing.T) {

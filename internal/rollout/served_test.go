@@ -12,8 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// If the API server responds, or once did, before this management cluster started anything, no first machine is created and etcd is not
-// bootstrapped on an existing one. Without that response each case would act, which triggers the probe.
+// If the cluster's API server responds, or once did, before this management cluster has started anything, no first machine is created and
+// etcd is not bootstrapped. Each case first checks that the planner would otherwise act, and that rollout.Begins therefore requests a probe
+// of the API server.
 //
 // contract: etcd is never bootstrapped while another control plane of the cluster is running.
 func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
@@ -89,8 +90,8 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 	}
 }
 
-// Despite the record, Machines with etcd data count as restored, an empty machine can be deleted, and a member that matches no Machine is
-// kept.
+// The control plane is recorded as running elsewhere. Even so, Machines with etcd data count as restored, and a Machine without etcd data
+// can be deleted. An etcd member that matches no Machine is kept.
 func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing.T) {
 	t.Parallel()
 

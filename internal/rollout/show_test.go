@@ -171,15 +171,15 @@ var (
 	well    = conditionsOf(metav1.ConditionTrue, "")
 	unknown = conditionsOf(metav1.ConditionUnknown, "Node is unreachable")
 
-	// Etcd and the Kubernetes control plane are healthy, but another part of Talos is not.
+	// ailing are the conditions of a machine whose etcd and Kubernetes control plane are healthy, but another part of Talos is not.
 	ailing = append(conditionsOf(metav1.ConditionTrue, "")[:4:4], metav1.Condition{
 		Type: controlplanev1.MachineTalosHealthyCondition, Status: metav1.ConditionFalse, Reason: "Model", Message: "It waits for what it does not have",
 	})
 
-	// Talos is unhealthy, and a MachineHealthCheck has timed out.
+	// given are the conditions of a machine whose Talos is unhealthy and whose MachineHealthCheck has timed out.
 	given = append(slices.Clone(ailing), lost[5:]...)
 
-	// A MachineHealthCheck has timed out.
+	// lost are the conditions of an unreachable machine whose MachineHealthCheck has timed out.
 	lost = append(conditionsOf(metav1.ConditionUnknown, "Node is unreachable"),
 		metav1.Condition{Type: clusterv1.MachineHealthCheckSucceededCondition, Status: metav1.ConditionFalse},
 		metav1.Condition{Type: clusterv1.MachineOwnerRemediatedCondition, Status: metav1.ConditionFalse})

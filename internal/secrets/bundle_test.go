@@ -151,7 +151,7 @@ func TestErrorsContainNoSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// Six characters are too many for a message to match random text by chance.
+	// Collect every six-character substring of the secrets. That is long enough not to occur in an error message by chance.
 	pieces := map[string]bool{}
 
 	for _, value := range secretValues(bundle) {

@@ -97,7 +97,7 @@ func (test verdictCase) check(t *testing.T, verdict storage.Verdict) {
 	}
 }
 
-// merge sets struct fields whose types are anonymous.
+// merge formats a JSON string and decodes it into a struct. Tests use it to set fields whose types are anonymous.
 func merge(into any, format string, arguments ...any) {
 	if err := json.Unmarshal(fmt.Appendf(nil, format, arguments...), into); err != nil {
 		panic(err)

@@ -109,7 +109,7 @@ func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 func TestRequiredReplicasDependOnUsableNodes(t *testing.T) {
 	const oneOfTwo = "has 1 of 2 required healthy replicas on other nodes"
 
-	// Each case leaves one healthy replica on another node, so it passes only if the automatic minimum is 1.
+	// Each case leaves one healthy replica on another node, so the reboot is allowed only if the check requires just one such replica.
 	degraded := all(data("a b"), wants(3))
 	replaced := all(data("a b c"), deleted("c"))
 

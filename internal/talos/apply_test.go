@@ -98,7 +98,7 @@ func TestTryModeApplyOnASharedConnectionFailsIfTheNodeRebooted(t *testing.T) {
 	target := machineOf(worker)
 	target.ControlPlane = false
 
-	// The connection to the endpoint outlives the worker's reboot.
+	// Reach the worker through a control-plane node, so that the client's connection stays open while the worker reboots.
 	reach := talos.Reach{API: bootstrapv1.TalosAPISpec{Endpoints: []string{w.nodes[0].Address()}}}
 	nodes, stop := w.client().Nodes(reach, []talos.Machine{target}).Sharing()
 

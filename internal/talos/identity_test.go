@@ -136,7 +136,7 @@ func TestOneNodeRespondingForSeveralMachinesIsDetected(t *testing.T) {
 	}
 }
 
-// Skipped addresses are reported as long as the node may be at one of them.
+// An error mentions the addresses that were not tried only if the node could still be at one of them.
 func TestSkippedAddressesAreReported(t *testing.T) {
 	t.Parallel()
 

@@ -27,7 +27,7 @@ func TestNodeProbeReturnsTheNodesState(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	w.grow(3)
 
-	// Etcd becomes a voter shortly before the node reports that it has booted and its API server is ready.
+	// Wait until every node has booted and has a ready API server, which happens shortly after its etcd member becomes a voter.
 	for _, n := range w.nodes {
 		w.Eventually(func() bool {
 			node := w.observe(n)
@@ -108,7 +108,7 @@ func TestUnresponsiveNodesDoNotDelayTheOthers(t *testing.T) {
 	w := newWorld(t, talos.Options{Timeout: timeout})
 	w.grow(10)
 
-	// With only one unresponsive node, probing sequentially would also finish in time.
+	// Use three unresponsive nodes, because with only one, probing sequentially would also finish in time.
 	holes := []*talossim.Node{w.nodes[1], w.nodes[4], w.nodes[8]}
 
 	for what, class := range map[string]error{"a connection that exists": talos.ErrSlow, "a new connection": talos.ErrUnreachable} {
@@ -412,7 +412,7 @@ func TestNodeProbeReportsTheNodesEtcdState(t *testing.T) {
 	})
 }
 
-// The cases cover every state that only resembles a node without etcd data.
+// In each case the node appears to have no etcd data, but the probe cannot verify that.
 func TestEtcdDataIsUnknownIfItsAbsenceCannotBeVerified(t *testing.T) {
 	t.Parallel()
 

@@ -43,7 +43,7 @@ func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	w.Expect(other.CallCount("ServiceRestart")).To(BeZero())
 	other.PowerOff()
 
-	// Otherwise the virtual IP could pass to the node that has just left etcd.
+	// The holder of the virtual IP must not leave etcd yet, because the virtual IP could pass to the node that has just left.
 	w.Expect(w.open().LeaveEtcd(w.ctx, holder.Name(), member(holder))).To(MatchError(talos.ErrTooSoon))
 	w.Expect(holder.CallCount("ServiceRestart")).To(BeZero())
 

@@ -114,7 +114,8 @@ func TestSupportedContractsFollowTheMachineryVersion(t *testing.T) {
 	}
 }
 
-// Machinery must generate a config for every accepted contract, and must not confuse it with the current one.
+// Talos machinery must generate a config for every contract that ParseContract accepts, and must not treat that contract as its own current
+// one.
 func TestMachineryGeneratesValidConfigsForEveryVersionContract(t *testing.T) {
 	t.Parallel()
 

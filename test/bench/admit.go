@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-// measureAdmit times the scheduler's decision for a cluster in which every worker needs an upgrade. The two sizes alternate, so that
-// other load affects both alike.
+// measureAdmit times nodeops.Admit for a cluster in which every worker needs an upgrade. It alternates between a small and a large cluster,
+// so that other load on the host affects both alike.
 func measureAdmit(_ context.Context, s sizes) ([]result, error) {
 	clusters := [2]nodeops.Cluster{outdatedCluster(s.planMachines), outdatedCluster(planGrowth * s.planMachines)}
 

@@ -32,7 +32,8 @@ const (
 	// 30 seconds just to connect.
 	maxAvailable = 35
 
-	// clusterNodes is the control-plane size of each cluster. Growth is measured from 1/fewClusters of the clusters.
+	// clusterNodes is the control-plane size of each cluster. The manager's usage is measured first with 1/fewClusters of the clusters, and
+	// then with all of them.
 	clusterNodes = 3
 	fewClusters  = 5
 

@@ -56,7 +56,7 @@ type sizes struct {
 	// control-plane nodes.
 	lightNodes, nodeRounds, fullControlPlanes int
 
-	// adoptFiles is the smaller number of config files in the "adopt" part.
+	// adoptFiles is the number of config files in the smaller run of the "adopt" part.
 	adoptFiles int
 
 	// upNodes is the size of the cluster in the "up" part.

@@ -147,7 +147,8 @@ func mergePatch(patch string) client.Patch {
 	return client.RawPatch(types.MergePatchType, []byte(patch))
 }
 
-// measureOperations upgrades one worker at a time. The result includes the simulated nodes' own time, so it is an upper bound.
+// measureOperations times an upgrade of the workers, one at a time. The result includes the time that the simulated nodes take, so it is an
+// upper bound for Ichor's share.
 func measureOperations(ctx context.Context, s sizes) ([]result, error) {
 	return withOperations(ctx, s.workers, func(o *operations) ([]result, error) {
 		before, beforeErr := scale.ProcessorTime(o.ControlPlane.PID())

@@ -23,7 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Render limits, relative to bare machinery, and fixture settings.
+// The limits for a render, as multiples of the cost with Talos machinery alone, followed by the settings of the test cluster.
 const (
 	maxRenderTime      = 1.25
 	maxRenderAllocs    = 1.3

@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 )
 
-// result is one figure. One without a goal is informational.
+// result is one benchmark measurement. A result without a goal is only informational.
 type result struct {
 	name     string
 	measured float64
@@ -32,10 +32,10 @@ func informational(name string, measured float64, unit, note string) result {
 // noiseMargin is how far a figure that is close to its goal may exceed it by chance.
 const noiseMargin = 1.2
 
-// noisy sets the limit of a figure that is within the noise of its goal.
+// noisy lets a result exceed its goal by noiseMargin before it fails the run. Use it for measurements that are close to their goal.
 func (r result) noisy() result { return r.failsAbove(r.goal * noiseMargin) }
 
-// failsAbove sets the limit of a figure that misses its goal.
+// failsAbove sets the value above which a result fails the run. Use it for measurements that are known to miss their goal.
 func (r result) failsAbove(limit float64) result {
 	r.limit = limit
 

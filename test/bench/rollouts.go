@@ -23,18 +23,20 @@ import (
 )
 
 const (
-	// A patch rollout misses its goal. docs/performance.md has the causes.
+	// The goal and the limit for a patch rollout's duration, as a multiple of the baseline's. The rollout currently misses the goal;
+	// docs/performance.md has the causes.
 	patchRatioGoal  = 2
 	patchRatioLimit = 4
 
 	maxUpgradeGrowth = 1.5
 )
 
-// rollouts holds the figures of one cluster.
+// rollouts holds the measurements of the patch rollout and the upgrade of one cluster.
 type rollouts struct {
 	workers int
 
-	// patch counts from the moment that the first node has passed.
+	// patch is the duration of the patch rollout, from the moment that the first node has confirmed the patch. bare is the duration of the
+	// baseline, bareRollout.
 	patch, bare   time.Duration
 	patchUsage    usage
 	upgradeUsage  usage
@@ -108,7 +110,7 @@ func (r *rollouts) measurePatch(ctx context.Context, m *meter) error {
 		return err
 	}
 
-	// A config reaches the disk only once it has been confirmed.
+	// A node has confirmed the patch once its stored config has the value, because a config in try mode is not written to disk.
 	confirmed := func(n *talossim.Node) bool { return bytes.Contains(n.Config(), []byte(sysctlValue)) }
 
 	err := wait.PollUntilContextTimeout(ctx, bootPoll, operationsTimeout, true, func(context.Context) (bool, error) {
@@ -171,7 +173,7 @@ func (r *rollouts) measureUpgrade(ctx context.Context, m *meter) error {
 	group, ctx := errgroup.WithContext(ctx)
 	upgrading, stop := context.WithCancel(ctx)
 
-	// The first worker has a kubelet.
+	// Skip the first worker, whose own kubelet reports its boots.
 	group.Go(func() error { return reportBoots(upgrading, workload, m.workers[1:]) })
 	group.Go(func() (err error) {
 		defer stop()

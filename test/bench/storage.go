@@ -22,7 +22,8 @@ const (
 	maxVerdictMegabytes = 200
 )
 
-// measureStorage indexes decoded objects and evaluates both a reboot and a deletion. With 4 nodes, one node holds most volumes.
+// measureStorage times indexing decoded Longhorn objects and running the storage checks for a reboot and a deletion. In the case with 4
+// nodes, one node holds most volumes.
 func measureStorage(context.Context, sizes) ([]result, error) {
 	var results []result
 

@@ -127,13 +127,14 @@ func withDefaultGC(environment []string) []string {
 	})
 }
 
-// runForPeakMemory polls the high-water mark, because the one in a child's resource usage includes the memory of its parent.
+// runForPeakMemory runs a command and returns its peak memory. It polls /proc, because the peak in a child process's rusage includes the
+// memory of its parent.
 func runForPeakMemory(command *exec.Cmd) (peak uint64, err error) {
 	if err := command.Start(); err != nil {
 		return 0, err
 	}
 
-	// A process that has exited has no memory to read.
+	// Poll until reading the memory fails, which means that the process has exited.
 	for poll := time.Tick(memoryPoll); ; <-poll {
 		memory, err := scale.MemoryOf(command.Process.Pid)
 		if err != nil && peak == 0 {

@@ -126,7 +126,7 @@ func (f dumpFormat) nodeItems(nodes []string) (items []string, disks map[string]
 	return items, disks, nil
 }
 
-// templates returns longhornObjects as items.
+// templates returns each of longhornObjects, with serverMetadata added, formatted as a list item of the dump.
 func (f dumpFormat) templates() ([]string, error) {
 	var templates []string
 

@@ -98,7 +98,7 @@ func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
 	return b.volumes.createVolumes(ctx, volumes)
 }
 
-// measureCheck compares the storage check that the controllers and the CLI run with its list requests alone.
+// measureCheck times the storage check that the controllers and the CLI run, against a baseline that only sends the same list requests.
 func (b *storageBench) measureCheck(ctx context.Context, s sizes) ([]result, error) {
 	source, size := longhorn.Source{Reader: b.volumes.client, Config: b.volumes.config}, 0
 	request := storage.Request{Node: "w1", Policy: storage.PolicyOf(nil)}

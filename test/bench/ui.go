@@ -31,7 +31,7 @@ const (
 	warmTimeout = 10 * time.Minute
 )
 
-// uiPage is a page to request, and text that shows that it is complete. FLEET stands for the number of nodes.
+// uiPage is a page to request. want is text that appears once the page is complete. The placeholder FLEET stands for the number of nodes.
 type uiPage struct {
 	name, path, panel, want string
 	form                    url.Values

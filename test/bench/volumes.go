@@ -39,7 +39,8 @@ const (
 //go:embed longhorn.yaml
 var longhornObjects string
 
-// volumeCluster is a workload cluster with many Longhorn volumes. The simulator only registers its nodes, because it cannot run that many.
+// volumeCluster is a workload cluster with many Longhorn volumes. The Longhorn simulator only registers the nodes, because it cannot
+// simulate that many volumes.
 type volumeCluster struct {
 	config *rest.Config
 	client client.Client
@@ -85,7 +86,8 @@ func newVolumeCluster(ctx context.Context, config *rest.Config) (*volumeCluster,
 	return c, nil
 }
 
-// installCRDs keeps all fields of the numerous kinds, of which the simulator knows a subset, and accepts their status at creation.
+// installCRDs installs the simulator's Longhorn CRDs. It makes Volume, Engine and Replica schemaless, so that they keep the fields that the
+// simulator does not know. It also drops their status subresource, so that their status can be set at creation.
 func installCRDs(config *rest.Config) error {
 	crds, err := longhornsim.CRDs()
 	if err != nil {

@@ -22,7 +22,8 @@ var small = sizes{
 	hostileTries: 1, hostile: regexp.MustCompile(`^(128 large documents|10,000 keys|comprehensions)$`),
 }
 
-// The benchmarks of the bootstrap manager run one after the other in one management cluster. The last leaves webhooks without a server.
+// The benchmarks of the bootstrap manager run one after the other in one management cluster. "hostile" must run last, because it leaves
+// webhook configurations behind that no manager serves.
 func TestBootstrapManagerBenchmarksRunAtASmallSize(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -73,8 +73,8 @@ func TestDeletedSecretsAreRestoredFromTheBundle(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
-// Replacing the CA in <cluster>-ca would yield a kubeconfig that the cluster does not trust. The Cluster reports it even if no machine is
-// waiting, and so do new machines.
+// Replacing the CA in <cluster>-ca would yield a kubeconfig that the cluster does not trust. An event on the Cluster reports the mismatch
+// even if no machine is waiting for a config. The TalosConfigs of new machines report it too.
 func TestReplacedCAIsReported(t *testing.T) {
 	w := running(t)
 
@@ -95,7 +95,8 @@ func TestReplacedCAIsReported(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
-// Workers never generate a new PKI for a running cluster whose bundle is lost, and the loss is reported before the next machine needs it.
+// Ichor never generates new CAs for a running cluster whose secrets bundle is lost. It reports the loss before the next machine needs the
+// bundle.
 //
 // contract: the CAs of an initialized cluster are never regenerated; the condition reports what is missing.
 func TestLostBundleIsReported(t *testing.T) {
@@ -129,7 +130,7 @@ func TestSecretsRestoredFromBackupRegainTheirOwnerReference(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
-// Writing a new client key on every reconcile would keep etcd, audit logs and GitOps tools busy.
+// Reconciles must not rewrite the talosconfig Secret: a new client key each time would keep etcd, audit logs and GitOps tools busy.
 func TestTalosconfigIsWrittenOnce(t *testing.T) {
 	w := running(t)
 
@@ -183,7 +184,7 @@ func parsed(w *world) *clientconfig.Config {
 func TestTalosconfigIsRenewedAtHalfLife(t *testing.T) {
 	w := running(t)
 
-	// The certificate starts with the newly created CA and reaches its half-life in three seconds.
+	// Issue a client certificate that is valid from the start time of the new CA, and reaches half of its lifetime in three seconds.
 	authority, err := w.opened().Certs.OS.GetCert()
 	w.Expect(err).NotTo(HaveOccurred())
 
@@ -205,7 +206,7 @@ func TestTalosconfigIsRenewedAtHalfLife(t *testing.T) {
 	w.change(secret, "c-talosconfig", func() { secret.Data["talosconfig"] = data })
 
 	w.Eventually(func() string { return parsed(w).Contexts["c"].Crt }).ShouldNot(Equal(old.Contexts["c"].Crt))
-	// Certificate times are truncated to seconds.
+	// Allow one second of tolerance, because certificate times are truncated to seconds.
 	w.Expect(time.Now()).To(BeTemporally(">", half.Add(-time.Second)), "not before half of its life is over")
 	w.awaitEvent("TalosconfigRenewed", "Secret c-talosconfig", "its client certificate is past half its lifetime")
 
@@ -306,7 +307,7 @@ func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w.Expect(parsed(w).Contexts["c"].Endpoints).To(Equal([]string{"192.0.2.1"}))
 }
 
-// Other Talos providers in the same management cluster use the same Secret names.
+// Other Talos providers in the same management cluster use the same Secret names as Ichor, so Ichor must not modify their Secrets.
 func TestClustersOfOtherProvidersAreLeftAlone(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()

@@ -27,7 +27,8 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 )
 
-// The condition's message comes from repeating the request without the Secret's values, because a response may quote them.
+// An API server's error may quote the Secret's values. The reconciler therefore repeats the failed request without the values, and takes
+// the condition's message from the second response.
 func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 	const token = "abcdef.0123456789abcdef"
 

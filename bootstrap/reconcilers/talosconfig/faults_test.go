@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// fault is a test case with an error in a TalosConfig's inputs. The TalosConfig reports it and no Secret is written. Fixing it triggers a
-// reconcile.
+// fault is a test case with an error in a TalosConfig's inputs. The TalosConfig must report the error and get no data Secret. Fixing the
+// input must trigger a reconcile.
 type fault struct {
 	// make creates the inputs. The Cluster already exists; Machine w-1 is created afterwards.
 	make func(*world)

@@ -156,7 +156,7 @@ func TestDeletedDataSecretIsRegenerated(t *testing.T) {
 	w.Expect(second.Data["value"]).To(Equal(first.Data["value"]))
 	w.Eventually(w.events("w-1")).Should(ContainElement("DataSecretRecreated"))
 
-	// Once the machine has joined, nothing reads the Secret.
+	// Once the machine has joined, nothing reads its data Secret, so a deleted one is not regenerated.
 	machine := &clusterv1.Machine{}
 	w.changeStatus(machine, "w-1", func() { machine.Status.NodeRef.Name = "w-1" })
 	w.seen(machine)

@@ -69,7 +69,7 @@ func TestPatchStatusReportsMachineCountsEffectivenessAndErrors(t *testing.T) {
 	w.patchReports("sysctls", "Ready", "True", "Ready")
 	w.patchReports("sysctls", "Effective", "True", "Effective")
 
-	// A patch that repeats a setting changes nothing.
+	// Create a second patch that only repeats an existing setting, and therefore changes no machine's config.
 	w.create(`
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch

@@ -109,7 +109,8 @@ func TestMachinePoolSecretIsUpdatedWhenItsInputsChange(t *testing.T) {
 	w.Expect(traffic.in(w.namespace)[before:]).To(BeEmpty())
 	w.Expect(w.config("pool").Status.ConfigContract).To(Equal("v1.14"))
 
-	// An explicitly requested contract applies to new instances and stays pinned. One that their Talos version cannot read is rejected.
+	// A config contract set in the TalosConfig applies to the pool's new instances and stays pinned. A contract that the instances' Talos
+	// version cannot read is rejected.
 	config := &bootstrapv1.TalosConfig{}
 	w.change(config, "pool", func() { config.Spec.ConfigContract = "v1.13" })
 	w.Eventually(func() string { return w.config("pool").Status.ConfigContract }).Should(Equal("v1.13"))
@@ -162,7 +163,7 @@ func TestPoolKeepsItsSecretWhenTheRenderFails(t *testing.T) {
 	w.Expect(w.ready("pool").ResourceVersion).To(Equal(before.ResourceVersion), "the same config is not written again")
 }
 
-// Instances share the config, so it must not name any of them.
+// All instances of a MachinePool share one machine config, so the config must not contain the name of any one instance.
 // contract: the bootstrap data of a MachinePool is valid for every instance.
 func TestMachineNameAsHostnameIsRejectedForAMachinePool(t *testing.T) {
 	w := newCluster(t)

@@ -71,7 +71,7 @@ func TestPauseDuringARenderPreventsTheWrite(t *testing.T) {
 	defer traffic.before(w.sent("GET", "registry"), func() {
 		w.change(owner, "c", func() { owner.Spec.Paused = new(true) })
 
-		// Once another TalosConfig in the cluster reports the pause, the manager's cache has it.
+		// Once another TalosConfig in the cluster reports the pause, the manager's cache is known to hold the paused Cluster.
 		w.machineOf("other")
 		w.Eventually(func() bool { return conditions.IsTrue(w.config("other"), clusterv1.PausedCondition) }).Should(BeTrue())
 	})()
@@ -239,7 +239,7 @@ func TestBundleReplacedDuringARenderIsNotUsed(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
-// A tool that waits for a change to be observed should not have to wait for the pause to end.
+// Paused objects still update observedGeneration, so that a tool which waits for that field is not blocked until the pause ends.
 func TestPausedObjectsUpdateObservedGeneration(t *testing.T) {
 	w := newCluster(t)
 	w.create(patchYAML)

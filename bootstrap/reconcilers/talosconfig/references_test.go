@@ -48,7 +48,8 @@ func TestMachineWaitsForASecretReferencedByAPatch(t *testing.T) {
 	w.Expect(string(w.ready("w-1").Data["value"])).To(ContainSubstring("privateKey: " + wireguardKey + "\n"))
 	w.Expect(w.config("w-1").Status.Inputs).To(ContainElement(bootstrapv1.RenderedInput{Kind: "Secret", Name: "wireguard", Layer: "Cluster"}))
 
-	// Existing bootstrap data is neither read again nor rewritten. The patch's status may lag behind that of others.
+	// Wait for the patch's status to settle, because it may lag behind the TalosConfig's. Then check that another reconcile neither reads
+	// nor rewrites the existing bootstrap data.
 	w.counts("tunnel", 1, 0)
 	w.patchReports("tunnel", "Ready", "True", "Ready")
 	w.patchReports("tunnel", "Movable", "True", "Movable")

@@ -150,7 +150,7 @@ func TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite(t *testing.T) {
 
 	// The test records a request when its response arrives, which can be after the write is visible.
 	w.Eventually(func() []string { return traffic.in(w.namespace)[before:] }).Should(Equal([]string{
-		// These lists bypass the caches, which may be stale.
+		// The manager lists these three kinds directly from the API server, because its caches may be stale.
 		"GET talosclusterconfigs",
 		"GET talosstorages",
 		"GET talosconfigpatches",

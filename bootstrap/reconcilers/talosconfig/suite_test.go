@@ -121,7 +121,8 @@ func run(m *testing.M) (code int, err error) {
 
 	code = m.Run()
 
-	// Controllers recover from panics, so the log may be the only sign of one: a finished test can no longer be marked as failed.
+	// After a failure, print the panics that controllers recovered from. The log may be the only sign of such a panic, because a test that
+	// has finished can no longer be marked as failed.
 	if code != 0 {
 		for line := range strings.Lines(logs.String()) {
 			if strings.Contains(line, "[recovered]") {

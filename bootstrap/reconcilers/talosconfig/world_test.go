@@ -268,8 +268,8 @@ func (w *world) handedOver(name string) {
 	}).Should(HaveValue(Equal(name)))
 }
 
-// ownedConfig creates a TalosConfig with the owner reference and label that Cluster API would set later. It reads the owner, which has the
-// same name, into the object.
+// ownedConfig creates a TalosConfig with the owner reference and label that Cluster API would set later. It first reads the owning object,
+// which has the same name as the TalosConfig, into owner.
 func (w *world) ownedConfig(name, kind string, owner client.Object) {
 	w.t.Helper()
 	w.get(owner, name)
@@ -350,7 +350,7 @@ func (w *world) ready(name string) *corev1.Secret {
 	return secret
 }
 
-// condition waits until the condition is false for the reason, and returns its message.
+// condition waits until the named TalosConfig's condition is False with the given reason and a matching message, and returns the message.
 func (w *world) condition(name, conditionType, reason string, message ...types.GomegaMatcher) string {
 	w.t.Helper()
 

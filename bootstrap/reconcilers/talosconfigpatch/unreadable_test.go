@@ -37,8 +37,8 @@ func (u *unreadable) Get(ctx context.Context, key client.ObjectKey, object clien
 	return u.Reader.Get(ctx, key, object, options...)
 }
 
-// Only patches on machines that need the Secret report it. Other patches and machines are reported as usual. The Secret is read once,
-// however many machines need it, and retried soon.
+// An unreadable Secret is reported only by the patches that apply to machines which need it. Other patches report as usual. The reconciler
+// tries to read the Secret once, however many machines need it, and retries soon.
 func TestUnreadableSecretAffectsOnlyMachinesThatNeedIt(t *testing.T) {
 	tunnel, elsewhere, everywhere := sysctl("tunnel", ""), sysctl("elsewhere", "kernel.a"), sysctl("everywhere", "kernel.b")
 	tunnel.Spec.Documents = []machineconfigv1alpha1.Document{{

@@ -291,7 +291,7 @@ func TestPatchCountsAsAppliedOnlyOnNodesThatRunIt(t *testing.T) {
 	join("w-0002", `[{"kind":"TalosConfigPatch","name":"a","generation":1,"layer":"Cluster"}]`)
 	w.Expect(applied()).To(BeEquivalentTo(2))
 
-	// If the TalosConfig has the same name as the patch, the record of the running config may omit the name.
+	// If the TalosConfig has the same name as the patch, the Machine's RunningInputsAnnotation may omit the patch's name.
 	machine := &clusterv1.Machine{}
 	w.Expect(w.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "w-0000"}, machine)).To(Succeed())
 	machine.Spec.Bootstrap.ConfigRef.Name = "a"

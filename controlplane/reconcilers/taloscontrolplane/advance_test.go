@@ -145,8 +145,8 @@ func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 	}
 }
 
-// A node whose Machine's pre-terminate hook was removed can still join etcd until its infrastructure is deleted, within seconds. A Machine
-// also waits for a node that is shutting down.
+// A node is probed frequently in two phases of its Machine's deletion. After the pre-terminate hook is removed, the node can still join
+// etcd in the seconds until its infrastructure is deleted. While the node shuts down, the deletion is waiting for it.
 func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 	t.Parallel()
 

@@ -133,7 +133,7 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 		t.Error(diff)
 	}
 
-	// A Secret that is only in the metadata cache is not rotated either.
+	// A kubeconfig Secret that appears only in the metadata cache, and not in the client's cache, is not rotated either.
 	all := w.Client
 	w.Reconciler.Client = interceptor.NewClient(w.stored, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {

@@ -27,7 +27,8 @@ func TestSecretsOfADeletedClusterAreNotTrusted(t *testing.T) {
 	t.Run("in no cache", func(t *testing.T) { leftover(t, false) })
 }
 
-// leftover creates a Cluster beside the Secrets of a deleted one. Without its label, the old bundle is in no cache.
+// leftover creates a Cluster while the Secrets of a deleted Cluster with the same name still exist. If labelled is false, the old secrets
+// bundle lacks the cluster label, so the manager does not cache it.
 func leftover(t *testing.T, labelled bool) {
 	t.Helper()
 

@@ -35,7 +35,7 @@ func TestEtcdIsBootstrappedOnceWhenKilledAtAnyStep(t *testing.T) {
 				l.storm, l.killAt, l.killAfter = false, step, after
 				l.finish(1, false)
 
-				// The control plane came up before the manager reached that step.
+				// If killAt is still set, the control plane came up in fewer API requests than step, so no later step needs testing.
 				last = l.killAt > 0
 			})
 		}

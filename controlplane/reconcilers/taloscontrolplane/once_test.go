@@ -105,7 +105,7 @@ func live(t *testing.T, seed uint64, made *lifeSecrets) *life {
 	for n := 0; n < stormRounds; n++ {
 		l.round()
 
-		// Once the bootstrap is recorded as done, the rest of the run is always the same.
+		// Shorten the fault injection once the etcd bootstrap is recorded as done, because the rest of the run is always the same.
 		if l.recorded().Done {
 			n += stormRounds / 5
 		}

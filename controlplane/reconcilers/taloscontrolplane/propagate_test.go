@@ -110,7 +110,7 @@ func TestTimeoutsPropagateToDeletingMachines(t *testing.T) {
 		l.must(l.store.Get(l.ctx, client.ObjectKeyFromObject(&m), &m))
 	}
 
-	// Only one Machine is left, so a replacement is created first.
+	// Reconcile several times: the deleting Machine is the only one, so the reconciler first creates its replacement.
 	reconcile(3)
 
 	want := clusterv1.MachineDeletionSpec{NodeDrainTimeoutSeconds: new(int32(drain)), NodeDeletionTimeoutSeconds: new(int32(deletion))}

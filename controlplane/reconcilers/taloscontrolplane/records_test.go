@@ -28,8 +28,8 @@ type answers struct {
 
 func (a answers) Bootstrap(context.Context, string) error { return a.err }
 
-// The reconciler records exactly the Bootstrap calls that the node may have acted on. Recording too few would stop the etcd that the
-// previous call started; recording too many would wait needlessly.
+// The reconciler records exactly the Bootstrap calls that the node may have acted on. After an unrecorded call, a repeated call would stop
+// the etcd that the first one started. After a needlessly recorded call, the reconciler would wait for nothing.
 func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 	t.Parallel()
 

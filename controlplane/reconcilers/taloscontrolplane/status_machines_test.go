@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// Machine conditions are written like all other changes: a running manager notices conflicts, and a killed one writes nothing.
+// Machine conditions are written through the same client as all other changes: a running manager writes a condition once, and a killed
+// manager writes nothing.
 func TestMachineConditionWritesDetectConflicts(t *testing.T) {
 	l, p := grown(t)
 	written := l.machines()[0]

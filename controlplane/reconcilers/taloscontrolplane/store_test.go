@@ -151,8 +151,8 @@ func (s *store) apply(ctx context.Context, c client.WithWatch, applied runtime.A
 
 	object.SetUID("")
 
-	// The fake client would remove an object that is being deleted. An API server merges into it, which for these tests equals leaving it
-	// unchanged.
+	// Skip the apply if the object is being deleted, because the fake client would remove the object. A real API server would merge the
+	// change, which for these tests equals leaving the object unchanged.
 	if !found.GetDeletionTimestamp().IsZero() {
 		object.SetUID(found.GetUID())
 		object.SetResourceVersion(found.GetResourceVersion())

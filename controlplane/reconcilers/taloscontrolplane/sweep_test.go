@@ -219,7 +219,8 @@ func (w *sweepWorld) afterDeath() {
 			err := r.createMachine(w.ctx, seen, rollout.CreateMachine{})
 
 			if !d.dead {
-				// The infrastructure machine and the TalosConfig are each written three times, the Machine once.
+				// The manager survived, so step is past the last of the seven writes: three each for the infrastructure machine and the
+				// TalosConfig, and one for the Machine.
 				w.Expect(err).NotTo(HaveOccurred())
 				w.Expect(step).To(Equal(8))
 				w.Expect(made).To(Equal(1))
@@ -359,7 +360,8 @@ func (w *sweepWorld) leavesOthers() {
 	}
 }
 
-// takesNoName checks that an existing object with the new Machine's only possible name is neither modified nor deleted.
+// takesNoName sets a naming template that allows only one Machine name. It checks that creating a Machine neither modifies nor deletes an
+// existing object with that name.
 func (w *sweepWorld) takesNoName() {
 	w.t.Helper()
 	w.clear()
@@ -400,7 +402,8 @@ func (w *sweepWorld) goesAlone() {
 	w.Expect(w.client.Delete(w.ctx, plane, client.PropagationPolicy(metav1.DeletePropagationOrphan))).To(Succeed())
 	w.Expect(w.client.Get(w.ctx, client.ObjectKeyFromObject(plane), plane)).To(Succeed())
 
-	// A stale cache sees a Machine without an owner. Adopting it again would get it deleted.
+	// Simulate a stale cache that shows a Machine without an owner. If the control plane adopted the Machine again, the garbage collector
+	// would delete the Machine.
 	machine := newMachine(plane, "prod", "cp-1", rollout.CreateMachine{})
 	machine.OwnerReferences, machine.Spec.Bootstrap.DataSecretName = nil, new("cp-1")
 	machine.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{

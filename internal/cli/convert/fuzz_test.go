@@ -22,7 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// planted replaces the secrets in the fuzzer's seed documents.
+// planted is the value that replaces the secrets in the fuzzer's seed documents, so that the test can search the output for it.
 const planted = "hunter2"
 
 var rules = sync.OnceValues(func() (*admission.Rules, error) { return admission.Load(crd.Bases()) })
@@ -183,7 +183,7 @@ func talosForm(t *testing.T, result *convert.Result) string {
 	return b.String()
 }
 
-// deletionForm is a document that deletes one thing.
+// deletionForm returns a Talos patch document that deletes the given document, or the field at path in it.
 func deletionForm(t *testing.T, kind, name, path string) string {
 	t.Helper()
 

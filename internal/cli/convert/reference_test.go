@@ -53,7 +53,7 @@ func TestSecretContentBecomesReferences(t *testing.T) {
 	}
 }
 
-// The test forces a decision about each document kind that a newer Talos machinery adds.
+// This test fails for each document kind that a newer Talos machinery adds, until the kind is supported or rejected with a reason.
 func TestEveryTalosDocumentKindIsSupportedOrRejectedWithAReason(t *testing.T) {
 	t.Parallel()
 

@@ -175,7 +175,8 @@ func FuzzMachineConfigResource(f *testing.F) {
 
 		checkFaults(t, dump, err)
 
-		// YAML has more line breaks than the line feed, and a parser may report the line after the last.
+		// Compute the highest line that an error may name. YAML has other line breaks besides the line feed, and a parser may report the
+		// line after the last.
 		lines := len(strings.Split(strings.NewReplacer("\r", "\n", "\u0085", "\n", "\u2028", "\n", "\u2029", "\n").Replace(dump), "\n")) + 1
 		failed, _ := errors.AsType[*convert.Error](err)
 

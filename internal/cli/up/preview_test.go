@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/management"
 )
 
-// stored returns the objects of a healthy cluster with two hosts, plus a spare host.
+// stored holds the manifests of a healthy cluster with two hosts, plus a spare host.
 const stored = `
 {apiVersion: cluster.x-k8s.io/v1beta2, kind: Cluster, metadata: {name: lab, namespace: ns},
  spec: {controlPlaneEndpoint: {host: 192.0.2.10, port: 6443}}}

@@ -83,7 +83,7 @@ type filler struct {
 	sources sources
 }
 
-// fillers returns a function for each generated type that sets all its fields.
+// fillers returns a constructor for fillers, which set every field of the generated API types.
 func fillers(api *model.API) func() *filler {
 	scalars, structs := map[string]*model.Scalar{}, map[string]*model.Struct{}
 
@@ -185,7 +185,8 @@ func (f *filler) field(structName, name string) model.Field {
 	return model.Field{}
 }
 
-// choose handles a field whose content depends on another field: it keeps only the content for one of that field's values.
+// choose handles fields whose permitted content depends on a sibling field, such as a plugin's arguments on its name. It picks one value
+// for the sibling, and keeps only the content that belongs to that value.
 func (f *filler) choose(v reflect.Value) {
 	for i := range v.NumField() {
 		choice := f.field(v.Type().Name(), v.Type().Field(i).Name).Choice

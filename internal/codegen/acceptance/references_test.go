@@ -189,7 +189,8 @@ spec:
       resources: {limits: {cpu: 2, memory: 1Gi}}
 `
 
-// fillReference sets a field that references the value of another. If that value can also be inline, the turn selects which is set.
+// fillReference sets a field that references a Secret or ConfigMap key in place of another field's inline value. If the inline form is
+// allowed too, f.turn selects which of the two fields is set.
 func (f *filler) fillReference(t *testing.T, owner reflect.Value, i int) {
 	t.Helper()
 

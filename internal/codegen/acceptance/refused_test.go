@@ -138,7 +138,7 @@ func TestForbiddenFieldsAreRejected(t *testing.T) {
 			t.Run(strings.Join(f.path, ".")+"/"+name, func(t *testing.T) {
 				raw := f.document(t, value)
 
-				// The API server adds the field name itself.
+				// Strip the field name from the expected message, because the API server reports the field separately.
 				_, why, _ := strings.Cut(f.message, ": ")
 
 				errs := server.validate(t, raw)

@@ -149,7 +149,7 @@ func present(t *testing.T, source []byte) any {
 	return walk(tree)
 }
 
-// upstreamFiller generates values that their own encoders can encode.
+// upstreamFiller returns a random filler that generates only values which the upstream types can encode.
 func upstreamFiller(data []byte) *randfill.Filler {
 	return randfill.NewFromGoFuzz(data).NilChance(.3).NumElements(0, 3).Funcs(
 		func(v *float32, c randfill.Continue) { *v = float32(c.Int31()) / 1000 },

@@ -32,7 +32,7 @@ func givenData() (*bootstrapv1.TalosConfig, *corev1.Secret) {
 	return config, data
 }
 
-// A machine that was rendered a moment ago uses the bundle, but is not in any cache yet.
+// The search for machines that use a lost secrets bundle must bypass the cache, which may not yet have a just-rendered machine.
 func TestMachinesUsingALostBundleAreFoundWithLiveReads(t *testing.T) {
 	config, data := givenData()
 

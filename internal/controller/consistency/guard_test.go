@@ -100,7 +100,7 @@ func TestReconcileWaitsUntilCachesReflectEarlierWrites(t *testing.T) {
 	}
 }
 
-// Writes are passed to Cluster API's controller, which waits for its cache, unless that feature is off.
+// The guard leaves waiting for the cache to Cluster API's controller, unless the feature gate ReconcilerRateLimiting is off.
 func TestClusterAPIWaitsForTheCacheOnlyIfRateLimitingGateIsEnabled(t *testing.T) {
 	g := newGuard(nil, nil)
 	built := newGuard(nil, nil)

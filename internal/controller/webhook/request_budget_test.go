@@ -61,7 +61,7 @@ func TestLargeRequestsWaitForTheRequestBudget(t *testing.T) {
 
 	go func() { last <- ask(queued, large, "") }()
 
-	// One byte of the budget is free, but cannot be acquired once another request is queued.
+	// Wait until the request is queued. One byte of the budget is free, but acquiring it fails once a request is waiting.
 	g.Eventually(func() bool {
 		free := room.large.TryAcquire(1)
 		if free {

@@ -209,7 +209,7 @@ func enumNames(t reflect.Type) []string {
 
 	var names []string
 
-	// The last two are the numbers that IEEE gives the VLAN protocols.
+	// Try the small integers, plus 0x8100 and 0x88a8, which are the IEEE numbers of the VLAN protocols.
 	for _, i := range append(slices.Collect(countTo(64)), 0x8100, 0x88a8) {
 		v := reflect.New(t)
 		v.Elem().Set(reflect.ValueOf(i).Convert(t))

@@ -16,7 +16,8 @@ import (
 
 const rounds = 12
 
-// For values that Talos' own merge does not lose, Ichor's merge yields the same bytes, for patches from YAML and from Go.
+// Ichor's merge yields the same bytes as Talos' strategic merge, whether the patch comes from YAML or from Go types. The random documents
+// omit the values that Talos' merge loses.
 func TestRandomMergesEqualTalosStrategicMerge(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// The search also covers document kinds that patches cannot hold yet.
+// The search for plaintext secrets also covers document kinds that a TalosConfigPatch cannot hold yet.
 func TestSecretEnvironmentVariablesAreDetectedInMapsAndLists(t *testing.T) {
 	t.Parallel()
 
@@ -85,7 +85,7 @@ func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 	}
 }
 
-// The search also covers document kinds that patches cannot hold yet.
+// The search for plaintext secrets also covers document kinds that a TalosConfigPatch cannot hold yet.
 func TestPlaintextSecretsAreDetectedInNonLegacyDocuments(t *testing.T) {
 	t.Parallel()
 

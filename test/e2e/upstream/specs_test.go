@@ -38,7 +38,8 @@ var _ = Describe("MachineDeploymentScale", func() {
 	})
 })
 
-// Upstream's scale spec ends by requiring an Available Cluster, which one without a control-plane provider never is. This runs its scaling steps.
+// This spec runs only the scaling steps of Cluster API's scale spec. The full spec ends by requiring an Available Cluster, and a Cluster
+// without a control-plane provider never becomes Available.
 var _ = It("MachineDeploymentScale on CAPD", Label("capd"), func() {
 	for _, name := range []string{"KUBERNETES_CA", "ETCD_CA"} {
 		certificate, key, err := builder.RSAAuthority(name)

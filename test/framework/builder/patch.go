@@ -40,7 +40,7 @@ func (b *PatchBuilder) Role(role bootstrapv1.MachineRole) *PatchBuilder {
 	return b
 }
 
-// Pool targets machines with the given label.
+// Pool moves the patch to the Pool layer, and targets the machines with the given label.
 func (b *PatchBuilder) Pool(key, value string) *PatchBuilder {
 	b.patch.Spec.Layer = bootstrapv1.PatchLayerPool
 	b.patch.Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{key: value}}

@@ -34,7 +34,7 @@ const waitTimeout = 3 * time.Minute
 
 // subject is one of Ichor's providers that clusterctl installs.
 type subject struct {
-	// name is that of the manager's objects, and label is the provider label. flag and kind identify the provider type to clusterctl.
+	// name is the name of the manager's objects, and label is the provider label. flag and kind identify the provider type to clusterctl.
 	name, label, flag, kind string
 
 	// definitions is the number of the provider's CRDs.

@@ -9,7 +9,7 @@ import (
 	"k8s.io/klog/v2/textlogger"
 )
 
-// NewLogger logs at every level that the manager allows, so that the leak search covers all messages.
+// NewLogger returns a logger for every level that the manager allows, so that the search for leaked secrets covers all messages.
 //
 // It drops one message, which holds only object names: controller-runtime 0.24's priority queue logs its items after releasing its lock,
 // which the race detector would report in whichever test is running.

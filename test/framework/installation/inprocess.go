@@ -58,7 +58,7 @@ func newBootstrapManager(ctx context.Context, config *rest.Config, fast bool, se
 	if fast {
 		// Generating an RSA key takes ten seconds under the race detector. Managers in separate processes still use RSA.
 		options.Bundle = []secrets.Option{secrets.WithECDSAServiceAccountKey()}
-		// Delayed status writes, including repeated ones, must occur before a scenario declares a steady state.
+		// Shorten the batching delay of status writes, so that any repeated write occurs before a scenario declares a steady state.
 		options.Settle = time.Second
 	}
 
@@ -70,8 +70,8 @@ func newControlPlaneManager(ctx context.Context, config *rest.Config, fast bool,
 	set(&options.Options)
 
 	if fast {
-		// Simulated machines are faster than real ones. Probe healthy nodes just as often, so that redundant writes recur before
-		// a scenario declares a steady state.
+		// Poll every second, because simulated machines are faster than real ones. Probe healthy nodes every second too, so that redundant
+		// writes recur before a scenario declares a steady state.
 		options.PollInterval, options.HealthInterval = time.Second, time.Second
 		options.ClusterCacheRetryInterval = time.Second
 		options.OperationTiming = OperationTiming

@@ -31,8 +31,8 @@ type machine struct {
 	lastReady, leaves time.Time
 }
 
-// planes holds the peak number of healthy control-plane machines, capped at the desired replicas, and when the spec was last
-// read.
+// planes is the state for detecting missing control-plane machines. standing is the peak number of healthy ones, capped at the desired
+// replicas. asked is when the TalosControlPlane's spec was last read.
 type planes struct {
 	standing int
 	asked    time.Time

@@ -43,7 +43,7 @@ func (c *cluster) join(kind machine.Type, name string) *talossim.Node {
 	return node
 }
 
-// A machine counts from the moment its member leaves etcd until it is gone, regardless of its node's health.
+// A machine counts as disrupted from the moment its member leaves etcd until it is destroyed, regardless of its node's health.
 func TestMachineIsDisruptedFromLeavingEtcdUntilItIsDestroyed(t *testing.T) {
 	tests := map[string]struct {
 		do    func(c *cluster, nodes []*talossim.Node)

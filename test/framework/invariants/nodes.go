@@ -12,8 +12,8 @@ import (
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 )
 
-// ownAgent appears only in the user agents of Ichor's managers. For workload clusters it follows the binary name, which may
-// be the test's. The username cannot identify Ichor, because Cluster API uses the same kubeconfig.
+// ownAgent is a substring that only the user agents of Ichor's managers have. In requests to a workload cluster, it comes after the binary
+// name, which may be the test's. The username cannot identify Ichor, because Cluster API uses the same kubeconfig.
 const ownAgent = "ichor-"
 
 // checkNodes checks the workload cluster's audit logs for Node deletions, which Ichor must leave to Cluster API.

@@ -23,8 +23,8 @@ const (
 	// Quorum requires that a majority of etcd voters is running and agrees on the membership.
 	Quorum Invariant = "quorum"
 
-	// Disturbances limits the nodes that are no longer ready, or were removed from a control plane without a replacement.
-	// See election for the grace period.
+	// Disturbances limits how many nodes may at once be unready, or removed from a control plane without a replacement. The constant
+	// election is the grace period for an unhealthy node.
 	Disturbances Invariant = "disturbances"
 
 	// Bootstrap requires that the etcd bootstrap takes effect once and is called on only one node.

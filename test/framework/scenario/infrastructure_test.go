@@ -86,7 +86,7 @@ func TestPausedSimMachineReportsPausedAndDefersSpecChanges(t *testing.T) {
 	}).Should(Succeed())
 
 	node := s.Node("cp1")
-	// A machine is reconciled every two seconds and on each change.
+	// The paused SimMachine must stay on. Five seconds cover several reconciles, which run every two seconds and on each change.
 	s.Consistently(node.On, "5s").Should(BeTrue())
 
 	s.Patch(object, "cp1", func() { delete(object.Annotations, clusterv1.PausedAnnotation) })
@@ -291,7 +291,7 @@ func TestObjectsCanBeDeletedFromAnyState(t *testing.T) {
 
 	s.Expect(s.Client.Get(s.Ctx, s.Key(scenario.Cluster), object)).To(Succeed(), "it is still there")
 
-	// The machine may block its cluster's deletion, and is deleted first.
+	// Force the Machine's deletion first, because a remaining machine may block the deletion of the SimCluster.
 	s.Eventually(func(g Gomega) {
 		err := s.Client.Get(s.Ctx, s.Key("cp1"), machine)
 		g.Expect(client.IgnoreNotFound(err)).To(Succeed())

@@ -45,7 +45,7 @@ func (s *Site) Boot(options talossim.NodeOptions) *talossim.Node {
 	return node
 }
 
-// Addresses returns the value of a flag that lists the nodes.
+// Addresses returns the nodes' addresses separated by commas, for use as the value of a CLI flag.
 func Addresses(nodes ...*talossim.Node) string {
 	addresses := make([]string, len(nodes))
 	for i, node := range nodes {

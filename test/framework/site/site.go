@@ -27,7 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// Site is a scenario on TalosHosts.
+// Site is a scenario whose cluster runs on TalosHosts, with helpers for the steps that a user takes.
 type Site struct {
 	*scenario.Scenario
 

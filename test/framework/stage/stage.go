@@ -31,7 +31,8 @@ type Options struct {
 	// Machines holds the settings of the simulated infrastructure provider.
 	Machines machines.Options
 
-	// Farm shares another Stage's machines, for moving its clusters here. That Stage closes the Farm. Nil creates a new one.
+	// Farm holds the simulated machines of another Stage, so that its clusters can be moved to this one. The other Stage closes the Farm.
+	// If Farm is nil, Start creates a new one.
 	Farm *machines.Farm
 
 	// Hosts also installs Ichor's infrastructure provider.
@@ -137,7 +138,8 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 	return s, s.startProvider(ctx)
 }
 
-// readComponents builds the providers' manifests, and adds what must exist before any manager starts to the cluster's options.
+// readComponents builds the providers' manifests. It adds their CRDs and aggregated roles to the cluster's options, because those must
+// exist before any manager starts.
 func (s *Stage) readComponents(ctx context.Context, cluster *harness.Options) error {
 	root, err := tools.RepositoryRoot()
 	if err != nil {

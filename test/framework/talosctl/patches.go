@@ -18,8 +18,8 @@ func WireGuardKey(number int) string {
 	return base64.StdEncoding.EncodeToString(key[:])
 }
 
-// Customized returns the patches of a node with a hostname, a bond, a VLAN, WireGuard, registry credentials and encryption, in the form
-// of the cluster's contract. A worker also gets a volume for Longhorn. Its static address ends in its number.
+// Customized returns patches that give a node a hostname, a bond, a VLAN, WireGuard, registry credentials and encryption, in the format of
+// the cluster's config contract. A worker also gets a volume for Longhorn. The node's static address is derived from number.
 func (c *Cluster) Customized(hostname string, number int, controlPlane bool) []string {
 	node, storage := documents, storageDocument
 	if c.Contract.Minor < 12 {

@@ -28,7 +28,7 @@ const Kubernetes = "v1.34.3"
 type Cluster struct {
 	Name, Endpoint string
 
-	// Installer is the image, and Disk the install disk. Both may be empty.
+	// Installer is the Talos installer image, and Disk is the install disk. Both may be empty.
 	Installer, Disk string
 
 	Contract *config.VersionContract

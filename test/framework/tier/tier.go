@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package tier separates the tests that make test runs from the slower ones of make test-long. Any test may import it.
+// Package tier separates the fast tests of `make test` from the slower ones of `make test-long`. Any test may import it.
 package tier
 
 import (

@@ -29,7 +29,7 @@ type Client struct {
 	// Printed is the URL that the command printed, and Origin its scheme and address.
 	Printed, Origin string
 
-	// Stop ends the ui command before the test ends.
+	// Stop stops the ui command early. Otherwise the command runs until the test ends.
 	Stop func()
 
 	http *http.Client

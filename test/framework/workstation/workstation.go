@@ -56,7 +56,7 @@ func Install(ctx context.Context, into string) error {
 	return nil
 }
 
-// Workstation is a user's home directory, with an installation.
+// Workstation is a user's home directory, together with an installed CLI.
 type Workstation struct {
 	Home string
 

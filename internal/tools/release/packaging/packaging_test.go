@@ -63,7 +63,7 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 		manager, err := harness.BuildProviderVersion(t.Context(), o.Root, provider, o.Version)
 		g.Expect(err).NotTo(HaveOccurred())
 
-		// The second platform holds no executable, so the test fails if the index mixes them up.
+		// Use a text file as the second platform's binary, so that the test fails if the image index mixes up the platforms.
 		for platform, source := range map[string]string{hostPlatform: manager, "linux_386": filepath.Join(o.Root, "LICENSE")} {
 			g.Expect(os.MkdirAll(filepath.Join(binaries, platform), 0o755)).To(Succeed())
 			g.Expect(os.Symlink(source, filepath.Join(binaries, platform, filepath.Base(manager)))).To(Succeed())
@@ -97,7 +97,7 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 func TestCLIWorksOutsideTheCheckout(t *testing.T) {
 	g, o, binaries, elsewhere := NewWithT(t), newOptions(t), t.TempDir(), t.TempDir()
 
-	// A clone has another path, so Ichor's packages are compiled again.
+	// Build from a fresh clone only in the long tests, because the clone's different path recompiles all of Ichor's packages.
 	source := o.Root
 	if tier.Long() {
 		source = t.TempDir()
