@@ -23,7 +23,8 @@ var (
 	vipLink       = flag.String("link", "eth0", "link of the virtual IP in the step adopt")
 )
 
-// adoptStep is the step that adopts a cluster created with talosctl. If -steps begins with it, it changes what createStep does.
+// adoptStep names the step that adopts a cluster created with talosctl. If the -steps flag begins with it, adoption replaces the normal
+// cluster creation.
 const adoptStep = "adopt"
 
 // adopt creates the cluster as talosctl would, and adopts it without changing a node.
@@ -33,7 +34,7 @@ func (r *run) adopt() {
 
 	r.createWithTalosctl(folder)
 
-	// A reboot or an apply changes the version or the time of a node's config.
+	// fingerprint detects a reboot or an applied config, because either changes the version or update time of a node's config resource.
 	fingerprint := func() (string, error) {
 		versions, err := r.talosctl(folder, "get", "machineconfig", "v1alpha1", "--nodes", nodes, "-o", "jsonpath={.metadata.version} {.metadata.updated}")
 

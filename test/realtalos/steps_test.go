@@ -51,7 +51,8 @@ type run struct {
 	timeout      time.Duration
 	simulated    bool
 
-	// observation is how long a state must last to count as stable. watch is longer than Ichor monitors a finished rollout.
+	// observation is how long a state must last to count as stable. watch is how long the test checks that new configs stay in place, which
+	// is longer than Ichor monitors a finished rollout.
 	observation, watch time.Duration
 
 	// inContainers is true if the nodes are containers. Those cannot be reset, so each replaced control-plane Machine uses up a spare host.
@@ -130,7 +131,7 @@ func (r *run) logPlans() (stop func()) {
 func (r *run) init(controlPlanes []string, flags ...string) string {
 	flags = append(flags, "--control-plane", strings.Join(controlPlanes, ","), "--vip", r.vip, "--kubernetes-version", *fromKubernetes)
 
-	// `clusterctl ichor init` rejects a flag for a host that it was not given.
+	// Filter the flags, because `clusterctl ichor init` rejects a flag for a host that it was not given.
 	for each := range strings.FieldsSeq(*initFlags) {
 		_, choice, _ := strings.Cut(each, "=")
 		address, _, isChoice := strings.Cut(choice, "=")

@@ -125,8 +125,8 @@ func (r *run) validFlag() {
 	r.reachesControlPlane(previous)
 }
 
-// managerDown stops the manager while an API server restarts for a harmless change. Talos undoes the change, which must not be blamed for
-// the restart.
+// managerDown stops the manager while an API server restarts for a harmless change. Talos undoes the unconfirmed change, and Ichor must
+// report the missed confirmation as the cause, not the change itself.
 func (r *run) managerDown() {
 	const (
 		patch = "manager-down"

@@ -22,7 +22,7 @@ const (
 	// longestLife is a manager's maximum lifetime. It needs about a second to start on an idle host.
 	longestLife = 6 * time.Second
 
-	// controlPlanes is the share of control-plane machines, whose configs also hold keys.
+	// controlPlanes makes one in this many Machines, on average, a control-plane Machine, whose config also holds private keys.
 	controlPlanes = 5
 )
 

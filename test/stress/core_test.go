@@ -19,7 +19,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// handedOver is a data Secret's state when its name was set on the Machine, which is what the machine boots from.
+// handedOver records a data Secret's UID and config hash at the time its name was set on the Machine. The machine boots from that config.
 type handedOver struct {
 	secret types.UID
 	config [sha256.Size]byte

@@ -78,7 +78,7 @@ func clusterSecrets(cluster string) []string {
 	return append(secrets.AuthorityNames(cluster), secrets.BundleName(cluster), secrets.TalosconfigName(cluster))
 }
 
-// reached returns an error that names what is still pending: a Machine without data, or leftovers of a deleted Machine.
+// reached returns nil once every Machine has bootstrap data and no TalosConfig or Secret of a deleted Machine remains.
 func (e *endState) reached(ctx context.Context) error {
 	if err := e.core.handOver(ctx); err != nil {
 		return err

@@ -28,7 +28,7 @@ type history struct {
 	owned map[types.UID]map[types.UID]bool
 }
 
-// recordSecrets must start before any Secret exists. It runs until ctx is done.
+// recordSecrets records every version of the namespace's Secrets until ctx is done. Call it before any Secret exists.
 func recordSecrets(ctx context.Context, c client.WithWatch) (*history, error) {
 	events, err := c.Watch(ctx, &corev1.SecretList{}, client.InNamespace(namespace))
 	if err != nil {
@@ -116,8 +116,8 @@ func (h *history) versions() int {
 	return n
 }
 
-// check reports a Secret that ever changed, a named Secret that was created twice, or an existing TalosConfig that ever had two. A deleted
-// TalosConfig may lose its Secret before a manager sees the deletion.
+// check returns an error if a Secret's data ever changed, a Secret selected by once was created twice, or an existing TalosConfig ever had
+// two Secrets. Deleted TalosConfigs are exempt, because one may lose its Secret before a manager sees the deletion.
 func (h *history) check(once func(name string) bool, there map[types.UID]bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

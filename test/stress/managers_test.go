@@ -30,7 +30,7 @@ var (
 const (
 	namespace = "rivals"
 
-	// clusters are created one after the other, so that secrets are generated throughout the test.
+	// clusters is the number of Clusters. They are created one after the other, so that secrets are generated throughout the test.
 	clusters = 5
 
 	// machines is the number of Machines created per round. About half are deleted again.

@@ -30,14 +30,14 @@ func TestTemplatesAreImmutableExceptInTopologyDryRuns(t *testing.T) {
 	}
 }
 
-// checkTemplate checks a template kind. The format string places a TalosConfig spec in the template's spec.
+// checkTemplate checks that a template kind is immutable. format is the template's spec, with a placeholder for a TalosConfig spec.
 func checkTemplate(t *testing.T, kind, format string) {
 	g := NewWithT(t)
 
 	template := object(kind, "template", fmt.Sprintf(format, "{configContract: v1.13}"))
 	create(t, template)
 
-	// Mimic the topology controller: a forced server-side apply under its name, as a dry run, with the annotation.
+	// Mimic the topology controller: a forced server-side apply with its field manager. Callers add the dry-run option and annotation.
 	ask := func(spec string, annotations map[string]string, options ...client.ApplyOption) error {
 		asked := object(kind, "template", spec)
 		asked.SetAnnotations(annotations)
@@ -60,7 +60,7 @@ func checkTemplate(t *testing.T, kind, format string) {
 		To(MatchError(ContainSubstring("not known to this release")), "a template that is wrong, in the topology controller's dry run")
 	g.Expect(ask(fmt.Sprintf(format, "{configContract: v1.13}"), nil)).To(Succeed(), "the same again")
 
-	// clusterctl and the topology controller set owner references and labels.
+	// Metadata must stay mutable, because clusterctl and the topology controller set owner references and labels.
 	g.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(template), template)).To(Succeed())
 	template.SetLabels(map[string]string{clusterv1.ClusterNameLabel: "c"})
 	g.Expect(admin.Update(t.Context(), template)).To(Succeed(), "metadata")
@@ -218,7 +218,7 @@ func TestStorageChangeIsAcceptedWithAWarning(t *testing.T) {
 func jsonOf(t *testing.T, text string) []byte {
 	t.Helper()
 
-	// The YAML is a whole object, not just a spec.
+	// Convert the YAML to JSON by parsing it as the spec of a placeholder object.
 	data, err := json.Marshal(object("", "", text).Object["spec"])
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 

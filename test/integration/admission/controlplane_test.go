@@ -23,7 +23,7 @@ func controlPlane(more string) string {
 	return "{version: v1.36.1, " + machines("") + more + "}"
 }
 
-// A case without an expected error must be accepted.
+// Each case creates a control plane or its template. The API server must accept the cases that have no expected error.
 //
 // contract: invalid versions, names, labels and taints are rejected, in templates too.
 func TestInvalidControlPlanesAreRejectedOnCreate(t *testing.T) {
@@ -126,7 +126,7 @@ func TestControlPlaneSettingsThatMayHaveNoEffectCauseWarnings(t *testing.T) {
 	}
 }
 
-// A new Kubernetes version is checked against those that the machines run, and must not be a downgrade.
+// The webhook compares a new Kubernetes version with the versions that the machines run, and rejects a downgrade.
 //
 // contract: the version goes up one minor at a time.
 func TestKubernetesVersionCannotSkipOrDowngradeARunningMinor(t *testing.T) {

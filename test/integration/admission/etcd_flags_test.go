@@ -14,8 +14,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// The etcd of Talos 1.14 dropped some flags. A warning names the flag and its replacement, both when the patch is created and when the
-// targeted machines move to Talos 1.14. With Talos 1.13 there is none.
+// The etcd of Talos 1.14 dropped some flags. A warning names the flag and its replacement, both when a patch that sets it is created and
+// when the patch's machines move to Talos 1.14. Talos 1.13 causes no warning.
 func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 	const (
 		flags  = "documents: [{kind: Config, config: {cluster: {etcd: {extraArgs: {experimental-corrupt-check-time: [4h], experimental-enable-lease-checkpoint: ['true']}}}}}]"
@@ -83,7 +83,8 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 				create(t, before)
 			}
 
-			// The caches may not have the Cluster and the patch yet. Warnings about the patch itself have a different prefix.
+			// ask sends the dry run and returns the warnings. It may need retries, because the webhook's caches may not have the Cluster
+			// and the patch yet. Warnings about the patch itself have a different prefix.
 			ask := func() string {
 				if test.before == "" {
 					g.Expect(admin.Create(t.Context(), object(test.kind, name, spec), client.DryRunAll)).To(Succeed())

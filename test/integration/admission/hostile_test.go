@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/hostile"
 )
 
-// The API server responds to each hostile patch, and validation needs under 100 MB, including the webhook server's decoding. The minimum of
-// several runs counts. CPU time is logged but not checked, because the race detector multiplies it.
+// The API server responds to each hostile patch, and validation needs under 100 MB, including the webhook server's decoding. The lowest
+// memory use of several runs is checked. CPU time is only logged, because the race detector multiplies it.
 func TestHostilePatchesAreValidatedInBoundedMemory(t *testing.T) {
 	const (
 		maxMemory = 100 << 20

@@ -48,8 +48,8 @@ func TestComponentsFollowTheClusterctlContract(t *testing.T) {
 	})
 }
 
-// The certificate is for the Service's name, its Secret is mounted where the manager expects it, the Service targets the webhook port, and
-// the CA is injected.
+// The webhook certificate is issued for the Service's name, its Secret is mounted where the manager expects it, the Service targets the
+// webhook port, and the CA is injected.
 func TestWebhookCertificateWiringIsConsistent(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
@@ -173,7 +173,7 @@ func withoutWebhook(t *testing.T, resource string, do func()) {
 	set(admissionregistrationv1.Update)
 	defer set(admissionregistrationv1.Create)
 
-	// The API server learns of configuration changes through a watch.
+	// Wait for the change to take effect, because the API server learns of webhook configuration changes through a watch.
 	g.Eventually(func() error {
 		return admin.Create(t.Context(), wrongOf(resource), client.DryRunAll)
 	}, time.Minute, 50*time.Millisecond).Should(Succeed())

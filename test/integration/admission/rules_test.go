@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// A case without an expected error must be accepted. No error may contain the secret marker.
+// Each case creates an object. The API server must accept the cases that have no expected error, and no error may quote a secret value.
 func TestInvalidObjectsAreRejectedOnCreate(t *testing.T) {
 	tests := map[string]struct{ kind, spec, want string }{
 		"unknown Talos":                                 {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.99.0}}", `spec.talos.version: Invalid value: talos version "v1.99.0": not known to this release, which knows Talos v1.12 to v1.14`},
@@ -89,7 +89,7 @@ func TestInvalidObjectsAreRejectedOnCreate(t *testing.T) {
 	NewWithT(t).Expect(logs.String()).NotTo(ContainSubstring("hunter2"))
 }
 
-// The data Secret of such a TalosConfig would collide with a cluster-wide Secret.
+// A name is reserved if the TalosConfig's data Secret would collide with one of the Secrets that the whole cluster shares.
 func TestTalosConfigWithAReservedNameIsRejected(t *testing.T) {
 	g := NewWithT(t)
 

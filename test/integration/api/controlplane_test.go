@@ -130,7 +130,7 @@ func TestTemplateRejectsFieldsThatTheTopologyControllerSets(t *testing.T) {
 	}
 }
 
-// kubectl scale and autoscalers use the scale subresource.
+// The rules for replicas must also hold for the scale subresource, which kubectl scale and autoscalers use.
 //
 // contract: the scale subresource has the selector, and enforces the rules for replicas.
 func TestScaleSubresourceEnforcesReplicaRules(t *testing.T) {
@@ -182,7 +182,7 @@ func TestScaleSubresourceEnforcesReplicaRules(t *testing.T) {
 	}
 }
 
-// Users and their scripts expect the same kubectl get output as for Cluster API's control planes.
+// Users and their scripts expect kubectl get to print the same columns as for Cluster API's own control planes.
 func TestPrinterColumnsMatchClusterAPI(t *testing.T) {
 	t.Parallel()
 

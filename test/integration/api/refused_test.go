@@ -95,7 +95,7 @@ func (p refusedPlace) values() []any {
 	}
 }
 
-// document sets the field to a value, along with any required fields.
+// document returns a document in which the forbidden field has the given value, and all required fields are set.
 func (p refusedPlace) document(value any) map[string]any {
 	for i, step := range slices.Backward(p.path) {
 		switch step {
@@ -180,7 +180,7 @@ func TestForbiddenFieldsAreRejected(t *testing.T) {
 	)
 
 	for _, place := range places {
-		// The field's description must warn about it, so that kubectl explain shows that in advance.
+		// The field's description must state that it is rejected, so that users see this in kubectl explain before they set it.
 		if !strings.HasPrefix(place.schema.Description, "Rejected: ") {
 			t.Errorf("%s: the text is %q, want one that says why it is refused", strings.Join(place.path, "."), place.schema.Description)
 		}

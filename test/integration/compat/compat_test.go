@@ -13,13 +13,14 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// validators are binaries that load and validate a config with the machinery of an older minor. The newest uses Ichor's own version.
+// validators maps each older Talos minor to a binary that loads and validates a config with that minor's machinery. The newest minor needs
+// none, because Ichor links its machinery.
 var validators = map[string]string{
 	"v1.12": tools.MachineryValidate112,
 	"v1.13": tools.MachineryValidate113,
 }
 
-// Each minor's machinery loads its contract's golden configs strictly and validates them as a node does.
+// The machinery of each older Talos minor strictly loads the golden configs of its config contract, and validates them as a node does.
 func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 	t.Parallel()
 
@@ -66,7 +67,7 @@ func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 	}
 }
 
-// Rejecting a newer config also shows that the validators can fail.
+// Older machinery rejects a config for the newest Talos, which also shows that the validator binaries can fail.
 func TestOlderMachineryRejectsNewerConfigs(t *testing.T) {
 	t.Parallel()
 

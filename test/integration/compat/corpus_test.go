@@ -25,7 +25,7 @@ const (
 	kubeletArgs = "machine: {kubelet: {extraArgs: {feature-gates: "
 )
 
-// corpus lists patches, each with the contract of the first Talos that accepts it.
+// corpus lists config patches, each with the oldest Talos minor that accepts it.
 var corpus = map[string]struct{ patch, since string }{
 	"argument given once":      {kubeletArgs + "A=true}}}", "v1.12"},
 	"argument given twice":     {kubeletArgs + "[A=true, B=true]}}}", "v1.14"},
@@ -53,7 +53,8 @@ var corpus = map[string]struct{ patch, since string }{
 	"kind":                     {modern + "VRFConfig\nname: vrf0\nlinks: [eth0]\ntable: 123", "v1.13"},
 }
 
-// Each patch is merged into a config of an older contract. That Talos' machinery must reject exactly what the version tables reject.
+// Each patch is merged into a config for an older Talos minor. That minor's machinery must reject exactly the configs that Ichor's tables
+// of per-version fields reject.
 func TestVersionTablesAgreeWithOlderMachinery(t *testing.T) {
 	t.Parallel()
 

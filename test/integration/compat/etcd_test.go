@@ -52,7 +52,7 @@ func TestKnownEtcdFlagsMatchTheBinary(t *testing.T) {
 			continue
 		}
 
-		// The help omits some flags, but the binary reports unknown ones.
+		// etcd's help omits some flags, so pass the flag to the binary, which reports unknown ones.
 		out, _ := exec.CommandContext(t.Context(), etcd, "--"+flag+"=%", "--version").CombinedOutput()
 		if regexp.MustCompile(`flag provided but not defined: -` + regexp.QuoteMeta(flag) + `\b`).Match(out) {
 			t.Errorf("--%s is known here, and no flag of etcd", flag)

@@ -116,7 +116,7 @@ func readBy(t *testing.T, name string, samples []sample) []string {
 			files = append(files, file)
 		}
 
-		// The exit status only indicates that some samples are invalid.
+		// Ignore the error: a nonzero exit status only means that some samples are invalid.
 		out, _ := exec.CommandContext(t.Context(), validator, files...).Output()
 		decoder := json.NewDecoder(bytes.NewReader(out))
 
@@ -175,7 +175,8 @@ func samplesOf(t *testing.T, table *history.Table) []sample {
 	return samples
 }
 
-// withItems adds a row's list items for a field that can also be a list, because they have no type of their own.
+// withItems returns a copy of document with the fields that appear only in rows. Those are the items of a field that can also be a list,
+// which have no type of their own, so they are added as strings.
 func withItems(document history.Document, rows map[string]int) history.Document {
 	document = maps.Clone(document)
 
@@ -189,7 +190,7 @@ func withItems(document history.Document, rows map[string]int) history.Document 
 	return document
 }
 
-// sampleJSON sets the one field and its parents.
+// sampleJSON returns a document, as JSON, that sets only the sample's field and that field's parents.
 func sampleJSON(document history.Document, s sample, examples map[string]any) ([]byte, error) {
 	field := document[s.pointer]
 

@@ -162,11 +162,11 @@ func testFunctions(t *testing.T) map[string]testFunction {
 	return found
 }
 
-// declare adds functions, methods and variables to those of their directory.
+// declare records a top-level function, method or variable in declarations, by name.
 func declare(declarations map[string]declaration, node ast.Decl) {
 	switch node := node.(type) {
 	case *ast.FuncDecl:
-		// Methods of different types may share a name. The contents of both count.
+		// Methods of different types may share a name, so merge with what is already recorded under that name.
 		declarations[node.Name.Name] = inspect(node, declarations[node.Name.Name])
 	case *ast.GenDecl:
 		for _, spec := range node.Specs {
@@ -174,7 +174,8 @@ func declare(declarations map[string]declaration, node ast.Decl) {
 				for i, name := range values.Names {
 					found := inspect(values, declarations[name.Name])
 
-					// A string-valued table counts only as a top-level variable. Inside functions, such maps are labels and the like.
+					// The keys of a string-valued map count as test cases only in a top-level variable. Inside functions, such maps are
+					// labels and the like.
 					if i < len(values.Values) {
 						found.cases = append(found.cases, rows(values.Values[i])...)
 					}
@@ -229,7 +230,7 @@ func rows(node ast.Expr) []string {
 	return keys
 }
 
-// isName reports whether a type is one that the values of a table-driven test never have.
+// isName reports whether node is an identifier with one of the given names.
 func isName(node ast.Expr, names ...string) bool {
 	name, ok := node.(*ast.Ident)
 
@@ -260,7 +261,7 @@ func gather(declarations map[string]declaration, name string, cases, seen map[st
 	}
 
 	for each := range declarations[name].names {
-		// A method or field may share its name with another test, whose cases do not count.
+		// A method or field may have the same name as another test. Do not collect that test's cases.
 		if _, declared := declarations[each]; declared && !strings.HasPrefix(each, "Test") {
 			gather(declarations, each, cases, seen)
 		}

@@ -127,7 +127,7 @@ func (s *scenario) reported() {
 	s.Expect(metav1.IsControlledBy(kubeconfig, tcp)).To(BeTrue())
 }
 
-// templateOwned checks the owner of the machine's infrastructure template.
+// templateOwned checks that the Cluster is the only owner of the infrastructure template, and not its controller.
 func (s *scenario) templateOwned() {
 	s.t.Helper()
 

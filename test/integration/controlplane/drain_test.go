@@ -19,8 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
-// deleteGuarded deletes a Machine whose drain is blocked by a PodDisruptionBudget. Its etcd member and all other machines remain, and a new
-// drain timeout still reaches the Machine. Once the budget is deleted, the Machine is too, and Cluster API deletes its Node.
+// deleteGuarded deletes a Machine whose drain is blocked by a PodDisruptionBudget. It checks that the Machine's etcd member and all other
+// machines remain, and that a new drain timeout still reaches the Machine. It then deletes the budget, after which Cluster API deletes the
+// Machine and its Node.
 func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 	s.t.Helper()
 
@@ -78,7 +79,7 @@ func (s *scenario) guard(node string) (release func()) {
 		return kubernetes.Create(s.ctx, pod) // until the namespace has its service account
 	}).Should(Succeed())
 
-	// A pod that is not running can be evicted regardless of its budget.
+	// Mark the pod as running, because a pod that is not running can be evicted regardless of its budget.
 	before := pod.DeepCopy()
 	pod.Status.Phase = corev1.PodRunning
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}

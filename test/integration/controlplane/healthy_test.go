@@ -54,7 +54,7 @@ func TestNewClusterIsHealthyInClusterctlDescribe(t *testing.T) {
 	}
 }
 
-// domains has three control-plane failure domains, and one other that sorts first.
+// domains lists three control-plane failure domains, and one that is not for the control plane and sorts first by name.
 var domains = []clusterv1.FailureDomain{
 	{Name: "a", ControlPlane: new(false)}, {Name: "b", ControlPlane: new(true)}, {Name: "c", ControlPlane: new(true)}, {Name: "d", ControlPlane: new(true)},
 }
@@ -127,7 +127,7 @@ func (s *scenario) describesGreen() {
 	}).Should(Succeed())
 }
 
-// status formats a condition's type and, unless it is true, its status.
+// status matches a False or Unknown condition in the output of clusterctl describe, and captures its type and status.
 var status = regexp.MustCompile(`(\w+):?\s+(False|Unknown)\b`)
 
 func (s *scenario) describes(arguments ...string) string {

@@ -27,12 +27,13 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// strides is the number of runs. Each kills the manager at every fifth API request of a kind, with a different offset, so together they
-// cover every request. Kinds are counted separately, or the manager might never get past the same requests.
+// strides is the number of test runs. Each run kills the manager at every fifth API request with the same verb and resource, from a
+// different offset, so together the runs cover every request. With a single count for all requests, the manager might never get past the
+// same ones.
 const strides = 5
 
-// sweeps is how many runs wait for leftover objects to be cleaned up. The first run kills the manager before the first create of each kind,
-// the second after the second.
+// sweeps is how many runs wait for leftover objects to be cleaned up. The first run kills the manager just before it creates the first
+// object of each kind, and the second run just after it creates the second.
 const sweeps = 2
 
 // A control plane grows to three machines while its manager is killed repeatedly, before a step or before its response arrives. Sometimes
@@ -116,7 +117,8 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 
 	g := NewWithT(t)
 
-	// The first run kills at the first read before Bootstrap, when a node exists. In other runs it depends on timing.
+	// The first run always kills the manager at its first read before Bootstrap, when a node exists to make unreachable. In other runs, an
+	// outage before Bootstrap depends on timing.
 	g.Expect(early).To(BeNumerically(">", 0), "how often a node was unreachable before etcd was bootstrapped")
 
 	for _, step := range []string{
@@ -131,8 +133,8 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 	}
 }
 
-// outage is how long a node stays unreachable: several probes of the next manager. Only some managers get an outage, because each causes
-// more writes and thus more kills.
+// outage is how long a node stays unreachable: long enough for the restarted manager to probe it several times. Only some restarts get an
+// outage, because each outage causes more writes and thus more kills.
 const (
 	outage = 5 * time.Second
 	spared = 4
@@ -253,7 +255,8 @@ func (s *scenario) recorded() {
 type killer struct {
 	mu sync.Mutex
 
-	// run is the run's index, counts holds the steps of all its managers by kind, and times counts the kills.
+	// run is the index of the test run. counts holds the number of requests by verb and resource, across manager restarts. times counts the
+	// kills.
 	run    int
 	counts map[string]int
 	times  int
@@ -313,7 +316,8 @@ func (k *killer) pass(dead chan struct{}, next http.RoundTripper, request *http.
 	return response, err
 }
 
-// step returns the step at which this request kills the manager, if any, and whether the request completes first.
+// step decides whether to kill the manager at this request. If so, it returns the request's verb and resource, and whether the request
+// completes before the kill. Otherwise it returns an empty string.
 func (k *killer) step(dead chan struct{}, request *http.Request) (step string, after bool) {
 	if step = stepOf(request); step == "" {
 		return "", false

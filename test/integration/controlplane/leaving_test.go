@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// However its member leaves etcd, the Machine is deleted afterwards and replaced. Nothing waits for a member that is already gone, and no
-// machine is deleted while its member is listed. The machines run no Kubernetes, so there is nothing to drain.
+// A Machine is deleted and replaced only after its etcd member is removed, whether or not the member can leave by itself. The controller
+// does not wait for a member that is already gone. The machines run no Kubernetes, so there is nothing to drain.
 //
 // contract: the pre-terminate hook is held until the Machine's member has left etcd.
 func TestMachineIsDeletedOnlyAfterItsEtcdMemberIsRemoved(t *testing.T) {

@@ -40,14 +40,14 @@ const (
 func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 	s := newScenario(t)
 
-	// The target starts before any parallel test runs. On an overloaded host, Cluster API's cache lags so far that it deletes the
-	// infrastructure of a new Machine as an orphan.
+	// Start the target management cluster before any parallel test runs. On an overloaded host, Cluster API's cache lags so far that it
+	// deletes the infrastructure of a new Machine as an orphan.
 	target, err := stage.Start(context.WithoutCancel(s.ctx), stage.Options{Farm: suite.Farm, Audit: true})
 	s.Expect(err).NotTo(HaveOccurred())
 	t.Cleanup(func() { NewWithT(t).Expect(target.Stop()).To(Succeed()) })
 	t.Parallel()
 
-	// clusterctl deletes all Machines in the source.
+	// Pause the invariant that limits disrupted Machines, because clusterctl deletes all Machines in the source cluster.
 	s.Watch.Pause(invariants.Disturbances)
 	s.createEveryKind()
 	instances := s.createPool(1).Spec.ProviderIDList
@@ -77,7 +77,7 @@ func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 
 	for _, name := range moved.workers(builder.KubernetesVersion, nil) {
 		for what, text := range map[string]string{"machine token": moved.machineToken(), "password": movedPassword, "key": movedKey, "setting": builder.NFSSetting} {
-			// A failure must not print the config.
+			// Compare with strings.Contains, so that a failed assertion does not print the config and its secrets.
 			s.Expect(strings.Contains(moved.configOf(name), text)).To(BeTrue(), "%s has no %s", name, what)
 		}
 	}

@@ -157,7 +157,7 @@ var restored = []schema.GroupVersionKind{
 }
 
 // restore recreates the cluster's objects in another management cluster as from a backup, with new UIDs and no status, and pauses the
-// original Cluster. Without marks, the etcd bootstrap records are lost too.
+// original Cluster. If withoutMarks is true, it also drops the records that etcd was bootstrapped.
 func (s *scenario) restore(to *stage.Stage, withoutMarks bool) {
 	s.t.Helper()
 

@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// provesNodes verifies that the check against Node deletions works: it deletes a Node with the control-plane manager's client settings, and
-// expects the audit log to reveal that. The invariant stays violated afterwards.
+// provesNodes verifies that the invariant against Node deletions can fail. It deletes a Node with the control-plane manager's client
+// settings, and expects the audit log to reveal that. The invariant stays violated afterwards.
 func (s *scenario) provesNodes() {
 	s.t.Helper()
 

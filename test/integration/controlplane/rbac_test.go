@@ -25,7 +25,8 @@ import (
 const refuse = "test.ichor.maesh.dev/no-machines"
 
 // The manager runs with exactly its installed permissions and exercises each: cleanup after a rejected Machine, bootstrap, the kubeconfig,
-// user-supplied CAs, adoption, in-place propagation and deletion. Other scenarios' requests count too, but this one is sufficient alone.
+// user-supplied CAs, adoption, in-place propagation and deletion. Requests from other scenarios also count as uses of a permission, but
+// this test passes without them.
 func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
@@ -134,7 +135,8 @@ func (s *scenario) refuseMachines(on bool) {
 	s.Eventually(func() error { return s.Client.Create(s.ctx, probe.DeepCopy(), client.DryRunAll) }).Should(MatchError(ContainSubstring("no Machine here")))
 }
 
-// acceptOwnAuthority adds an accepted CA from a user's Secret. It is the cluster's Kubernetes CA, which signs no node certificate.
+// acceptOwnAuthority makes the nodes accept an extra CA from a user's Secret. It uses the cluster's Kubernetes CA, which signs no Talos
+// node certificate.
 func (s *scenario) acceptOwnAuthority() {
 	s.t.Helper()
 

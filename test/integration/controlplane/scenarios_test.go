@@ -279,7 +279,8 @@ func TestPausedClusterWaitsAndResumes(t *testing.T) {
 	s.deleteCluster()
 }
 
-// A node that reports existing etcd data was bootstrapped by an earlier call, so the control plane proceeds.
+// The response to Bootstrap is lost. The node then reports existing etcd data, so the controller treats the earlier call as successful and
+// proceeds.
 //
 // contract: etcd is bootstrapped once, even if the response is lost.
 func TestLostBootstrapResponseDoesNotBootstrapAgain(t *testing.T) {

@@ -64,7 +64,7 @@ func (s *scenario) quiet() {
 		return n
 	}
 
-	// The last write may still trigger a reconcile.
+	// Wait for the state to settle first, because the last write may still trigger a reconcile.
 	var before []string
 
 	s.Eventually(func() bool {
@@ -77,7 +77,8 @@ func (s *scenario) quiet() {
 	asked, begin := calls(), time.Now()
 
 	s.Consistently(state).WithTimeout(8 * time.Second).WithPolling(time.Second).Should(Equal(before))
-	// A node probe is about twenty calls, once a second here. make bench counts the calls at production intervals.
+	// Probing a node takes about twenty Talos API calls, and happens once a second in this test. make bench counts the calls at production
+	// intervals.
 	probes := 1 + int(time.Since(begin)/time.Second)
 	s.Expect(calls()-asked).To(BeNumerically("<=", 25*probes*len(s.machineList())), "nodes are probed too often")
 }

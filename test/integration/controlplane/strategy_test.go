@@ -16,8 +16,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// The Machine is the only one, so its replacement is created before its etcd member leaves. The test then sets spec.rollout.after to a
-// future time, which replaces all older machines.
+// With the OnDelete strategy, an outdated Machine stays until the user deletes it. It is the only Machine, so its replacement is created
+// before its etcd member leaves. The test then switches to rolling updates with spec.rollout.after in the future, which replaces the
+// Machine again.
 func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -33,10 +33,10 @@ const (
 
 // situation describes a stuck control plane of three machines, two of them healthy.
 type situation struct {
-	// faults apply to the faulty machine from its first boot; everyones apply to all three machines.
+	// faults are injected into the faulty machine from its first boot. everyones holds the faults for all three machines.
 	faults, everyones infrav1.Faults
 
-	// alone is true if the control plane's first machine is the faulty one.
+	// alone is true if the control plane's first machine is the faulty one, in which case no other machines are added.
 	alone bool
 
 	// brief marks a situation that the control plane resolves itself within minutes. It runs before the others, and its plan changes over
@@ -127,8 +127,8 @@ var situations = map[string]situation{
 	},
 }
 
-// The Machine, the control plane and the plan each report the cause and the remedy. The machines are light, and all situations except the
-// brief ones run concurrently.
+// For each stuck control plane, the Machine, the TalosControlPlane and the plan each report the cause and the remedy. The simulated
+// machines run no Kubernetes. All situations except those marked brief run concurrently.
 //
 // contract: Machines without an owner are adopted.
 func TestEveryStuckControlPlaneReportsItsCause(t *testing.T) {

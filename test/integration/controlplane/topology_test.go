@@ -110,7 +110,7 @@ func TestTopologyUpgradePassesThroughEachMinor(t *testing.T) {
 		"workers should run v1.36.1",
 	}))
 
-	// Without a version change, Cluster API does not make workers wait for the control plane.
+	// Allow two disrupted Machines at once: without a version change, Cluster API does not make workers wait for the control plane.
 	s.Watch.Allow(2)
 
 	first := names(s.machineList())
@@ -343,7 +343,8 @@ func (s *scenario) follow() func() []string {
 
 		say("the control plane runs", strings.Join(versions, " "))
 	})
-	// Two watches do not preserve the order of near-simultaneous events.
+	// Wait for the control plane's first two records before watching the workers, because two watches do not preserve the order of
+	// near-simultaneous events.
 	s.Eventually(func() int { mu.Lock(); defer mu.Unlock(); return len(story) }).Should(Equal(2))
 	read(&clusterv1.MachineDeploymentList{}, func(object client.Object) {
 		say("workers should run", object.(*clusterv1.MachineDeployment).Spec.Template.Spec.Version)

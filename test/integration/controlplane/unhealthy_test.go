@@ -93,7 +93,8 @@ func TestExtensionServiceThatBlocksBootStopsTheRolloutUntilFixed(t *testing.T) {
 	s.deleteCluster()
 }
 
-// One of three Nodes is not ready, and no machine is created. After a template change, its machine is replaced before the others.
+// While one of three Nodes is not ready, a scale-up creates no machine. After a template change, the unready Node's machine is replaced
+// before the others.
 func TestNotReadyNodeIsReplacedFirst(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -121,8 +122,8 @@ func TestNotReadyNodeIsReplacedFirst(t *testing.T) {
 	s.deleteCluster()
 }
 
-// The only machine never finishes booting, and the user deletes it. A replacement is created before it leaves etcd, although Talos is
-// unhealthy on both.
+// The only machine never finishes booting, and the user deletes it. A replacement is created before the old machine leaves etcd, although
+// Talos is unhealthy on both.
 func TestDeletedSoleMachineIsReplacedEvenIfTalosIsUnhealthy(t *testing.T) {
 	tier.OnlyLong(t)
 

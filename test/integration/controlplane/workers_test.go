@@ -36,7 +36,7 @@ func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 
-	// Cluster API deletes several workers at once.
+	// Pause the invariant that limits disrupted Machines, because Cluster API deletes several workers at once.
 	s.Watch.Pause(invariants.Disturbances)
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1), builder.Workers("c", "workers", tier.Pick[int32](3, 10)))
 	s.settled(1)

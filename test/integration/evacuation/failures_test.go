@@ -136,7 +136,8 @@ func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 		e.must(e.StopControlPlane())
 	}
 
-	// Acquiring and releasing the disruption lease, the condition and two hooks take at least five writes.
+	// Acquiring and releasing the disruption lease, and writing the condition and two hooks, take at least five writes. The manager is
+	// killed twice for each.
 	e.Expect(kills).To(BeNumerically(">=", 10))
 	e.must(e.StartControlPlane(e.Ctx, nil))
 	e.finish()

@@ -118,7 +118,7 @@ func (e *env) installLonghorn(labeled bool, nodes ...string) {
 		options.Settings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
 	}
 
-	// The endpoint of a cluster that has just started can still drop connections.
+	// Retry, because the endpoint of a cluster that has just started can still drop connections.
 	e.Eventually(func() (err error) {
 		e.longhorn, err = longhornsim.Start(e.Ctx, options)
 

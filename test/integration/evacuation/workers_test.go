@@ -93,7 +93,8 @@ func TestRollingReplacementKeepsVolumesReadable(t *testing.T) {
 	e.finish()
 }
 
-// Cluster API deletes the next Machine as soon as a replacement is available, which is before Longhorn has registered it.
+// Cluster API deletes the next Machine as soon as a replacement is available, which is before Longhorn has registered the replacement's
+// node.
 func TestReplacementWithoutSpareHostWaitsForLonghorn(t *testing.T) {
 	t.Parallel()
 	tier.OnlyLong(t)

@@ -192,7 +192,7 @@ func TestArgoCDFluxAndKstatusReportTheExpectedHealthForEachState(t *testing.T) {
 	}
 }
 
-// Each check is in Argo CD's ConfigMap under the key that Argo CD expects.
+// Each kind's health check is in Argo CD's ConfigMap, under the key that Argo CD expects.
 func TestEveryKindHasAHealthCheck(t *testing.T) {
 	bases, err := filepath.Glob(filepath.Join("..", "..", "..", "config", "bootstrap", "crd", "bases", "*.yaml"))
 	if err != nil || len(bases) == 0 {

@@ -219,7 +219,7 @@ func TestManifestsOfAnAdoptionApplyInAnyOrder(t *testing.T) {
 	all, err := os.ReadFile(in(adopt.ControlPlaneMachinesFile))
 	r.Expect(err).NotTo(HaveOccurred())
 
-	// Each Machine's manifest comes with two more objects.
+	// Write a file with only two of the Machines. Each Machine takes three YAML documents.
 	two := filepath.Join(r.T.TempDir(), "two.yaml")
 	r.Expect(os.WriteFile(two, []byte(strings.Join(strings.Split(string(all), "---\n")[:6], "---\n")), 0o600)).To(Succeed())
 

@@ -109,7 +109,7 @@ func TestAnotherMachineAtAKnownAddressIsNotConfigured(t *testing.T) {
 	l.Steady()
 	l.untouched("h", "other")
 
-	// The host runs Talos 1.13, and the config is one for 1.14.
+	// The host runs Talos 1.13, but its machine config is rendered for Talos 1.14.
 	l.editHost("h", func(host *infrastructurev1.TalosHost) { host.Spec.Address = l.nodes["h"].Address() })
 	l.HostIs("h", provisioning, infrastructurev1.ConfigRejectedReason, "Talos rejected the config", "delete Machine m")
 

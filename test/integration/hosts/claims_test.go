@@ -96,8 +96,8 @@ func TestTwoManagersNeverClaimTheSameHost(t *testing.T) {
 	l.Expect(l.nodes["h3"].CallCount("Reset")).To(BeZero())
 }
 
-// crash lets a manager make a number of writes to objects other than their status, and then cuts it off. The last write is stored, but
-// its response is lost.
+// crash simulates killing a manager after a given number of writes, not counting status writes. The last write is stored, but its response
+// is lost.
 type crash struct {
 	mu     sync.Mutex
 	writes int
@@ -129,8 +129,8 @@ func (c *crash) send(next http.RoundTripper, request *http.Request) (*http.Respo
 	return nil, errors.Join(errCrashed, response.Body.Close())
 }
 
-// crashUntil restarts the manager after each write until done. Every third manager survives one write, so that the Talos call after it is
-// made.
+// crashUntil kills and restarts the manager after each write, until done returns true. Every third manager is killed only at its second
+// write, so that it can make the Talos call that follows the first.
 func (l *lab) crashUntil(done func() bool) (crashes int) {
 	var current *crash
 

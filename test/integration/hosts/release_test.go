@@ -100,7 +100,7 @@ func TestUnjoinedControlPlaneHostIsResetAndNotPoweredOff(t *testing.T) {
 	l.Expect(node.CallCount("Reset")).To(Equal(1))
 }
 
-// A foreground deletion, as by Argo CD, also deletes the TalosHostMachine first.
+// The test deletes the TalosHostMachine before its Machine, as a foreground deletion by Argo CD would.
 func TestHostIsRetainedIfItsDrainIsSkipped(t *testing.T) {
 	t.Parallel()
 

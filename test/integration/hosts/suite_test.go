@@ -64,7 +64,7 @@ func newLab(t *testing.T, fidelity infrav1.Fidelity) *lab {
 	l := &lab{Site: site.New(t, suite), nodes: map[string]*talossim.Node{}}
 	l.endpoint = l.Simulate(fidelity)
 
-	// Later scenarios reuse the addresses, so the hosts must not stay.
+	// Remove the hosts when the test ends, because later scenarios reuse their addresses.
 	t.Cleanup(l.forgetHosts)
 
 	return l

@@ -109,7 +109,7 @@ func TestChangeThatCutsTheNodeOffIsUndone(t *testing.T) {
 
 	c.first("w1")
 
-	// After a boot from disk, a node does not report its persistent config.
+	// Reboot the node, because after a boot from disk Talos does not report the persistent config.
 	c.Expect(c.Node("w1").Crash(c.Ctx)).To(Succeed())
 	c.Steady()
 

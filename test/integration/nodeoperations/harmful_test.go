@@ -99,7 +99,7 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 	})
 }
 
-// The only etcd member does not start after the reboot, so the undo can use only the Talos API.
+// The only etcd member does not start after the reboot, so Ichor must undo the patch through the Talos API alone.
 func TestHarmfulPatchThatBreaksEtcdAfterARebootIsUndoneOnASingleNode(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -159,7 +159,8 @@ func (c *cluster) createFromFile(name string) {
 	c.Expect(c.Client.Create(c.Ctx, patch)).To(Succeed())
 }
 
-// provoke creates a harmful patch. If a validation rule rejects it, the nodes must be unchanged, and the rule is then overridden.
+// provoke creates a harmful patch. If a validation rule rejects the patch, provoke checks that the nodes are unchanged and then overrides
+// the rule.
 func (c *cluster) provoke(patch harmfulPatch) {
 	for _, name := range c.all() {
 		c.Node(name).SetFaults(talossim.Faults{DeadServer: patch.deadServer})

@@ -31,7 +31,7 @@ defaults: {enforce: strict}}`
 	auditNothing = `{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None, verbs: [watch]}, {level: Metadata}]}`
 )
 
-// apiServerPatches are the test's API server changes, in the format of one Talos config contract.
+// apiServerPatches holds the patches with which the test changes the API server's config, written for one Talos config contract.
 type apiServerPatches struct{ missingFile, badAdmission, lateCrash, auditPolicy, certSANs string }
 
 func legacyAPIServer(fields string) string {
@@ -55,7 +55,8 @@ var patchesByTalos = map[string]apiServerPatches{
 	},
 }
 
-// patchRole creates a patch that overrides Ichor's checks of component configs, as it would if they missed an error.
+// patchRole creates a patch for a role and overrides Ichor's validation of component configs, to simulate an error that the validation
+// misses.
 func (c *cluster) patchRole(role bootstrapv1.MachineRole, name, document string) {
 	c.Create(c.patch(name, document).Role(role).With(func(patch *bootstrapv1.TalosConfigPatch) {
 		metav1.SetMetaDataAnnotation(&patch.ObjectMeta, bootstrapv1.AllowAnnotation, "component-config")
@@ -210,14 +211,14 @@ func (c *cluster) upgradeKubernetes() {
 	c.reports(controlplanev1.PlanOperationRunningReason, "upgrade kubelet", "step SyncManifests")
 }
 
-// The change takes down the only API server, so the undo cannot depend on the workload cluster.
+// The change takes down the only API server, so Ichor must undo it without the workload cluster's Kubernetes API.
 func TestLiveChangeIsUndoneAfterAManagerRestart(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := newCluster(t, shape{})
 	name := c.controlPlanes[0]
 
-	// After a boot from disk, the node does not report its persistent config.
+	// Reboot the node, because after a boot from disk Talos does not report the persistent config.
 	c.Expect(c.Node(name).Crash(c.Ctx)).To(Succeed())
 	c.Eventually(c.Node(name).State).Should(Equal(talossim.NodeReady))
 	c.useRealDelays()

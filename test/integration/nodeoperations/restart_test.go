@@ -74,8 +74,8 @@ func transition(request *http.Request, body []byte) string {
 	}
 }
 
-// killAtEachStep kills the manager the first time that it records each step, before it sees the response. At the install step, it
-// kills it during the install. It returns the steps once done is true.
+// killAtEachStep kills the manager the first time that it records each operation step, before it sees the response. At the install step,
+// the kill happens while the installer runs. It returns the steps once done returns true.
 func (c *cluster) killAtEachStep(start func(), done func() bool, restarted func()) []string {
 	var (
 		dead atomic.Bool

@@ -158,7 +158,7 @@ func TestDrainAndStorageObstaclesDelayAnUpgrade(t *testing.T) {
 		c.Expect(sim.FailReplica(c.Ctx, "data", "w2")).To(Succeed())
 		c.Node("w1").SetFaults(talossim.Faults{})
 
-		// The plan reports OperationPostponed only until the retry is due, whereas the Machine's history lasts.
+		// Check the Machine's operation history, because the plan reports OperationPostponed only until the retry is due.
 		c.eventually(func(g Gomega) {
 			state, err := nodeops.StateOf(c.machine("w1"))
 			g.Expect(err).NotTo(HaveOccurred())

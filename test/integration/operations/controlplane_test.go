@@ -89,7 +89,8 @@ func TestControlPlaneManagerFailsOverAndProtectsMetricsWithShippedRBAC(t *testin
 
 	g.Expect(lacking).To(BeEmpty())
 
-	// Only the permissions that the process itself needs must be used here. The control-plane scenarios use those for machines.
+	// This test must use only the permissions that the manager process itself needs. The tests in test/integration/controlplane use the
+	// permissions for managing machines.
 	for _, fault := range unused {
 		g.Expect(fault).NotTo(Or(ContainSubstring("authentication.k8s.io"), ContainSubstring("authorization.k8s.io"), ContainSubstring("in namespace "+namespace)))
 	}

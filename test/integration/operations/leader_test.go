@@ -41,7 +41,7 @@ func TestStandbyManagerTakesOverFromTheLeader(t *testing.T) {
 	w.Expect(second.created()).To(BeEquivalentTo(1))
 	w.Expect(w.ready("w-1").ResourceVersion).To(Equal(before.ResourceVersion), "what the first has written stays")
 
-	// As in a rollout, the lease is released before the leader exits.
+	// The manager is terminated as in a Deployment rollout, and must release the lease before it exits.
 	holder := holderOf(w)
 	w.Expect(holder).NotTo(BeEmpty())
 	w.Expect(second.Stop()).To(Succeed())

@@ -41,7 +41,7 @@ func checkLog(t *testing.T, w *tenant, log string) {
 		kind := objectKinds[controller]
 		g.Expect(kind).NotTo(BeEmpty(), "a controller that the test does not know: %s", line)
 
-		// The log also mentions other tests' objects.
+		// Filter by object, because the log also mentions other tests' objects.
 		if object, ok := entry[kind].(map[string]any); ok && object["namespace"] != w.namespace {
 			continue
 		}

@@ -262,8 +262,8 @@ func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 		reads[request.URI]++
 	}
 
-	// A new manager has no memoized renders, so each renderer reads once: the pool's TalosConfig, the TalosClusterConfig and two
-	// TalosConfigPatches.
+	// A new manager has no cached renders, so it may read an input once for each of four objects: the pool's TalosConfig, the
+	// TalosClusterConfig and two TalosConfigPatches.
 	for uri, count := range reads {
 		g.Expect(count).To(BeNumerically("<=", 4), "nothing is read live again: %s", uri)
 	}

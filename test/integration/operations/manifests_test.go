@@ -71,7 +71,7 @@ func TestPodMonitorFindsTheManagers(t *testing.T) {
 	}
 }
 
-// A new volume belongs to root, unless the Pod has an fsGroup.
+// The Pod needs an fsGroup, because the snapshot volume would otherwise belong to root and the manager could not write to it.
 func TestSnapshotVolumeIsWritable(t *testing.T) {
 	g := NewWithT(t)
 	pod := deploymentOf(g, controlPlane).Spec.Template.Spec

@@ -63,7 +63,7 @@ func (w *tenant) take(resource string, verbs ...string) (give func()) {
 	}
 	w.t.Cleanup(give)
 
-	// A role change takes a moment to become effective.
+	// Wait, because a ClusterRole change takes a moment to become effective.
 	name, subresource, _ := strings.Cut(resource, "/")
 	for _, verb := range verbs {
 		w.Eventually(func(g Gomega) bool {
@@ -126,7 +126,7 @@ func TestManagerReportsRevokedPermissionsAndResumesOnceRestored(t *testing.T) {
 	w.secret(builder.WireguardSecret, map[string]string{builder.WireguardKey: "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="})
 	w.create(builder.References("c", "storage"))
 
-	// As in production: at most one reconcile per object per second, with exponential backoff.
+	// Keep the production rate limits: at most one reconcile per object per second, with exponential backoff.
 	m := startWith(t, nil, "permissions", managerUser, "--leader-elect=false", "--insecure-diagnostics")
 	w.machine("w-1")
 	before := w.ready("w-1")
@@ -256,8 +256,8 @@ func TestManagerWaitsForMissingListPermission(t *testing.T) {
 	w.Expect(m.Stop()).To(Succeed())
 }
 
-// ends runs an in-process manager with a short cache sync timeout, and checks that it exits. Its error names the first kind that it waited
-// for; the log names the forbidden one.
+// ends runs an in-process manager with a short cache sync timeout, and checks that it exits. The manager's error names the first kind whose
+// cache it waited for, and its log names the kind that it may not list.
 func (w *tenant) ends() {
 	w.t.Helper()
 

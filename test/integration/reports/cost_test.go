@@ -116,8 +116,8 @@ func (m *meter) total() cost {
 // settle is the delay over which changes are batched.
 const settle = 5 * time.Second
 
-// bounded checks that each object's status was computed at most once per batching delay, plus one reconcile to wait for it, instead of once
-// per change.
+// bounded checks that each object's status was computed at most once per batching delay, not once per change. Each delay allows two
+// reconciles: one that starts the wait and one that computes the status.
 func (m *meter) bounded(spent cost) {
 	m.t.Helper()
 
@@ -295,7 +295,7 @@ func TestSecretChangeRechecksOnlyItsOwnCluster(t *testing.T) {
 
 	good := secret.Data[secrets.BundleKey]
 
-	// When the caches disagree, only that Secret is read live, never all of them.
+	// When the manager's caches disagree about a Secret, it reads only that Secret from the API server, never all Secrets.
 	broken := m.step("a bundle is broken", func() {
 		secret.Data[secrets.BundleKey] = []byte("nonsense")
 		g.Expect(world.Admin.Update(ctx, secret)).To(Succeed())

@@ -150,7 +150,7 @@ func (r *injector) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Re
 
 	err = r.Update(ctx, changed)
 	if apierrors.IsConflict(err) {
-		// The conflicting write triggers another reconcile.
+		// Ignore the conflict, because the conflicting write triggers another reconcile.
 		return ctrl.Result{}, nil
 	}
 

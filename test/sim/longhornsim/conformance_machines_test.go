@@ -58,7 +58,7 @@ func (s *subject) usable(volume string) []string {
 	return state.UsableCopies(volume)
 }
 
-// changed returns the reason why a node's only disk is not ready.
+// changed checks that a node's only disk is not ready because its file system changed.
 func (s *subject) changed(node string) {
 	_, status := s.disk(node)
 	s.Expect(lh.FindCondition(status.Conditions, lh.ConditionReady).Reason).To(Equal(lh.ReasonDiskFilesystemChanged))

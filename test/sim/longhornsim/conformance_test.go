@@ -43,7 +43,7 @@ type claim struct {
 
 	// nodes are the cluster's nodes. The default is a, b, c and d with Longhorn's default disks.
 	nodes func(s *subject) []*longhornsim.NodeBuilder
-	// settings are applied before any volume exists. harmful lists the expected Violations.
+	// settings are the Longhorn settings to apply before any volume exists.
 	settings map[string]string
 	// machines backs the nodes with simulated Talos nodes.
 	machines bool
@@ -52,7 +52,7 @@ type claim struct {
 	// sidecars and validatesNodes set Options.SidecarReplicas and Options.ValidateKubernetesNodes.
 	sidecars       int
 	validatesNodes bool
-	// pace sets the simulated speeds; see Options.Pace.
+	// pace sets how long rebuilds, attachments and longhorn-manager starts take; see Options.Pace.
 	pace model.Pace
 
 	check func(s *subject)
@@ -317,7 +317,7 @@ func (s *subject) path(node string) string {
 	return s.node(node).Spec.Disks[name].Path
 }
 
-// invalid and later match the webhook's permanent and retryable rejections.
+// invalid checks that err is a permanent rejection by the webhook, with a message that contains words.
 func (s *subject) invalid(err error, words string) {
 	s.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
 	s.Expect(err).To(MatchError(ContainSubstring(words)))

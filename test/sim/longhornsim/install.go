@@ -154,7 +154,7 @@ func (s *Sim) installCRDs(ctx context.Context, crds []*apiextensionsv1.CustomRes
 		return nil
 	}
 
-	// Longhorn's own CRDs declare a numeric format for a string.
+	// Suppress API server warnings, because Longhorn's own CRDs declare a numeric format for a string field.
 	config := rest.CopyConfig(s.options.Config)
 	config.WarningHandler = rest.NoWarnings{}
 

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// Machines provides facts about the machines behind the Nodes that objects show late or not at all.
+// Machines reports the physical state of the machines behind the Nodes, which API objects show late or not at all.
 type Machines interface {
 	// Running returns an ID for the boot in which a node's pods are running, or an empty string if they are not.
 	Running(node string) string
@@ -33,8 +33,8 @@ func (s *Sim) mounted(node, at string) (id string, size int64, there bool) {
 	return id, size, there
 }
 
-// machinesChanged evaluates a machine's stop or start against the state of the last reconcile. The next reconcile could be too late,
-// because the machine may be back by then.
+// machinesChanged records the volumes that are unreadable right after a machine stops or starts, using the objects of the last reconcile.
+// The next reconcile could miss the outage, because the machine may be back by then.
 func (s *Sim) machinesChanged() {
 	s.noting.Lock()
 	s.noteUnusable(s.options.Clock.Now())

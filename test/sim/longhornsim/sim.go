@@ -50,8 +50,8 @@ type Options struct {
 	// Clock defaults to real time. A clock from k8s.io/utils/clock/testing moves only in Advance.
 	Clock clock.PassiveClock
 
-	// Pace sets the simulated speeds. Default: rebuilds copy 100 MiB a second, a reused replica needs a tenth of the data, and attaching is
-	// instant.
+	// Pace sets how long rebuilds, attachments and longhorn-manager starts take. Default: rebuilds copy 100 MiB a second, a reused replica
+	// needs a tenth of the data, and attaching is instant.
 	Pace model.Pace
 
 	// DiskSize is the size of disks that have no explicit size. Default: 100 GiB.
@@ -95,7 +95,7 @@ type Sim struct {
 	reality *model.Reality
 	wake    time.Time
 
-	// noting guards the recorded violations separately, so that a stopping machine does not wait for the API server.
+	// noting guards violations. It is a separate lock, so that a stopping machine does not wait for a reconcile's API requests.
 	noting     sync.Mutex
 	violations []string
 	// settled is the immutable result of the last reconcile.
@@ -293,7 +293,7 @@ func (s *Sim) change(ctx context.Context, change func(*model.State) error) error
 		again bool
 	)
 
-	// Actions on the Kubernetes side, such as terminating a pod, may affect Longhorn.
+	// Repeat, because a change to a Kubernetes object, such as a terminated pod, may in turn affect Longhorn.
 	for range maxRounds {
 		var err error
 		for range maxAttempts {
@@ -319,13 +319,13 @@ func (s *Sim) change(ctx context.Context, change func(*model.State) error) error
 	return nil
 }
 
-// maxRounds bounds the rounds between Longhorn and Kubernetes at one instant.
+// maxRounds bounds how often Longhorn's and Kubernetes' objects are reconciled against each other at one simulated instant.
 const maxRounds = 20
 
-// maxAttempts bounds the restarts after conflicts.
+// maxAttempts bounds how often a reconcile is retried after a write conflict.
 const maxAttempts = 10
 
-// round reads, decides and writes once. It reports whether another round may be needed.
+// round reads the objects, runs the model and writes the result, once. It reports whether another round may be needed.
 func (s *Sim) round(ctx context.Context, change func(*model.State) error) (*model.State, bool, error) {
 	read, err := s.read(ctx)
 	if err != nil {
@@ -350,7 +350,7 @@ func (s *Sim) round(ctx context.Context, change func(*model.State) error) (*mode
 		return nil, false, errors.New("longhornsim: the model comes to no end: two of its rules undo each other")
 	}
 
-	// Writes overwrite the objects with the server's response, which has the old status.
+	// Copy the state first, because save overwrites the objects with the server's responses, which have the old status.
 	settled := state.Clone()
 	if err := s.save(ctx, before, state); err != nil {
 		return nil, false, fmt.Errorf("write Longhorn's objects: %w", err)

@@ -60,8 +60,8 @@ func withoutStatus(budgets map[string]*policyv1.PodDisruptionBudget) map[string]
 	return bare
 }
 
-// own sets owner references where the owners exist: a node owns its instance managers, and a manager owns its pod. A drain checks each
-// pod's owner.
+// own sets owner references where the owners exist: a Longhorn node owns its instance managers, and an instance manager owns its pod. The
+// pods need owners because a drain checks for them.
 func (s *Sim) own(state *model.State) {
 	for _, im := range state.InstanceManagers {
 		if n := state.Nodes[im.Spec.NodeID]; n != nil && n.UID != "" && len(im.OwnerReferences) == 0 {

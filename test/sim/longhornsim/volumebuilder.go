@@ -261,7 +261,7 @@ func (s *Sim) PersistentVolume(volume string) string {
 	return "pvc-" + s.options.Namespace + "-" + volume
 }
 
-// Workload returns a pod on a node that uses a claim, with or without a controller.
+// Workload creates and returns a pod that is bound to a node and uses a PersistentVolumeClaim. The pod has no controller.
 func (s *Sim) Workload(ctx context.Context, namespace, name, node, claim string) (*corev1.Pod, error) {
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},

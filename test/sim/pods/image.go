@@ -12,7 +12,8 @@ type Image struct {
 	// Program is the path of the manager.
 	Program string
 
-	// LeaseNamespaceFlag is the manager's flag for the namespace of the lease, with dashes. Empty: it has none.
+	// LeaseNamespaceFlag is the manager's flag, including the leading dashes, that sets the namespace of the leader election lease. It is
+	// empty if the manager has no such flag.
 	LeaseNamespaceFlag string
 
 	// Args are appended to the container's arguments.

@@ -56,7 +56,7 @@ type pod struct {
 	dir    string
 	ip     string
 
-	// webhookPort is the process's port for the container's webhook port.
+	// webhookPort is the host port on which the process listens in place of the container's webhook port.
 	webhookPort int
 
 	// name is the Pod's name.

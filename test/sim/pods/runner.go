@@ -163,7 +163,7 @@ func (r *Runner) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Resu
 	}
 
 	if object.Spec.NodeName == "" {
-		// The binding triggers another reconcile.
+		// Bind the Pod to the node and return, because the binding triggers another reconcile.
 		return ctrl.Result{}, client.IgnoreNotFound(r.SubResource("binding").Create(ctx, object, &corev1.Binding{
 			Target: corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: nodeName},
 		}))

@@ -84,7 +84,7 @@ func (p *pod) start(ctx context.Context, object *corev1.Pod) error {
 	p.process, err = process.Start(ctx, p.runner.options.LogDir, process.Program{
 		Name: object.Namespace + "_" + object.Name, Path: image.Program, Grace: grace,
 		Args: p.arguments(image, object, container),
-		// Outside a container, the token comes in a kubeconfig.
+		// Pass the ServiceAccount token in a kubeconfig, because the process has no in-cluster config outside a container.
 		Env:   append(env, clientcmd.RecommendedConfigPathEnvVar+"="+kubeconfig),
 		Ready: func(context.Context) error { return nil },
 	})

@@ -69,7 +69,7 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 
 // validateAgainstMachine validates a config against the node's hardware. An installed machine needs no install section on any platform.
 func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) error {
-	// Skip older versions, because the linked machinery would check the Kubernetes version as Talos 1.14 does.
+	// Skip this check before Talos 1.14, because the linked machinery would check the Kubernetes version as Talos 1.14 does.
 	if !b.image.version.Contract().AtLeast(14) {
 		return nil
 	}
@@ -135,7 +135,8 @@ func (b *boot) apply(request *machine.ApplyConfigurationRequest, config *nodeCon
 	return nil
 }
 
-// resolveMode returns the node's action for a mode, which depends on its version and, before 1.14, on the change.
+// resolveMode returns the apply mode that the node uses for the requested one. That depends on the Talos version and, before 1.14, on what
+// the config changes.
 func (b *boot) resolveMode(mode machine.ApplyConfigurationRequest_Mode, current, next *nodeConfig) (machine.ApplyConfigurationRequest_Mode, error) {
 	if modeWords[mode] == "" {
 		return mode, status.Errorf(codes.InvalidArgument, "incorrect mode '%s' specified for the apply config call", mode)
@@ -260,8 +261,8 @@ var modeWords = map[machine.ApplyConfigurationRequest_Mode]string{
 	machine.ApplyConfigurationRequest_TRY:       "Applied configuration without a reboot",
 }
 
-// needsReboot reports whether a Talos before 1.14 needs a reboot for a change. Additional documents apply immediately, as do the fields of
-// the first that Talos' CanApplyImmediate lists.
+// needsReboot reports whether a Talos before 1.14 needs a reboot for a change. Only changes to the v1alpha1 document need one, except in
+// the fields that Talos' CanApplyImmediate lists.
 func needsReboot(current, next *nodeConfig) bool {
 	before, errBefore := rebootRelevant(current)
 	after, errAfter := rebootRelevant(next)

@@ -65,7 +65,7 @@ func refusal(talos version.Talos, component string, extra map[string][]string) e
 }
 
 // etcdFault returns why the node's etcd does not run, and its service state. Either Talos rejects the arguments, or etcd does and Talos
-// restarts it forever. The real members' etcd accepts more flags than that of Talos 1.14.
+// restarts it forever. The rejection is simulated, because the tests' etcd binary accepts more flags than the etcd of Talos 1.14.
 func (b *boot) etcdFault() (service machine.ServiceStateEvent_Action, fault error) {
 	etcd := b.config().Cluster().Etcd()
 	if err := refusal(b.image.version, etcdService, etcd.ExtraArgs()); err != nil {

@@ -95,7 +95,7 @@ type boot struct {
 
 	// pods holds the running static pods, by component.
 	pods map[string]pod
-	// podStatus is their status as last read by a node with delays.
+	// podStatus is the static pods' status at the last refresh, which a node reports if UseDelays is in effect.
 	podStatus map[string]pod
 	// filesVersion and secretsVersion are the versions of the config files and secrets that the static pods share.
 	filesVersion, secretsVersion counter
@@ -262,7 +262,7 @@ func (b *boot) up() error {
 			b.control = newControlPlane(b)
 		}
 	}
-	// Record the boot first, because a caller may act as soon as it sees the node running.
+	// Write the transcript line first, because a caller may act as soon as it sees the node running.
 	switch {
 	case b.refused != nil:
 		n.note("boots %s into maintenance mode: its configuration is refused", b.image.version)

@@ -102,7 +102,7 @@ var inputClaims = []claim{
 		check: func(_ *testing.T, s *subject) {
 			disk, c := s.node.Config(), s.as(role.Admin)
 			tried, begun := 150*time.Millisecond, time.Time{}
-			// A call that arrived after the try-mode timeout is inconclusive, so retry with a longer timeout.
+			// Retry with a longer try-mode timeout if the calls took longer than the timeout, because the result is then inconclusive.
 			for begun.IsZero() || time.Since(begun) > tried {
 				tried, begun = 2*tried, time.Now()
 				_, err := c.ApplyConfiguration(s.ctx, &machine.ApplyConfigurationRequest{

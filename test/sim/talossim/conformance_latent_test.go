@@ -47,7 +47,7 @@ func patchEach(s *subject, nodes []*talossim.Node, patches ...string) {
 	}
 }
 
-// latentHarmCases are changes after which every process stays healthy.
+// latentHarmCases are the conformance cases for harmful config changes that leave every process healthy at first.
 var latentHarmCases = []claim{
 	{
 		behavior: "a node without a matching node IP has no kubelet after a reboot", source: "Talos source: controllers/k8s/nodeip.go",

@@ -17,11 +17,11 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// lateCrash is when an API server with the flag of Faults.APIServerCrashesWith exits.
+// lateCrash is how long after its start an API server exits if it has the flag in Faults.APIServerCrashesWith.
 const lateCrash = 20 * time.Second
 
-// fatalError returns the error with which a component of some age exits, or "". Talos accepts all of these configs. Source: Kubernetes,
-// the validation of kube-apiserver's authorization config and of the PodSecurity admission config.
+// fatalError returns the error with which a component exits after running for age, or "". Talos itself accepts the configs that cause these
+// errors. Source: Kubernetes, the validation of kube-apiserver's authorization config and of the PodSecurity admission config.
 func (b *boot) fatalError(one component, age time.Duration) string {
 	if one.id != k8s.APIServerID {
 		return ""

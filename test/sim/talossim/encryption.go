@@ -22,8 +22,8 @@ const tpmKey = "tpm"
 
 var errLocked = errors.New("error opening encrypted volume: no handlers available to get encryption keys from")
 
-// slotsOf returns the configured keys, or nil without encryption. A TPM key's options are left out, because Talos unseals the key with
-// those in the LUKS header. Source: Talos, internal/pkg/encryption/keys.
+// slotsOf returns the configured keys, or nil without encryption. A TPM key's options are left out, because Talos unseals the key with the
+// options stored in the LUKS header. Source: Talos, internal/pkg/encryption/keys.
 func slotsOf(encryption config.EncryptionConfig) keySlots {
 	if encryption == nil {
 		return nil

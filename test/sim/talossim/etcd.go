@@ -36,8 +36,8 @@ type etcdMember interface {
 	// id returns the etcd member's ID, or zero if it has none.
 	id() uint64
 
-	// As in Talos, list and remove go to any reachable member, unless local restricts list to this node's. All other calls concern this
-	// node's own member.
+	// As in Talos, list and remove call any reachable etcd member. If local is true, list calls only this node's member, as all other
+	// methods do.
 	list(ctx context.Context, local bool) ([]*machine.EtcdMember, error)
 	remove(ctx context.Context, id uint64) error
 

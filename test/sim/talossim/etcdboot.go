@@ -110,7 +110,7 @@ func (n *Node) awaitNo(ctx context.Context, fault func(Faults) bool) error {
 	}
 }
 
-// etcdRefuses reports whether etcd's arguments or version keep it from running, and publishes that.
+// etcdRefuses reports whether etcd's arguments or version keep it from running. If so, it publishes the error in the etcd service's state.
 func (b *boot) etcdRefuses() bool {
 	action, fault := b.etcdFault()
 	if err := b.selectEtcdVersion(); err != nil {

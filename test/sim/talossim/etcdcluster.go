@@ -161,7 +161,7 @@ func (c *etcdCluster) reads(id uint64) error {
 	return nil
 }
 
-// leads returns the error of a call for which Talos requires a leader. Without one, it fails immediately.
+// leads is like serves, for a call for which Talos requires an etcd leader. Without a leader, such a call fails immediately.
 func (c *etcdCluster) leads(id uint64) error {
 	if m := c.find(id); m != nil && m.up && c.leader == 0 {
 		return rpctypes.ErrNoLeader

@@ -125,7 +125,7 @@ func (e *realEtcd) stop() {
 	e.mu.Lock()
 	proc := e.proc
 	e.mu.Unlock()
-	// A removed member exits on its own, which is expected.
+	// Ignore the error: the process of a removed etcd member may already have exited.
 	_ = proc.Kill()
 	e.learn(nil, false)
 }

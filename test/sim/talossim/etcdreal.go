@@ -51,10 +51,10 @@ type realEtcd struct {
 	mu       sync.Mutex
 	proc     *process.Process
 	memberID uint64
-	// agrees is true if the last health probe succeeded. changed is closed and replaced when that or the process changes.
+	// agrees is true if the last health probe succeeded. changed is closed and replaced when agrees or proc changes.
 	agrees  bool
 	changed chan struct{}
-	// release stops the loop that restarts the process, which then closes kept.
+	// release stops the goroutine that restarts the etcd process. That goroutine closes kept when it ends.
 	release context.CancelFunc
 	kept    chan struct{}
 }
@@ -206,7 +206,8 @@ func (e *realEtcd) join(ctx context.Context) error {
 	}
 }
 
-// tryJoin takes the next step toward becoming a voter. The member is added once per boot, and rows is the member list from that time.
+// tryJoin takes the next step toward making the etcd member a voter. It adds the member once per boot, and keeps the resulting member list
+// in rows for later calls.
 func (e *realEtcd) tryJoin(ctx context.Context, rows *[]*etcdserverpb.Member) (done bool, err error) {
 	if e.started() {
 		if e.faults().EtcdNeverCatchesUp {

@@ -150,7 +150,7 @@ func (e *realEtcd) forfeit(ctx context.Context) (leader string, err error) {
 	return leader, err
 }
 
-// leave calls the other members first, because a member that removes itself may exit before it responds.
+// leave removes this member through the other members, if there are any, because a member that removes itself may exit before it responds.
 func (e *realEtcd) leave(ctx context.Context) error {
 	if !e.running() {
 		return errNotRunning

@@ -88,7 +88,7 @@ func (e *realEtcd) restore(data []byte, skipHashCheck bool) error {
 	return os.Rename(config.OutputDataDir, e.dataDir())
 }
 
-// snapshot has etcd's framing and checksum. The model stores no keys, so the only page is a description.
+// snapshot writes a fake snapshot with etcd's page size and checksum. The model stores no keys, so the only page holds a description.
 func (e *modelEtcd) snapshot(_ context.Context, to io.Writer) error {
 	return e.at(func(c *etcdCluster, _ *modelMember) error {
 		page := make([]byte, snapshotPageSize)
@@ -99,7 +99,8 @@ func (e *modelEtcd) snapshot(_ context.Context, to io.Writer) error {
 	})
 }
 
-// restore drops the old membership, unless the old cluster still has quorum and so lives on beside the new one.
+// restore verifies a snapshot's checksum and clears the old cluster's members. If the old cluster still has quorum, it keeps its members
+// and runs beside the restored one.
 func (e *modelEtcd) restore(data []byte, skipHashCheck bool) error {
 	size := len(data) - len(data)%snapshotPageSize
 	if sum := sha256.Sum256(data[:size]); !skipHashCheck && !bytes.Equal(sum[:], data[size:]) {

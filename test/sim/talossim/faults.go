@@ -73,7 +73,7 @@ type Faults struct {
 	// BootFails names the image that fails to boot, by reference suffix or schematic ID. After an upgrade, machined reverts to the previous
 	// image; otherwise it retries forever.
 	BootFails string
-	// NeverReady keeps the node from being ready after a boot of this image; the same match as for BootFails.
+	// NeverReady names an image after whose boot the node never becomes ready. It matches images as BootFails does.
 	NeverReady string
 	// ServiceWaits names an extension whose service waits forever for missing hardware, such as qemu-guest-agent for its device. The boot
 	// does not finish while it waits.

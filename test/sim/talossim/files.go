@@ -61,8 +61,8 @@ func (s *machineService) List(request *machine.ListRequest, stream machine.Machi
 	return nil
 }
 
-// filesWritable reports whether machine.files creates files only where Talos allows it, and edits only files that exist. In /var, those
-// are the ones that an earlier entry creates. Source: Talos, v1alpha1 sequencer, WriteUserFiles.
+// filesWritable reports whether machine.files creates files only where Talos allows it, and edits only files that exist. A file in /var
+// counts as existing only if an earlier entry creates it. Source: Talos, v1alpha1 sequencer, WriteUserFiles.
 func (c *nodeConfig) filesWritable() bool {
 	created := map[string]bool{}
 	for _, file := range c.RawV1Alpha1().MachineConfig.MachineFiles {

@@ -114,7 +114,7 @@ func (l *liveCluster) checkLegacyUpgrade(n *talossim.Node) {
 	l.Expect(err).NotTo(HaveOccurred())
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "managed", OwnerReferences: []metav1.OwnerReference{
-			// Any existing controller that creates no replacement pod will do.
+			// The pod needs a controller to be evicted. The Node will do, because it exists and creates no replacement pod.
 			{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: new(true)},
 		}},
 		Spec: corev1.PodSpec{NodeName: n.Name(), Containers: []corev1.Container{{Name: "c", Image: "example.com/c"}}},

@@ -4,8 +4,8 @@ package talossim
 
 import "sync"
 
-// handlers counts a boot's calls in progress, so that its end can wait for them. gRPC's own count would include OnCall observers, and one
-// that cuts the power would wait for itself.
+// handlers counts the Talos API calls in progress, so that the end of a boot can wait for them. gRPC's own count would include calls that
+// are running an OnCall observer, so an observer that cuts the power would wait for itself.
 type handlers struct {
 	mu      sync.Mutex
 	running int
@@ -41,7 +41,8 @@ func (h *handlers) aside(do func()) bool {
 	return h.enter()
 }
 
-// end waits until no call is in progress. A call that returns from aside later learns that the boot has ended.
+// end marks the boot as ended and waits until no call is in progress. It does not wait for calls inside aside, which later returns false to
+// them.
 func (h *handlers) end() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -27,8 +27,8 @@ import (
 const (
 	// kubeletTick is how often the fake kubelet syncs its pods and retries failures.
 	kubeletTick = 500 * time.Millisecond
-	// kubeletStatus is how often the fake kubelet updates its Node's status. It renews its lease sooner than a real kubelet's 10 seconds,
-	// because the managers' timeouts are shortened too.
+	// kubeletStatus is how often the fake kubelet updates its Node's status, and kubeletLease how often it renews its lease. A real kubelet
+	// renews only every 10 seconds, but the managers' timeouts are shortened in tests too.
 	kubeletStatus = 10 * time.Second
 	kubeletLease  = 3 * time.Second
 )

@@ -17,9 +17,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// own sets the configured labels and annotations, and removes those that it set earlier and are no longer configured. A control-plane node
-// acts as admin; a worker acts as itself, and the API server forbids it some labels. Like Talos, the fake kubelet continues after a
-// rejection, and records it in LabelError. Source: Talos, internal/app/machined/pkg/controllers/k8s, NodeApplyController.
+// own sets the configured labels and annotations on the Node, and removes those that it set earlier and are no longer configured. A
+// control-plane node uses admin credentials. A worker uses its kubelet's, with which the API server forbids some labels. Like Talos, the
+// fake kubelet continues after a rejection, and records it in LabelError. Source: Talos, internal/app/machined/pkg/controllers/k8s,
+// NodeApplyController.
 func (k *kubelet) own(ctx context.Context) {
 	n := k.boot.node
 	labels, annotations := k.boot.nodeLabels(k.config)

@@ -35,12 +35,12 @@ type controlPlane struct {
 	config *nodeConfig
 	dir    string
 
-	// changed signals possible work, and leads signals that this node must run the controller manager.
+	// changed signals that the static pods may need a sync. leads is true if this node must run the controller manager.
 	changed signal
 	leads   atomic.Bool
 
-	// fetched are the static pods that the kubelet last fetched, and config is their machine config. changeSeen is when the node got a
-	// different one.
+	// fetched are the static pods that the kubelet last fetched, which were built from the config field. changeSeen is when the node got a
+	// different machine config.
 	fetched    []component
 	changeSeen time.Time
 

@@ -29,10 +29,10 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 )
 
-// memory is the Kubernetes of light clusters: for each cluster, the API of Cluster API's in-memory provider, plus the controller manager
-// behavior that Machine health depends on. It has Nodes, Pods and the other kinds that Cluster API needs. It has no leases, admission,
-// server-side apply, evictions or garbage collection, and any client with a cluster certificate is authorized. Scenarios that need more use
-// full fidelity.
+// memory is the in-memory Kubernetes that Options.Kubernetes enables: for each cluster, the API of Cluster API's in-memory provider, plus
+// the controller manager behavior that Machine health depends on. It has Nodes, Pods and the other kinds that Cluster API needs. It has no
+// leases, admission, server-side apply, evictions or garbage collection, and any client with a cluster certificate is authorized. Scenarios
+// that need more use Options.Full.
 type memory struct {
 	manager inmemoryruntime.Manager
 	cancel  context.CancelFunc

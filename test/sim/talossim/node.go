@@ -414,7 +414,7 @@ func (n *Node) LabelError() error {
 	return n.labelError
 }
 
-// imageMatches reports whether a fault's image pattern matches this image.
+// imageMatches reports whether suffix, which comes from an injected fault, is a suffix of the image's reference or its schematic ID.
 func imageMatches(image osImage, suffix string) bool {
 	return suffix != "" && (strings.HasSuffix(image.ref, suffix) || image.schematic == suffix)
 }

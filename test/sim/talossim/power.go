@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// leave ends the boot with the requested sequence, after the call has returned. A failure before the services stop ends the sequence, and
-// the node reboots. If a sequence is running that this one may not take over, nothing happens: the call still succeeds, and only the events
-// show it. Source: Talos, v1alpha1 controller, Run, and its priority lock.
+// leave runs a reboot, shutdown or reset sequence that ends the boot, after the requesting call has returned. A failure before the services
+// stop ends the sequence, and the node reboots. If another sequence is running that this one may not preempt, nothing happens: the call
+// still succeeds, and only an event reports the conflict. Source: Talos, v1alpha1 controller, Run, and its priority lock.
 func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func(context.Context) error) (actor string) {
 	actor = newActor()
 	ctx, free := b.takeOver(s)
@@ -143,8 +143,8 @@ func (s *machineService) Rollback(context.Context, *machine.RollbackRequest) (*m
 	return &machine.RollbackResponse{Messages: []*machine.Rollback{{}}}, nil
 }
 
-// MetaWrite sets a key in the META partition. Machined writes back what it read at boot, so this loses the upgrade fallback that an
-// installer has written since.
+// MetaWrite sets a key in the META partition. machined rewrites META from the copy that it read at boot, so the call erases any upgrade
+// fallback entry that an installer has written since.
 func (s *machineService) MetaWrite(_ context.Context, request *machine.MetaWriteRequest) (*machine.MetaWriteResponse, error) {
 	return &machine.MetaWriteResponse{Messages: []*machine.MetaWrite{{}}}, s.boot.setMeta(request.GetKey(), request.GetValue())
 }

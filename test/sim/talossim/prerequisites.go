@@ -13,8 +13,9 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 )
 
-// prerequisites are what etcd and the kubelet need in order to start. Once met, one stays met for the boot, so a config that breaks it
-// does no harm until the next. Source: Talos, internal/app/machined/pkg/controllers, time/sync.go, k8s/nodeip.go and etcd/spec.go.
+// prerequisites are what etcd and the kubelet need in order to start. A prerequisite that was met stays met until the node reboots, so a
+// config that breaks it does no harm before then. Source: Talos, internal/app/machined/pkg/controllers, time/sync.go, k8s/nodeip.go and
+// etcd/spec.go.
 type prerequisites struct {
 	time, nodeIP, etcdAddress atomic.Bool
 

@@ -181,7 +181,7 @@ func passedOn(ctx context.Context, roles role.Set) context.Context {
 	return metadata.NewOutgoingContext(ctx, metadata.MD{roleKey: roles.Strings(), passedOnKey: []string{"apid"}})
 }
 
-// method returns the registry's descriptor for a call.
+// method holds the protobuf descriptor of a gRPC method, with its request and response types.
 type method struct {
 	protoreflect.MethodDescriptor
 

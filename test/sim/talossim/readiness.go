@@ -10,9 +10,9 @@ import (
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 )
 
-// booted ends the boot sequence once all services are up, unless another sequence has begun. A control-plane node keeps booting until its
-// etcd is bootstrapped, and any node while an extension's service waits or its kubelet is unhealthy. See Elapse for the timeout. Source:
-// Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
+// booted lets the boot sequence end once all services are up, unless another sequence has begun. A control-plane node keeps booting until
+// its etcd is bootstrapped. Any node keeps booting while an extension's service waits or its kubelet is unhealthy. See Elapse for the
+// timeout. Source: Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
 func (b *boot) booted() {
 	b.mu.Lock()
 	b.started = true
@@ -72,7 +72,8 @@ func (b *boot) unmet() []runtimeres.UnmetCondition {
 	return unmet
 }
 
-// unreadyPods returns the unready static pods among those that Talos has a status for. Without delays, a missing status counts as starting.
+// unreadyPods returns an unmet condition for each static pod that Talos reports as not ready. Unless UseDelays is in effect, a pod without
+// a status also counts as not ready.
 func (b *boot) unreadyPods(config *nodeConfig) []runtimeres.UnmetCondition {
 	var unmet []runtimeres.UnmetCondition
 	pods := b.reportedPods()

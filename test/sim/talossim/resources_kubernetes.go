@@ -22,7 +22,7 @@ type component struct {
 	// config is the component's config resource, and version its version, which the pod carries.
 	config  resource.Resource
 	version string
-	// filesVersion and secretsVersion are those of the config files and the secrets.
+	// filesVersion and secretsVersion are the versions of the config files and of the secrets that the static pods share.
 	filesVersion, secretsVersion string
 	// refused is the error with which Talos rejects the component's arguments.
 	refused error

@@ -23,7 +23,7 @@ const (
 	serviceRestartDelay = 5 * time.Second
 )
 
-// podRestart is how soon a node without delays retries a component.
+// podRestart is how soon a node restarts a failed component unless UseDelays is in effect.
 const podRestart = time.Second
 
 // UseDelays gives the node's kubelet and static pods the delays of a real node, divided by speedup. By default they have none.
@@ -121,7 +121,8 @@ func (b *boot) reportedPods() map[string]pod {
 	return maps.Clone(b.podStatus)
 }
 
-// fetchPods models the worst case, in which the kubelet has fetched the pods just before they changed.
+// fetchPods updates the kubelet's copy of the static pods. It delays a config change by a full podFetchPeriod, the worst case on a real
+// node.
 func (b *boot) fetchPods() {
 	p, config := b.control, b.config()
 	if config == p.config {
@@ -260,9 +261,9 @@ func (p *controlPlane) print(one component) string {
 	return fmt.Sprint(one.id, one.annotations(), one.id == k8s.ControllerManagerID && p.leads.Load())
 }
 
-// sharedVersions returns the versions of the config files and of the secrets that Talos renders for all static pods. A scheduler
-// change moves the first, and so restarts the API server. Source: Talos, internal/app/machined/pkg/controllers/k8s,
-// RenderConfigsStaticPodController and RenderSecretsStaticPodController.
+// sharedVersions returns the versions of the config files and of the secrets that Talos renders for all static pods. A change to the
+// scheduler's config raises the files' version, and so also restarts the API server. Source: Talos,
+// internal/app/machined/pkg/controllers/k8s, RenderConfigsStaticPodController and RenderSecretsStaticPodController.
 func (b *boot) sharedVersions(c *nodeConfig) (files, secrets string) {
 	var fileInputs, secretInputs []any
 

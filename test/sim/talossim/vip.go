@@ -11,8 +11,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 )
 
-// campaign moves the node to the end of the election queue for the virtual IP. It does so when etcd starts, and when it resigns.
-// Source: Talos, internal/app/machined/pkg/controllers/network/operator/vip.go.
+// campaign moves the node to the end of the election queue for the virtual IP. It is called when etcd starts, and when the node gives up
+// the virtual IP. Source: Talos, internal/app/machined/pkg/controllers/network/operator/vip.go.
 func (b *boot) campaign() {
 	if len(b.config().NetworkVirtualIPConfigs()) > 0 && b.node.EtcdRuns() {
 		b.ticket.Store(b.node.world.tickets.Add(1))
@@ -20,7 +20,8 @@ func (b *boot) campaign() {
 	}
 }
 
-// forgetPodStatus is what Talos does when the kubelet stops. The holder of the virtual IP resigns if that removes the API server's status.
+// forgetPodStatus clears the static pods' status, as Talos does when the kubelet stops. If that removes the API server's status, a node
+// that holds the virtual IP gives it up.
 func (b *boot) forgetPodStatus() {
 	_, hadStatus := b.reportedPods()[k8s.APIServerID]
 	b.mu.Lock()

@@ -34,12 +34,12 @@ type Options struct {
 	// Without it, etcd is a model and there is no Kubernetes.
 	Full bool
 
-	// Kubernetes gives light clusters the in-memory Kubernetes API of Cluster API's test provider. Each control-plane node serves it while
-	// its etcd has quorum, and each node has a fake kubelet. memory.go lists its limits.
+	// Kubernetes gives clusters without Full the in-memory Kubernetes API of Cluster API's test provider. Each control-plane node serves it
+	// while its etcd has quorum, and each node has a fake kubelet. memory.go lists its limits.
 	Kubernetes bool
 
-	// NodeMonitorGrace is how long the in-memory Kubernetes waits for a kubelet before its Node's conditions become Unknown. Default:
-	// Kubernetes' 50 seconds.
+	// NodeMonitorGrace is how long the in-memory Kubernetes waits for a kubelet's heartbeat before it sets the Node's conditions to
+	// Unknown. Default: Kubernetes' 50 seconds.
 	NodeMonitorGrace time.Duration
 
 	// DrainTimeout is how long a full-fidelity node waits for the pods that it evicts. Default: Talos' five minutes.
@@ -85,7 +85,7 @@ type World struct {
 	upgradeLocks map[string]*sync.Mutex
 	// managers holds the boot that runs each cluster's controller manager, by cluster CA.
 	managers map[string]*boot
-	// memory is the Kubernetes of light clusters, or nil.
+	// memory is the in-memory Kubernetes API that Options.Kubernetes enables, or nil.
 	memory  *memory
 	changed chan struct{}
 	closed  bool

@@ -27,8 +27,7 @@ const (
 // syncTimeout bounds the wait for the manager's cache.
 const syncTimeout = time.Minute
 
-// Read builds the provider's installation from the repository whose root is given. Its CRDs and its aggregated role are for
-// harness.Options.
+// Read renders the sim provider's manifests from the repository at root. Pass their CRDs and aggregated role in harness.Options.
 func Read(ctx context.Context, root string) (installation.Components, error) {
 	return installation.Read(ctx, root, "test/sim/infrastructure/config")
 }

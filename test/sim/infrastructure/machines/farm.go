@@ -25,10 +25,10 @@ const DefaultPort = 6443
 // Options are the settings shared by all machines of a provider.
 type Options struct {
 	// Full gives control-plane machines a real etcd member and API server, and all machines a Node; see talossim.Options. Without it the
-	// machines run no Kubernetes. A Cluster can override it.
+	// machines run no Kubernetes. Cluster.Full overrides it.
 	Full bool
 
-	// Kubernetes gives clusters of light machines an in-memory Kubernetes API; see talossim.Options. A Cluster can override it.
+	// Kubernetes gives clusters without Full an in-memory Kubernetes API; see talossim.Options. Cluster.Kubernetes overrides it.
 	Kubernetes bool
 
 	// Dir holds the data and logs of full-fidelity machines, in NAMESPACE/CLUSTER/MACHINE. A cluster's files from an earlier run are
@@ -61,7 +61,7 @@ type Cluster struct {
 	// Full selects full fidelity; nil uses the farm's options. It is read only when the farm first sees the Cluster.
 	Full *bool
 
-	// Kubernetes gives light machines an in-memory Kubernetes API; nil uses the farm's options.
+	// Kubernetes gives machines without Full an in-memory Kubernetes API; nil uses the farm's options.
 	Kubernetes *bool
 
 	// Hosts is passed to talossim.Options.

@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// ErrRefused is returned by Provision if the node rejects the config. It omits the node's message, which may quote the config;
-// Node.Maintenance has it if the config was user data.
+// ErrRefused is returned by Provision if the node rejects the config. It omits the node's message, which may quote the config.
+// Node.Maintenance returns that message if the config was passed as user data.
 var ErrRefused = errors.New("the node refuses the machine config")
 
 // Machine is a simulated machine in a Farm.
@@ -51,8 +51,8 @@ func (m *Machine) SetFaults(faults talossim.Faults) {
 	}
 }
 
-// Provision gives the machine its config, once: as user data before boot or, with maintenance, through the Talos API after booting without
-// one. Like talossim's PowerOn, it returns when the machine has booted.
+// Provision gives the machine its config, once. The config is passed as user data before boot or, if maintenance is true, applied through
+// the Talos API in maintenance mode. Like talossim's PowerOn, Provision returns when the machine has booted.
 func (m *Machine) Provision(ctx context.Context, config []byte, maintenance bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

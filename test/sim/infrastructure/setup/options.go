@@ -15,14 +15,15 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 )
 
-// Values of the flag that selects how much of a machine is real.
+// Values of Options.Fidelity, which selects how many of a simulated machine's components are real.
 const (
 	FidelityLight    = "light"
 	FidelityInMemory = "in-memory"
 	FidelityFull     = "full"
 )
 
-// noDirectory is a value of --data-dir that means none, because a manifest variable needs a non-empty default.
+// noDirectory is the --data-dir value that means no directory. An empty string will not do, because a manifest variable needs a non-empty
+// default.
 const noDirectory = "none"
 
 // Options are the manager's settings. NewOptions gives the defaults.
@@ -30,7 +31,7 @@ type Options struct {
 	// Fidelity of the machines: FidelityLight, FidelityInMemory or FidelityFull.
 	Fidelity string
 
-	// Machines holds further machine settings. Fidelity sets its Full and Kubernetes.
+	// Machines holds further machine settings. Its Full and Kubernetes fields are derived from Fidelity.
 	Machines machines.Options
 
 	// Farm holds machines that outlive the manager, and overrides Fidelity and Machines. If it is nil, the manager creates and owns one.
@@ -45,7 +46,8 @@ type Options struct {
 	// Concurrency is how many SimMachines are reconciled at once.
 	Concurrency int
 
-	// LeaderElect makes a manager wait until the leader exits. Machines do not outlive the manager that created them.
+	// LeaderElect enables leader election, so a second manager waits until the leader exits. It cannot take over the leader's machines,
+	// which stop with the manager that created them.
 	LeaderElect bool
 
 	// HealthAddress serves /healthz and /readyz.

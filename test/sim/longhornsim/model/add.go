@@ -26,11 +26,11 @@ type VolumeSpec struct {
 	NeverUsed bool
 	// Tickets are the attachment requests.
 	Tickets []lh.AttachmentTicket
-	// MigratingTo is the node of a second engine.
+	// MigratingTo is the node to which the volume is migrating, where a second engine runs.
 	MigratingTo string
-	// LinkedTo is the source volume of a linked clone, on whose replicas this volume's depend.
+	// LinkedTo is the source volume of a linked clone. The clone's replicas depend on the source's replicas.
 	LinkedTo string
-	// Status is a function that modifies the volume's status after everything else is set.
+	// Status lists functions that modify the volume's status after everything else is set.
 	Status []func(*lh.VolumeStatus)
 }
 

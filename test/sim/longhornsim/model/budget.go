@@ -80,7 +80,7 @@ func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 			continue
 		}
 
-		// The lookup fails before Longhorn considers whether the replica is unused.
+		// If the lookup of the volume's other replicas fails, Longhorn keeps the budget even for an unused replica.
 		if elsewhere, known := s.protectedElsewhere(r.Spec.VolumeName, node); !known || (!elsewhere && !unused) {
 			return false
 		}

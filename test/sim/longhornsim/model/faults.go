@@ -36,7 +36,7 @@ type Faults struct {
 	// NoEngineImage lists the nodes on which the engine image is never deployed.
 	NoEngineImage map[string]bool
 
-	// StatusLags pauses Longhorn's controllers, so that their objects keep describing the past, as they do just after a reboot.
+	// StatusLags pauses Longhorn's controllers, so that their objects keep a stale status, as they do just after a reboot.
 	StatusLags bool
 	// DeletionsLinger keeps deleted replicas and nodes in the API, held by Longhorn's finalizer.
 	DeletionsLinger bool

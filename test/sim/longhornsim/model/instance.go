@@ -112,7 +112,7 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 			return
 		}
 
-		// A pod with a nodeName would start on a cordoned node too, and no drain would ever finish.
+		// Create no pod on a cordoned node. A pod with a nodeName would start there anyway, and no drain would ever finish.
 		if !s.cordoned(im.Spec.NodeID) && s.managerUp(im.Spec.NodeID) {
 			s.Pods[im.Name] = s.newPod(im.Name, im.Spec.NodeID, instanceManagerImage, instanceManagerLabels(im.Spec.NodeID, im.Spec.DataEngine))
 			im.Status.CurrentState = lh.ManagerStarting

@@ -103,13 +103,14 @@ func (s *State) defaultDisk(node string) map[string]lh.DiskSpec {
 	}}
 }
 
-// defaultReservation applies to default disks, and to annotated disks whose storageReserved is 0. Source: types/types.go,
-// CreateDefaultDisk and CreateDisksFromAnnotation.
+// defaultReservation returns the bytes to reserve on a default disk, or on an annotated disk whose storageReserved is 0. Source:
+// types/types.go, CreateDefaultDisk and CreateDisksFromAnnotation.
 func (s *State) defaultReservation(size int64) int64 {
 	return size * s.number(SettingReservedPercentage) / 100
 }
 
-// syncDefaults applies labels and annotations, as long as the node has no disks, or no tags.
+// syncDefaults gives a Longhorn node the disks and tags that its Kubernetes Node's labels and annotations specify. It sets disks only while
+// the node has none, and likewise tags.
 func (s *State) syncDefaults(n *lh.Node, kube *corev1.Node) {
 	if len(n.Spec.Disks) == 0 && s.on(SettingCreateDefaultDiskLabeled) {
 		switch strings.ToLower(kube.Labels[LabelCreateDefaultDisk]) {

@@ -14,7 +14,7 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// Pace sets the simulated speeds.
+// Pace sets how long simulated Longhorn takes to rebuild a replica, attach a volume and start longhorn-manager.
 type Pace struct {
 	// RebuildBytes is the bytes per second that each rebuild copies.
 	RebuildBytes int64
@@ -159,7 +159,7 @@ func (r *Reality) physical(node, at string) (d disk, uuid string, size int64, th
 	return d, h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:32], size, there && !d.broken
 }
 
-// at returns the disk at a path on a node. A disk without an ID takes the machine's.
+// at returns the key and size of the disk at a path on a node. A disk without its own ID uses the machine's ID.
 func (r *Reality) at(node, at string) (key diskKey, size int64, there bool) {
 	at = path.Clean(at)
 
@@ -189,7 +189,7 @@ func (r *Reality) Wipe(node, at string) {
 	r.change(node, at, func(d *disk) { d.wiped++ })
 }
 
-// Pull removes or reinserts the disk.
+// Pull removes the disk at a path on a node if out is true, and otherwise reinserts it.
 func (r *Reality) Pull(node, at string, out bool) {
 	r.change(node, at, func(d *disk) { d.broken = out })
 }
@@ -254,7 +254,8 @@ func (s *State) followMachine(name string, kube *corev1.Node) {
 		m.notReady = s.Now
 	}
 
-	// Without better information, an unresponsive kubelet means that the machine is down. An unhealthy one reports NotReady.
+	// Without Reality.Running, treat an unresponsive kubelet (Ready is Unknown) as a machine that is down. An unhealthy kubelet reports
+	// NotReady instead.
 	runs, run := ready != corev1.ConditionUnknown, ""
 	if kube != nil {
 		m.id, run = kube.Status.NodeInfo.SystemUUID, kube.Status.NodeInfo.BootID
@@ -311,7 +312,8 @@ func (s *State) startManager(node string) {
 	r.machines[node] = m
 }
 
-// endProcesses ends a stopped node's processes. Its pods do not restart, so that others replace them.
+// endProcesses ends the engines and replicas of a node that stopped or rebooted. It also deletes Longhorn's pods on the node, so that they
+// are replaced instead of restarted.
 func (s *State) endProcesses(node string) {
 	for name, p := range s.Reality.processes {
 		if p.node == node {
@@ -332,7 +334,8 @@ func (s *State) endProcesses(node string) {
 	}
 }
 
-// sinceThen reports whether a machine is running, and whether it has not rebooted since the last step, so that its processes survive.
+// sinceThen reports whether a machine is running, and whether it is in the same boot as at the last simulation step, in which case its
+// processes survive.
 func (r *Reality) sinceThen(node string) (runs, same bool) {
 	if r.Running == nil {
 		return true, true

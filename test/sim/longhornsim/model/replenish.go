@@ -40,7 +40,7 @@ func (s *State) replenish(v *lh.Volume, e *lh.Engine, affinity string) {
 	s.schedule(r, v)
 }
 
-// The backoff between attempts to reuse one replica, and its maximum (volume_controller.go, backoff).
+// The first and the maximum backoff between attempts to reuse one failed replica (volume_controller.go, backoff).
 const (
 	firstBackoff = time.Minute
 	maxBackoff   = 3 * time.Minute

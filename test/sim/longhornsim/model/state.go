@@ -42,7 +42,7 @@ type State struct {
 
 	// KubeNodes are the Kubernetes Nodes, which the model only reads.
 	KubeNodes map[string]*corev1.Node
-	// Claims lists the users of each volume. They are only read.
+	// Claims holds the PersistentVolumeClaim and pods that use each volume. The model only reads it.
 	Claims map[string]lh.KubernetesStatus
 
 	// Reality is the state that no object records. It persists between steps.

@@ -66,7 +66,7 @@ func (s *State) Unusable() []string {
 	return volumes
 }
 
-// Inconsistent returns the states that this package's rules should make impossible.
+// Inconsistent returns a message for each contradiction between the objects that this package's rules should make impossible.
 func (s *State) Inconsistent() []string {
 	faults := slices.Concat(s.wrongEngines(), s.wrongModes(), s.overfullDisks())
 

@@ -70,7 +70,8 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// ofMachine maps a deleting machine or pool to its SimCluster, which may be waiting for it after the Cluster is gone.
+// ofMachine maps a machine or pool that is being deleted to its SimCluster, whose own deletion may be waiting for it after the Cluster is
+// gone.
 func (r *Reconciler) ofMachine(ctx context.Context, machine client.Object) []ctrl.Request {
 	name := machine.GetLabels()[clusterv1.ClusterNameLabel]
 	if machine.GetDeletionTimestamp() == nil || name == "" {

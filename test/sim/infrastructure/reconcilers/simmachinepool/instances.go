@@ -30,7 +30,8 @@ type instance struct {
 	machine *machines.Machine
 }
 
-// below returns the common prefix of a pool's provider IDs. A move changes the pool's UID, so the listed IDs take precedence.
+// below returns the common prefix of a pool's provider IDs. It prefers the prefix in spec.providerIDList, because the default contains the
+// pool's UID, which clusterctl move changes.
 func below(object *infrav1.SimMachinePool) string {
 	if listed := object.Spec.ProviderIDList; len(listed) > 0 {
 		prefix, _ := path.Split(listed[0])
@@ -41,8 +42,8 @@ func below(object *infrav1.SimMachinePool) string {
 	return fmt.Sprintf("sim:///%s/%s/%s/", object.Namespace, object.Name, object.UID)
 }
 
-// instances returns the existing machines, by name. The platform is the source of truth, not the object: an unrecorded machine counts, and
-// a lost one does not.
+// instances returns the pool's existing machines, by name. It reads the farm, not the SimMachinePool, so it includes unrecorded machines
+// and omits lost ones.
 func (r *Reconciler) instances(object *infrav1.SimMachinePool) []instance {
 	found := r.Farm.Below(below(object))
 
