@@ -19,10 +19,11 @@ import (
 // shortest is the minimum length of a secret value to search for. Shorter values would match by chance.
 const shortest = 12
 
-// Texts maps strings that must appear only in Secrets to their origins.
+// Texts maps each secret value, which must appear only in Secrets, to a description of where the value came from.
 type Texts map[string]string
 
-// Add adds a value, its base64 encoding and its individual lines, because logs escape line breaks.
+// Add records a secret value to search for. It also records the value's base64 encoding and, because logs escape line breaks, each of its
+// lines.
 func (t Texts) Add(value, origin string) {
 	value = strings.TrimSpace(value)
 	if len(value) < shortest {
@@ -48,8 +49,8 @@ var public = []string{
 	"server", "name", "cluster", "current-context", "kind", "apiVersion", "roles",
 }
 
-// addLeaves adds a document's strings, except under public keys. A key that holds a map is never public, because the secrets
-// bundle also has a section named "cluster".
+// addLeaves records every string in a decoded document as a secret value, except those under the keys listed in public. A key that holds a
+// map is never skipped, because the secrets bundle also has a section named "cluster".
 func (t Texts) addLeaves(node any, path string) {
 	switch node := node.(type) {
 	case map[string]any:

@@ -43,7 +43,8 @@ func Reconciled(ctx context.Context, c client.Client, cluster client.ObjectKey, 
 // ReconcileAgain triggers several reconciles of an unchanged topology and waits for each. The caller compares the state before
 // and after.
 func ReconcileAgain(ctx context.Context, c client.Client, cluster client.ObjectKey, times int, within time.Duration) error {
-	// Each round sets an availability gate for a nonexistent condition. The last round removes it.
+	// Each round changes the Cluster's spec, and so triggers a reconcile, by setting an availability gate for a nonexistent condition. The
+	// last round removes the gate.
 	for round := range times + 1 {
 		var gates []clusterv1.ClusterAvailabilityGate
 		if round < times {

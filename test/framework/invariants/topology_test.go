@@ -18,7 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
 
-// Each round triggers a topology reconcile and leaves the Cluster unchanged. A controller that does not reconcile is detected.
+// ReconcileAgain triggers topology reconciles and leaves the Cluster's spec as it was. It returns an error if the topology controller fails
+// or does not reconcile.
 func TestTopologyReconcilesCanBeForcedWithoutAChange(t *testing.T) {
 	tests := map[string]struct {
 		status metav1.ConditionStatus

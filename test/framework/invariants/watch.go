@@ -23,8 +23,8 @@ const (
 	// Quorum requires that a majority of etcd voters is running and agrees on the membership.
 	Quorum Invariant = "quorum"
 
-	// Disturbances limits how many nodes may at once be unready, or removed from a control plane without a replacement. The constant
-	// election is the grace period for an unhealthy node.
+	// Disturbances limits how many nodes may be disrupted at once: unready, or removed from a control plane without a replacement. An
+	// unhealthy node gets a grace period, which is the constant named election.
 	Disturbances Invariant = "disturbances"
 
 	// Bootstrap requires that the etcd bootstrap takes effect once and is called on only one node.
@@ -33,12 +33,12 @@ const (
 	// Hooks requires that control-plane Machines are created with the pre-terminate hook.
 	Hooks Invariant = "hooks"
 
-	// Leaves requires that an existing Machine's member leaves etcd only once the Machine is being deleted and has been
-	// drained.
+	// Leaves requires that, while a Machine exists, its etcd member leaves etcd only after the Machine's deletion has begun and its Node
+	// has been drained.
 	Leaves Invariant = "leaves"
 
-	// Nodes requires that Ichor deletes no Node, which would prevent the drain. Cluster API deletes it after the machine is
-	// gone.
+	// Nodes requires that Ichor never deletes a Node, because a deleted Node cannot be drained. Cluster API deletes the Node after the
+	// machine is gone.
 	Nodes Invariant = "nodes"
 
 	// Secrets requires that secret values appear only in Secrets.
@@ -58,7 +58,7 @@ func (f *Fault) Error() string { return fmt.Sprintf("invariant %s: %s", f.Invari
 
 // Options configures a Watch.
 type Options struct {
-	// Client is an admin client for the management cluster. Nil disables Hooks, Leaves and Secrets.
+	// Client is an admin client for the management cluster. If it is nil, the Hooks, Leaves and Secrets invariants are not checked.
 	Client client.WithWatch
 
 	// Namespace contains the cluster's objects.

@@ -170,7 +170,8 @@ func TestPausedInvariantRecordsNoViolation(t *testing.T) {
 	c.Expect(c.broken()).To(BeEmpty())
 }
 
-// A destroyed machine does not count as disrupted, and an etcd member that has left has no vote.
+// Scaling down is not a violation: a destroyed machine does not count as disrupted, and an etcd member that has left does not count toward
+// quorum.
 func TestScaleDownViolatesNoInvariant(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
@@ -195,7 +196,7 @@ func TestDestroyingTwoOfThreeEtcdMembersViolatesTheQuorumInvariant(t *testing.T)
 	c.Eventually(c.broken).Should(HaveKeyWithValue(invariants.Quorum, ContainSubstring("of 3 members with a vote too few run")))
 }
 
-// Both the split etcd membership and the recorded calls reveal a second bootstrap.
+// The Watch reports a second etcd bootstrap in two ways: Bootstrap was called on several nodes, and two etcd clusters were created.
 func TestSecondBootstrapIsDetected(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -260,7 +261,7 @@ func TestHookAddedAfterMachineCreationViolatesAnInvariant(t *testing.T) {
 			current.Annotations = hook
 			g.Expect(c.Update(t.Context(), current)).To(Succeed())
 
-			// The watch delivers Machines in order, so seeing this one shows that the earlier one was checked.
+			// The watch delivers Machines in order, so once it reports this last Machine, it has checked the earlier ones too.
 			last := machineOf("TalosControlPlane", "last", nil)
 			last.UID = "another"
 			g.Expect(c.Create(t.Context(), last)).To(Succeed())

@@ -56,7 +56,7 @@ func needed(request harness.Request) []string {
 	return verbs
 }
 
-// grants reports whether a request needed this permission.
+// grants reports whether this RBAC permission is one that the API server needed in order to allow the request.
 func (r Permission) grants(request harness.Request) bool {
 	if request.Forbidden() || !slices.Contains(needed(request), r.Verb) {
 		return false

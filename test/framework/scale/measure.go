@@ -25,7 +25,7 @@ type Memory struct {
 	// Resident is the current RSS, and Peak is its high-water mark.
 	Resident, Peak uint64
 
-	// Program is the part of Resident backed by the executable, which the kernel can reclaim at any time.
+	// Program is the part of the RSS that is backed by the executable file, which the kernel can reclaim at any time.
 	Program uint64
 }
 
@@ -93,7 +93,7 @@ func ProcessorTime(pid int) (time.Duration, error) {
 }
 
 const (
-	// kernelTime is the index of stime, counted after the command name.
+	// kernelTime is the index of the stime field in /proc/PID/stat, counted from the first field after the command name.
 	kernelTime = 12
 
 	// tick is the unit of utime and stime, which is fixed on Linux.
@@ -142,7 +142,8 @@ func (w *World) CollectServerGarbage(ctx context.Context) error {
 	return err
 }
 
-// Settled calls collect repeatedly, and returns the process's lowest memory once that has not shrunk for the settling period.
+// Settled calls collect repeatedly to force garbage collections in a process. It returns the lowest memory usage seen, once the usage has
+// stopped shrinking for the duration settling.
 func Settled(ctx context.Context, pid int, settling time.Duration, collect func() error) (Memory, error) {
 	var (
 		least Memory
@@ -226,7 +227,7 @@ func get(ctx context.Context, httpClient *http.Client, url string) (content []by
 	return io.ReadAll(response.Body)
 }
 
-// Pause waits, or returns the error of ctx.
+// Pause sleeps for d. If ctx ends first, it returns the context's error.
 func Pause(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

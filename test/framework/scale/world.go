@@ -25,7 +25,7 @@ const (
 	diagnosticsTimeout = time.Minute
 )
 
-// BareUser is the username of the baseline loop that a manager is compared with.
+// BareUser is the API server username of the benchmarks' baseline, a plain loop whose performance is compared with the manager's.
 const BareUser = "bare-loop"
 
 // World is a management cluster for many Machines.
@@ -48,7 +48,7 @@ type Options struct {
 	// Audit enables API server audit logging.
 	Audit bool
 
-	// GarbageCollector starts the controller manager.
+	// GarbageCollector starts kube-controller-manager, so that objects are deleted with their owners.
 	GarbageCollector bool
 }
 

@@ -125,7 +125,7 @@ func (s *Scenario) DeleteCluster() {
 	s.t.Helper()
 	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed())
 
-	// The machines are deleted in any order, so etcd loses quorum.
+	// Pause the quorum invariant: deleting a Cluster deletes its machines in any order, so etcd loses quorum.
 	defer s.Watch.Pause(invariants.Quorum)()
 	defer s.Watch.Pause(invariants.Disturbances)()
 

@@ -20,7 +20,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// graceTimeout is the timeout for delayed status: a condition changes five minutes after a node last responded.
+// graceTimeout is how long to wait for a status that reports an unreachable node. Such a condition changes only five minutes after the node
+// last responded.
 const graceTimeout = 8 * time.Minute
 
 // ControlPlane fetches the namespace's only TalosControlPlane.

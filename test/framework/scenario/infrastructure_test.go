@@ -108,7 +108,7 @@ func TestExternallyManagedClusterIsLeftAlone(t *testing.T) {
 		g.Expect(object.OwnerReferences).NotTo(BeEmpty(), "Cluster API has not taken it over")
 	}).Should(Succeed())
 
-	// Once a cluster created later has been provisioned, the provider has seen this one too.
+	// Create a second cluster and wait until it is provisioned. By then, the provider has also seen the externally managed SimCluster.
 	other := suite.New(t)
 	other.Create(builder.Cluster(scenario.Cluster).Light())
 	other.Eventually(func(g Gomega) {
@@ -169,7 +169,7 @@ func TestTemplatesAreImmutableExceptInTopologyDryRuns(t *testing.T) {
 
 	asking := map[string]string{clusterv1.TopologyDryRunAnnotation: ""}
 
-	// The policy takes a moment to become effective.
+	// Retry, because a new admission policy takes a moment to become effective.
 	s.Eventually(func() error { return change(nil, client.DryRunAll) }).Should(MatchError(ContainSubstring("templates are immutable")))
 	s.Expect(apierrors.IsInvalid(change(nil))).To(BeTrue())
 	s.Expect(apierrors.IsInvalid(change(asking))).To(BeTrue(), "the annotation alone is no dry run")
@@ -208,7 +208,8 @@ func TestProviderRestartDoesNotAffectMachines(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// A lost machine is not recreated, because controllers that rely on its etcd member or volumes must learn of the loss.
+// If the platform loses a simulated machine, the provider does not recreate it, because controllers that rely on its etcd member or volumes
+// must learn of the loss.
 func TestLostMachineIsReportedAndNotRecreated(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
@@ -236,7 +237,7 @@ func TestLostMachineIsReportedAndNotRecreated(t *testing.T) {
 	after := s.Ready("cp1", infrav1.RunningReason)
 	s.Expect(after.Spec.ProviderID).NotTo(Equal(before.Spec.ProviderID))
 
-	// The endpoint returns at the same address once the SimCluster is reconciled.
+	// Trigger a reconcile of the SimCluster, which must restore the control-plane endpoint at the same address.
 	s.Patch(cluster, scenario.Cluster, func() { cluster.Labels = map[string]string{"reconcile": "again"} })
 	s.Eventually(func(g Gomega) {
 		again := &infrav1.SimCluster{}
@@ -266,7 +267,8 @@ func TestObjectsCanBeDeletedFromAnyState(t *testing.T) {
 
 	node, endpoint := s.Node("cp1"), object.Spec.ControlPlaneEndpoint
 
-	// The deletion hook holds the Machine, and therefore the SimCluster, which Cluster API deletes after the last Machine.
+	// Add a pre-terminate hook that blocks the Machine's deletion. That also keeps the SimCluster, which Cluster API deletes only after the
+	// last Machine.
 	machine := &clusterv1.Machine{}
 	s.Patch(machine, "cp1", func() {
 		metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.PreTerminateDeleteHookAnnotationPrefix+"/test", "kept")
@@ -315,7 +317,7 @@ func TestObjectsCanBeDeletedFromAnyState(t *testing.T) {
 	s.Expect(client.IgnoreNotFound(s.Client.Delete(s.Ctx, object))).To(Succeed())
 	s.Gone(&infrav1.SimCluster{}, scenario.Cluster)
 
-	// The load balancer is gone too, so its address is free again.
+	// Check that the deleted cluster's load balancer is gone: a new cluster must be able to use the same endpoint address.
 	s.Create(builder.Cluster("next").On(builder.Sim{Fidelity: infrav1.FidelityLight, Endpoint: endpoint}))
 	s.Eventually(func(g Gomega) {
 		next := &infrav1.SimCluster{}

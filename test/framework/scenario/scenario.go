@@ -27,8 +27,8 @@ const (
 	waitTimeout = 4 * time.Minute
 	interval    = 100 * time.Millisecond
 
-	// quiet is the write-free period that counts as steady state. A redundant write recurs either immediately, subject to
-	// rate limits, or with each node probe, which package installation sets to once a second.
+	// quiet is how long the managers must write nothing for the cluster to count as steady. It is long enough to catch a redundant write,
+	// which recurs either immediately, subject to rate limits, or with each node probe, once a second in these tests.
 	quiet = 3 * time.Second
 )
 

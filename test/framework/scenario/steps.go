@@ -17,7 +17,7 @@ func (s *Scenario) Step(name string, do func()) {
 	s.Expect(s.Watch.Check(s.Ctx)).To(Succeed(), "after the step %q", name)
 }
 
-// within runs do and labels failures as occurring in the step or, once do returns, after it.
+// within runs do as the named step. Failure messages say that they occurred in that step or, once do has returned, after it.
 func (s *Scenario) within(name string, do func()) {
 	s.place = fmt.Sprintf("in the step %q", name)
 

@@ -51,7 +51,8 @@ func Main(m *testing.M, suite **Suite, options stage.Options) {
 }
 
 func run(m *testing.M, suite **Suite, options stage.Options) (code int, err error) {
-	// Choose the parallelism: scenarios without Kubernetes mostly wait, whereas long ones run several real API servers each.
+	// Choose how many tests run in parallel: 12 for the fast scenarios, which run no Kubernetes and mostly wait, but only one per CPU with
+	// the slow ones, which each run several real API servers.
 	flag.Parse()
 
 	if err := harness.Parallel(tier.Pick(12, runtime.GOMAXPROCS(0))); err != nil {

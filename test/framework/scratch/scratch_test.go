@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 )
 
-// child marks a re-executed test process that creates a directory and then exits or waits to be killed.
+// child is the environment variable that makes the re-executed test binary create a temporary directory and then exit or wait to be killed.
 const child = "ICHOR_SCRATCH_TEST_CHILD"
 
 func TestMain(m *testing.M) {

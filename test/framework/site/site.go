@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package site adds the steps of a user with TalosHosts to a scenario: the CLI, kubectl, and waiting for hosts and nodes. They work on
-// simulated and on real machines. Only tests may import it.
+// Package site extends a scenario with what a user of TalosHosts does: running the CLI and kubectl, and waiting for hosts and nodes. The
+// helpers work on simulated and on real machines. Only tests may import the package.
 package site
 
 import (
@@ -62,7 +62,7 @@ func (s *Site) Ichor(args ...string) (string, int) {
 	return CLI(slices.Concat(args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace})...)
 }
 
-// Init runs clusterctl-ichor init for the scenario's Cluster, and returns the folder.
+// Init runs clusterctl-ichor init for the scenario's Cluster, and returns the directory that holds the generated manifests.
 func (s *Site) Init(args ...string) string {
 	s.T.Helper()
 

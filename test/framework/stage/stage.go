@@ -26,7 +26,8 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// Options configures a Stage. The zero value suits most scenarios, because each SimCluster selects its own fidelity.
+// Options configures a Stage. The zero value suits most scenarios, because each SimCluster specifies how realistically its own machines are
+// simulated.
 type Options struct {
 	// Machines holds the settings of the simulated infrastructure provider.
 	Machines machines.Options
@@ -35,7 +36,7 @@ type Options struct {
 	// If Farm is nil, Start creates a new one.
 	Farm *machines.Farm
 
-	// Hosts also installs Ichor's infrastructure provider.
+	// Hosts installs Ichor's infrastructure provider for TalosHosts, in addition to the simulated one.
 	Hosts bool
 
 	// DefaultTiming runs the in-process managers with their default intervals and timeouts, for real machines.
@@ -138,8 +139,8 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 	return s, s.startProvider(ctx)
 }
 
-// readComponents builds the providers' manifests. It adds their CRDs and aggregated roles to the cluster's options, because those must
-// exist before any manager starts.
+// readComponents builds the providers' manifests. It adds their CRDs and aggregated roles to the management cluster's harness.Options,
+// because the CRDs and roles must exist before any manager starts.
 func (s *Stage) readComponents(ctx context.Context, cluster *harness.Options) error {
 	root, err := tools.RepositoryRoot()
 	if err != nil {

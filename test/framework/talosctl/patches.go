@@ -11,7 +11,7 @@ import (
 // RegistryPassword is the registry password in the patches that Customized returns.
 const RegistryPassword = "registry-password-of-the-tests"
 
-// WireGuardKey returns the private key of a node.
+// WireGuardKey returns the WireGuard private key of the test node with the given number.
 func WireGuardKey(number int) string {
 	key := sha256.Sum256(fmt.Append(nil, "node ", number))
 

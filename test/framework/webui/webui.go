@@ -72,7 +72,7 @@ func Start(t testing.TB, args ...string) *Client {
 	return c
 }
 
-// SignIn reads the URL from the output of a ui command, and opens it.
+// SignIn reads the sign-in URL that a ui command printed to output, opens it, and returns a Client with the resulting session.
 func SignIn(output io.Reader) (*Client, error) {
 	line, err := bufio.NewReader(output).ReadString('\n')
 	if err != nil {
@@ -125,7 +125,7 @@ func (c *Client) do(method, path string, form url.Values) (Page, error) {
 	return Page(body), err
 }
 
-// Record adds a response that a browser received.
+// Record stores a response that was received outside this Client, such as by a real browser, so that Leaked searches it too.
 func (c *Client) Record(response string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -197,7 +197,8 @@ func (p Page) Values(attribute string) []string {
 	return values
 }
 
-// Raw returns the text of the elements whose attribute has the value, with a space after each run of text.
+// Raw returns the text inside all HTML elements whose given attribute has the given value. It keeps whitespace, and adds a space after each
+// text node.
 func (p Page) Raw(attribute, value string) string {
 	var text strings.Builder
 

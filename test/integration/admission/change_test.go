@@ -168,7 +168,8 @@ func TestExistingErrorsDoNotBlockUpdates(t *testing.T) {
 	g.Expect(apierrors.IsNotFound(admin.Get(t.Context(), client.ObjectKeyFromObject(stored), stored))).To(BeTrue())
 }
 
-// In a list with merge keys, an existing error is tolerated as long as its item keeps its key.
+// The webhook identifies an entry of spec.registries by its host, so it still tolerates a stored invalid entry after the entry moves in the
+// list.
 func TestExistingRegistryErrorIsToleratedWhenTheEntryChangesIndex(t *testing.T) {
 	g := NewWithT(t)
 
@@ -197,7 +198,7 @@ func TestExistingRegistryErrorIsToleratedWhenTheEntryChangesIndex(t *testing.T) 
 	})).To(Succeed(), "the fixed name")
 }
 
-// The warning explains what changing a TalosStorage does not do to existing nodes.
+// Changing a TalosStorage's volume causes a warning that only new machines are affected. Changing its node tags does not.
 func TestStorageChangeIsAcceptedWithAWarning(t *testing.T) {
 	g := NewWithT(t)
 

@@ -33,7 +33,7 @@ func TestManagerMeetsTheRestrictedPodSecurityStandard(t *testing.T) {
 			g.Expect(result.Allowed).To(BeTrue(), "%s: %s", result.ForbiddenReason, result.ForbiddenDetail)
 		}
 
-		// Verify that the check rejects a noncompliant pod.
+		// Verify that the Pod Security check can fail: it must reject a noncompliant copy of the manager's pod.
 		wrong := pod.DeepCopy()
 		wrong.Spec.Containers[0].SecurityContext.AllowPrivilegeEscalation = new(true)
 		g.Expect(psa.AggregateCheckResults(evaluator.EvaluatePod(restricted, &wrong.ObjectMeta, &wrong.Spec)).Allowed).To(BeFalse())
@@ -194,7 +194,7 @@ func TestBootstrapCRDSchemasFollowTheClusterAPIContract(t *testing.T) {
 	}
 }
 
-// templateErrors finds defaults, and lists without a merge strategy.
+// templateErrors returns an error message for each field in a template's schema that has a default or is a list without a list type.
 func templateErrors(path string, schema apiextensionsv1.JSONSchemaProps) []string {
 	var found []string
 

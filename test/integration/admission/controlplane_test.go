@@ -13,12 +13,12 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// machines returns a control plane's machine template with extra fields.
+// machines returns the YAML of a control plane's machine template, with the fields in more added.
 func machines(more string) string {
 	return "machineTemplate: {spec: {infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: SimMachineTemplate, name: t}" + more + "}}"
 }
 
-// controlPlane returns a control plane's spec with extra fields.
+// controlPlane returns the YAML of a TalosControlPlane spec, with the fields in more added.
 func controlPlane(more string) string {
 	return "{version: v1.36.1, " + machines("") + more + "}"
 }

@@ -28,7 +28,7 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 		g.Expect(admin.Create(t.Context(), object("TalosConfigPatch", "early-patch", "{layer: Role, role: ControlPlane, clusterName: early, "+flags+"}"), client.DryRunAll)).To(Succeed())
 		g.Expect(warnings.all()).To(And(MatchRegexp("early-patch.*%s", rename), MatchRegexp("early-patch.*%s", gate)))
 
-		// A patch for workers, or one that pins its own etcd image, is not affected.
+		// These patches must cause no warning: one is for workers, which run no etcd, and the other pins its own etcd image.
 		for name, spec := range map[string]string{
 			"early-worker": "{layer: Role, role: Worker, clusterName: early, documents: [{kind: Config, config: {machine: {sysctls: {vm.max_map_count: '262144'}}}}]}",
 			"early-image":  "{layer: Role, role: ControlPlane, clusterName: early, documents: [{kind: Config, config: {cluster: {etcd: {image: 'registry.k8s.io/etcd:v3.6.8', extraArgs: {experimental-memory-mlock: ['true']}}}}}]}",
@@ -38,7 +38,7 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 		}
 	})
 
-	// Warnings name patches by cluster, so each case has its own cluster.
+	// Each case has its own cluster and patch name, so that a warning can be attributed to the case that caused it.
 	warningFor := func(name string) string { return name + ".*" + rename }
 	stage := func(t *testing.T, name string, patched bool) {
 		t.Helper()
@@ -83,8 +83,9 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 				create(t, before)
 			}
 
-			// ask sends the dry run and returns the warnings. It may need retries, because the webhook's caches may not have the Cluster
-			// and the patch yet. Warnings about the patch itself have a different prefix.
+			// ask creates or updates the object in a dry run and returns the API server's warnings. Callers poll it, because the webhook's
+			// caches may not have the Cluster and the patch yet. They match the warning's prefix to exclude warnings about the patch
+			// itself.
 			ask := func() string {
 				if test.before == "" {
 					g.Expect(admin.Create(t.Context(), object(test.kind, name, spec), client.DryRunAll)).To(Succeed())

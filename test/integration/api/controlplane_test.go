@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// controlPlane returns a control plane's spec with extra fields.
+// controlPlane returns the YAML of a TalosControlPlane spec, with the fields in more added.
 func controlPlane(more string) string {
 	return "{version: v1.36.1, machineTemplate: {spec: {infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: GenericMachineTemplate, name: t}}}, " + more + "}"
 }
@@ -176,7 +176,7 @@ func TestScaleSubresourceEnforcesReplicaRules(t *testing.T) {
 		t.Errorf("the scale subresource says %v", scale.Object)
 	}
 
-	// Cluster API reads zero values too, so they must not be omitted.
+	// A status counter must be present even when it is zero, because Cluster API reads zero values too.
 	if got, found, err := unstructured.NestedInt64(scaled.Object, "status", "replicas"); err != nil || !found || got != 0 {
 		t.Errorf("status.replicas is %d, found %t, %v; want 0", got, found, err)
 	}
@@ -225,7 +225,7 @@ func TestCRDsHaveContractLabelAndNoDefaults(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		// The exception is a Secret reference's name, which is required and therefore never defaulted.
+		// Ignore the empty default that a Secret reference's name has: the name is required, so that default never applies.
 		data = bytes.ReplaceAll(data, []byte(`"default":""`), nil)
 
 		if found := strings.Index(string(data), `"default":`); found >= 0 {

@@ -27,17 +27,17 @@ import (
 // secretValue must not appear in any output.
 const secretValue = "c2VjcmV0LXZhbHVl"
 
-// refusedPlace is a document field that the served schema forbids.
+// refusedPlace is a field of a TalosConfigPatch document that the CRD's schema forbids users to set.
 type refusedPlace struct {
 	// path leads from the document to the field; [] stands for a list item, {} for a map value.
 	path []string
-	// parents are the schemas of the document and of every step but the last.
+	// parents are the schemas of the objects that enclose the field, starting with the document.
 	parents []*apiextensionsv1.JSONSchemaProps
 	schema  *apiextensionsv1.JSONSchemaProps
 	message string
 }
 
-// refusedPlaces finds every field in the served schema whose rule always fails.
+// refusedPlaces finds the forbidden fields in a document's schema, which are those with a validation rule that always fails.
 func refusedPlaces(document *apiextensionsv1.JSONSchemaProps) []refusedPlace {
 	var out []refusedPlace
 
@@ -73,7 +73,7 @@ func refusedPlaces(document *apiextensionsv1.JSONSchemaProps) []refusedPlace {
 	return out
 }
 
-// values returns what a user might write in the field, given its type.
+// values returns sample values, both filled and empty, of the forbidden field's type.
 func (p refusedPlace) values() []any {
 	filled := map[string]any{"crt": secretValue, "nested": map[string]any{"password": secretValue}}
 

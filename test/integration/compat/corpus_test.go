@@ -127,7 +127,8 @@ func mergeInto(t *testing.T, base []byte, patch string) *merge.Config {
 	return merged
 }
 
-// tooNew checks the patched settings against the version tables. Any other error fails the test.
+// tooNew returns an error if the merged patch uses a setting that, according to Ichor's tables of per-version fields, this Talos version
+// lacks. Any other error fails the test.
 func tooNew(t *testing.T, talos version.Talos, merged *merge.Config) error {
 	t.Helper()
 

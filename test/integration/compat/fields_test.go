@@ -34,8 +34,9 @@ func (s sample) String() string {
 	return strings.TrimSuffix(s.kind+" "+s.pointer+" "+s.value, " ")
 }
 
-// There is one document for every field of every kind, and for every enum value. The version tables must allow an older Talos exactly those
-// that its machinery can decode. Validation errors are ignored, because a document with a single field is rarely valid.
+// The test builds one config document for every field of every kind, and for every enum value. For an older Talos, Ichor's tables of
+// per-version fields must allow exactly the documents that its machinery can decode. Validation errors are ignored, because a document with
+// a single field is rarely valid.
 func TestVersionTablesMatchOlderMachineryForEveryField(t *testing.T) {
 	t.Parallel()
 
@@ -175,8 +176,8 @@ func samplesOf(t *testing.T, table *history.Table) []sample {
 	return samples
 }
 
-// withItems returns a copy of document with the fields that appear only in rows. Those are the items of a field that can also be a list,
-// which have no type of their own, so they are added as strings.
+// withItems returns a copy of document that also has the field paths that only rows lists. Such a path is the item of a field that can also
+// be a list. The item has no type of its own, so it is added as a string.
 func withItems(document history.Document, rows map[string]int) history.Document {
 	document = maps.Clone(document)
 

@@ -174,8 +174,8 @@ func declare(declarations map[string]declaration, node ast.Decl) {
 				for i, name := range values.Names {
 					found := inspect(values, declarations[name.Name])
 
-					// The keys of a string-valued map count as test cases only in a top-level variable. Inside functions, such maps are
-					// labels and the like.
+					// Collect test case names from a top-level variable. Only here do the keys of a string-valued map count as cases,
+					// because inside functions such maps hold labels and the like.
 					if i < len(values.Values) {
 						found.cases = append(found.cases, rows(values.Values[i])...)
 					}
@@ -248,7 +248,7 @@ func textOf(node ast.Expr) []string {
 	return nil
 }
 
-// gather adds the cases of a declaration and of everything that it references.
+// gather adds to cases the subtest names of the named declaration and of every declaration that it references.
 func gather(declarations map[string]declaration, name string, cases, seen map[string]bool) {
 	if seen[name] {
 		return

@@ -99,7 +99,7 @@ func (s *scenario) available() {
 	s.t.Logf("available after %s", time.Since(s.begin).Round(100*time.Millisecond))
 }
 
-// wanted lists the conditions that are expected to be false in a healthy cluster.
+// wanted lists the condition types for which False is the healthy status.
 var wanted = []string{
 	clusterv1.PausedCondition, clusterv1.DeletingCondition, clusterv1.ScalingUpCondition, clusterv1.ScalingDownCondition,
 	clusterv1.RollingOutCondition, clusterv1.RemediatingCondition, clusterv1.MachineUpdatingCondition,

@@ -27,9 +27,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// strides is the number of test runs. Each run kills the manager at every fifth API request with the same verb and resource, from a
-// different offset, so together the runs cover every request. With a single count for all requests, the manager might never get past the
-// same ones.
+// strides is both the number of test runs and the interval between kills. Each run kills the manager at every fifth API request with the
+// same verb and resource, from a different offset, so together the runs cover every request. If all requests shared one counter, the
+// manager might be killed at the same request forever.
 const strides = 5
 
 // sweeps is how many runs wait for leftover objects to be cleaned up. The first run kills the manager just before it creates the first
@@ -144,8 +144,8 @@ const (
 type outages struct {
 	s *scenario
 
-	// spared counts the managers killed since the last node outage, back makes the node reachable again, and since is when the affected
-	// manager started.
+	// spared counts the managers killed since the last node outage. back ends the current outage by making the node reachable again. since
+	// is when the manager that sees the current outage started.
 	spared int
 	back   func()
 	since  time.Time
@@ -271,7 +271,7 @@ type killer struct {
 
 var errKilled = errors.New("the manager was killed")
 
-// revive resets the interceptor for a newly started manager.
+// revive prepares the killer for a newly started manager, and returns the transport wrapper that intercepts that manager's requests.
 func (k *killer) revive() func(http.RoundTripper) http.RoundTripper {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -354,8 +354,8 @@ func kill(dead chan struct{}) {
 	}
 }
 
-// stepOf names a step by verb and resource, or returns an empty string for reads and events. A get of a single TalosControlPlane counts,
-// because it happens only right before Bootstrap.
+// stepOf returns the verb and resource of a request at which the manager may be killed, or an empty string for reads and events. The
+// exception is a get of a single TalosControlPlane, which is included because it happens only right before Bootstrap.
 func stepOf(request *http.Request) string {
 	_, path, namespaced := strings.Cut(request.URL.Path, "/namespaces/")
 	parts := strings.Split(path, "/")

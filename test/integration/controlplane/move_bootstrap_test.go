@@ -54,7 +54,7 @@ func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 	s.settled(1)
 	workers := s.workers(builder.KubernetesVersion, nil)
 
-	// The status reconcilers label referenced objects for the move.
+	// Wait until Ichor has labeled the referenced Secrets and the ConfigMap, so that clusterctl moves them with the cluster.
 	s.Eventually(s.fingerprints).Should(And(HaveKey("Secret registry"), HaveKey("Secret wireguard"), HaveKey("ConfigMap nfs")))
 	s.Steady()
 

@@ -21,7 +21,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// refuse labels the namespaces in which Machine creation is rejected.
+// refuse is the label of the namespaces in which the test's admission policy rejects new Machines.
 const refuse = "test.ichor.maesh.dev/no-machines"
 
 // The manager runs with exactly its installed permissions and exercises each: cleanup after a rejected Machine, bootstrap, the kubeconfig,
@@ -32,7 +32,7 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	t.Parallel()
 
 	s.refuseMachines(true)
-	// Setting the config contract makes admission read the patches when the control plane is created.
+	// Set the config contract, so that the webhook uses its permission to read TalosConfigPatches when the control plane is created.
 	tcp := replaced(infrav1.SimMachineSpec{}, 1).With(func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.TalosConfigSpec.ConfigContract = "v1.14" })
 	s.Create(builder.Cluster(play.Cluster).On(builder.Sim{Fidelity: infrav1.FidelityLight}).ControlPlane(tcp))
 
@@ -68,7 +68,8 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	s.Expect(unfit).To(BeEmpty())
 }
 
-// protectStorage uses the permissions of the storage controllers: status, hooks, the drain rule and the lease.
+// protectStorage creates a TalosStorage and deletes a worker that it selects. That makes the storage controllers use their RBAC permissions
+// for status, deletion hooks, the MachineDrainRule and the disruption lease.
 func (s *scenario) protectStorage() {
 	s.t.Helper()
 
@@ -124,7 +125,7 @@ func (s *scenario) refuseMachines(on bool) {
 		s.t.Cleanup(func() { NewWithT(s.t).Expect(s.Client.Delete(context.Background(), object)).To(Succeed()) })
 	}
 
-	// The policy takes a moment to become effective.
+	// Probe with a Machine until the change to the admission policy has taken effect.
 	probe := &clusterv1.Machine{
 		ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "probe"},
 		Spec: clusterv1.MachineSpec{

@@ -32,7 +32,7 @@ func TestFailedUpgradeCanBeReverted(t *testing.T) {
 		reason   string
 		message  []string
 
-		// votes is true if the machine is an etcd voter when the version is reverted.
+		// votes is true if the upgrade's failed machine is an etcd voter when the version is reverted. long marks a slow case.
 		votes, long bool
 	}{
 		"it never boots": {

@@ -126,7 +126,7 @@ func TestControlPlaneScalesToFiveAndBackToOneOnRealEtcd(t *testing.T) {
 	s.deleteCluster()
 }
 
-// The test needs no Kubernetes: the machine waits for its API server indefinitely.
+// The simulated machine runs no Kubernetes and waits for its API server indefinitely, which does not prevent in-place changes.
 //
 // contract: metadata, timeouts, taints and readiness gates are added to and removed from machines in place.
 func TestTemplateChangesPropagateWithoutARollout(t *testing.T) {

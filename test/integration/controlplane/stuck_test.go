@@ -27,7 +27,7 @@ const (
 	// second is the name of a healthy Machine, and odd that of the faulty one. The control plane creates the first Machine itself.
 	second, odd = "second", "odd"
 
-	// virtual is a shared address at which no node responds.
+	// virtual is a virtual IP address at which no node responds.
 	virtual = "127.255.255.1"
 )
 
@@ -39,8 +39,8 @@ type situation struct {
 	// alone is true if the control plane's first machine is the faulty one, in which case no other machines are added.
 	alone bool
 
-	// brief marks a situation that the control plane resolves itself within minutes. It runs before the others, and its plan changes over
-	// time and is not in a golden file.
+	// brief marks a situation that the control plane resolves by itself within minutes. Such a situation is tested before the others. Its
+	// plan changes over time, so the plan is not compared with a golden file.
 	brief bool
 
 	// then is called once all three machines exist.
@@ -156,7 +156,8 @@ func TestEveryStuckControlPlaneReportsItsCause(t *testing.T) {
 	}
 }
 
-// playAll adds the faulty machine to control planes that have two machines, and compares the resulting messages with golden files.
+// playAll runs the given situations. It adds the faulty third machine to each control plane that needs one, and compares the resulting
+// condition and plan messages with golden files.
 func playAll(t *testing.T, all map[string]*scenario, played map[string]situation) {
 	t.Helper()
 
@@ -253,7 +254,7 @@ func (s *scenario) play(of situation) {
 	s.Create(clusterOn(infrav1.FidelityLight, infrav1.SimMachineSpec{Faults: faults}, 3))
 }
 
-// first returns the machine that the control plane created.
+// first returns the name of the Machine that the control plane created itself, as opposed to the two that the test adds.
 func (s *scenario) first() string {
 	for _, machine := range s.machineList() {
 		if machine.Name != second && machine.Name != odd {

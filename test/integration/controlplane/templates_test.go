@@ -54,7 +54,8 @@ var templateVariables = map[string]map[string]string{
 	},
 }
 
-// theirs is the API group of other infrastructure providers' kinds. TestTemplatesAreValidAgainstProviderCRDs validates their objects.
+// theirs is the API group of third-party infrastructure providers. TestTemplatesAreValidAgainstProviderCRDs validates the templates'
+// objects in that group.
 const theirs = "infrastructure.cluster.x-k8s.io"
 
 // The real clusterctl generates a cluster from each file in templates/. The API server and all webhooks accept it with strict validation,
@@ -146,7 +147,7 @@ func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
 	}
 }
 
-// The ClusterClass variables are the install disk, config contract, hostname, patches and rollout strategy.
+// The test sets the ClusterClass variables for the install disk, config contract, hostname, patches and rollout strategy.
 func TestClassVariablesReachTheMachineConfigs(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()

@@ -253,7 +253,8 @@ func (s *scenario) workerTemplate(g Gomega) *bootstrapv1.TalosConfigTemplate {
 	return template
 }
 
-// workers waits until all workers are new, available and at the given version. It returns their names.
+// workers waits until all worker Machines are available and at the given Kubernetes version, and none is named in before. It returns their
+// names.
 func (s *scenario) workers(version string, before []string) []string {
 	s.t.Helper()
 

@@ -183,7 +183,7 @@ func (s *scenario) template(name string, machines infrav1.SimMachineSpec) {
 	})
 }
 
-// another waits for a Machine other than the given ones.
+// another waits for a control-plane Machine whose name is not in some, and returns its name.
 func (s *scenario) another(some []string) string {
 	s.t.Helper()
 

@@ -34,7 +34,7 @@ func page(t *testing.T, name string) string {
 	return string(content)
 }
 
-// The table of condition reasons is in docs/troubleshooting.md.
+// Every condition reason in the code must be in the table in docs/troubleshooting.md.
 func TestEveryConditionReasonIsDocumented(t *testing.T) {
 	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports},
 		"github.com/maesh-dev/ichor/api/bootstrap/v1alpha1", "github.com/maesh-dev/ichor/api/controlplane/v1alpha1",
@@ -72,7 +72,7 @@ func TestEveryConditionReasonIsDocumented(t *testing.T) {
 	}
 }
 
-// The table of events is in docs/observability.md.
+// Every event reason in the code must be in the table in docs/observability.md.
 func TestEveryEventIsDocumented(t *testing.T) {
 	text, found := page(t, "observability.md"), 0
 

@@ -213,7 +213,7 @@ func snippetFile(at, snippet string) string {
 
 	named := map[string]bool{}
 
-	// The type checker reports syntax errors.
+	// Ignore the parser's error, because the type checker reports syntax errors later.
 	parsed, _ := parser.ParseFile(token.NewFileSet(), "", "package snippet\n"+text, 0)
 	if parsed != nil {
 		for _, name := range parsed.Unresolved {
@@ -230,7 +230,7 @@ func snippetFile(at, snippet string) string {
 	return "package snippet\n" + imports.String() + text
 }
 
-// raceFlag builds the packages in the same mode as this test, to reuse the build cache.
+// raceFlag returns the -race flag if this test was built with it, so that loading the snippets' imports reuses the build cache.
 func raceFlag() []string {
 	info, _ := debug.ReadBuildInfo()
 	if info != nil && slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool { return s.Key == "-race" && s.Value == "true" }) {

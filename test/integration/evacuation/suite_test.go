@@ -108,7 +108,8 @@ func (e *env) joined(count int) (controlPlanes, workers []string) {
 	return controlPlanes, workers
 }
 
-// installLonghorn starts Longhorn and waits for disks on the nodes. With labeled, only nodes with a TalosStorage get one.
+// installLonghorn starts the simulated Longhorn and waits until each of the nodes has a Longhorn disk. If labeled is true, Longhorn creates
+// disks only on the nodes that a TalosStorage has labeled.
 func (e *env) installLonghorn(labeled bool, nodes ...string) {
 	config, err := stage.KubernetesConfig(e.Ctx, e.Client, e.Key(cluster))
 	e.must(err)

@@ -21,7 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// createVolumes creates volumes of every movable type, each with a replica on the first worker.
+// createVolumes creates one Longhorn volume of each type that can be evacuated, each with a replica on the worker w[0]. All but one are
+// attached to the node named user.
 func (e *env) createVolumes(user string, w []string) {
 	e.must(e.longhorn.Create(e.Ctx,
 		volume("single", w[0]).AttachedTo(user), volume("double", w[0], w[1]).AttachedTo(user), volume("triple", w[:3]...).AttachedTo(user),
@@ -32,7 +33,7 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 
-	// A GitOps tool waits for the TalosStorage to be ready before it creates the Cluster.
+	// Create the TalosStorage before its Cluster, as a GitOps tool would that waits for the TalosStorage to be ready first.
 	e.Create(workerStorage())
 	e.storageStatus("Ready", "True ClusterNotFound")
 

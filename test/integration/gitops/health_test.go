@@ -77,7 +77,7 @@ type state struct {
 	want                   verdicts
 }
 
-// talosConfigs returns the states of a TalosConfig.
+// talosConfigs returns the test cases for TalosConfig: each status with the health that the GitOps tools must report for it.
 func talosConfigs() map[string]state {
 	states := map[string]state{
 		"not reconciled yet":             {want: notSeen},
@@ -114,7 +114,7 @@ func talosConfigs() map[string]state {
 	return states
 }
 
-// others returns the states of the kinds whose health depends only on the Ready condition.
+// others returns the test cases for the kinds whose health depends only on the Ready condition.
 func others() map[string]state {
 	states := map[string]state{}
 

@@ -102,7 +102,7 @@ func (r *running) writeManifests() {
 		g.Expect(exit).To(BeZero(), output)
 	}).Should(Succeed())
 
-	// The default Image Factory is on the internet.
+	// Point the generated manifests at a simulated Image Factory, because the default one is on the internet.
 	factory, file := factorysim.Start(r.T, storage.Extensions()...), filepath.Join(r.folder, "cluster.yaml")
 
 	content, err := os.ReadFile(file)
@@ -273,7 +273,7 @@ func (r *running) plan() string {
 	return output
 }
 
-// manageItself makes the running cluster the management cluster.
+// manageItself turns the adopted cluster into its own management cluster.
 func (r *running) manageItself() {
 	config, err := r.generator.RESTConfig(r.Ctx, r.addresses[0])
 	r.Expect(err).NotTo(HaveOccurred())

@@ -255,7 +255,8 @@ func TestMigrationRebuildsTheBundleForGenerateTypeNone(t *testing.T) {
 	o.finish(1)
 }
 
-// The simulated old provider must have the destructive behavior that migrate --finish protects against.
+// The test checks the simulation of Sidero Labs' provider: deleting its control plane must delete the Machines, because that is the danger
+// that migrate --finish protects against.
 func TestDeletingTheOldControlPlaneByHandDeletesTheMachines(t *testing.T) {
 	t.Parallel()
 

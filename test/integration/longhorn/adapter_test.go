@@ -29,7 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// namespace differs from Longhorn's default, so that every read has to discover it.
+// namespace is where the tests install Longhorn. It differs from Longhorn's default, so that the adapter has to discover it.
 const namespace = "storage"
 
 func TestAdapterWorksWithSimulatedCRDs(t *testing.T) {

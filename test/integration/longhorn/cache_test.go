@@ -150,7 +150,7 @@ func (f fixture) testCache(t *testing.T) {
 	f.Expect(c.lists.Swap(0)).To(Equal(oneRead), "concurrent callers share the initial lists")
 	f.Expect(cached().OK()).To(BeTrue())
 
-	// Freeze the cache in a state that still permits the deletion.
+	// Block watch events, so that the cache misses the new strict-local volume and still shows that the node may be deleted.
 	c.delay.Lock()
 	f.must(f.Create(f.ctx, longhornsim.NewVolume("local").On("c").Locality(lh.DataLocalityStrictLocal)))
 	f.Expect(cached().OK()).To(BeTrue())

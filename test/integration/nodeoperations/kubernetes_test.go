@@ -125,7 +125,7 @@ func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 
 	c := await(t, created, shape{controlPlanes: 3, workers: 5})
 
-	// Each applied config has one more new image than the node's previous one.
+	// Record how many images of the new Kubernetes version each applied config has. A node must get one more with each config.
 	newImages := make(chan int, 100)
 
 	for _, name := range c.controlPlanes {

@@ -76,7 +76,8 @@ func (c *cluster) useRealDelays() {
 
 // availability samples which API servers are serving during a config change.
 type availability struct {
-	// fewestServing is the smallest number of API servers that served at once, and stopped the number that stopped at all.
+	// fewestServing is the smallest number of API servers that were serving at the same time. stopped is the number of API servers that
+	// were down at any point.
 	fewestServing, stopped int
 
 	// vipOutages counts the samples in which the holder of the virtual IP did not serve.
@@ -137,7 +138,8 @@ func (c *cluster) availabilityDuring(change func()) availability {
 	return result
 }
 
-// undone waits until a patch has failed with an error, and all control-plane nodes serve with their previous config.
+// undone waits until Ichor reports that it undid the named patch, with a message that contains quoted. It then checks that every
+// control-plane node serves the Kubernetes API.
 func (c *cluster) undone(patch, quoted string) {
 	c.t.Helper()
 	c.reports(controlplanev1.OperationFailedReason, "undid the change", quoted, "The rollout is stopped")

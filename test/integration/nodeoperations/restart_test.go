@@ -238,7 +238,8 @@ func TestMoveDuringAnInstallDoesNotRepeatTheUpgrade(t *testing.T) {
 	moved.upgradedOnce(c.workers...)
 }
 
-// provideInClusterConfig replaces the service account files, from which the ClusterCache of a self-hosted manager takes the host and CA.
+// provideInClusterConfig points the manager's own kubeconfig at the workload cluster. This replaces the service account files, from which
+// the ClusterCache of a self-hosted manager takes the API server's host and CA.
 func (c *cluster) provideInClusterConfig() {
 	config, err := stage.KubernetesConfig(c.Ctx, c.Client, c.Key(scenario.Cluster))
 	c.Expect(err).NotTo(HaveOccurred())

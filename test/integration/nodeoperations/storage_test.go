@@ -239,7 +239,8 @@ func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
 	c.upgraded("v1.14.2", "w1")
 }
 
-// Longhorn never removes the instance manager's PodDisruptionBudget in these cases, so evicting the pod would never succeed.
+// In each step, Longhorn keeps the PodDisruptionBudget of its instance-manager pod forever, so the drain must skip that pod instead of
+// evicting it.
 func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
 	tier.OnlyLong(t)
 
