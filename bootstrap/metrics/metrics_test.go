@@ -170,7 +170,7 @@ func TestInventoryMetricsCountCachedObjects(t *testing.T) {
 			g := NewWithT(t)
 			inventory := inventoryOf(test.objects...)
 
-			// The second scrape uses memoized results and must report the same values.
+			// Collect the metrics twice: the second collection uses cached results and must report the same values.
 			for range 2 {
 				g.Expect(collected(t, inventory)).To(Equal(test.want))
 			}
@@ -178,7 +178,7 @@ func TestInventoryMetricsCountCachedObjects(t *testing.T) {
 	}
 }
 
-// A second manager in the same process must not break the registration of the metrics.
+// The inventory metrics are registered only while a manager runs, so that a second manager in the same process can register them again.
 func TestInventoryMetricsAreRegisteredWhileTheManagerRuns(t *testing.T) {
 	g := NewWithT(t)
 

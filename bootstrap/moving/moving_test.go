@@ -62,7 +62,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// expectMovable runs the Labeller, then checks the condition that reports movability and the total number of writes.
+// expectMovable runs the Labeller, then checks the status and reason of the Movable condition and how many label writes it has made so far.
 func (w *world) expectMovable(writes int, status metav1.ConditionStatus, reason string, paused ...string) {
 	w.t.Helper()
 
@@ -153,7 +153,8 @@ func TestRejectedMoveLabelIsRetriedLater(t *testing.T) {
 	}
 }
 
-// An unresponsive API server causes a retry. A conflict is not an error.
+// If writing the clusterctl move label fails with a server error, the Labeller returns an error so that the write is retried. After a
+// conflict it returns no error, and writes the label on its next run.
 func TestLabelWriteIsRetriedOnTransientErrors(t *testing.T) {
 	w := newWorld(t)
 	w.refusal = apierrors.NewInternalError(errors.New("failed calling webhook: its value is hunter2"))

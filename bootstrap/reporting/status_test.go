@@ -32,7 +32,8 @@ func (d *deferred) DeferNextReconcileUntilCacheUpToDate(_ metav1.Object, _ capic
 	d.versions = append(d.versions, version)
 }
 
-// The next reconcile does not wait for the cache if the status write was rejected or unnecessary.
+// After a successful status write, the next reconcile waits until the cache has seen it. It does not wait if the write was rejected or
+// there was nothing to write.
 func TestNextReconcileWaitsForTheCacheAfterAWrite(t *testing.T) {
 	conflict := apierrors.NewConflict(schema.GroupResource{Resource: "talosconfigpatches"}, "p", nil)
 

@@ -78,7 +78,8 @@ func TestExistingSecretsFileIsNotOverwritten(t *testing.T) {
 	g.Expect(info.Mode().Perm()).To(Equal(fs.FileMode(0o600)))
 }
 
-// Talos accepts a setting in the legacy v1alpha1 document, but the newer document kind overrides it regardless of patch order.
+// convert prints a note for each legacy v1alpha1 setting that the config contract replaces with a newer document kind. Talos accepts the
+// legacy setting, but the newer document overrides it regardless of patch order.
 func TestConvertNotesLegacySettingsThatTheConfigContractReplaces(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -159,7 +160,7 @@ func TestConvertedPatchValidates(t *testing.T) {
 	}
 }
 
-// Converting standard input yields the same patch as converting a file, except for the name.
+// convert yields the same output from standard input as from a file, provided that --name supplies the name that would come from the file.
 func TestConvertReadsStandardInput(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

@@ -24,7 +24,7 @@ func decodeJSON(text string, into any) error {
 	return decoder.Decode(into)
 }
 
-// public lists the parts of a secrets bundle that are not secret.
+// public lists the field names in a secrets bundle whose values are not secret: certificates and the cluster ID.
 var public = []string{"crt", "id"}
 
 // secretValues collects every secret of the fixture cluster, in every form in which it could be printed.
@@ -149,7 +149,7 @@ func TestSecretsAreShownOnRequest(t *testing.T) {
 	g.Expect(explained.out).To(ContainSubstring("correct-horse-battery-staple"))
 }
 
-// The input files have errors in or next to a secret value.
+// Each input has a mistake in or next to a secret value. The CLI's error message must not quote that value.
 func TestErrorsInBrokenInputShowNoSecret(t *testing.T) {
 	t.Parallel()
 
@@ -181,7 +181,7 @@ func TestErrorsInBrokenInputShowNoSecret(t *testing.T) {
 	}
 }
 
-// The output of explain is compared with the config that render prints.
+// The explain command must list every value of the machine config that the render command prints.
 func TestExplainCoversEveryRenderedValue(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -258,7 +258,7 @@ func pointers(at string, value any) []string {
 	return all
 }
 
-// A patch references a Secret key that is first present among the input files, and then missing.
+// The CLI resolves a patch's Secret reference from the input files. The test runs first with the Secret among the files, then without it.
 func TestReferencesAreResolvedFromFiles(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

@@ -49,7 +49,8 @@ func isCodeItem(line string) bool {
 	return !closedEarly && strings.HasPrefix(line, "- "+runs[0]+" ") && strings.HasSuffix(line, " "+runs[0])
 }
 
-// expectOnlyCode fails if a comment is too large, or has anything but its fixed lines outside of code.
+// expectOnlyCode fails if a pull request comment exceeds GitHub's size limit, or if any text other than the fixed lines in commentLine
+// appears outside of Markdown code spans and blocks.
 func expectOnlyCode(t *testing.T, comment string) {
 	t.Helper()
 

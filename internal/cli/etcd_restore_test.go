@@ -249,7 +249,8 @@ func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
 	r.Expect(skipped).To(Equal(map[string]string{"idle": skippedForRestore, "operating": skippedForRestore, "pinned": "by the user"}))
 }
 
-// The workload cluster's API is unreachable in all cases, as it is when etcd has no quorum.
+// The restore command warns about Longhorn volumes that have no replica on a worker. It reads them from the etcd snapshot, because the
+// workload cluster's API is unreachable when etcd has no quorum.
 func TestRestoreNeedsConsentToLoseAVolume(t *testing.T) {
 	const (
 		volumeKey  = "/registry/longhorn.io/volumes/longhorn-system/data"

@@ -175,7 +175,8 @@ func TestForbiddenFieldDecodesWithoutItsValueAndFailsTalosJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// When the document is written back, the API server rejects the field instead of dropping it silently.
+	// Re-encoding keeps the forbidden fields with empty values, so that the API server rejects them instead of the client dropping them
+	// silently.
 	want := `{"kind":"Config","config":{"machine":{"token":"","ca":{},"acceptedCAs":[{}]}}}`
 	if diff := cmp.Diff(want, string(got)); diff != "" {
 		t.Errorf("JSON (-want +got):\n%s", diff)

@@ -83,7 +83,7 @@ func newReconcilerFixture(t *testing.T, objects ...client.Object) *reconcilerFix
 	return d
 }
 
-// upToDate is a no-op stub for waiting on the cache, for tests whose client sees its own writes.
+// upToDate makes the reconciler's wait for an up-to-date cache a no-op. The fake client has no cache, so it always sees its own writes.
 type upToDate struct{ consistency.Deferrer }
 
 func (upToDate) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {
@@ -105,7 +105,8 @@ func named(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID("uid-" + name)}
 }
 
-// An unresponsive API server is reported once, after the failure has persisted. The condition is cleared on recovery.
+// If reading a referenced Secret keeps failing, the TalosClusterConfig reports the failure in a condition, once. The report is cleared when
+// reads succeed again.
 func TestPersistentReadFailuresAreReportedOnce(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: named("config")}
 	config.Spec.ClusterName = "c"

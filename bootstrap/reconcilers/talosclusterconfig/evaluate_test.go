@@ -26,8 +26,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// A user's secrets bundle must not be in use by another Cluster. No watch covers that Cluster's bundle, so the check is requeued until the
-// bundle has been copied.
+// Two Clusters must not share a user-supplied secrets bundle. Changes to the other Cluster's bundle trigger no reconcile, so the reconciler
+// requeues to repeat the check until it has copied the user's bundle.
 func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 	g := NewWithT(t)
 	scheme := runtime.NewScheme()

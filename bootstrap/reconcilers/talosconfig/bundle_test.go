@@ -55,7 +55,7 @@ func (w *world) expectSecretsMatchBundle() {
 	}
 }
 
-// none checks that no cluster-wide Secret has been written.
+// none checks that the test's namespace has no Secret with any of the names.
 func (w *world) none(names ...string) {
 	w.t.Helper()
 
@@ -251,7 +251,8 @@ func TestUnusableSuppliedSecretsAreRejected(t *testing.T) {
 	}
 }
 
-// The bundle comes from a cluster created before Talos 1.3: it has only an AES-CBC encryption key, and an RSA service account key.
+// Ichor uses a secrets bundle from another Talos provider without changing it. This bundle is like one from before Talos 1.3: its only
+// encryption key is AES-CBC, and its service account key is RSA.
 func TestBundleOfAnotherProviderIsAdoptedUnchanged(t *testing.T) {
 	const key = "Zm9ydHktdHdvLWJ5dGVzLW9mLWEta2V5LWZvci1hZXM="
 

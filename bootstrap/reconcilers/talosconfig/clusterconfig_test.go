@@ -49,7 +49,7 @@ func TestClusterConfigReportsErrorsBeforeAnyMachineExists(t *testing.T) {
 	w.reports("c", "RegistriesResolved", "True", "Resolved")
 	w.reports("c", "Ready", "True", "Ready")
 
-	// The Secret is labeled for clusterctl move.
+	// The referenced Secret "registry" gets the label that makes clusterctl move include it.
 	w.Eventually(func() map[string]string {
 		secret := &corev1.Secret{}
 		w.get(secret, "registry")
@@ -105,6 +105,6 @@ func TestMultipleClusterConfigsForOneClusterAreAnError(t *testing.T) {
 	w.change(second, "second", func() { metav1.SetMetaDataAnnotation(&second.ObjectMeta, "test.example.com/again", "1") })
 	w.delete(second, "second")
 	w.reports("c", "Ready", "True", "Ready")
-	// The test records a request when its response arrives, which can be after the write is visible.
+	// Poll, because the request log records the status patch only when its response arrives, which can be after the new status is visible.
 	w.Eventually(func() []string { return traffic.in(w.namespace)[before:] }).Should(ConsistOf("PATCH talosclusterconfigs/c/status"))
 }

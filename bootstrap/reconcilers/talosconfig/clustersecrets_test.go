@@ -153,7 +153,7 @@ func TestTalosconfigIsWrittenOnce(t *testing.T) {
 	w.change(owner, "c", func() { owner.Spec.Paused = nil })
 	w.reconcileAgain("w-1")
 
-	// Restoring this Secret is the reconciler's last action for the Cluster, so it marks the end of a reconcile.
+	// Wait for a complete reconcile: delete Secret c-sa, which the reconciler restores as its last step.
 	w.delete(&corev1.Secret{}, "c-sa")
 	w.expectSecretsMatchBundle()
 
@@ -248,7 +248,7 @@ func (w *world) rotate(value string) {
 	w.change(secret, "c-talosconfig", func() { metav1.SetMetaDataAnnotation(&secret.ObjectMeta, secrets.RotateAnnotation, value) })
 }
 
-// stays checks that the reconciler has processed the cluster's secrets again and left the talosconfig unchanged.
+// stays forces a reconcile of the cluster's Secrets by deleting one, and checks that the talosconfig Secret was not rewritten.
 func (w *world) stays() {
 	w.t.Helper()
 
@@ -344,7 +344,8 @@ spec:
   acceptedCAsSecretRef: {name: roots}
 `
 
-// Extra trust roots for a rotation appear in the configs of new machines. An invalid certificate is named but not quoted.
+// Additional CAs that nodes must trust during a CA rotation appear in the configs of new machines. If one is invalid, the error identifies
+// it without quoting its content.
 func TestAcceptedCAsReachNewMachines(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()

@@ -45,7 +45,7 @@ func TestAlternatingErrorsDoNotRewriteTheStatus(t *testing.T) {
 	} {
 		clock.SetTime(clock.Now().Add(try.after))
 
-		// Start from the state after a failure to create the Secret: all other steps have succeeded.
+		// Pass the outcome of a reconcile in which the secrets bundle was available and only creating the data Secret failed.
 		done := outcome{bundle: good(bootstrapv1.SecretsBundleAvailableReason, "")}
 
 		got := r.explain(seen, render{}, done, try.fault)
@@ -110,7 +110,8 @@ func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 		// has is true if the TalosConfig's data Secret exists.
 		has bool
 
-		// Substrings of the condition's message, immediately and after a delay. Empty means that nothing is reported.
+		// condition is the type of the condition to check. atOnce and later are substrings of its message right after the failure and once
+		// the failure has persisted. An empty string means that nothing is reported.
 		atOnce, later, condition string
 	}{
 		"render is forbidden":                    {render{}, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},

@@ -39,7 +39,7 @@ func TestLostBundleIsNeverRegenerated(t *testing.T) {
 			w.reports("c", "SecretsBundleAvailable", "False", "Missing", ContainSubstring("Machine w-1 of Cluster c already has bootstrap data"))
 			w.reports("c", "Ready", "False", "NotReady", ContainSubstring("restore the Secret from a backup"))
 
-			// The existing machine does not get new secrets either if its data Secret is lost too.
+			// Delete the data Secret of w-1 too. It must not be rendered again from a new bundle, but wait until the old one is restored.
 			w.delete(&corev1.Secret{}, "w-1")
 			w.condition("w-1", bundleOK, "Missing", contains("Machine w-1")...)
 

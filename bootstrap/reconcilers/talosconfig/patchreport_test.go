@@ -92,13 +92,14 @@ spec:
 	w.counts("sysctls", 3, 1)
 	w.counts("again", 2, 0)
 
-	// The record of the config that a node runs takes precedence. Only a node that runs the patch's current generation counts.
+	// Once a Machine records which patch generation its node runs, that record overrides its bootstrap config. The patch counts as applied
+	// only on nodes that run its current generation.
 	for i, name := range []string{"w-1", "w-2"} {
 		w.runs(name, 2-i)
 		w.counts("sysctls", 3, int32(i))
 	}
 
-	// After this change the patch no longer targets one machine.
+	// Remove the role label from w-2, so that the patch "again" selects only w-1.
 	machine := &clusterv1.Machine{}
 	w.change(machine, "w-2", func() { delete(machine.Labels, "role") })
 	w.counts("again", 1, 0)

@@ -97,7 +97,7 @@ func TestMachinePoolSecretIsUpdatedWhenItsInputsChange(t *testing.T) {
 	// The MachinePool keeps its Talos config contract: changing the cluster's default affects only new machines.
 	w.change(clusterConfig, "c", func() { clusterConfig.Spec.Talos.ConfigContract = "v1.13" })
 
-	// A change that yields the same config causes no write, and no object is read twice.
+	// Scaling the MachinePool does not change its config, so the manager must not rewrite the data Secret or read any object twice.
 	w.change(owner, "pool", func() { owner.Spec.Replicas = new(int32(3)) })
 	w.reconcileAgain("pool")
 	w.Expect(w.ready("pool").Data).To(Equal(secret.Data))
@@ -307,7 +307,7 @@ func TestPoolReportsErrorsInClusterSecrets(t *testing.T) {
 	w.condition("pool", bundleOK, "Missing", contains("secret c-talos does not exist", "MachinePool pool")...)
 	w.Expect(conditions.IsTrue(w.config("pool"), dataSecret)).To(BeTrue(), "the Secret still exists")
 
-	// A machine that has its data reports the error too, but stays ready because it no longer needs the secrets.
+	// The TalosConfig of w-1 also reports the lost bundle, but stays Ready because its data Secret already exists.
 	w.reconcileAgain("w-1")
 	w.Eventually(func() string { return conditions.GetReason(w.config("w-1"), bundleOK) }).Should(Equal("Missing"))
 	w.Expect(conditions.IsTrue(w.config("w-1"), bootstrapv1.TalosConfigReadyCondition)).To(BeTrue())

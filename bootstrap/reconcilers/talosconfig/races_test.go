@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// sent returns the method and path with which the manager requests Secrets in the test's namespace.
+// sent returns "METHOD PATH" for a request for the named Secret in the test's namespace, or for the Secret collection if name is empty.
 func (w *world) sent(method, name string) string {
 	request := method + " /api/v1/namespaces/" + w.namespace + "/secrets"
 	if name != "" {
@@ -54,7 +54,8 @@ func TestFirstBundlePinsTheConfigContract(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
-// unreported pauses the object in a manifest, so that its own controller does not read the objects that it references.
+// unreported adds the paused annotation to the object in a manifest. The object's own controller then does not read the Secrets that it
+// references, so any such read comes from a render.
 func unreported(text string) string {
 	return strings.Replace(text, "metadata: {", `metadata: {annotations: {cluster.x-k8s.io/paused: ""}, `, 1)
 }
@@ -130,7 +131,7 @@ func TestPatchCreatedRightBeforeItsMachineIsApplied(t *testing.T) {
 	w.Expect(string(w.ready("w-1").Data["value"])).To(ContainSubstring("vm.max_map_count"))
 	w.Expect(w.config("w-1").Status.Inputs).To(ContainElement(HaveField("Name", "sysctls")))
 
-	// Machines that are created together share one uncached list of the patches.
+	// Create many Machines at once. Their renders must share live lists of the TalosConfigPatches instead of making one request each.
 	before := traffic.count(asked)
 
 	const many = 12
@@ -151,7 +152,8 @@ func TestPoolDeletedDuringARenderGetsNoSecret(t *testing.T) {
 	w.cluster()
 	w.create(unreported(registryYAML))
 	w.secret("registry", map[string]string{"password": registryPassword})
-	// Cluster API finishes deleting a pool once its infrastructure is gone, which requires a kind that it can query.
+	// Give the pool an infrastructure kind that Cluster API can query: it finishes deleting a MachinePool only after seeing that the
+	// infrastructure object is gone.
 	w.create(strings.Replace(poolYAML, "kind: GenericInfrastructureMachinePool", "kind: GenericInfrastructureMachine", 1))
 
 	defer traffic.before(w.sent("GET", "registry"), func() {
@@ -184,8 +186,8 @@ func (w *world) machineOf(name string) {
 	w.ownedConfig(name, "Machine", &clusterv1.Machine{})
 }
 
-// Whichever Secret is deleted while the others are being created, either all of them match in the end or the bundle is reported as lost.
-// Machines that use one bundle never get another.
+// A Secret derived from the secrets bundle is deleted during the first machine's render. In the end, all cluster-wide Secrets and the
+// machine's config must match the same bundle.
 func TestSecretsDeletedDuringCreationConverge(t *testing.T) {
 	t.Parallel()
 
@@ -196,7 +198,8 @@ func TestSecretsDeletedDuringCreationConverge(t *testing.T) {
 			w.create(unreported(registryYAML))
 			w.secret("registry", map[string]string{"password": registryPassword})
 
-			// All cluster-wide Secrets exist by the time the render reads the registry Secret.
+			// Delete the Secret in the middle of the render, just before the registry Secret is read. All cluster-wide Secrets exist by
+			// then.
 			defer traffic.before(w.sent("GET", "registry"), func() { w.delete(&corev1.Secret{}, name) })()
 
 			w.machine("w-1", worker, "")

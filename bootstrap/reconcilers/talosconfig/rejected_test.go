@@ -128,8 +128,8 @@ func (w *world) policy(message string) func() {
 	}
 }
 
-// The cases are a webhook that denies without a code or reason, and one that does not respond. The rejection replaces the earlier waiting
-// condition.
+// If an admission webhook denies the creation of a Secret or does not respond, the TalosConfig reports that in the condition that
+// previously reported waiting.
 func TestSecretRejectedByAWebhookIsReported(t *testing.T) {
 	t.Parallel()
 

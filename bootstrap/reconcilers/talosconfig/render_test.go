@@ -139,7 +139,7 @@ func TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite(t *testing.T) {
 
 	w.create(bareMachine("second"))
 
-	// If the manager had not seen the Machine yet, the TalosConfig would first report waiting for it.
+	// Wait until the manager has cached the Machine. Otherwise it would make an extra status write to report waiting for the Machine.
 	machine := &clusterv1.Machine{}
 	w.get(machine, "second")
 	w.seen(machine)
@@ -213,7 +213,7 @@ func TestConfigHasNoInstallSettingsWithoutAnInstallDisk(t *testing.T) {
 	w.Expect(string(w.ready("w-1").Data["value"])).NotTo(Or(contains("UnattendedInstallConfig", "install:", "installer")...))
 }
 
-// Log entries use the same keys as Cluster API's.
+// The log entry for a render names the TalosConfig, Machine and Cluster under the same keys that Cluster API's logs use.
 func TestLogsNameTheActionAndTheObject(t *testing.T) {
 	w := newCluster(t)
 	w.machine("w-1", worker, "")

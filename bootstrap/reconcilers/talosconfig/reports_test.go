@@ -47,7 +47,8 @@ func TestClusterConfigReportsAndClearsSecretErrors(t *testing.T) {
 	w.delete(authority, "c-ca")
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 
-	// Changes to Secrets that the TalosClusterConfig references trigger a reconcile: a different bundle, no bundle, and missing CAs.
+	// The TalosClusterConfig's status follows the Secrets that it references. Check it with a different bundle, with no bundle reference,
+	// and with missing CAs.
 	config := &bootstrapv1.TalosClusterConfig{}
 	w.secret("other", map[string]string{"bundle": encode(w, other)})
 	w.change(config, "c", func() { config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "other"} })
@@ -94,7 +95,8 @@ func TestLeftoverSecretsAreAdoptedOnceAMachineUsesThem(t *testing.T) {
 
 	secret := &corev1.Secret{StringData: map[string]string{secrets.BundleKey: encode(w, bundle)}}
 	w.named(secret, "c-talos")
-	// Use an unknown API version, so that the garbage collector cannot tell that the owner is gone.
+	// Make the bundle owned by a deleted Cluster of the same name. The owner reference has an unknown API version, so that the garbage
+	// collector does not delete the Secret.
 	secret.OwnerReferences = []metav1.OwnerReference{{APIVersion: "cluster.x-k8s.io/v1beta9", Kind: "Cluster", Name: "c", UID: "before"}}
 	w.Expect(admin.Create(t.Context(), secret)).To(Succeed())
 	w.machine("w-1", worker, "")
@@ -134,7 +136,8 @@ func TestSelectorsAreReevaluatedWhenClusterOrMachineLabelsChange(t *testing.T) {
 	w.patchReports("sysctls", "Effective", "Unknown", "NoCluster", ContainSubstring("spec.clusterSelector selects none"))
 	w.counts("sysctls", 0, 0)
 
-	// The Cluster is selected again, and then the machine is deselected.
+	// Restore the Cluster's label so that the patch selects it again. Then change the Machine's label so that the patch no longer selects
+	// the Machine.
 	w.change(owner, "c", func() { owner.Labels["site"] = "lab" })
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 	w.counts("sysctls", 1, 0)
@@ -202,7 +205,7 @@ func TestReferencedObjectsAreLabeledForMove(t *testing.T) {
 	w.get(secret, "wireguard")
 	w.Expect(secret.Labels).To(HaveKey(moveLabel))
 
-	// Simulate an operator that resets the Secret's labels.
+	// Simulate another controller that removes the Secret's labels, including the clusterctl move label.
 	w.change(secret, "wireguard", func() { secret.Labels = nil })
 	w.patchReports("tunnel", "Movable", "False", "LabelRemoved", ContainSubstring("add it to the object's source manifest"))
 	w.Expect(labelWrites(w)).To(Equal(1))

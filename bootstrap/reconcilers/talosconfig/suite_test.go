@@ -257,7 +257,7 @@ type hook struct {
 	done  chan struct{}
 }
 
-// answer wraps the API server's handler to change its responses.
+// answer is an interceptor: given the transport to the API server, it returns a transport that may replace the server's responses.
 type answer func(server http.RoundTripper) http.RoundTripper
 
 // intercept changes the responses to all further requests in a namespace.
@@ -335,7 +335,7 @@ func (r *requests) due(request string) func() {
 	}
 }
 
-// count counts the requests that were sent, including rejected ones.
+// count returns how often the manager sent the given "METHOD PATH" request, including attempts that the API server rejected.
 func (r *requests) count(request string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -122,7 +122,7 @@ func (w *world) seen(object client.Object) {
 	}).Should(Succeed())
 }
 
-// change reads an object, changes it and writes it.
+// change reads the named object into object, calls change to modify it, and updates it. It retries until the update succeeds.
 func (w *world) change(object client.Object, name string, change func()) {
 	w.t.Helper()
 	w.Eventually(func() error {
@@ -154,7 +154,8 @@ func (w *world) changeStatus(object client.Object, name string, change func()) {
 	}).Should(Succeed())
 }
 
-// The infrastructure cluster comes first: Cluster API waits 30 seconds if it does not find it.
+// clusterYAML is the manifest of Cluster "c". Its infrastructure cluster is listed first, because Cluster API waits 30 seconds before
+// looking again for one that is missing.
 const clusterYAML = `
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
 kind: GenericInfrastructureCluster

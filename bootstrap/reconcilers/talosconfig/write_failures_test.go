@@ -54,7 +54,8 @@ func respond(request *http.Request, code int, reason metav1.StatusReason, messag
 	}, nil
 }
 
-// afterwards lets the API server perform the request, then replaces the response.
+// afterwards returns an interceptor that lets the API server perform the request, but gives the client the response from instead. This
+// simulates a write that takes effect although it appears to fail.
 func afterwards(instead answer) answer {
 	return func(server http.RoundTripper) http.RoundTripper {
 		return roundTripper(func(request *http.Request) (*http.Response, error) {
@@ -214,8 +215,8 @@ func TestSecretsAndConfigsConvergeAfterFailedWrites(t *testing.T) {
 	}
 }
 
-// fits waits until the TalosConfig is ready, then checks that its config uses the cluster's secrets and that the status identifies that
-// config.
+// fits waits until the TalosConfig is ready, its machine config contains a token from the cluster's secrets bundle, and status.renderedHash
+// is the hash of that config.
 func (w *world) fits(name string) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {

@@ -129,7 +129,7 @@ func TestPatchesInANamespaceShareOneRenderPass(t *testing.T) {
 	fourth, _ := w.survey(b)
 	w.Expect(fourth).To(BeIdenticalTo(third))
 
-	// The cached result expires, so that a change that a watch missed is eventually found.
+	// After maxAge the machines are rendered again, so that a change is eventually noticed even if no watch reported it.
 	w.clock.SetTime(w.clock.Now().Add(maxAge))
 
 	fifth, _ := w.survey(b)
@@ -212,7 +212,8 @@ func TestRenderFailureOnAllMachinesIsReported(t *testing.T) {
 	w.Expect(effective.Message).To(Equal("7 of 7 machines fail to render; see the condition Valid"))
 }
 
-// The patch sets kernel arguments, which only the older Talos config contract supports.
+// The machine's TalosConfig sets kernel arguments, which config contract v1.13 supports and v1.14 does not. The patch's status reports a
+// render error only once the machine is pinned to v1.14.
 func TestPatchStatusUsesEachMachinesPinnedContract(t *testing.T) {
 	a := sysctl("a", "kernel.a")
 	w := newWorld(t, 1, a)
@@ -255,7 +256,7 @@ func TestPatchCountsAsAppliedOnlyOnNodesThatRunIt(t *testing.T) {
 		return made.patches["a"].applied
 	}
 
-	// Two machines were rendered with the patch's current generation, and one with another.
+	// Record that two machines were rendered with the patch's current generation, 1, and the third with a different generation.
 	for i, generation := range []int64{1, 1, 7} {
 		config := &bootstrapv1.TalosConfig{}
 		w.Expect(w.client.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: fmt.Sprintf("w-%04d", i)}, config)).To(Succeed())

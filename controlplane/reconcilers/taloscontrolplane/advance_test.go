@@ -37,7 +37,7 @@ func (n *presetNodes) Observe(_ context.Context, names ...string) map[string]tal
 	for _, name := range names {
 		n.asked[name]++
 		out[name] = n.responses[name]
-		// The node's etcd keeps committing entries between probes.
+		// Advance etcd's applied index on every probe, as on a real node, so that no two responses are identical.
 		moving := out[name]
 		moving.Etcd.Applied = uint64(n.asked[name])
 		out[name] = moving
@@ -71,7 +71,7 @@ func newWatched() *watched {
 	}
 }
 
-// reconcile runs one reconcile and waits out its requeue delay. It reports whether all nodes were probed.
+// reconcile runs one reconcile and advances the fake clock by its requeue delay. It reports whether all nodes were probed.
 func (w *watched) reconcile(ctx context.Context, initialized bool) bool {
 	seen := &observation{controlPlane: &controlplanev1.TalosControlPlane{}, plane: w.plane, nodes: w.nodes}
 	seen.snapshot.Now = w.clock.Now()
@@ -191,7 +191,8 @@ func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 	}
 }
 
-// The API server is probed along with the nodes, so all nodes are probed frequently until it first responds.
+// Until the control plane is initialized, all nodes are probed at least every two seconds, because the same probe detects the first
+// response of the workload cluster's API server.
 func TestFirstAPIServerResponseIsNoticedQuickly(t *testing.T) {
 	t.Parallel()
 

@@ -84,7 +84,8 @@ func both(changes ...func(*observation)) func(*observation) {
 	}
 }
 
-// Every condition reason is reachable from both better and worse states, and none is sticky.
+// The control plane's conditions depend only on its current state: each reason is set whichever state came before, and cleared when its
+// cause ends.
 //
 // contract: a control plane is available while etcd has quorum, one machine serves and the certificates exist.
 func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
@@ -296,7 +297,7 @@ func TestStatusWithoutMachinesHasZeroCounters(t *testing.T) {
 	}
 }
 
-// An operation on several machines is attempted on each, and every error is reported. A conflict requeues all of them.
+// The helper each calls its function for every machine even if some calls fail, and returns all the errors. A conflict causes a requeue.
 func TestEveryMachineErrorIsReported(t *testing.T) {
 	conflict := apierrors.NewConflict(schema.GroupResource{}, "b", errors.New("changed"))
 	fails := map[string]error{"a": errors.New("a is refused"), "c": errors.New("c is refused")}

@@ -172,7 +172,7 @@ func (l *life) core() {
 	for _, machine := range l.machines() {
 		switch {
 		case !machine.DeletionTimestamp.IsZero():
-			// The status of an existing machine is still reported.
+			// Keep reporting the infrastructure status of a deleting Machine if its node was already created.
 			if l.nodes[machine.Name] != nil {
 				l.provision(&machine)
 			}
@@ -183,7 +183,7 @@ func (l *life) core() {
 		}
 	}
 
-	// Deleting a machine also stops the API server that runs on it.
+	// The workload cluster's API server stops responding once no node can run it, for example after the last machine is deleted.
 	if !l.answering() {
 		l.serves.Store(false)
 	}

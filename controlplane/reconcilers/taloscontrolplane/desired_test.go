@@ -28,7 +28,7 @@ func planeWith(change func(*controlplanev1.TalosControlPlane)) *controlplanev1.T
 	return tcp
 }
 
-// An existing Machine keeps the settings that it was created with when the template changes.
+// The test also checks that a later template change propagates labels to the existing Machine, but not the Kubernetes version.
 //
 // contract: a Machine is created with a control plane's labels, owner, hook and readiness gates; the user's gates are added.
 func TestNewMachineHasOwnerReferencePreTerminateHookAndReadinessGates(t *testing.T) {

@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// A NotReady Node counts as a failure only once another Machine's Node is ready. The evaluation also reports whether a node is shutting
-// down, which determines whether other operations may run.
+// A NotReady Node makes its Machine unhealthy only once another Machine's Node is Ready. The test also checks which nodes count as shutting
+// down, because that determines whether other operations may run.
 func TestNotReadyNodeIsUnhealthyOnlyIfAnotherNodeIsReady(t *testing.T) {
 	ready := func(*talos.Node) {}
 	waits := func(n *talos.Node) {

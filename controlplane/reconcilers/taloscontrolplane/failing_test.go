@@ -200,7 +200,7 @@ func TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay(t *testing.T)
 	}
 }
 
-// parts counts the TalosConfigs and infrastructure machines.
+// parts returns the number of TalosConfigs and of infrastructure machines in the store, by kind.
 func (l *life) parts() map[string]int {
 	out := map[string]int{}
 
@@ -299,7 +299,8 @@ func TestConflictingClusterConfigsAreReported(t *testing.T) {
 	}
 }
 
-// A failed step must reach controller-runtime, which counts it in controller_runtime_reconcile_errors_total.
+// Reconcile must return the error of a failed API request, so that controller-runtime counts it in
+// controller_runtime_reconcile_errors_total.
 func TestFailedStepIsReturnedAsAReconcileError(t *testing.T) {
 	_, p := grown(t)
 

@@ -118,7 +118,7 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 			t.Errorf("%s %q, want %q", got.Status, got.Message, want)
 		}
 
-		// The condition keeps its message until the kubeconfig is next checked.
+		// In a reconcile that does not check the kubeconfig, the certificates condition keeps its previous message.
 		conditions.Set(seen.controlPlane, certificatesCondition(seen))
 
 		seen.kubeconfigLooked, seen.kubeconfigNote = false, ""
@@ -133,7 +133,7 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 		t.Error(diff)
 	}
 
-	// A kubeconfig Secret that appears only in the metadata cache, and not in the client's cache, is not rotated either.
+	// Hide the user's kubeconfig Secret from the client's cache, so that only the metadata cache has it. It must still not be rotated.
 	all := w.Client
 	w.Reconciler.Client = interceptor.NewClient(w.stored, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
@@ -233,7 +233,7 @@ func (w *kubeconfigWorld) ask(value string) {
 	})
 }
 
-// reports checks that exactly one event was emitted.
+// reports checks that an event was emitted and that the next unread one contains want.
 func (w *kubeconfigWorld) reports(want string) {
 	w.t.Helper()
 

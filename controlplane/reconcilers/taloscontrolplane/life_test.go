@@ -62,7 +62,8 @@ type life struct {
 	// secrets are the cluster's secrets, generated once for all runs.
 	secrets  *lifeSecrets
 	endpoint clusterv1.APIEndpoint
-	// serves is true while this control plane's API server responds. alive is true while that of another control plane does.
+	// serves is true while the API server of the control plane under test responds. alive is true while the API server of another control
+	// plane responds at the same endpoint.
 	serves, alive atomic.Bool
 
 	// storm is true while random faults are being injected.
@@ -70,7 +71,8 @@ type life struct {
 	inside bool
 	steps  int
 
-	// killAt, if set, kills the first manager at that API request and disables other faults. killAfter lets the request complete first.
+	// killAt, if not zero, is the number of the API request at which the first manager is killed. It disables other faults. If killAfter is
+	// true, that request completes before the kill.
 	killAt    int
 	killAfter bool
 
@@ -205,7 +207,7 @@ func (l *life) round() {
 		l.start()
 	}
 
-	// Advance the clock in larger steps, because components react with some delay and simulating every second would take too long.
+	// Advance the clock by at least half a poll period per round, because simulating every second would take too long.
 	l.clock.Step(max(pause.Sub(l.clock.Now()), pollPeriod/2))
 	l.once()
 }

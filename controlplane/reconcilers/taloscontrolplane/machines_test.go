@@ -23,7 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// deferring counts how often the next reconcile was deferred.
+// deferring is a stub that counts how often the reconciler asks for its next reconcile to wait for an up-to-date cache.
 type deferring struct{ times int }
 
 func (d *deferring) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {

@@ -105,7 +105,7 @@ func live(t *testing.T, seed uint64, made *lifeSecrets) *life {
 	for n := 0; n < stormRounds; n++ {
 		l.round()
 
-		// Shorten the fault injection once the etcd bootstrap is recorded as done, because the rest of the run is always the same.
+		// Once etcd is recorded as bootstrapped, skip some of the remaining fault rounds, because faults then no longer vary the outcome.
 		if l.recorded().Done {
 			n += stormRounds / 5
 		}
@@ -113,13 +113,13 @@ func live(t *testing.T, seed uint64, made *lifeSecrets) *life {
 
 	l.calm()
 
-	// Most runs stop once the bootstrap is done. Other tests cover what follows.
+	// To save time, three in four single-replica runs stop as soon as etcd is bootstrapped. Other tests cover the later steps.
 	l.finish(replicas, seed%4 > 0 && replicas == 1)
 
 	return l
 }
 
-// finish runs the simulation until the control plane is up, or only until etcd is bootstrapped.
+// finish runs the simulation until the control plane is up to date. If early is true, it stops as soon as etcd is bootstrapped.
 func (l *life) finish(replicas int32, early bool) {
 	l.t.Helper()
 
@@ -155,8 +155,8 @@ func (l *life) finish(replicas int32, early bool) {
 	}
 }
 
-// hasUnmatchedNode reports whether a node without a Machine is running. It belongs to another management cluster and may join etcd. Its member is
-// left alone, because the cluster's Nodes cannot be read here.
+// hasUnmatchedNode reports whether a simulated node has no Machine. Such a node was created from another management cluster and may join
+// etcd. The reconciler does not remove its etcd member, because this simulation has no Kubernetes Nodes to check it against.
 func (l *life) hasUnmatchedNode() bool {
 	l.t.Helper()
 

@@ -46,7 +46,8 @@ type process struct {
 	name  string
 	dead  bool
 
-	// cache is the manager's cached view of the API. behind is true if it must catch up with the manager's own writes first.
+	// cache is the manager's cached view of the API. behind is true if the cache must be refreshed before the next reconcile, so that the
+	// manager sees its own writes.
 	cache  client.WithWatch
 	seen   int
 	behind bool

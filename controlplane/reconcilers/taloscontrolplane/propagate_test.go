@@ -86,8 +86,8 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 	}
 }
 
-// A Machine whose drain is blocked by a PodDisruptionBudget gets the new timeout. Cluster API's defaults are left alone, and nothing is
-// written twice.
+// A new drain timeout in the template reaches a Machine that is already being deleted, for example to end a drain that a
+// PodDisruptionBudget blocks. Timeouts that Cluster API defaulted are kept, and nothing is written twice.
 func TestTimeoutsPropagateToDeletingMachines(t *testing.T) {
 	const drain, deletion = 60, 10
 

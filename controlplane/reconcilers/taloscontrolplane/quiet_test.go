@@ -14,7 +14,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// A wait that a watch event will end is reported once, and causes no requeue.
+// While the control plane waits for something that it watches, such as the Cluster being unpaused, it reports the reason once and does not
+// poll for the change.
 func TestWaitingForAWatchEventDoesNotPoll(t *testing.T) {
 	ctrl.SetLogger(logr.Discard())
 
@@ -70,7 +71,7 @@ func TestWaitingForAWatchEventDoesNotPoll(t *testing.T) {
 				return result
 			}
 
-			// The finalizer, the condition and the plan are written one after the other.
+			// Reconcile until the status settles: the finalizer, the condition and the plan are each written in a separate step.
 			for range 4 {
 				reconcile()
 			}

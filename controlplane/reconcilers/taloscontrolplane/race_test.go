@@ -4,5 +4,5 @@
 
 package taloscontrolplane
 
-// The race detector makes each run several times slower.
+// Run fewer control-plane simulations under the race detector, which makes each one several times slower.
 func init() { defaultLives, defaultStride = 15, 8 }

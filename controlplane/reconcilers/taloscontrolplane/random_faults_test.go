@@ -135,8 +135,8 @@ func (l *life) backUp() {
 	l.must(err)
 }
 
-// elsewhere restores everything in another management cluster, from the current state or from a backup with the same Machines. The old
-// managers stop immediately or after their current reconcile.
+// elsewhere simulates a move to another management cluster: it restores the current objects, or a backup that has the same Machines, into a
+// new store and starts a new manager. The old managers are killed, except that p may finish its reconcile.
 func (l *life) elsewhere(p *process) {
 	now, err := l.store.objects(l.ctx)
 	l.must(err)
@@ -187,7 +187,7 @@ func (l *life) userDeletes() {
 	l.must(client.IgnoreNotFound(l.store.Delete(l.ctx, machine)))
 }
 
-// calm ends all faults that an operator or a recovering network could end.
+// calm stops injecting faults and undoes the recoverable ones: it clears node faults, powers the nodes on and stops extra managers.
 func (l *life) calm() {
 	l.say("all recoverable faults end")
 

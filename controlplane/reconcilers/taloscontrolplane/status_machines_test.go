@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// Machine conditions are written through the same client as all other changes: a running manager writes a condition once, and a killed
-// manager writes nothing.
+// A running manager sets a Machine's condition with a single write. A killed manager writes nothing, which shows that the write goes
+// through the same client as all other changes.
 func TestMachineConditionWritesDetectConflicts(t *testing.T) {
 	l, p := grown(t)
 	written := l.machines()[0]

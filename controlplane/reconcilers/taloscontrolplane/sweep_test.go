@@ -82,7 +82,8 @@ func (w *sweepWorld) create(objects ...client.Object) {
 	}
 }
 
-// manager returns a newly started reconciler with an up-to-date view. It reads and writes through the given client.
+// manager returns a new Reconciler that uses the given client, and its observation of the control plane's Machines and template at time
+// now.
 func (w *sweepWorld) manager(through client.Client, now time.Time) (*Reconciler, *observation) {
 	w.t.Helper()
 
@@ -219,8 +220,8 @@ func (w *sweepWorld) afterDeath() {
 			err := r.createMachine(w.ctx, seen, rollout.CreateMachine{})
 
 			if !d.dead {
-				// The manager survived, so step is past the last of the seven writes: three each for the infrastructure machine and the
-				// TalosConfig, and one for the Machine.
+				// The manager was not killed, so step is 8: creating a Machine takes only seven writes, three each for the infrastructure
+				// machine and the TalosConfig, and one for the Machine.
 				w.Expect(err).NotTo(HaveOccurred())
 				w.Expect(step).To(Equal(8))
 				w.Expect(made).To(Equal(1))
@@ -279,7 +280,7 @@ func (w *sweepWorld) leavesOthers() {
 	earlier := ours
 	earlier.UID = "earlier"
 
-	// The objects are keyed by description. All of them have the control plane's labels.
+	// objects maps each test object's name to a function that sets it up. All of the objects have the control plane's labels.
 	objects := map[string]func(client.Object){
 		"begun":               func(o client.Object) { o.SetOwnerReferences([]metav1.OwnerReference{ours}) },
 		"of-a-user":           func(client.Object) {},
@@ -316,7 +317,7 @@ func (w *sweepWorld) leavesOthers() {
 		}
 	}
 
-	// Simulate a cache that has not seen this object yet.
+	// Simulate a race: a Machine becomes an owner of the object "taken-in-the-moment" just before the cleanup deletes that object.
 	taking := interceptor.NewClient(w.client, interceptor.Funcs{
 		Delete: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.DeleteOption) error {
 			if object.GetName() == "taken-in-the-moment" {
@@ -392,7 +393,8 @@ func (w *sweepWorld) takesNoName() {
 	}
 }
 
-// goesAlone deletes a control plane with --cascade=orphan. Without a garbage collector, the deletion never completes.
+// goesAlone checks that a control plane that is being deleted with --cascade=orphan does not adopt its Machine again. The test has no
+// garbage collector, so the deletion stays in progress.
 func (w *sweepWorld) goesAlone() {
 	w.t.Helper()
 

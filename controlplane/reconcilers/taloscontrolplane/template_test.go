@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-// kindsAnswering returns a client whose CRD reads succeed and whose other reads return a preset result.
+// kindsAnswering returns a fake client whose reads of CRDs succeed. For any other kind, a read returns the result of calling answer.
 func kindsAnswering(t *testing.T, answer func(ctx context.Context, kind string) error) client.Client {
 	t.Helper()
 

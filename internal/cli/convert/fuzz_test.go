@@ -226,7 +226,7 @@ func deletionForm(t *testing.T, kind, name, path string) string {
 // keyOf returns the field by which Talos identifies the elements of a list.
 var keyOf = map[string]string{"/machine/network/interfaces": "interface", "/cluster/apiServer/admissionControl": "name", "/cluster/inlineManifests": "name", "/configFiles": "mountPath", "/rules": "image"}
 
-// lifted replaces a map that holds a list under an empty key with that list.
+// lifted recursively replaces each map of the form {"": [...]} in value with the list that it holds.
 func lifted(value any) any {
 	object, ok := value.(map[string]any)
 	if !ok {

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/convert"
 )
 
-// Environment variables whose names do not suggest a secret stay in the patch.
+// convert moves environment variables whose names suggest a secret, such as TS_AUTHKEY, into the Secret. The others stay in the patch.
 func TestVariablesWithSecretNamesMoveToTheSecret(t *testing.T) {
 	t.Parallel()
 

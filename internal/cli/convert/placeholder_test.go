@@ -33,7 +33,7 @@ func replaceSecrets(config string, replacement func() string) string {
 	})
 }
 
-// A config may have placeholders in place of its secrets. They do not change the converted patch, but no secrets bundle is written.
+// If a machine config has placeholders instead of secrets, convert yields the same patch as with the real secrets, but no secrets bundle.
 func TestPlaceholdersForSecretsDoNotChangeTheConvertedPatch(t *testing.T) {
 	t.Parallel()
 

@@ -117,7 +117,7 @@ func TestUnusableArchiveIsRejected(t *testing.T) {
 	g.Expect(outcome(piped(zipped(g, fstest.MapFS{"a.txt": {}})))).To(ContainSubstring("contains no .yaml, .yml or .json files"))
 }
 
-// The input is also malformed, so getting errTooLarge shows that none of it was decoded.
+// The input is both too large and malformed. Getting errTooLarge rather than a syntax error shows that the size is checked before decoding.
 func TestSizeLimitAppliesBeforeDecoding(t *testing.T) {
 	const limit = maxPipeBuffer + 1
 

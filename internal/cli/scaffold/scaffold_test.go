@@ -178,7 +178,7 @@ func TestClusterSettingsAreCheckedAgainstTheHosts(t *testing.T) {
 	for name, test := range map[string]struct {
 		options options
 
-		// first modifies the control-plane host, and both modifies the worker host too.
+		// first modifies only the control-plane host. both modifies the control-plane host and the worker host.
 		first, both func(*scaffold.Host)
 		want        string
 	}{

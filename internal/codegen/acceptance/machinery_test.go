@@ -147,8 +147,8 @@ func machinerysDocuments(t *testing.T, f func(name string, doc talos.Document)) 
 // withoutTestData lists the kinds for which Talos machinery has no test file. The tests of fully populated documents cover them.
 var withoutTestData = map[string]bool{"ContainerConfig": true}
 
-// Each document is converted from Talos' format to the API type and back. Forbidden fields must be rejected by name, and the rest must
-// survive.
+// Each document in Talos machinery's test data is converted to Ichor's API type and back. Fields that Ichor forbids must be named in an
+// error, and all other fields must be unchanged.
 func TestMachineryTestDataSurvivesARoundTrip(t *testing.T) {
 	documents, refusing := map[string]int{}, map[string]int{}
 
