@@ -54,7 +54,7 @@ func (r *run) machineFromFlags() *machine {
 	}}
 }
 
-// machineLifecycle runs all steps that need a disk on one worker. The other hosts may be containers.
+// machineLifecycle runs the test steps that need a real disk. It runs them all on one worker, so the other hosts may be containers.
 func (r *run) machineLifecycle() {
 	if r.machine == nil {
 		r.T.Skip("-machine is not set")

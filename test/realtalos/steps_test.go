@@ -131,7 +131,7 @@ func (r *run) logPlans() (stop func()) {
 func (r *run) init(controlPlanes []string, flags ...string) string {
 	flags = append(flags, "--control-plane", strings.Join(controlPlanes, ","), "--vip", r.vip, "--kubernetes-version", *fromKubernetes)
 
-	// Filter the flags, because `clusterctl ichor init` rejects a flag for a host that it was not given.
+	// Drop the per-host flags of hosts that are not part of this call, because `clusterctl ichor init` rejects them.
 	for each := range strings.FieldsSeq(*initFlags) {
 		_, choice, _ := strings.Cut(each, "=")
 		address, _, isChoice := strings.Cut(choice, "=")
@@ -171,7 +171,8 @@ func (r *run) before114() bool {
 	return config.Spec.Talos.ConfigContract < "v1.14"
 }
 
-// apply creates a patch with the document for the cluster's config contract.
+// apply creates a TalosConfigPatch for a role. Its document is before114 or since114, depending on whether the cluster's config contract is
+// older than Talos 1.14.
 func (r *run) apply(name string, role bootstrapv1.MachineRole, before114, since114 string) {
 	text := since114
 	if r.before114() {

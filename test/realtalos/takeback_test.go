@@ -45,14 +45,15 @@ var insistID = regexp.MustCompile(regexp.QuoteMeta(insistAnnotation) + `=([\w-]+
 type change struct {
 	name string
 
-	// allow lists the rules that would reject the patch before any node sees it.
+	// allow lists the validation rules to override, because they would reject the patch before any node sees it.
 	allow string
 
 	// spec holds fields of the patch's spec. before114 replaces it for older config contracts.
 	spec, before114 string
 }
 
-// etcdFirewall closes only etcd's ports. Established connections survive it.
+// etcdFirewall returns a change whose firewall rules block etcd's ports but allow the other cluster traffic. Established etcd connections
+// survive it.
 func etcdFirewall(name string) change {
 	return change{name: name, allow: "firewall", spec: controlPlaneRole + `documents: [
 {kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}},
@@ -100,7 +101,8 @@ func (r *run) deadMirror() {
 	active, _, err := r.configsOf(r.addresses[0])
 	r.Expect(err).NotTo(HaveOccurred())
 
-	// Merging appends endpoints, so those from the flag -patches have to be deleted.
+	// Delete the registry mirror's existing endpoints, which come from the -patches flag. Merging would otherwise append the dead endpoint
+	// to the working ones.
 	var deletions []string
 
 	if mirror, found := active.Config().RegistryMirrorConfigs()["*"]; found {
@@ -237,7 +239,7 @@ func (r *run) isTakenBack(c change, previous map[string]string) (id string) {
 	return id
 }
 
-// insistOn forces a harmful change onto the control plane, and returns the previous configs.
+// insistOn forces Ichor to apply a harmful change to the control-plane nodes, and returns the checksums of their previous configs.
 func (r *run) insistOn(c change) map[string]string {
 	previous, object := r.configs(), &controlplanev1.TalosControlPlane{}
 

@@ -173,7 +173,8 @@ func (c *cluster) record(machine, method string, request any) {
 	*c.calls = append(*c.calls, machine+" "+method)
 }
 
-// changes returns the apply, reboot, legacy upgrade and rollback calls since it was last called, as "MACHINE CALL".
+// changes returns the Talos calls that changed a node (apply, reboot, legacy upgrade and rollback) since the previous call to changes. Each
+// entry is a Machine name and a call, such as "w1 Reboot".
 func (c *cluster) changes() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -184,7 +185,8 @@ func (c *cluster) changes() []string {
 	return calls
 }
 
-// installs counts the runs of the installer through LifecycleService, but not the queries whether one is running.
+// installs counts how often the Talos installer was run on a machine through LifecycleService. Calls that only check for a running
+// installer are not counted.
 func (c *cluster) installs(machine string) int {
 	return len(slices.DeleteFunc(c.Node(machine).Calls(), func(call talossim.Call) bool {
 		return call.Method != "LifecycleService/Upgrade" || call.Code == "InvalidArgument" || call.Code == "FailedPrecondition"
@@ -244,7 +246,7 @@ func (c *cluster) atStep(machine string, step nodeops.Step) {
 	c.eventually(func(g Gomega) { g.Expect(nodeops.StateOf(c.machine(machine))).To(HaveField("Record.Step", step)) })
 }
 
-// upToDate waits until no operation is pending, running or leased.
+// upToDate waits until every Machine is up to date, no node operation is in progress and nothing holds the disruption lease.
 func (c *cluster) upToDate() {
 	c.t.Helper()
 	c.eventually(func(g Gomega) {
@@ -339,7 +341,7 @@ func (c *cluster) run(args ...string) string {
 	return out.String()
 }
 
-// each returns the expected calls, as "MACHINE CALL" for each Machine and call.
+// each returns every combination of a Machine name and a Talos call, such as "w1 Reboot", for comparison with the result of changes.
 func each(names []string, calls ...string) []string {
 	var all []string
 

@@ -24,7 +24,8 @@ func (c *cluster) lastGoodConfig(machine string) string {
 	return string(secret.Data["value"])
 }
 
-// insistOnChange forces a reverted change by setting the annotation that the plan suggests, as a user would.
+// insistOnChange makes Ichor apply a config change again after reverting it. As a user would, it sets the annotation that the plan
+// suggests.
 func (c *cluster) insistOnChange() {
 	id := regexp.MustCompile(regexp.QuoteMeta(controlplanev1.InsistAnnotation) + `=(\w+)`).FindStringSubmatch(c.plan().Message)
 	c.Expect(id).To(HaveLen(2), c.plan().Message)

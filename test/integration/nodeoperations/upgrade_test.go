@@ -53,7 +53,8 @@ func TestTalosIsUpgradedAndDowngradedInPlace(t *testing.T) {
 	})
 }
 
-// A cluster from a release without node operations has neither the activation annotation nor a record of its running configs.
+// The test simulates a cluster created by an Ichor release that had no node operations. Such a cluster has neither the annotation that
+// activates them nor a record of its running configs.
 func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c := parallel(t, shape{workers: 1})
 	tcp := &controlplanev1.TalosControlPlane{}

@@ -89,8 +89,8 @@ func TestControlPlaneManagerFailsOverAndProtectsMetricsWithShippedRBAC(t *testin
 
 	g.Expect(lacking).To(BeEmpty())
 
-	// This test must use only the permissions that the manager process itself needs. The tests in test/integration/controlplane use the
-	// permissions for managing machines.
+	// Check for unused RBAC permissions only among those for leader election and metrics authentication. The tests in
+	// test/integration/controlplane cover the permissions for managing machines.
 	for _, fault := range unused {
 		g.Expect(fault).NotTo(Or(ContainSubstring("authentication.k8s.io"), ContainSubstring("authorization.k8s.io"), ContainSubstring("in namespace "+namespace)))
 	}
@@ -106,7 +106,7 @@ func TestControlPlaneManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(argsOf(g, overlay)).To(ContainElement("--namespace=" + exampleNamespace))
 
-	// The default ServiceAccount has cluster-wide permissions, so bind the overlay's to a different one.
+	// Bind the namespaced overlay's roles to a separate ServiceAccount, because the default one already has cluster-wide permissions.
 	bindings := installation.RBACObjects(overlay)
 	for _, component := range bindings {
 		rename(g, component, account)

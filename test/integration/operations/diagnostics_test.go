@@ -123,12 +123,13 @@ func checkDiagnostics(t *testing.T, m *manager, scraper string) {
 
 	for _, path := range []string{"/metrics", "/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/heap", "/debug/flags/v"} {
 		g.Expect(m.get("https://", path, nil).Code).To(Equal(http.StatusUnauthorized), path)
-		// controller-runtime does not distinguish an invalid token from a failure to authenticate.
+		// Accept status 500 as well as 401 for an invalid token, because controller-runtime does not distinguish it from an error during
+		// authentication.
 		g.Expect(m.get("https://", path, bearer("nonsense")).Code).To(BeElementOf(http.StatusUnauthorized, http.StatusInternalServerError), path)
 		g.Expect(m.get("https://", path, bearer(unauthorized)).Code).To(Equal(http.StatusForbidden), path)
 	}
 
-	// The documented role grants only metrics.
+	// The role that is shipped for Prometheus allows reading metrics, but not profiling or changing the log level.
 	g.Expect(m.get("https://", "/metrics", bearer(scraper)).Code).To(Equal(http.StatusOK))
 	g.Expect(m.get("https://", "/debug/pprof/", bearer(scraper)).Code).To(Equal(http.StatusForbidden))
 	g.Expect(m.get("https://", "/debug/flags/v", bearer(scraper), "3").Code).To(Equal(http.StatusForbidden))

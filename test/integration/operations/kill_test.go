@@ -14,7 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// The next manager derives the missing Secrets from the existing secrets bundle, and every machine's config uses that bundle.
+// A manager is killed while it creates a cluster's Secrets. The next manager derives the missing ones from the existing secrets bundle, and
+// every machine's config uses that bundle.
 func TestMissingSecretsAreDerivedFromTheBundleAfterTheManagerIsKilled(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -12,7 +12,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// objectKinds maps each controller to the log key for its object.
+// objectKinds maps each controller's name to the structured log key under which it logs the object being reconciled.
 var objectKinds = map[string]string{
 	"clustersecrets":     "Cluster",
 	"talosconfig":        "TalosConfig",

@@ -86,7 +86,8 @@ func TestBootstrapManagerHasExactRBACAndCorrectMetricsLogsAndEvents(t *testing.T
 
 // work exercises every feature of the bootstrap manager.
 func work(w *tenant) {
-	// A machine waits for an input that is missing, then invalid, invalid in another way, and invalid in the first way again.
+	// A Machine waits for its registry Secret. The Secret is first missing, then invalid, then invalid in another way, and then invalid in
+	// the first way again.
 	w.machine("w-1")
 	w.faulty("w-1", "InvalidReference", `"registry"`)
 
@@ -134,7 +135,7 @@ func work(w *tenant) {
 
 	repeatEvent(w)
 
-	// Events are recorded after the objects change.
+	// Poll for the expected events, because the manager records them only after it has changed the objects.
 	w.Eventually(func() map[string]int32 { return eventsOf(w) }).Should(And(
 		HaveKey("TalosConfig w-2: Warning DataSecretRecreated"), HaveKey("TalosConfig pool: Normal DataSecretUpdated")))
 	w.Eventually(func() map[string]int32 { return eventsOf(w) }).Should(HaveKeyWithValue("TalosConfig w-1: Warning InvalidReference", BeNumerically(">=", 3)))
@@ -166,7 +167,7 @@ func repeatEvent(w *tenant) {
 	w.Expect(err).NotTo(HaveOccurred())
 	w.Expect(cluster.Apply(w.t.Context(), policy...)).To(Succeed())
 
-	// The policy takes a moment to become effective.
+	// Retry until the admission policy that blocks status writes has taken effect.
 	w.Eventually(func() error {
 		config := &bootstrapv1.TalosConfig{}
 		w.get(config, "w-1")
@@ -217,7 +218,7 @@ var kinds = map[string]client.ObjectList{
 // enough is the number of reconciles that each object must get while nothing changes.
 const enough = 3
 
-// checkSteady starts a second manager after the first, and waits until each controller has reconciled everything.
+// checkSteady starts a second manager after the first, lets it reconcile every object several times, and checks that it writes nothing.
 func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 	g := NewWithT(t)
 
@@ -252,7 +253,7 @@ func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 	reads := map[string]int{}
 
 	for _, request := range requests[len(before):] {
-		// Requests that fill the caches do not count.
+		// Skip other tests' requests, and the watches and lists that fill the manager's caches.
 		if request.Namespace != w.namespace || request.Verb == "watch" || request.Verb == "list" && !request.Live() {
 			continue
 		}

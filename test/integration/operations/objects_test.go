@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 )
 
-// tenant is a namespace with the Cluster "c", in which the test acts as Cluster API.
+// tenant is a test namespace with a Cluster named "c". No core manager runs, so the test does Cluster API's work itself.
 type tenant struct {
 	*WithT
 
@@ -112,7 +112,7 @@ func (w *tenant) pool(name string, change ...func(*bootstrapv1.TalosConfig)) {
 	w.owned(builder.Pool("c", name, 1), change...)
 }
 
-// owned creates a builder's objects and makes the last one own the TalosConfig, as Cluster API would.
+// owned creates a builder's objects and, as Cluster API would, makes the last one, a Machine or MachinePool, the owner of the TalosConfig.
 func (w *tenant) owned(of builder.Builder, change ...func(*bootstrapv1.TalosConfig)) {
 	w.t.Helper()
 

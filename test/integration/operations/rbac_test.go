@@ -31,7 +31,7 @@ import (
 const (
 	managerRole = "ichor-bootstrap-manager-role"
 
-	// goesOn is the timeout for recovery after a permission is restored: one minute, plus time for the work.
+	// goesOn is how long the manager may take to resume after an RBAC permission is restored: one minute to retry, plus time for the work.
 	goesOn = 2 * time.Minute
 )
 
@@ -217,14 +217,15 @@ func (w *tenant) withoutStatus() {
 	w.Expect(eventsOf(w)).To(HaveKeyWithValue("TalosConfig w-4: Warning StatusRefused", BeEquivalentTo(1)), "it is reported once")
 }
 
-// withoutTheRest revokes the remaining RBAC permissions, which no machine depends on.
+// withoutTheRest checks that a running manager still produces bootstrap data while it may not record events, or list and watch Secrets.
 func (w *tenant) withoutTheRest() {
 	give := w.take("events", "create", "patch")
 	w.machine("w-5")
 	w.ready("w-5")
 	give()
 
-	// Open watches continue until they end, but a newly started manager cannot begin reconciling.
+	// A running manager keeps working without list and watch on Secrets, because its open watches continue. Only a newly started manager
+	// would be blocked.
 	give = w.take("secrets", "list", "watch")
 	w.machine("w-6")
 	w.ready("w-6")

@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 )
 
-// The example namespace in config/bootstrap/namespaced.
+// exampleNamespace is the namespace that the kustomize overlay config/bootstrap/namespaced watches.
 const exampleNamespace = "my-clusters"
 
 // A namespaced manager also needs RBAC permissions only in that namespace.
@@ -28,7 +28,7 @@ func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(argsOf(g, overlay)).To(ContainElement("--namespace=" + exampleNamespace))
 
-	// The default ServiceAccount has cluster-wide permissions, so bind the overlay's to a different one.
+	// Bind the namespaced overlay's roles to a separate ServiceAccount, because the default one already has cluster-wide permissions.
 	bindings := installation.RBACObjects(overlay)
 	for _, component := range bindings {
 		rename(g, component, account)
@@ -45,7 +45,8 @@ func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	w.machine("unlabelled")
 	w.machine("another", labelled(clusterv1.WatchLabel, "theirs"))
 
-	// Use Cluster API's production feature gates, because some of their features must track what a namespaced cache has seen.
+	// Run with Cluster API's default feature gates, as in production. Some of those features track what the cache has seen, which must also
+	// work if the cache covers only one namespace.
 	user := "system:serviceaccount:" + systemNamespace + ":" + account
 	m := startWith(t, nil, "namespaced", user, "--namespace="+exampleNamespace, "--watch-filter=mine", "--insecure-diagnostics")
 
@@ -79,7 +80,7 @@ func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	}
 }
 
-// rename binds the manager's RBAC permissions to a different ServiceAccount, alongside the default installation.
+// rename points a ServiceAccount or role binding at another account, and prefixes the binding's name so that the default one survives.
 func rename(g *WithT, component *unstructured.Unstructured, account string) {
 	if component.GetKind() == "ServiceAccount" {
 		component.SetName(account)

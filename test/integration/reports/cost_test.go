@@ -113,7 +113,7 @@ func (m *meter) total() cost {
 	return now
 }
 
-// settle is the delay over which changes are batched.
+// settle is how long the manager collects changes before it recomputes the status of a patch or TalosClusterConfig.
 const settle = 5 * time.Second
 
 // bounded checks that each object's status was computed at most once per batching delay, not once per change. Each delay allows two
@@ -187,7 +187,7 @@ func newMeter(t *testing.T, world *scale.World, namespace string) *meter {
 	return m
 }
 
-// The test has hundreds of Machines, each with twenty patches.
+// The test measures the cost of status updates in a cluster with hundreds of Machines, each with twenty TalosConfigPatches.
 func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 	world, g := start(t)
 	ctx := t.Context()
@@ -254,7 +254,7 @@ func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 	m.Expect(changed.writes).To(Equal(1), "the status of the others is unchanged")
 }
 
-// The test has many Clusters that share one TalosClusterConfig.
+// Many Clusters share one TalosClusterConfig. When one Cluster's Secret changes, the manager must not check the other Clusters again.
 func TestSecretChangeRechecksOnlyItsOwnCluster(t *testing.T) {
 	world, g := start(t)
 	ctx := t.Context()

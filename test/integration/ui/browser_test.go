@@ -50,7 +50,7 @@ func chromium() (string, error) {
 	return "", errors.New("no chromium, chromium-browser or google-chrome is on the PATH")
 }
 
-// findChromium skips the test if there is no browser.
+// findChromium returns the path of a Chromium binary, or skips the test if none is installed.
 func findChromium(t *testing.T) string {
 	t.Helper()
 
@@ -62,7 +62,8 @@ func findChromium(t *testing.T) string {
 	return path
 }
 
-// openBrowser fails the test if a page logs an error, such as a violation of its content security policy.
+// openBrowser starts a headless Chromium and opens the UI. The test fails if a page logs an error, such as a violation of its content
+// security policy.
 func openBrowser(t *testing.T, ui *webui.Client) *browser {
 	t.Helper()
 

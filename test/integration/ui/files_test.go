@@ -142,7 +142,7 @@ func buildByForm(b *browser) {
 	b.sees("#manifest", `variables: GOGC: "200" GOMAXPROCS: "4" .*layer: Machine`)
 	b.checkPage("form")
 
-	// The copied patch has the same effect in the diff command.
+	// Pass the manifest copied from the page to the CLI's diff command, which must report the same effect as the page's preview.
 	streams, _, out, errOut := genericiooptions.NewTestIOStreams()
 	file := filepath.Join(b.t.TempDir(), "runtime.yaml")
 	b.Expect(os.WriteFile(file, []byte(b.copyManifest()), 0o600)).To(Succeed())

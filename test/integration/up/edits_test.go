@@ -43,7 +43,7 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.Expect(l.Processes()).To(BeEmpty())
 	l.up(0, "--yes")
 
-	// A change without a disruption needs no confirmation.
+	// The up command applies a change that disrupts no node, such as a sysctl, without asking for confirmation.
 	l.write("sysctl.yaml", sysctlPatch)
 	l.Expect(l.up(0)).To(And(ContainSubstring("Create TalosConfigPatch default/sysctl"), ContainSubstring("Watching the config change")))
 	l.Expect(string(worker.Config())).To(ContainSubstring("vm.swappiness"))
@@ -127,7 +127,7 @@ func (l *lab) rejectsBadInput() {
 	l.Expect(l.up(2, "--yes", "--port", port)).To(ContainSubstring("--port " + port + " is not available"))
 	l.Expect(busy.Close()).To(Succeed())
 
-	// Only Cluster API's webhook rejects this edit.
+	// This invalid value passes the CRD's schema, so only Cluster API's webhook can reject it.
 	l.edit("cluster.yaml", "maxUnavailable: 1", "maxUnavailable: x")
 	l.Expect(l.up(1, "--yes")).To(ContainSubstring("lab/cluster.yaml: MachineDeployment default/lab-workers"))
 	l.edit("cluster.yaml", "maxUnavailable: x", "maxUnavailable: 1")

@@ -66,7 +66,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// install builds and packs the binaries with default flags, because a static build would recompile every dependency.
+// install builds the binaries and packs them into a release archive. It uses default build flags, because a static build as for a release
+// would recompile every dependency.
 func install(ctx context.Context, dir string) error {
 	platform := runtime.GOOS + "_" + runtime.GOARCH
 	installed, unpacked = filepath.Join(dir, platform), filepath.Join(dir, "unpacked")

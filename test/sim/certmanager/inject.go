@@ -54,7 +54,7 @@ func intoMutating(object client.Object, authority []byte) {
 	}
 }
 
-// intoConversion skips CRDs without a conversion webhook, as cert-manager does.
+// intoConversion injects the CA into a CRD's conversion webhook. Like cert-manager, it skips a CRD that has none.
 func intoConversion(object client.Object, authority []byte) {
 	crd, ok := object.(*apiextensionsv1.CustomResourceDefinition)
 	if !ok || crd.Spec.Conversion == nil || crd.Spec.Conversion.Webhook == nil || crd.Spec.Conversion.Webhook.ClientConfig == nil {

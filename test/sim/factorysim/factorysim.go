@@ -26,7 +26,7 @@ type Factory struct {
 	schematics map[string]bool
 }
 
-// received is the part of the factory's schematic type that the tests use.
+// received holds those fields of a submitted Image Factory schematic that the tests use.
 type received struct {
 	Owner         string         `yaml:"owner,omitempty"`
 	Overlay       map[string]any `yaml:"overlay,omitempty"`

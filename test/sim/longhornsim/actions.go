@@ -21,7 +21,8 @@ func (s *Sim) SetFaults(ctx context.Context, change func(*model.Faults)) error {
 	return s.act(ctx, func() { change(&s.reality.Faults) })
 }
 
-// act changes simulated hardware state that no object records, and reconciles the consequences.
+// act runs a function that changes simulated hardware, such as a disk or a machine's power, and then reconciles so that Longhorn's objects
+// reflect the change.
 func (s *Sim) act(ctx context.Context, act func()) error {
 	s.mu.Lock()
 	act()
@@ -103,7 +104,8 @@ func (s *Sim) SetWebhookDown(down bool) {
 	s.hook.down = down
 }
 
-// RefuseAsSyncing makes the webhook reject the next Longhorn node updates because their disks are syncing.
+// RefuseAsSyncing makes the webhook reject the given number of updates to Longhorn nodes, with Longhorn's retryable error that the node's
+// disks are still syncing.
 func (s *Sim) RefuseAsSyncing(times int) {
 	s.hook.mu.Lock()
 	defer s.hook.mu.Unlock()
@@ -228,7 +230,8 @@ func (s *Sim) EvictPod(ctx context.Context, namespace, name string) error {
 	return s.Settle(ctx)
 }
 
-// UpgradeLonghorn leaves the running engines and replicas in instance managers of the previous release.
+// UpgradeLonghorn simulates a Longhorn upgrade, after which the running engines and replicas stay in the instance managers of the previous
+// release.
 func (s *Sim) UpgradeLonghorn(ctx context.Context) error {
 	return s.change(ctx, func(state *model.State) error {
 		state.UpgradeLonghorn()

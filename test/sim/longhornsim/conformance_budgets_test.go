@@ -16,7 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// cordoned sets a drain policy, creates volumes, cordons node a and reports whether its PodDisruptionBudget still exists.
+// cordoned sets Longhorn's node drain policy, creates the volumes and cordons the node s.a. It reports whether that node's instance manager
+// still has a PodDisruptionBudget.
 func cordoned(s *subject, policy string, volumes ...*longhornsim.VolumeBuilder) bool {
 	s.Expect(s.SetSetting(s.ctx, model.SettingNodeDrainPolicy, policy)).To(Succeed())
 	s.faults(func(f *model.Faults) { f.RebuildStalls["*"] = true })

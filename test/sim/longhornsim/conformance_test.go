@@ -41,7 +41,7 @@ type claim struct {
 	// instead, which states the assumption and its reason.
 	behavior, source, unsourced string
 
-	// nodes are the cluster's nodes. The default is a, b, c and d with Longhorn's default disks.
+	// nodes returns the cluster's nodes. The default is four nodes, named a to d, with Longhorn's default disks.
 	nodes func(s *subject) []*longhornsim.NodeBuilder
 	// settings are the Longhorn settings to apply before any volume exists.
 	settings map[string]string
@@ -269,12 +269,12 @@ func (s *subject) on(volume string) []string {
 	return nodes
 }
 
-// mode returns the engine's mode for the replica on a node.
+// mode returns the state, such as RW, that a volume's engine reports for the replica on a node.
 func (s *subject) mode(volume, node string) lh.ReplicaMode {
 	return s.engine(volume).Status.ReplicaModeMap[s.replica(volume, node).Name]
 }
 
-// progress returns a volume's rebuild progress, or -1.
+// progress returns the progress of a volume's replica rebuild in percent, or -1 if none is running.
 func (s *subject) progress(volume string) int {
 	for _, status := range s.engine(volume).Status.RebuildStatus {
 		return status.Progress

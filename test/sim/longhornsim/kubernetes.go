@@ -24,7 +24,8 @@ import (
 )
 
 const (
-	// ticketPrefix starts the IDs of tickets for Kubernetes VolumeAttachments. Each ID is the attachment's name.
+	// ticketPrefix starts the ID of each Longhorn attachment ticket that stands for a Kubernetes VolumeAttachment. The whole ID is the
+	// VolumeAttachment's name.
 	ticketPrefix = "csi-"
 
 	attacherFinalizer = "external-attacher/driver-longhorn-io"

@@ -96,7 +96,7 @@ func (l *loop) stop() error {
 	return nil
 }
 
-// reconcile runs one round and requeues for the next timed event. Fake time passes only in Advance.
+// reconcile runs the simulation once, and requeues for its next timed event. With a fake clock, timed events run only in Advance.
 func (s *Sim) reconcile(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
 	if err := s.Settle(ctx); err != nil {
 		return reconcile.Result{}, err

@@ -11,7 +11,7 @@ import (
 
 // Machines reports the physical state of the machines behind the Nodes, which API objects show late or not at all.
 type Machines interface {
-	// Running returns an ID for the boot in which a node's pods are running, or an empty string if they are not.
+	// Running returns the ID of the node's current boot if its pods are running, and otherwise an empty string.
 	Running(node string) string
 	// Mounted returns the size of the disk at a path on a node, and an ID that changes when it is wiped.
 	Mounted(node, path string) (id string, size int64, there bool)

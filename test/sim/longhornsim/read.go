@@ -20,7 +20,7 @@ import (
 // csiDriver is the name of Longhorn's CSI driver.
 const csiDriver = "driver.longhorn.io"
 
-// namespaceAnnotation on a PersistentVolume identifies its Longhorn by namespace.
+// namespaceAnnotation on a PersistentVolume holds the namespace of the simulated Longhorn that the volume belongs to.
 const namespaceAnnotation = "longhornsim.ichor.maesh.dev/namespace"
 
 // objects holds the lists of all objects that the Sim reads.
@@ -88,7 +88,7 @@ func (s *Sim) list(ctx context.Context, group *errgroup.Group, into client.Objec
 	group.Go(func() error { return s.client.List(ctx, into, options...) })
 }
 
-// state returns the model's input.
+// state builds the model's State from the objects that were read from the API server.
 func (s *Sim) state(o *objects) *model.State {
 	state := model.NewState(s.options.Namespace, s.reality, s.options.Clock.Now())
 

@@ -77,7 +77,8 @@ type Options struct {
 	// ValidateKubernetesNodes sends updates of Kubernetes Nodes to the webhook, as Longhorn 1.11.0 does (longhorn#12578).
 	ValidateKubernetesNodes bool
 
-	// ExistingCRDs uses the CRDs that the cluster has, and makes the simulator's writes fail on fields that those lack.
+	// ExistingCRDs uses the Longhorn CRDs that are already installed in the cluster. A write by the simulator then fails if it has a field
+	// that those CRDs lack.
 	ExistingCRDs bool
 }
 
@@ -95,7 +96,8 @@ type Sim struct {
 	reality *model.Reality
 	wake    time.Time
 
-	// noting guards violations. It is a separate lock, so that a stopping machine does not wait for a reconcile's API requests.
+	// noting is the mutex for violations. It is separate from the Sim's main lock, so that a stopping machine does not wait for a
+	// reconcile's API requests.
 	noting     sync.Mutex
 	violations []string
 	// settled is the immutable result of the last reconcile.

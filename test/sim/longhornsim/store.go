@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// save writes what has changed.
+// save writes the differences between two states of the model to the API server.
 func (s *Sim) save(ctx context.Context, before, after *model.State) error {
 	s.own(after)
 
@@ -96,7 +96,7 @@ func write[T client.Object](ctx context.Context, c client.Client, before, after 
 
 		old, existed := before[name]
 		if existed && object.GetUID() == "" {
-			// The object may have been replaced in the meantime.
+			// The model replaced the object with a new one of the same name, so delete the old one first.
 			if err := c.Delete(ctx, old, client.GracePeriodSeconds(0)); client.IgnoreNotFound(err) != nil {
 				return fmt.Errorf("delete %T %s: %w", old, name, err)
 			}

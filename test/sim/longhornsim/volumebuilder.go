@@ -144,7 +144,7 @@ func (b *VolumeBuilder) MigratingTo(node string) *VolumeBuilder {
 	})
 }
 
-// LinkedCloneOf makes the replicas depend on another volume's on the same nodes.
+// LinkedCloneOf makes the volume a linked clone, whose replicas depend on the source volume's replicas on the same nodes.
 func (b *VolumeBuilder) LinkedCloneOf(source string) *VolumeBuilder {
 	b.spec.LinkedTo = source
 

@@ -43,7 +43,8 @@ type webhook struct {
 	name    string
 
 	mu sync.Mutex
-	// down drops all requests. syncing is how many more node updates are rejected as retryable.
+	// down makes the webhook drop all requests. syncing is how many more updates of Longhorn nodes it rejects with the retryable error that
+	// their disks are syncing.
 	down    bool
 	syncing int
 }
@@ -123,7 +124,7 @@ func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
 	return w, w.awaited(ctx)
 }
 
-// awaited waits until the API server calls the webhook, which shows when an unknown setting is rejected.
+// awaited waits until the API server has started to call the webhook, which it detects by the rejection of an unknown Longhorn setting.
 func (w *webhook) awaited(ctx context.Context) error {
 	return wait.PollUntilContextTimeout(ctx, webhookInterval, webhookTimeout, true, func(ctx context.Context) (bool, error) {
 		setting := &lh.Setting{ObjectMeta: metav1.ObjectMeta{Namespace: w.sim.options.Namespace, Name: "unknown-to-longhorn"}}

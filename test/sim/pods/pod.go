@@ -112,7 +112,7 @@ func newPod(r *Runner, object *corev1.Pod) (*pod, error) {
 	return &pod{
 		runner: r, webhookPort: port, name: client.ObjectKeyFromObject(object),
 		dir: filepath.Join(r.options.Dir, object.Namespace, object.Name),
-		// The port is unique on this host, so the address is too.
+		// Derive the Pod's loopback IP from its webhook port. The port is unique on this host, so the IP is too.
 		ip: net.IPv4(127, 200, byte(port>>8), byte(port)).String(),
 	}, nil
 }

@@ -47,7 +47,8 @@ func sleeper(t *testing.T) *process.Process {
 	return p
 }
 
-// probed returns a container whose probes query a test server, which responds according to health and liveness.
+// probed returns a container whose readiness and liveness probes query a test server. The server responds with the HTTP status stored in
+// readiness and liveness.
 func probed(t *testing.T, readiness, liveness *atomic.Int32) *corev1.Container {
 	t.Helper()
 
@@ -125,7 +126,7 @@ func TestHungProcessIsRestarted(t *testing.T) {
 	g.Expect(p.state).To(Equal(state{waiting: "CrashLoopBackOff", message: "the liveness probe failed", restarts: 1, last: "the liveness probe failed"}))
 }
 
-// One successful probe makes the Pod ready again.
+// The test also checks that a single successful probe makes the Pod ready again.
 func TestPodBecomesUnreadyOnlyAfterConsecutiveProbeFailures(t *testing.T) {
 	g := NewWithT(t)
 
@@ -158,7 +159,7 @@ func TestPodBecomesUnreadyOnlyAfterConsecutiveProbeFailures(t *testing.T) {
 	g.Expect(p.process.Ended()).To(BeFalse())
 }
 
-// The process is stopped whether or not a new Pod has reused the name.
+// When a Pod is force-deleted, its process must stop, whether or not a new Pod has reused the name.
 func TestForcedDeletionStopsTheProcess(t *testing.T) {
 	for name, successor := range map[string][]client.Object{
 		"alone": nil,

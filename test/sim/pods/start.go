@@ -176,7 +176,8 @@ func (p *pod) volume(name string) string { return filepath.Join(p.dir, "volumes"
 func (p *pod) writeSecrets(ctx context.Context, object *corev1.Pod) error {
 	for _, volume := range object.Spec.Volumes {
 		if volume.Secret == nil {
-			// Other volumes, such as a container runtime's socket, belong to the host or are created on first write.
+			// Skip volumes that are not Secrets. They are either host paths, such as a container runtime's socket, or directories that are
+			// created on first write.
 			continue
 		}
 
@@ -195,7 +196,7 @@ func (p *pod) writeSecrets(ctx context.Context, object *corev1.Pod) error {
 	return nil
 }
 
-// writeChanged skips a file that already has the content, because managers watch it.
+// writeChanged writes a file only if its content differs, because a manager that watches the file would react to every write.
 func writeChanged(path string, content []byte) error {
 	before, err := os.ReadFile(path)
 	if err == nil && bytes.Equal(before, content) {

@@ -69,7 +69,8 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 
 // validateAgainstMachine validates a config against the node's hardware. An installed machine needs no install section on any platform.
 func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) error {
-	// Skip this check before Talos 1.14, because the linked machinery would check the Kubernetes version as Talos 1.14 does.
+	// Skip the validation for nodes older than Talos 1.14, because the linked machinery would apply the Kubernetes version rules of Talos
+	// 1.14 to them.
 	if !b.image.version.Contract().AtLeast(14) {
 		return nil
 	}
@@ -80,7 +81,8 @@ func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) e
 	return err
 }
 
-// applyInMaintenance continues the boot with the config, or installs and reboots.
+// applyInMaintenance applies the first config to a node in maintenance mode. The node either continues booting with it, or installs Talos
+// and reboots.
 func (b *boot) applyInMaintenance(request *machine.ApplyConfigurationRequest, config *nodeConfig, answer *machine.ApplyConfiguration) error {
 	modes := []machine.ApplyConfigurationRequest_Mode{machine.ApplyConfigurationRequest_AUTO, machine.ApplyConfigurationRequest_REBOOT}
 	if b.image.version.Contract().AtLeast(14) {

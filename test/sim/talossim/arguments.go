@@ -22,8 +22,8 @@ var added = map[string][]string{
 	k8s.ControllerManagerID: {"controllers", "service-cluster-ip-range"},
 }
 
-// refused lists the forbidden arguments. With one of them, Talos creates no pod and leaves a running one unchanged. Source: as above; for
-// etcd, internal/app/machined/pkg/system/services/etcd.go, argsForControlPlane.
+// refused lists, by component, the extra arguments that Talos forbids. If a config sets one, Talos creates no pod for the component and
+// leaves a running pod unchanged. Source: as above; for etcd, internal/app/machined/pkg/system/services/etcd.go, argsForControlPlane.
 var refused = map[string][]string{
 	k8s.APIServerID: {
 		"authorization-config", "client-ca-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "etcd-servers",

@@ -129,7 +129,8 @@ func TestBalancerSkipsServersThatAreNotReady(t *testing.T) {
 		s.status.Store(http.StatusInternalServerError)
 	}
 
-	// Requests in flight are cut when a server is marked down. One more failed check shows that this has happened.
+	// Wait until each server has failed one more health check than it takes to be marked down. By then the balancer has closed its open
+	// connections, which would otherwise fail the requests below.
 	g.Eventually(func(g Gomega) {
 		for _, s := range servers {
 			g.Expect(s.failed.Load()).To(BeNumerically(">", checkFailures))

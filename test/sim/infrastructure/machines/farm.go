@@ -24,8 +24,8 @@ const DefaultPort = 6443
 
 // Options are the settings shared by all machines of a provider.
 type Options struct {
-	// Full gives control-plane machines a real etcd member and API server, and all machines a Node; see talossim.Options. Without it the
-	// machines run no Kubernetes. Cluster.Full overrides it.
+	// Full gives control-plane machines a real etcd member and API server, and all machines a Node; see talossim.Options. Cluster.Full
+	// overrides this default for one cluster. With neither Full nor Kubernetes, the machines run no Kubernetes.
 	Full bool
 
 	// Kubernetes gives clusters without Full an in-memory Kubernetes API; see talossim.Options. Cluster.Kubernetes overrides it.
@@ -35,8 +35,8 @@ type Options struct {
 	// removed when its first machine is created. The default is a temporary directory per cluster.
 	Dir string
 
-	// Keep preserves full-fidelity machines across processes. Files from an earlier run are not removed, and Restore finds them in the same
-	// Dir.
+	// Keep preserves the files of machines with real etcd and API servers when the process exits, so that a later process with the same Dir
+	// can bring them back with Restore.
 	Keep bool
 
 	// NodeMonitorGrace, Schematics and MissingImages are passed to talossim.Options.
@@ -228,7 +228,7 @@ func (f *Farm) Machine(providerID string) *Machine {
 	return f.machines[providerID]
 }
 
-// Below returns the machines whose provider IDs have the prefix, by provider ID.
+// Below returns the machines whose provider IDs start with prefix, keyed by provider ID.
 func (f *Farm) Below(prefix string) map[string]*Machine {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -22,8 +22,8 @@ const (
 	FidelityFull     = "full"
 )
 
-// noDirectory is the --data-dir value that means no directory. An empty string will not do, because a manifest variable needs a non-empty
-// default.
+// noDirectory is the --data-dir value that leaves the data directory unset. An empty string cannot be used, because the manifest's variable
+// for the flag needs a non-empty default.
 const noDirectory = "none"
 
 // Options are the manager's settings. NewOptions gives the defaults.

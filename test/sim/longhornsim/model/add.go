@@ -18,7 +18,8 @@ type VolumeSpec struct {
 	Spec lh.VolumeSpec
 	// Used is how many bytes are in use.
 	Used int64
-	// On lists the locations of replicas or shards: NODE/DISK, or NODE for its first disk. If it is empty, they are scheduled.
+	// On lists where the volume's replicas or shards are: NODE/DISK, or NODE for the node's first disk. If On is empty, the simulated
+	// scheduler places them.
 	On []string
 	// Failed lists the nodes in On whose replicas have failed.
 	Failed []string

@@ -18,7 +18,8 @@ var priorities = map[string]int{
 	lh.AttacherEviction: 800, lh.AttacherRebuilding: 800, lh.AttacherBackup: 800, lh.AttacherSnapshot: 800,
 }
 
-// salvageWindow is the maximum time between the failures of replicas that are salvaged together (AutoSalvageTimeLimit).
+// salvageWindow is Longhorn's AutoSalvageTimeLimit. When all replicas of a volume have failed, only those that failed within this time of
+// the last failure are recovered.
 const salvageWindow = time.Minute
 
 func (s *State) ensureAttachment(v *lh.Volume) {
@@ -80,7 +81,8 @@ func (s *State) syncAttachments() {
 	}
 }
 
-// ranked returns the highest-priority ticket, and the highest priority among the tickets for the current node.
+// ranked returns the volume's highest-priority attachment ticket, and the highest priority among the tickets for the node that the volume
+// is attached to.
 func (s *State) ranked(v *lh.Volume, va *lh.VolumeAttachment) (best *lh.AttachmentTicket, here int) {
 	for _, id := range sortedKeys(va.Spec.AttachmentTickets) {
 		ticket := va.Spec.AttachmentTickets[id]
@@ -143,7 +145,8 @@ func (s *State) stillAttached(v *lh.Volume, e *lh.Engine) bool {
 	return s.runs(e.Name) || !s.alive(v.Status.CurrentNodeID)
 }
 
-// open starts the replicas that can start, marks the others failed, and starts the engine when they run.
+// open performs the attachment of a volume: it starts the replicas that can start, marks the others as failed, and starts the engine once
+// the replicas run.
 func (s *State) open(v *lh.Volume, e *lh.Engine) {
 	if !s.alive(v.Spec.NodeID) || !s.instanceManagerReady(v.Spec.NodeID, v.Spec.DataEngine) || s.Reality.Faults.AttachStuck[v.Name] {
 		return

@@ -60,8 +60,8 @@ func (s *State) balance(v *lh.Volume, e *lh.Engine) {
 	}
 }
 
-// unbalanced returns how many replicas to create on unused nodes because other nodes have several. Source:
-// getReplicaCountForAutoBalanceNode, and the same for zones.
+// unbalanced returns how many replicas auto-balance must add on nodes that have none of the volume's replicas, because other nodes have
+// several. Source: getReplicaCountForAutoBalanceNode, and the same for zones.
 func (s *State) unbalanced(v *lh.Volume) int {
 	if s.autoBalance(v) == lh.AutoBalanceDisabled || v.Status.Robustness != lh.RobustnessHealthy {
 		return 0

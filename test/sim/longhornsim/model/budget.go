@@ -10,7 +10,7 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// sidecars lists the CSI sidecars whose pods are protected unless all volumes are detached.
+// sidecars lists the CSI sidecars whose pods Longhorn protects with a PodDisruptionBudget while any volume is attached.
 var sidecars = []string{"csi-attacher", "csi-provisioner"}
 
 // syncBudgets maintains the disruption budgets. Source: controller/instance_manager_controller.go, syncInstanceManagerPDB;
@@ -80,7 +80,8 @@ func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 			continue
 		}
 
-		// If the lookup of the volume's other replicas fails, Longhorn keeps the budget even for an unused replica.
+		// If looking up the volume's other replicas fails, Longhorn keeps the instance manager's PodDisruptionBudget, even if the replica
+		// on this node is unused.
 		if elsewhere, known := s.protectedElsewhere(r.Spec.VolumeName, node); !known || (!elsewhere && !unused) {
 			return false
 		}

@@ -77,7 +77,8 @@ func (s *State) syncDisk(n *lh.Node, name string, status *lh.DiskStatus) {
 	}
 }
 
-// account sums up the replicas scheduled to a disk. A replica belongs to the disk with its UUID, on whichever node that appears.
+// account records in a disk's status the replicas scheduled to it and their total size. Replicas are matched by the disk's UUID, regardless
+// of which node has the disk.
 func (s *State) account(n *lh.Node, spec lh.DiskSpec, status *lh.DiskStatus) {
 	status.StorageScheduled, status.ScheduledReplica, status.ScheduledBackingImage = 0, nil, nil
 

@@ -176,7 +176,8 @@ func (s *State) evict(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica, health
 	}
 
 	if healthy < v.Spec.NumberOfReplicas {
-		// The second replica of a strict-local V1 volume is bound to the evicted node, so it is never scheduled.
+		// For a strict-local V1 volume, Longhorn pins the replacement replica to the node being evicted, so the replacement is never
+		// scheduled.
 		affinity := ""
 		if evictionIsUseless(v) {
 			affinity = v.Spec.NodeID

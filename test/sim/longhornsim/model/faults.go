@@ -12,7 +12,8 @@ type Faults struct {
 	RebuildFails map[string]bool
 	// RebuildSlow holds a slowdown factor for each volume's rebuilds: 10 takes ten times as long.
 	RebuildSlow map[string]int64
-	// RebuildSlotsTaken holds the number of leaked rebuild slots per node (longhorn#8535, #13629).
+	// RebuildSlotsTaken holds, per node, how many of its concurrent rebuild slots are occupied although no rebuild runs (longhorn#8535,
+	// #13629).
 	RebuildSlotsTaken map[string]int64
 
 	// EngineStuck lists the volumes whose engine does not stop, so that they never finish detaching.
@@ -31,7 +32,8 @@ type Faults struct {
 	// NoISCSI has the nodes that lack iscsi-tools, or "*" for all. longhorn-manager checks for it only at startup, so a running manager
 	// is unaffected until its node reboots.
 	NoISCSI map[string]bool
-	// DisksUnsynced has the nodes whose disks' status never follows their spec (longhorn#13494, #6487).
+	// DisksUnsynced lists the nodes on which Longhorn never updates the disk status after a change to the disk spec (longhorn#13494,
+	// #6487).
 	DisksUnsynced map[string]bool
 	// NoEngineImage lists the nodes on which the engine image is never deployed.
 	NoEngineImage map[string]bool
@@ -42,7 +44,7 @@ type Faults struct {
 	DeletionsLinger bool
 }
 
-// NewFaults returns no faults.
+// NewFaults returns a Faults with empty maps and no fault injected.
 func NewFaults() Faults {
 	return Faults{
 		RebuildStalls: map[string]bool{}, RebuildFails: map[string]bool{}, RebuildSlow: map[string]int64{},

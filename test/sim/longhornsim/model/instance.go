@@ -112,7 +112,8 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 			return
 		}
 
-		// Create no pod on a cordoned node. A pod with a nodeName would start there anyway, and no drain would ever finish.
+		// Do not create an instance-manager pod on a cordoned node. The pod has a nodeName, so it would start despite the cordon, and a
+		// drain would never finish.
 		if !s.cordoned(im.Spec.NodeID) && s.managerUp(im.Spec.NodeID) {
 			s.Pods[im.Name] = s.newPod(im.Name, im.Spec.NodeID, instanceManagerImage, instanceManagerLabels(im.Spec.NodeID, im.Spec.DataEngine))
 			im.Status.CurrentState = lh.ManagerStarting
@@ -218,7 +219,8 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 	}
 }
 
-// listInstances fills in the instance managers' lists, except for a manager in an unknown state.
+// listInstances records in an instance manager's status the engines and replicas that run in it. It changes nothing if the instance
+// manager's state is unknown or its node is down.
 func (s *State) listInstances(im *lh.InstanceManager) {
 	if im.Status.CurrentState == lh.ManagerUnknown || !s.alive(im.Spec.NodeID) {
 		return

@@ -10,7 +10,8 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// labelImage tells the pods and budgets of coexisting instance managers apart.
+// labelImage is the label that distinguishes the pods and PodDisruptionBudgets of a node's old and new instance managers after a Longhorn
+// upgrade.
 const labelImage = "longhorn.io/instance-manager-image"
 
 // OldInstanceManagerName returns the name of the V1 instance manager that UpgradeLonghorn leaves on a node.

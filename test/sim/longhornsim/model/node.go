@@ -218,7 +218,8 @@ func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
 	}
 }
 
-// notReadyForgiven reports whether a kubelet that just became NotReady still counts as ready. An unresponsive kubelet does not.
+// notReadyForgiven reports whether Longhorn still treats a node as ready because its kubelet reported NotReady less than notReadyGrace ago.
+// An unresponsive kubelet gets no such grace period.
 func (s *State) notReadyForgiven(node string, status corev1.ConditionStatus) bool {
 	since := s.Reality.machines[node].notReady
 	if status != corev1.ConditionFalse || since.IsZero() {

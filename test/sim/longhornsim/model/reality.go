@@ -63,11 +63,12 @@ type diskKey struct{ node, path, id string }
 // machine is the simulated hardware behind a Node.
 type machine struct {
 	off bool
-	// id distinguishes machines with the same name, and run distinguishes their boots.
+	// id distinguishes machines that have the same node name. run identifies the machine's current boot.
 	id, run string
 	// dead is when the machine stopped, and notReady when its kubelet became NotReady. Zero means neither.
 	dead, notReady time.Time
-	// booted is when the current run was first seen with a Node. managerStarted is true once longhorn-manager has started in that run.
+	// booted is when the machine's current boot was first seen to have a Kubernetes Node. managerStarted is true once longhorn-manager has
+	// started in that boot.
 	booted         time.Time
 	managerStarted bool
 }
@@ -116,7 +117,8 @@ func (r *Reality) clone() *Reality {
 	return &c
 }
 
-// changing returns the part of the physical state that a step may change, in a comparable form.
+// changing returns a summary of the machines, processes and rebuilds, which is compared before and after a simulation step to detect
+// whether the step changed anything.
 func (r *Reality) changing() map[string]any {
 	return map[string]any{
 		"machines": len(r.machines), "processes": keys(r.processes), "rebuilds": keys(r.rebuilds),
@@ -133,7 +135,7 @@ func keys[T any](all map[string]T) map[string]bool {
 	return set
 }
 
-// unique returns a suffix that no other object has. The same history gives the same names.
+// unique returns a name suffix that no other object has. It is deterministic: the same sequence of calls yields the same suffixes.
 func (r *Reality) unique(parts ...string) string {
 	r.names++
 
@@ -321,7 +323,7 @@ func (s *State) endProcesses(node string) {
 		}
 	}
 
-	// The pods of a machine that is known to be down remain until it is back.
+	// Keep the pods of a machine that is known to be down. They are deleted only when the machine is back.
 	m := s.Reality.machines[node]
 	if m.off || (s.Reality.Running != nil && !m.dead.IsZero()) || s.KubeNodes[node] == nil {
 		return

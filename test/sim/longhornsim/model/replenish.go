@@ -35,7 +35,7 @@ func (s *State) replenish(v *lh.Volume, e *lh.Engine, affinity string) {
 	}
 
 	r := s.addReplica(v, e, affinity)
-	// A replica that fails before it has any data is not retried.
+	// Start the new replica at the retry limit, so that it is never reused if it fails before it has any data.
 	r.Spec.RebuildRetryCount = maxRebuildRetries
 	s.schedule(r, v)
 }

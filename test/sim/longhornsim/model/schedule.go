@@ -140,7 +140,8 @@ func (s *State) diskTakes(n *lh.Node, name string, replicas []*lh.Replica, v *lh
 	return room.refuses(v.Spec.Size, v.Status.ActualSize) == ""
 }
 
-// usage counts the nodes and zones of a volume's replicas. Failed replicas count while they are reusable. Source: getCurrentNodesAndZones.
+// usage counts a volume's replicas per node and per zone. A failed replica is counted as long as it can still be reused. Source:
+// getCurrentNodesAndZones.
 func (s *State) usage(replicas []*lh.Replica, places []place, replenishing, ignoreFailed bool) usage {
 	used := usage{
 		nodes: map[string]bool{}, zones: map[string]bool{}, onlyEvictingNode: map[string]bool{}, onlyEvicting: map[string]bool{},
@@ -182,8 +183,8 @@ func (s *State) usage(replicas []*lh.Replica, places []place, replenishing, igno
 	return used
 }
 
-// spread keeps only the disks without a replica of the volume, if there are any or disk anti-affinity is hard. Source:
-// filterDisksWithMatchingReplicas.
+// spread applies disk anti-affinity by dropping the disks that already hold a replica of the volume. If that leaves none and the
+// anti-affinity is soft, it keeps all disks. Source: filterDisksWithMatchingReplicas.
 func (s *State) spread(places []place, replicas []*lh.Replica, v *lh.Volume, ignoreFailed bool) []place {
 	onDisk := map[string]bool{}
 
@@ -270,7 +271,7 @@ func (s *State) reusableNow(r *lh.Replica, v *lh.Volume, affinity string) bool {
 	spec, status := n.Spec.Disks[name], n.Status.DiskStatus[name]
 	schedulable := lh.FindCondition(status.Conditions, lh.ConditionSchedulable)
 
-	// An overcommitted disk that still has free space keeps its replica.
+	// A failed replica can be reused on an unschedulable disk only if the disk is merely overcommitted and still has enough free space.
 	if schedulable.Status != lh.ConditionTrue &&
 		(schedulable.Reason != lh.ReasonDiskPressure || status.StorageAvailable <= status.StorageMaximum*s.number(SettingMinimalAvailable)/100) {
 		return false

@@ -64,7 +64,7 @@ type definition struct {
 	value   string
 	kind    kind
 	choices []string
-	// perEngine settings may be JSON with a value for each data engine (1.10).
+	// perEngine is true if the setting's value may be a JSON object with one value per data engine (since Longhorn 1.10).
 	perEngine bool
 	readOnly  bool
 }
@@ -157,7 +157,8 @@ func (s *State) seconds(name string) time.Duration {
 	return time.Duration(s.number(name)) * time.Second
 }
 
-// override is the value of a setting that a volume may override with enabled or disabled.
+// override returns the effective value of a boolean setting for a volume: the volume's own value if that is enabled or disabled, and
+// otherwise the global setting.
 func (s *State) override(name, volume string) bool {
 	switch volume {
 	case lh.Enabled:

@@ -107,7 +107,7 @@ func (s *State) judgeShards(group *lh.ShardGroup) {
 	group.Status = status
 }
 
-// moveShard rebuilds the shard on a node that has none of its group. Until such a node exists, the shard stays.
+// moveShard rebuilds a shard on a node that holds no other shard of the same volume. If there is no such node, the shard stays where it is.
 func (s *State) moveShard(shard *lh.Shard) {
 	node, uuid := s.placeForShard(shard)
 	if node == "" {

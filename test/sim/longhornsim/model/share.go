@@ -10,7 +10,8 @@ import (
 
 func shareManagerPod(volume string) string { return "share-manager-" + volume }
 
-// served reports whether a volume is attached to a share manager, whose clients are the workloads.
+// served reports whether workloads reach a volume through a share manager's NFS server, as they do for a ReadWriteMany volume that is not
+// migratable.
 func served(v *lh.Volume) bool {
 	return v.Spec.AccessMode == lh.AccessReadWriteMany && !v.Spec.Migratable
 }

@@ -72,7 +72,8 @@ func NewState(namespace string, reality *Reality, now time.Time) *State {
 // two rules undo each other.
 const maxSteps = 200
 
-// Settle steps until nothing changes, and reports whether it converged. Wake is then the time of the next event.
+// Settle runs the simulated controllers repeatedly until nothing changes, and reports whether that happened within maxSteps. Afterwards,
+// s.Wake is the time of the next timed event.
 func (s *State) Settle() bool {
 	for range maxSteps {
 		before := s.clone()

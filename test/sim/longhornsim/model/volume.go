@@ -134,7 +134,8 @@ func newReplica(v *lh.Volume, e *lh.Engine, affinity string) *lh.Replica {
 	}
 }
 
-// scheduleReplicas places the unscheduled replicas, and reports whether all have a disk.
+// scheduleReplicas assigns a disk to each unscheduled replica of a volume, and records in the volume's Scheduled condition whether all have
+// one.
 func (s *State) scheduleReplicas(v *lh.Volume) {
 	missing := 0
 	replicas := s.replicasOf(v.Name)
@@ -167,7 +168,7 @@ func (s *State) setScheduled(v *lh.Volume, status lh.ConditionStatus, reason, me
 // syncAttached reconciles the replicas of a volume whose engine is running. Source: ReconcileEngineReplicaState.
 func (s *State) syncAttached(v *lh.Volume, e *lh.Engine) {
 	if v.Status.State == lh.VolumeAttached && !s.alive(v.Status.CurrentNodeID) {
-		// Nothing changes until Kubernetes notices that the node is down.
+		// If the volume's node is down, change nothing until Kubernetes has noticed the outage.
 		if s.downOrDeleted(v.Status.CurrentNodeID) {
 			e.Status.CurrentState, v.Status.Robustness = lh.InstanceUnknown, lh.RobustnessUnknown
 		}

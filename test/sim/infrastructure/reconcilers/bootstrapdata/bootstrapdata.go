@@ -23,8 +23,8 @@ type Missing struct {
 	Reason, Message string
 }
 
-// Read reads the bootstrap Secret of a Machine or MachinePool. If the Secret is absent or unusable, the returned Missing explains why. Read
-// also returns an error if no watch event would trigger a retry.
+// Read reads the bootstrap Secret of a Machine or MachinePool. If the Secret is absent or unusable, the returned Missing explains why. If
+// no watch event would trigger another reconcile, Read also returns an error, so that the caller retries.
 func Read(ctx context.Context, secrets client.Reader, cluster *clusterv1.Cluster, namespace string, bootstrap clusterv1.Bootstrap) ([]byte, Missing, error) {
 	if !ptr.Deref(cluster.Status.Initialization.InfrastructureProvisioned, false) {
 		return nil, Missing{Reason: infrav1.WaitingForClusterInfrastructureReason}, nil

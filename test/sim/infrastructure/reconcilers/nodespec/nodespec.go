@@ -18,7 +18,7 @@ func Options(name, providerID string, spec infrav1.SimMachineSpec) talossim.Node
 	}
 }
 
-// Faults returns the spec's faults.
+// Faults converts the faults in a SimMachine's spec into the simulator's type.
 func Faults(f infrav1.Faults) talossim.Faults {
 	return talossim.Faults{
 		Unreachable: f.Unreachable, BlackHole: f.BlackHole, Delay: time.Duration(f.DelayMilliseconds) * time.Millisecond,

@@ -16,8 +16,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// Patch writes an object's changes since helper was created. A deleting object may already be gone, because the cache still shows it
-// briefly after its last finalizer is removed.
+// Patch writes an object's changes since helper was created. It ignores NotFound for an object that is being deleted, because the cache
+// still shows such an object briefly after its last finalizer is removed.
 func Patch(ctx context.Context, helper *patch.Helper, object client.Object) error {
 	err := helper.Patch(ctx, object, patch.WithOwnedConditions{Conditions: []string{infrav1.ReadyCondition, clusterv1.PausedCondition}})
 	if err == nil || object.GetDeletionTimestamp().IsZero() {

@@ -36,7 +36,8 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 			return ctrl.Result{}, err
 		}
 
-		// A machine that fails to boot still exists, and reports the failure.
+		// Restore the machine if an earlier process kept it. Report an error here only if no machine was returned: a restored machine that
+		// fails to boot still exists, and reports that failure itself.
 		if machine, err = r.Farm.Restore(ctx, of, object.Name, idOf(object)); machine == nil && err != nil {
 			setReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
 
@@ -148,7 +149,8 @@ func (r *Reconciler) observe(ctx context.Context, owner *clusterv1.Machine, obje
 	}
 }
 
-// refused reports that the node rejected its config. It omits the node's message, which may quote the config.
+// refused returns the condition message for a node that rejected its machine config. It omits the node's own message, which may quote the
+// config.
 func refused(owner *clusterv1.Machine) string {
 	return fmt.Sprintf("the node stays in maintenance mode: it refuses the machine config in Secret %s", ptr.Deref(owner.Spec.Bootstrap.DataSecretName, ""))
 }

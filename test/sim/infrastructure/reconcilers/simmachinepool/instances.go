@@ -42,8 +42,8 @@ func below(object *infrav1.SimMachinePool) string {
 	return fmt.Sprintf("sim:///%s/%s/%s/", object.Namespace, object.Name, object.UID)
 }
 
-// instances returns the pool's existing machines, by name. It reads the farm, not the SimMachinePool, so it includes unrecorded machines
-// and omits lost ones.
+// instances returns the pool's existing machines, sorted by ID. It reads them from the Farm, so it includes machines that the
+// SimMachinePool does not list yet, and omits listed ones that no longer exist.
 func (r *Reconciler) instances(object *infrav1.SimMachinePool) []instance {
 	found := r.Farm.Below(below(object))
 
@@ -120,7 +120,7 @@ func (r *Reconciler) run(ctx context.Context, object *infrav1.SimMachinePool, al
 
 		err := each.machine.Provision(ctx, config, object.Spec.Machine.FirstBoot == infrav1.FirstBootMaintenance)
 		if err != nil || each.machine.Node.State() == talossim.NodeWaiting || !each.machine.Node.On() || each.machine.Node.Failure() != nil {
-			// Omit the node's message, which may quote its config.
+			// Report only the node's name and not its error message, which may quote the machine config.
 			stopped = append(stopped, each.machine.Node.Name())
 		}
 
