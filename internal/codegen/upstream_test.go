@@ -69,7 +69,7 @@ func TestUpstreamTypesMatchGoldenFiles(t *testing.T) {
 }
 
 func TestInvalidUpstreamTablesAreReported(t *testing.T) {
-	// Load the full tables, because they name types that a test case may add.
+	// Load every upstream type that any test case refers to, so that the cases can share one load.
 	all := upstreamTables()
 	all.Overrides[0].As.Type = otherModule + ".Wrong"
 

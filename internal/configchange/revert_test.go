@@ -18,7 +18,8 @@ func TestRevertedConfigKeepsIrreversibleChanges(t *testing.T) {
 		volume    = "---{kind: UserVolumeConfig, name: data, provisioning: {diskSelector: {match: 'true'}, minSize: 1GiB}}"
 	)
 
-	// Each case's edit is the change to revert.
+	// In each case, edit is the config change to revert. reverted names the location that the revert restores, and staying the one that it
+	// cannot.
 	tests := map[string]struct {
 		edit
 		reverted, staying string

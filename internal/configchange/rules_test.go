@@ -102,7 +102,7 @@ func TestEveryKindAndFieldHasAChangeClassification(t *testing.T) {
 	}
 }
 
-// A change to a field that the diff cannot see would never reach a node.
+// The config diff must detect a change to any field, because an undetected change would never be applied to a node.
 func TestChangeToAnyFieldIsDetected(t *testing.T) {
 	samples := map[reflect.Kind][2]string{
 		reflect.Bool: {"true", "false"}, reflect.String: {"a", "b"}, reflect.Slice: {"[a]", "[b]"}, reflect.Map: {"{a: a}", "{a: b}"},

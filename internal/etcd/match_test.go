@@ -18,7 +18,7 @@ func TestMembersAreMatchedToMachines(t *testing.T) {
 		Evidence etcd.Evidence
 	}
 
-	// reused is a new machine that has the address of the deleted Machine cp3.
+	// reused replaces cp3 with a new machine that has taken over its IP address and reports the given etcd view.
 	reused := func(hosts []etcd.Host, view etcd.View) []etcd.Host {
 		return append(hosts[:2], etcd.Host{Name: "new", Addresses: []string{"10.0.0.3"}, View: view})
 	}

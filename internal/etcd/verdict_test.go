@@ -224,7 +224,7 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 func TestTakingAMemberDownRequiresEnoughHealthyMembers(t *testing.T) {
 	t.Parallel()
 
-	// Member 4 is running but matches no machine.
+	// orphaned returns n healthy hosts whose etcd also lists member 9, which matches no machine.
 	orphaned := func(n int) []etcd.Host { return with(world(n), member(9)) }
 
 	cases := map[string]struct {

@@ -97,7 +97,7 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 				apply(&b)
 			}
 
-			// The reconciler lists the free hosts only if the machine needs one.
+			// Clear the free hosts unless the machine needs one, because the real reconciler lists them only in that case.
 			if !b.NeedsHost() {
 				b.Free = nil
 			}

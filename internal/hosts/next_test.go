@@ -24,7 +24,7 @@ var (
 	claim = infrastructurev1.HostClaim{ClusterName: "c", MachineName: "m", HostMachineName: "hm"}
 )
 
-// in returns a host in the given phase, with nothing that blocks its next step.
+// in returns a snapshot of a TalosHost in the given phase, with nothing that blocks the host's next step.
 func in(phase infrastructurev1.HostPhase) hosts.Snapshot {
 	s := hosts.Snapshot{
 		Now: start, Timing: hosts.DefaultTiming(), Name: "h", Spec: infrastructurev1.TalosHostSpec{Address: "192.0.2.1"},
@@ -87,7 +87,7 @@ func uuid(value string) change {
 	return func(s *hosts.Snapshot) { s.Node.SystemUUID, s.Record.SystemUUID = value, value }
 }
 
-// install gives the host a first config for a Cluster with Talos' default subnets.
+// install returns a change that sets the config for the host's first installation, in a Cluster that uses Talos' default subnets.
 func install(install hosts.Install) change {
 	install.Cluster = &clusterv1.Cluster{}
 

@@ -34,7 +34,8 @@ func liveState(g Gomega, s *model.State) *storage.State {
 	return storage.NewState(&objects)
 }
 
-// The states come from the Longhorn simulator, so the checks see objects as Longhorn leaves them.
+// The test checks what prevents evicting a node's Longhorn replicas. It builds each state with the Longhorn simulator, so that the objects
+// look like those of a real cluster.
 func TestEvictionObstaclesAreFoundInSimulatedStates(t *testing.T) {
 	on := func(nodes ...string) *longhornsim.VolumeBuilder { return longhornsim.NewVolume("data").On(nodes...) }
 	unchanged := func(*model.State) {}

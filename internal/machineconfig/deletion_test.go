@@ -12,7 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// None of these deletions matches anything in any machine's config, so without a report a typo would look like success.
+// Entries in spec.deletions that cannot match anything in any machine's config are reported. Otherwise a typo would look like a successful
+// deletion.
 func TestMistypedDeletionsAreReported(t *testing.T) {
 	t.Parallel()
 

@@ -168,7 +168,7 @@ func withAllSettings(t testing.TB, in *machineconfig.Input) {
 	resolve(t, in, roots)
 }
 
-// schematic returns an Image Factory ID.
+// schematic returns a fake Image Factory schematic ID that consists of the digit repeated 64 times.
 func schematic(digit string) string { return strings.Repeat(digit, 64) }
 
 // withStorage adds the settings that prepare a node for Longhorn.

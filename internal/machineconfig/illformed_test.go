@@ -97,7 +97,7 @@ func TestPatchesThatAreInvalidAloneAreRejected(t *testing.T) {
 	}
 }
 
-// The patches are valid variants of those in wrongAlone.
+// Each patch resembles an invalid one in wrongAlone but is valid, so the checks must not reject it.
 func TestPatchesThatAreValidAloneAreAccepted(t *testing.T) {
 	t.Parallel()
 

@@ -254,7 +254,8 @@ func TestHostnameThatTalosWouldTruncateIsRejected(t *testing.T) {
 	}
 }
 
-// Talos in a container sees its host's files, so its kubelet may mount directories that cannot exist on a machine that boots Talos.
+// On the Container platform, a patch may mount any host directory into the kubelet, because Talos then sees its host's files. On other
+// platforms, a directory that cannot exist on Talos is rejected.
 func TestContainersMayMountHostDirectories(t *testing.T) {
 	t.Parallel()
 

@@ -24,7 +24,8 @@ func parsed(t *testing.T, documents string) *Patch {
 	return ParsePatch(object)
 }
 
-// Unreferenced keys of the Secret are not masked, and no other part of an error is lost.
+// In an error message, only the Secret values that the patch references are masked. Values of other keys and the rest of the message stay
+// readable.
 func TestOnlyReferencedValuesAreMaskedInErrors(t *testing.T) {
 	t.Parallel()
 
@@ -63,7 +64,8 @@ func TestOnlyReferencedValuesAreMaskedInErrors(t *testing.T) {
 	}
 }
 
-// Placeholders are located correctly even under map keys with unusual names.
+// withPlaceholders reports exactly the fields in which it replaced a reference with a placeholder, even if user-chosen map keys end in
+// "From" or "SecretRef" like reference fields do.
 func TestReferencePlaceholdersAreLocatedByField(t *testing.T) {
 	t.Parallel()
 

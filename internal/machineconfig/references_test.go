@@ -181,7 +181,8 @@ func TestOnlyUnavailableReferencesAreOmittedFromAPatch(t *testing.T) {
 	}
 }
 
-// Free-form content from Secrets and ConfigMaps may hold values that are forbidden in plain fields.
+// Content from a referenced Secret or ConfigMap may hold values that a patch must not contain inline. It reaches the machine config, but
+// secret content is masked in all other output.
 func TestContentFromSecretsIsRenderedButMaskedInOtherOutput(t *testing.T) {
 	t.Parallel()
 

@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// The older Talos supports the patches' kinds and fields, but not their values.
+// A patch is rejected if it uses a value that the machine's Talos version does not support, even if that version knows the kind and field.
 func TestValuesTooNewForTalosAreRejected(t *testing.T) {
 	t.Parallel()
 

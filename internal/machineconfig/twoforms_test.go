@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// A cluster-wide patch sets a value in its own document kind, and a pool's patch sets it in the legacy document. Talos would combine them
-// on the node.
+// Setting the same value both in a dedicated document kind and in the legacy v1alpha1 document is reported as a conflict, because Talos
+// would combine the two on the node. The two come from a cluster-wide patch and a pool's patch.
 func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 	t.Parallel()
 

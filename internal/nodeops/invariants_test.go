@@ -36,7 +36,8 @@ type audit struct {
 	// healthyBeforeTry is true if nothing was wrong with the node when it last got a config in try mode.
 	healthyBeforeTry bool
 
-	// returned is true once the node is idle and no longer runs the harmful config.
+	// returned is true while the node has no running operation and its persisted config is harmless. The harmful config must not come back
+	// afterwards.
 	returned bool
 
 	// waited is how long a running manager has seen the current step make no progress.

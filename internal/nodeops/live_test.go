@@ -36,7 +36,7 @@ func newLiveChange() *liveChange {
 	return l
 }
 
-// trying returns for how long the node has run the new config, or a negative duration.
+// trying returns how long the node has been running the new config, or a negative duration if it runs another config.
 func (l *liveChange) trying() time.Duration {
 	if string(l.Node.Active) != newConfig {
 		return -1
@@ -49,8 +49,8 @@ func (l *liveChange) fails(name, problem string, severity nodeops.Severity) {
 	l.Health = append(l.Health, nodeops.Check{Name: name, Problem: problem, Severity: severity})
 }
 
-// run calls the state machine once a second until the operation ends. world sets each second's readings, and returns false while no manager
-// runs.
+// run steps the node operation once per simulated second until it ends. Before each step, world sets the health that the manager observes,
+// or returns false to simulate that no manager is running.
 func (l *liveChange) run(t *testing.T, world func(*liveChange) bool) string {
 	t.Helper()
 
@@ -116,7 +116,8 @@ func (l *liveChange) decide(t *testing.T) {
 	}
 }
 
-// restartsThen simulates the kubelet fetching the new static pod and restarting the API server, followed by the new config's effect on it.
+// restartsThen returns a world function for run. For 20 seconds after the new config is applied, the API server keeps its old config, and
+// for 10 more it restarts. From then on, effect sets what the manager observes.
 func restartsThen(effect func(*liveChange)) func(*liveChange) bool {
 	return func(l *liveChange) bool {
 		switch age := l.trying(); {
@@ -313,7 +314,8 @@ func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 	}
 }
 
-// A firewall can block new connections while the probes still pass.
+// If the call that confirms a config in try mode fails, the change is recorded as harmful: a new firewall rule can block that call while
+// the health probes still pass.
 func TestFailedConfirmationMarksTheChangeAsHarmful(t *testing.T) {
 	o := upgradeAt(nodeops.StepTry)
 	confirm := nodeops.Decision{State: o.State, Action: nodeops.Confirm{}}

@@ -8,7 +8,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-// assess replaces nodeops.Assess, which needs real configs. It orders the kinds of operation in the same way.
+// assess is the model's substitute for nodeops.Assess, which needs real machine configs. It chooses the node's next operation with the same
+// priorities.
 func (n *node) assess() nodeops.Assessment {
 	if !n.reachable() {
 		return nodeops.Assessment{Problem: nodeops.Blocked("NodesUnknown", "the node is unreachable")}

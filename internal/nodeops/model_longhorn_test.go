@@ -217,7 +217,8 @@ func (v *volume) addLonghornObjects(objects *storage.Objects) {
 	objects.Engines = append(objects.Engines, engine)
 }
 
-// entry allocates a map whose value type has no name, and returns a zero value for it.
+// entry allocates *m if it is nil, and returns the zero value of its element type. This lets callers fill a map whose element type is an
+// unnamed struct.
 func entry[V any](m *map[string]V) (zero V) {
 	if *m == nil {
 		*m = map[string]V{}

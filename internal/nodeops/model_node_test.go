@@ -76,7 +76,8 @@ func parseConfig(data []byte) machineConfig {
 	return machineConfig{values[0], values[1], values[2], values[3]}
 }
 
-// fault is a failure that lasts for a while. Its value is a phrase such as "is powered off", whose subject is a node or the cluster.
+// fault is a simulated failure of a node or the cluster that lasts for a period of time. Its value describes it in the transcript, such as
+// "is powered off".
 type fault string
 
 const (
@@ -184,7 +185,7 @@ func (n *node) etcdRuns() bool {
 	return n.controlPlane && n.reachable() && !n.goingDown() && !broken
 }
 
-// peersBlocked reports whether a firewall blocks new connections between this etcd member and all others.
+// peersBlocked reports whether firewall settings prevent this node's etcd from opening connections to any other member.
 func (n *node) peersBlocked() bool {
 	open := count(n.cluster.controlPlanes(), func(other *node) bool { return other != n && other.active.firewall != blocksEtcd })
 
@@ -365,7 +366,7 @@ func (n *node) kubernetes() nodeops.Kubernetes {
 		return found
 	}
 
-	// Without readiness probes, a static pod is ready as long as its Node is.
+	// Build the API server's mirror pod. It has no readiness probe, so it is Ready whenever its Node is.
 	pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{}}}}
 	pod.Annotations = map[string]string{"version": n.pod}
 	found.MirrorPods = map[string]*corev1.Pod{nodeops.CheckAPIServer: pod}

@@ -44,7 +44,8 @@ type cluster struct {
 	rebootStrategy bootstrapv1.StorageStrategy
 	legacyUpgrades bool
 
-	// probesSkipped is true if no active probe can run, so that only the cluster's health reveals a harmful change.
+	// probesSkipped simulates a manager that cannot run its active probes after a change. Only the regular health checks can then reveal a
+	// harmful change.
 	probesSkipped bool
 
 	// insist is the value of the annotation with which a user forces a change that was reverted.
@@ -270,7 +271,8 @@ func (n *node) replace() {
 	n.persistent.firewall = ""
 }
 
-// disruption returns only the cluster state that a step declares in its Reads, so that an undeclared dependency fails the tests.
+// disruption returns the cluster state from which the planner decides whether the node may be disrupted. It fills in only the parts listed
+// in reads, so that a step that uses state it did not declare fails the tests.
 func (n *node) disruption(work *nodeops.Work, reads nodeops.Reads, disrupted []string) nodeops.Disruption {
 	c := n.cluster
 	d := nodeops.Disruption{

@@ -48,7 +48,8 @@ func unreachable(o *nodeops.Operation) {
 	o.Unreachable, o.Node, o.Assessment = "unreachable", nodeops.Node{}, nodeops.Assessment{}
 }
 
-// members makes the node the first of the listed etcd members. Those marked with "-" are down.
+// members returns an event that sets up an etcd cluster with one member per character of states: "+" is healthy and "-" is down. The node
+// under test is the first member.
 func members(states string) event {
 	return func(o *nodeops.Operation) {
 		list, hosts := make([]etcd.Member, len(states)), make([]etcd.Host, len(states))

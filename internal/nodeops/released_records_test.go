@@ -95,7 +95,7 @@ func TestOperationsRecordedByAnEarlierReleaseResume(t *testing.T) {
 			test.change(c, machine)
 			c.runTo(machine, test.step)
 
-			// The earlier release used Talos' try mode only in step Try.
+			// If the case rewrites step Try to another step, end try mode on the node: the earlier release used try mode only in step Try.
 			if test.step == nodeops.StepTry && test.set["step"] != nil {
 				n.apply(n.active)
 			}

@@ -41,7 +41,8 @@ func TestHarmfulChangeIsRevertedToTheSavedConfig(t *testing.T) {
 }
 
 func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
-	// The states are those of cp0, whose config is to be reverted, and of the other control-plane nodes. A minus marks a failure.
+	// members and servers have one character per control-plane node, for its etcd member and its API server: "+" is healthy and "-" is
+	// down. The first node is cp0, whose config is to be reverted.
 	tests := map[string]struct {
 		members, servers string
 		reboot           bool
@@ -142,7 +143,7 @@ func TestDeletingAPatchOnAHealthyClusterIsCheckedLikeAnyChange(t *testing.T) {
 	c.setFirewall("w", harmful)
 	c.runFor(time.Hour)
 
-	// An unrelated outage does not make the failed revert urgent.
+	// An unrelated outage of the control-plane endpoint must not cause the failed revert to be forced onto the workers as urgent.
 	c.breakCluster(endpointDown, time.Minute)
 	c.runFor(time.Hour)
 

@@ -48,13 +48,13 @@ func (s sequence) applyHarmfulPatch() {
 	nodes := pick(s, "", "cp", "w")
 
 	pick(s,
-		// The API server crashes.
+		// Pick one harmful change. This first one makes the API server crash.
 		func() { s.setAPIServer(pick(s, harmful, unstable)) },
 		func() { s.setFiles(nodes, harmful) },
 		func() { s.setFiles("cp", stopsEtcd) },
-		// The firewall change fails only on the last node.
+		// This firewall change drops traffic to the virtual IP, which shows only once the last control-plane node has it.
 		func() { s.setFirewall("cp", dropsVIP) },
-		// The firewall blocks only new connections.
+		// This firewall change blocks new etcd connections, but not established ones.
 		func() { s.setFirewall(pick(s, "", "cp"), blocksEtcd) },
 		// The firewall blocks only pod traffic.
 		func() { s.setFirewall(nodes, blocksPods) },

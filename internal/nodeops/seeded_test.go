@@ -164,8 +164,8 @@ func (s sequence) followAdvice() {
 
 		s.retry("")
 
-		// A firewall that blocks new etcd members makes every replacement fail. Deleting that patch is then the only change that can
-		// proceed.
+		// If a firewall patch blocks etcd peer connections, no replacement Machine can join. Simulate the user deleting that patch, which
+		// is the only way forward.
 		if round == 3 && slices.ContainsFunc(s.controlPlanes(), (*node).peersBlocked) {
 			s.edit("", "deletes the firewall patch", func(n *node) { n.wantConfig.firewall = "" })
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// apply performs a planned action on the model and returns any invariant violation. half simulates a controller that is killed between two
-// writes.
+// apply performs a planned action on the model and records any invariant that it violates. If half is true, the controller is killed
+// between the action's two writes.
 func (w *world) apply(action rollout.Action, half bool) {
 	had := w.quorum(0)
 
@@ -338,7 +338,8 @@ func (w *world) remove(a rollout.RemoveEtcdMember) {
 		w.against("the member of %s is removed, whose Machine has not been brought", m.host)
 	}
 
-	// A member that appears dead, even if only in a stale response, can be removed without waiting for an in-place operation.
+	// Removing a live member during an in-place operation on another machine is a violation. It is allowed if the member looks dead to the
+	// controller, even if only because a probe result is stale.
 	if w.busy(n) && n != nil && n.up && n.reachable && n.earlier == nil && n.member == a.Member && !n.foreign && m.started {
 		w.against("live member %s is removed during an operation in place on another machine", a.Member)
 	}
@@ -352,7 +353,8 @@ func (w *world) release(machine string) {
 		w.against("the hook of %s is removed before its turn", machine)
 	}
 
-	// An etcd member that is still joining looks the same as one that never will. It has no vote yet.
+	// Releasing the hook is a violation only if the machine is a voting member. A learner has no vote, and the controller cannot tell
+	// whether it will ever finish joining.
 	m := w.memberBy(n.member)
 	if m != nil && !m.learner && w.initialized {
 		w.against("the hook of %s is removed while it is a voting member of etcd", machine)

@@ -11,7 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// cp02 is being deleted and waits at its pre-terminate hook, while etcd is to be bootstrapped on cp01.
+// While etcd is still to be bootstrapped on cp01, the deleting Machine cp02 keeps its pre-terminate hook. The hook is removed only if the
+// bootstrap would otherwise wait for cp02.
 func TestPendingBootstrapKeepsTheHookUnlessTheDeletedMachineBlocksIt(t *testing.T) {
 	t.Parallel()
 
@@ -69,7 +70,8 @@ func TestPendingBootstrapKeepsTheHookUnlessTheDeletedMachineBlocksIt(t *testing.
 	}
 }
 
-// The only Machine's pre-terminate hook was removed before any API server responded. Its etcd and API server came up afterwards.
+// If the only Machine's pre-terminate hook was removed before any API server responded, the etcd bootstrap is not recorded as done, even if
+// etcd and the API server come up on that Machine afterwards.
 func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 	t.Parallel()
 
@@ -105,7 +107,8 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 	}
 }
 
-// Two machines have no etcd data, and one or both bootstrap records name cp01.
+// The etcd bootstrap is recorded on the control plane and on the secrets bundle. If either record names cp01, etcd is not bootstrapped on
+// another machine, even though no machine has etcd data.
 //
 // contract: etcd is bootstrapped once, whichever part of the status is lost.
 func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {

@@ -114,13 +114,13 @@ func joining(since time.Duration) func(*rollout.Snapshot) {
 	}
 }
 
-// after sets spec.rollout.after so that a Machine becomes outdated.
+// after sets the rollout strategy, and marks the second Machine as outdated because it was created before spec.rollout.after.
 func after(s *rollout.Snapshot, strategy controlplanev1.RolloutStrategyType) {
 	s.ControlPlane.Spec.Rollout.Strategy.Type = strategy
 	s.Machines[1].Differences = []rollout.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}}
 }
 
-// decision is the machine-readable part of a Decision.
+// decision holds the fields of a rollout.Decision that tests compare: its action and reason, but not its message.
 type decision struct {
 	Action any
 	Reason string

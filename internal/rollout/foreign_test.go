@@ -61,8 +61,8 @@ func (w *world) elsewhere() bool {
 	return slices.ContainsFunc(w.nodes, func(n *node) bool { return n.foreign })
 }
 
-// serves is true if the foreign control plane's API server responds at the endpoint, including just after its Machines were restored and
-// before they were observed.
+// serves reports whether the foreign control plane's API server responds at the cluster's endpoint. This does not depend on whether its
+// Machines have been restored here.
 func (w *world) serves() bool {
 	return !w.outOfReach && w.quorum(0) && slices.ContainsFunc(w.nodes, func(n *node) bool { return n.joined && n.up })
 }
@@ -133,8 +133,8 @@ func (w *world) foreignEnds(h *history) {
 	w.outOfReach, w.noted = false, false
 }
 
-// sparing verifies the removal of an etcd member that matches no Machine. Its health is unknown, so the other responding members must be a
-// quorum of all members.
+// sparing checks that it was safe to remove the etcd member orphan, which matches no Machine. The orphan's health is unknown, so the other
+// responding voters must form a quorum of the full membership.
 func (w *world) sparing(orphan etcd.MemberID) {
 	voters, answer := map[etcd.MemberID]bool{}, 0
 

@@ -168,7 +168,8 @@ func with(some, more map[string]gateCase) map[string]gateCase {
 	return out
 }
 
-// open returns a snapshot that passes all safety gates of a list.
+// open returns a snapshot that passes every safety gate in the named list of rollout.Gates, and the Machine to evaluate the gates for, if
+// any.
 func open(list string) (rollout.Snapshot, string) {
 	s := settled(5)
 

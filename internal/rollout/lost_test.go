@@ -11,7 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// The control plane has no Machines, etcd was bootstrapped on cp01, and the user declares it lost.
+// After all Machines are gone, the plan waits until an annotation from the user declares etcd lost by naming cp01, the Machine on which it
+// was bootstrapped.
 //
 // contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
 func TestUserCanDeclareEtcdLost(t *testing.T) {

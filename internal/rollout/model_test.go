@@ -28,8 +28,8 @@ type world struct {
 	// reused.
 	rng *rand.Rand
 
-	// strict models etcd up to 3.6.9, which adds a member only while connected to every voter. Later versions require a quorum of the
-	// resulting membership.
+	// strict makes the model behave like etcd 3.6.9 and earlier, which adds a member only while connected to every voter. Otherwise it
+	// behaves like later versions, which need only a quorum of the resulting membership.
 	strict bool
 
 	cluster        rollout.Cluster
@@ -165,7 +165,7 @@ func (w *world) runs(m *member) bool {
 	return n != nil && n.up && n.member == m.id
 }
 
-// voters counts all voters and the running ones, excluding one member.
+// voters returns the number of running etcd voters and of all etcd voters. Neither count includes the member beside.
 func (w *world) voters(beside etcd.MemberID) (up, all int) {
 	for _, m := range w.members {
 		if m.learner || m.id == beside {

@@ -53,7 +53,7 @@ func TestEveryDecisionHasTheExpectedRequeueDelay(t *testing.T) {
 	}
 }
 
-// The message fits into status.plan, however long the messages that it quotes are.
+// A decision's message stays within the size limit of status.plan, however long the Machine conditions and errors that it quotes are.
 func TestMessageFitsIntoThePlanStatus(t *testing.T) {
 	t.Parallel()
 

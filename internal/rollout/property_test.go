@@ -211,7 +211,8 @@ func interleave(seed uint64, h *history) (ending, fault string) {
 			questions = 0
 		default:
 			if questions++; questions == 30 { // after 30 minutes, nothing will change
-				// Deleting the only machine before initialization can be observed loses etcd.
+				// Skip the final invariant checks if the bootstrap Machine is gone. A user deleted it before the controller saw etcd start,
+				// so losing etcd was unavoidable.
 				if d.Reason != controlplanev1.PlanBootstrapMachineGoneReason {
 					w.kept()
 				}
@@ -235,7 +236,7 @@ func (w *world) nothingLeft() bool {
 	return !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.data })
 }
 
-// asked is true if the decision waits for the user.
+// asked reports whether the decision has a reason that only the user can resolve.
 func asked(d rollout.Decision) bool {
 	return slices.Contains([]string{
 		controlplanev1.PlanBootstrapMachineGoneReason, controlplanev1.PlanBootstrapRecordInvalidReason, controlplanev1.PlanOnDeleteReason,
@@ -347,7 +348,8 @@ func (w *world) heal(h *history) {
 	}
 }
 
-// kept checks the invariants that must hold however a run ends.
+// kept checks the invariants at the end of a run: etcd was bootstrapped at most once and has quorum, and every Machine that is not being
+// deleted has its pre-terminate hook.
 func (w *world) kept() {
 	if w.bootstraps > 1 || (w.bootstraps == 1 && !w.quorum(0)) {
 		w.against("%d bootstraps, quorum: %t", w.bootstraps, w.quorum(0))

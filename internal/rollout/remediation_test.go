@@ -95,7 +95,7 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 			s := settled(tc.replicas)
 			ill(&s.Machines[0])
 
-			// Choose a responding member as the leader.
+			// The first Machine is now unreachable, so make the responding nodes report the last member as the etcd leader.
 			for i := range s.Machines {
 				if s.Machines[i].Etcd.Answered {
 					s.Machines[i].Etcd.Leader = etcd.MemberID(len(s.Machines))
@@ -147,7 +147,7 @@ func TestMachineWhoseDeadEtcdMemberBlocksAReplacementIsRemediatedFirst(t *testin
 		t.Fatal(line(d))
 	}
 
-	// The remediation that is already recorded proceeds, although the other machine would otherwise come first.
+	// Once a remediation is recorded for cp02, the plan continues by deleting cp02, even if it would otherwise pick another Machine first.
 	s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "cp02"}
 
 	if d = rollout.Plan(s); d.Action != (rollout.DeleteMachine{Machine: "cp02"}) {

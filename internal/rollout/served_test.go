@@ -90,8 +90,8 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 	}
 }
 
-// The control plane is recorded as running elsewhere. Even so, Machines with etcd data count as restored, and a Machine without etcd data
-// can be deleted. An etcd member that matches no Machine is kept.
+// The bootstrap record says that the control plane runs from another management cluster. The plan still accepts Machines with etcd data as
+// restored, and still deletes a Machine without etcd data. It keeps etcd members that match no Machine.
 func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing.T) {
 	t.Parallel()
 

@@ -98,7 +98,7 @@ func differences(made [4]string) []rollout.Difference {
 	return out
 }
 
-// view returns a node's etcd report. A member lists the others only with quorum, and a learner never does.
+// view returns what probing a node reveals about etcd. The result includes the member list only if the node is a voter and etcd has quorum.
 func (w *world) view(n *node) etcd.View {
 	switch {
 	case !n.provisioned:

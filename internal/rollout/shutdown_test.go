@@ -63,7 +63,8 @@ func comingUp(change func(s *rollout.Snapshot, last *rollout.Machine)) func(*rol
 	}
 }
 
-// Shutting down the node delays the removal of the Machine's pre-terminate hook by at most a minute.
+// The node of a deleting Machine that has not joined etcd yet is shut down, so that it cannot join later. This delays removing the
+// Machine's pre-terminate hook by at most a minute.
 func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 	t.Parallel()
 

@@ -238,7 +238,7 @@ func TestRemovingAnEtcdMemberMatchedOnlyByAddressRequiresReadingNodes(t *testing
 	}
 }
 
-// Etcd's Status call repeats one member's alarm on every member.
+// Every etcd member's status lists the alarms of all members. Only the member that raised the alarm must count as unhealthy.
 func TestEtcdAlarmReportedByAllMembersMarksOnlyItsOwnMemberUnhealthy(t *testing.T) {
 	t.Parallel()
 

@@ -194,7 +194,7 @@ func secretValues(bundle *secrets.Bundle) []string {
 
 	return []string{
 		bundle.Cluster.Secret, bundle.Cluster.ID, bundle.Secrets.BootstrapToken, bundle.Secrets.SecretboxEncryptionSecret, bundle.TrustdInfo.Token,
-		// The prefix that all keys share is not secret.
+		// Skip the first 48 characters of each encoded key. They are a header that all keys share, and are not secret.
 		encoded(bundle.Certs.OS.Key)[48:], encoded(bundle.Certs.K8s.Key)[48:], encoded(bundle.Certs.Etcd.Key)[48:],
 		encoded(bundle.Certs.K8sAggregator.Key)[48:], encoded(bundle.Certs.K8sServiceAccount.Key)[48:],
 	}

@@ -73,7 +73,8 @@ var (
 	cachedVersions *history.Table
 )
 
-// filler sets every field of a document. turn selects among the permitted values, so that repeated runs use all of them.
+// filler sets every field of a Talos document to a sample value. For a field with a fixed set of permitted values, turn selects which one,
+// so that filling repeatedly with increasing turns uses them all.
 type filler struct {
 	scalars map[string]*model.Scalar // by Go name
 	structs map[string]*model.Struct // by Go name
@@ -134,7 +135,7 @@ func (f *filler) fill(t *testing.T, v reflect.Value) {
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(reflect.ValueOf("key"), elem)
 	case reflect.String:
-		// Every string is unique, because Talos rejects a veth pair whose ends have the same name.
+		// Give every string field a different value. Otherwise both ends of a veth pair would get the same name, which Talos rejects.
 		f.texts++
 		v.SetString("text" + strconv.Itoa(f.texts))
 	case reflect.Bool:
@@ -270,7 +271,7 @@ var rewritten = map[string]any{
 	"ResolverConfig nameservers[0].protocol Do53": nil,
 	"RoutingRuleConfig action unspec":             nil,
 	"UserVolumeConfig filesystem.type none":       nil,
-	// DiskSize becomes a number of bytes where no decimal unit fits.
+	// Talos machinery writes this disk size in bytes, because 10GiB is not a whole number of any decimal unit.
 	"Config machine.disks[0].partitions[0].size 10GiB": float64(10 << 30),
 }
 
@@ -331,7 +332,8 @@ func encodeJSON(t *testing.T, c config.Provider) []byte {
 	return toJSON(t, out)
 }
 
-// withoutRefused removes the forbidden fields, which Talos machinery writes even if they are empty.
+// withoutRefused returns the JSON document source without the fields that Ichor forbids in patches. Talos machinery writes those fields
+// even if they are empty.
 func withoutRefused(t *testing.T, source []byte) []byte {
 	t.Helper()
 

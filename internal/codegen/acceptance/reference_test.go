@@ -29,7 +29,7 @@ func (onMetal) String() string        { return "metal" }
 func (onMetal) RequiresInstall() bool { return true }
 func (onMetal) InContainer() bool     { return false }
 
-// sampleValue returns a value for every reference of an example.
+// sampleValue resolves the Secret and ConfigMap references in the documentation's examples to made-up values of a suitable format.
 func sampleValue(source machineconfigv1alpha1.Source) (string, bool) {
 	switch {
 	case source.Key == "private":
@@ -263,7 +263,7 @@ func mergeOfList(t *testing.T, full []byte, path []string, list []any) string {
 		return "replaces"
 	}
 
-	// An item with a different key is appended, unless the list is replaced.
+	// Probe with a list item that has a different merge key. It is appended to the list, unless patches replace the whole list.
 	other, keyOnly := maps.Clone(item), map[string]any{}
 
 	for _, key := range []string{"interface", "name", "mountPath", "image"} {
@@ -277,7 +277,8 @@ func mergeOfList(t *testing.T, full []byte, path []string, list []any) string {
 		return "replaces"
 	}
 
-	// An item with only the same key drops the other fields, unless it is merged.
+	// Probe with an item that has only the merge key. The existing item keeps its other fields only if items are merged rather than
+	// replaced.
 	merged, _ = lookup(t, patched(t, full, path, []any{keyOnly}), path)
 	kept, _ := merged.([]any)[0].(map[string]any)
 	before, _ := lookup(t, toJSON(t, canonical(t, readOne(t, full))), path)

@@ -149,7 +149,7 @@ func referField(t *testing.T, field reflect.StructField, target string, tree map
 	}
 }
 
-// text returns a value as stored in a Secret.
+// text converts a field's JSON value to the string that a Secret would hold for it, according to the field's "form" tag.
 func text(t *testing.T, field reflect.StructField, value any) string {
 	t.Helper()
 
@@ -301,7 +301,8 @@ func pathOf(tree any, pointer string) (string, bool) {
 	return path, tree != nil
 }
 
-// The error for an inline secret does not quote its value.
+// The API server rejects a secret value written directly in a field that expects a Secret reference, and its error does not quote the
+// value.
 func TestInlineSecretInsteadOfAReferenceIsRejected(t *testing.T) {
 	server := newAPIServer(t)
 	fields := taggedFields("resolves")

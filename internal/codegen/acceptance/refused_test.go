@@ -177,7 +177,7 @@ func TestSecretOfTheWrongTypeIsRejectedWithoutItsValue(t *testing.T) {
 	}
 }
 
-// The error for a URL with a password does not quote the password.
+// The API server rejects URLs that contain a user name or password, and its error does not quote the password.
 func TestURLWithUserInfoIsRejected(t *testing.T) {
 	server := newAPIServer(t)
 
@@ -207,8 +207,8 @@ func TestURLWithUserInfoIsRejected(t *testing.T) {
 	}
 }
 
-// testClientRefuses verifies that the Go client also rejects a forbidden field, as in an object stored before the rule existed, and drops
-// its value.
+// testClientRefuses decodes a document with a forbidden field, as if it had been stored before the CRD forbade that field. The Go types
+// must drop the field's value and report the field as an error.
 func testClientRefuses(t *testing.T, raw, message string) {
 	t.Helper()
 

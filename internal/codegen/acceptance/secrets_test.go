@@ -124,7 +124,8 @@ func filled(t *testing.T, kind string) talos.Document {
 // mapKey is the key that the tests use in every generated map.
 const mapKey = "MAPKEY"
 
-// everything fills documents with unique strings, because Talos rejects a veth pair whose ends have the same name.
+// everything sets the fields of a Talos document. It gives each string a different value, because Talos rejects a veth pair whose ends have
+// the same name.
 type everything struct{ texts int }
 
 func (e *everything) text() string {

@@ -60,8 +60,8 @@ func fromTalosJSON(data []byte) (*machineconfigv1alpha1.Document, error) {
 	return doc, nil
 }
 
-// asTexts converts numbers to strings where the API has strings. Machinery writes a size as a number if no unit fits, and an argument may
-// be a number.
+// asTexts converts the numbers in a decoded JSON tree to strings wherever the API type typ expects a string. Talos machinery writes some
+// sizes as plain numbers, and component arguments may be numbers too.
 func asTexts(typ reflect.Type, tree any) any {
 	for typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()

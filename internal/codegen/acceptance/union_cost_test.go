@@ -15,7 +15,8 @@ import (
 // maxDocuments is how many documents a patch may hold.
 const maxDocuments = 128
 
-// The test covers both the API server's cost estimate for the CRD and the runtime cost for an object.
+// The CRD's CEL validation rules must fit both of the API server's budgets: the cost that it estimates for the CRD, and the actual cost of
+// validating an object.
 func TestCELRulesStayWithinTheCostBudget(t *testing.T) {
 	crd := patchCRD(t).DeepCopy()
 
@@ -29,7 +30,7 @@ func TestCELRulesStayWithinTheCostBudget(t *testing.T) {
 		t.Fatalf("got at most %v documents, want %d", documents.MaxItems, maxDocuments)
 	}
 
-	// The estimate grows with the number of documents, so passing with twice as many shows headroom.
+	// Double maxItems to check for headroom: the API server's estimate of the CEL cost grows with the number of documents allowed.
 	*documents.MaxItems = 2 * maxDocuments
 
 	for _, err := range crdvalidation.ValidateCustomResourceDefinition(t.Context(), crd) {

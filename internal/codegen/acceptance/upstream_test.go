@@ -201,7 +201,7 @@ func TestUpstreamTypesDecodeFullyPopulatedDocuments(t *testing.T) {
 	}
 }
 
-// Each document is converted from the API type to Talos' format and back.
+// Numbers in embedded component configs keep their exact value when a document is converted from the API type to Talos' format and back.
 func TestNumbersKeepEveryDigitInARoundTrip(t *testing.T) {
 	for name, content := range map[string]string{
 		"a fraction":             `{"clientConnection":{"qps":0.1}}`,

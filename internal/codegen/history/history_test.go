@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// prologue begins each file of a document package.
+// prologue is the package clause and imports of each fake Talos machinery source file in these tests.
 const prologue = `package p
 
 import (
@@ -149,7 +149,8 @@ func TestUnparsableDocumentPackagesAreErrors(t *testing.T) {
 	}
 }
 
-// release returns a fake machinery release in which kind A has fields of the given forms, or is absent if there are none.
+// release returns a fake Talos machinery release v1.<minor>.0 in which document kind A has the given fields. If fields is nil, the release
+// has no kind A.
 func release(minor int, fields Document) *Release {
 	r := &Release{Module: "example.com/m", Version: fmt.Sprintf("v1.%d.0", minor), Minor: minor, Documents: map[string]Document{"Other": {}}}
 	if fields != nil {

@@ -103,7 +103,8 @@ func TestErrorsInExistingClusterSecretsAreFound(t *testing.T) {
 			_, faults = d.check(nil)
 			d.Expect(faults).To(BeEmpty())
 
-			// The Secret belongs to an earlier Cluster with the same name, and no machine of the current one uses it.
+			// Make a deleted Cluster of the same name the Secret's owner. No machine of the current Cluster uses the Secret, so it is
+			// reported as a leftover.
 			d.change(name, earlier)
 			_, faults = d.check(nil)
 			d.Expect(faults).To(HaveLen(1))
@@ -265,7 +266,8 @@ func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T)
 			made, faults := d.check(test.config)
 			d.Expect(made).To(BeFalse())
 
-			// Creating the bundle for the first machine must fail with the predicted error.
+			// Actually creating the bundle, as for the first machine, must agree with the check above: it fails with the same error, or
+			// succeeds if there was none.
 			d.writes = 0
 			_, err := d.keeper.Make(t.Context(), clusterC(), test.config, version.Newest())
 

@@ -152,8 +152,8 @@ func machineWithData() client.Object {
 	return machine
 }
 
-// A new cluster does not use the not yet collected secrets of a deleted one with the same name. A restored cluster, whose machines use
-// them, keeps them.
+// A new Cluster must not use Secrets left by a deleted Cluster of the same name that are still awaiting garbage collection. A Cluster
+// restored from a backup adopts them, because its machines already use them.
 func TestLeftoverSecretsAreAdoptedOnlyIfInUse(t *testing.T) {
 	t.Run("leftover bundle", func(t *testing.T) {
 		d := newKeeperFixture(t, nil)
@@ -288,12 +288,13 @@ func TestConcurrentBundleAdoptionsPinTheConfigContractOnce(t *testing.T) {
 	d.Expect(now.OwnerReferences).To(ConsistOf(referenceTo(clusterC())))
 	d.Expect(now.Labels).To(HaveKeyWithValue(clusterv1.ClusterNameLabel, "c"))
 
-	// A deleted bundle needs no update.
+	// Adding metadata to a bundle that has been deleted in the meantime returns at most a NotFound error.
 	d.Expect(d.client.Delete(t.Context(), now)).To(Succeed())
 	d.Expect(client.IgnoreNotFound(errors.Unwrap(d.keeper.own(t.Context(), clusterC(), stale, "")))).To(Succeed())
 }
 
-// The error for a rejected Secret does not quote its content.
+// If the API server rejects the creation of a cluster Secret, the Keeper returns a retryable error that does not quote the Secret's
+// content.
 func TestRejectedSecretIsReportedAndRetried(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// givenData returns a TalosConfig and its data Secret.
+// givenData returns TalosConfig w-1 and the bootstrap data Secret that it owns, as for a machine whose config has been rendered.
 func givenData() (*bootstrapv1.TalosConfig, *corev1.Secret) {
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "w-1", UID: "uid-w-1"}}
 	data := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
@@ -108,7 +108,8 @@ func (c cachedClient) List(ctx context.Context, list client.ObjectList, options 
 	return c.cache.List(ctx, list, options...)
 }
 
-// Even with a stale cache, a config is written only with the bundle that currently exists. No live read is needed while the caches agree.
+// A machine config is written only if the secrets bundle it was rendered from is still current, even if the cache is stale. The check reads
+// from the API server only if the metadata cache disagrees with the cached bundle.
 func TestConfigIsWrittenOnlyWithTheCurrentBundle(t *testing.T) {
 	relabel := func(secret *corev1.Secret) { secret.Labels["other"] = "x" }
 	replace := func(secret *corev1.Secret) { secret.UID = "uid-of-another" }
@@ -117,7 +118,8 @@ func TestConfigIsWrittenOnlyWithTheCurrentBundle(t *testing.T) {
 	type changes []func(*corev1.Secret)
 
 	tests := map[string]struct {
-		// metadata and live are the bundle's state in the metadata cache and the API server. nil means deleted.
+		// metadata and live are the changes made to the bundle's Secret in the metadata cache and on the API server. nil means that the
+		// Secret is deleted there.
 		metadata, live changes
 		want           string
 		reads          int
@@ -137,7 +139,7 @@ func TestConfigIsWrittenOnlyWithTheCurrentBundle(t *testing.T) {
 			d := newKeeperFixture(t, nil)
 			opened := d.bundle()
 
-			// become applies the changes to a client or its cache, and returns it.
+			// become returns a fake client that holds the bundle's Secret with the changes applied, or no Secret if changes is nil.
 			become := func(changes changes) client.WithWatch {
 				if changes == nil {
 					return newKeeperFixture(t, nil).client

@@ -27,7 +27,8 @@ func TestReconcileWaitsUntilCachesReflectEarlierWrites(t *testing.T) {
 	}
 
 	tests := map[string]struct {
-		// written holds successive versions of Pods.
+		// written lists the resource versions of the Pods that the previous reconcile wrote. cache is the version that the cache has
+		// reached.
 		written []string
 		cache   string
 		fault   error
@@ -100,7 +101,8 @@ func TestReconcileWaitsUntilCachesReflectEarlierWrites(t *testing.T) {
 	}
 }
 
-// The guard leaves waiting for the cache to Cluster API's controller, unless the feature gate ReconcilerRateLimiting is off.
+// With the feature gate ReconcilerRateLimiting on, Cluster API's controller delays a reconcile until the cache is up to date. With the gate
+// off it does not, so the guard does the waiting itself.
 func TestClusterAPIWaitsForTheCacheOnlyIfRateLimitingGateIsEnabled(t *testing.T) {
 	g := newGuard(nil, nil)
 	built := newGuard(nil, nil)

@@ -39,7 +39,7 @@ func readerOf(t *testing.T, funcs interceptor.Funcs, objects ...client.Object) c
 	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithInterceptorFuncs(funcs).Build()
 }
 
-// at adds a resource version to a reader's lists, because the fake client sets none.
+// at returns fake client interceptors that set the given resource version on every list result, because the fake client sets none.
 func at(version string) interceptor.Funcs {
 	return interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
 		err := c.List(ctx, list, options...)
@@ -92,7 +92,8 @@ func TestErrorForAForbiddenListCallNamesTheKind(t *testing.T) {
 	NewWithT(t).Expect(err).To(MatchError(ContainSubstring("TalosClusterConfigs: read")))
 }
 
-// An uncached read that started before a caller arrived does not serve that caller. The next read serves all waiting callers.
+// Concurrent callers share reads from the API server, but never one that started before they called, because its result may be outdated.
+// They all wait for the next read.
 func TestConcurrentCallersShareAFreshLiveRead(t *testing.T) {
 	const many = 50
 
@@ -137,7 +138,7 @@ func TestConcurrentCallersShareAFreshLiveRead(t *testing.T) {
 		<-waiting
 	}
 
-	// A caller in another namespace does not wait.
+	// Reads are shared per namespace, so a caller for another namespace does not wait for the blocked read.
 	got, err := looks.after("other", func() (string, error) { return "other", nil })
 	g.Expect(got, err).To(Equal("other"))
 
@@ -164,7 +165,7 @@ func TestOneCallersTimeoutDoesNotFailTheOthers(t *testing.T) {
 	} {
 		looks := newLooks()
 
-		// Simulate another read that starts after this call, and ends before this call gets its turn.
+		// Preset the result of another caller's read, as if that read had started and finished while this caller was waiting for its turn.
 		last := looks.of("ns")
 		last.number, last.found, last.err = 7, "theirs", test.err
 

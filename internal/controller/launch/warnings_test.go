@@ -10,7 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A warning about a Secret may quote its content. All other warnings are logged.
+// The manager does not log API server warnings for requests about Secrets, because they may quote a Secret's content. It logs all other
+// warnings.
 func TestWarningsAboutSecretsAreNotLogged(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Warning", `299 - "said"`)

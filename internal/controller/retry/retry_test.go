@@ -37,7 +37,7 @@ func TestFailuresAreRetriedWithinTheMaximumDelay(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			// reconciled handles the error as controller-runtime does.
+			// reconciled simulates one reconcile of the named object that returns err, and updates the queue as controller-runtime would.
 			reconciled := func(name string, err error) {
 				t.Helper()
 

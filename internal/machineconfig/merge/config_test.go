@@ -97,7 +97,7 @@ func TestConcurrentRendersDoNotModifyBaseOrPatches(t *testing.T) {
 	}
 }
 
-// Machinery's cross-document checks still apply.
+// Talos machinery's checks across documents also run on a merged config. Here two documents of different kinds configure the same link.
 func TestMergedConfigWithConflictingDocumentsIsRejected(t *testing.T) {
 	c := configFrom(t, doc("LinkConfig", "eth0", "mtu: 1"))
 	mustApply(t, c, mustLoad(t, doc("DummyLinkConfig", "eth0", "mtu: 1")), nil)
@@ -107,7 +107,7 @@ func TestMergedConfigWithConflictingDocumentsIsRejected(t *testing.T) {
 	}
 }
 
-// Talos machinery panics when it copies the base config of this test.
+// Talos machinery panics when it copies a config with an unquoted date. The merge must return an error instead.
 func TestBaseConfigThatCannotBeCopiedIsAnError(t *testing.T) {
 	base, err := configloader.NewFromBytes([]byte(doc("KubeletConfig", "", "config: {date: 2026-01-02}")))
 	if err != nil {

@@ -19,7 +19,7 @@ const legacyNetwork = `machine:
       - {interface: eth2}
 `
 
-// The cases include $patch: delete for targets that do not exist.
+// $patch: delete works in every position where Talos supports it. The cases also cover targets that do not exist.
 func TestPatchDeleteSupportsEveryTalosForm(t *testing.T) {
 	tests := map[string]struct{ base, patch, want string }{
 		"a document": {

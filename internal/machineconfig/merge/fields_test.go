@@ -90,7 +90,7 @@ func checkApplied(t *testing.T, p place, base config.Document, patch *Patch, wan
 	same(t, p.pointer()+": the base was changed", before, base)
 }
 
-// same compares documents, by their encoded form when they are not equal in Go: an empty list need not be a nil one.
+// same fails the test if two documents differ. It falls back to comparing their YAML, so that an empty list equals a nil one.
 func same(t *testing.T, what string, want, got config.Document) {
 	t.Helper()
 
@@ -103,7 +103,8 @@ func same(t *testing.T, what string, want, got config.Document) {
 	}
 }
 
-// settleHostname applies the merge rule for HostnameConfig by hand.
+// settleHostname updates an expected HostnameConfig for the rule that hostname and auto exclude each other: a patch that sets one clears
+// the other.
 func settleHostname(p place, doc config.Document) {
 	if doc.Kind() != "HostnameConfig" {
 		return

@@ -55,7 +55,7 @@ func allKinds(t testing.TB) map[string]config.Document {
 			t.Fatalf("kind %s has no v1alpha1", kind)
 		}
 
-		// Every modern document embeds meta.Meta.
+		// Set the document's apiVersion and kind through meta.Meta, which every document except the legacy config embeds.
 		m := reflect.ValueOf(doc).Elem().FieldByName("Meta")
 		m.Set(reflect.ValueOf(meta.Meta{MetaAPIVersion: "v1alpha1", MetaKind: kind}))
 
@@ -79,7 +79,7 @@ func eachKind(t *testing.T, test func(t *testing.T, kind string, empty config.Do
 	}
 }
 
-// texts holds two valid values for each type that parses text. No part of the first occurs in the second.
+// texts holds two sample values for each Go type that is parsed from a string. No part of the first value occurs in the second.
 var texts = map[string][2]string{
 	"cel.Expression":                  {`disk.size > 10u * GiB`, `disk.transport == "nvme"`},
 	"block.ByteSize":                  {"10GiB", "20GiB"},

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// No error for a mistake in a patch reveals a secret.
+// Each mistake in a patch gets an error that explains it and does not quote a secret value from the patch.
 func TestCommonMistakesInPatchesAreExplained(t *testing.T) {
 	const notAScalar = "machine: {token: [" + secretText + "]}"
 

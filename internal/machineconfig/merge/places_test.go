@@ -85,7 +85,7 @@ func setPlace(at, value reflect.Value) {
 	at.Set(value)
 }
 
-// isWhole reports whether a type holds a scalar, whatever its Go kind.
+// isWhole reports whether a type is written as a single YAML scalar, such as an IP address, even if it is a struct or slice in Go.
 func isWhole(t reflect.Type) bool {
 	if _, text := texts[t.String()]; text {
 		return true

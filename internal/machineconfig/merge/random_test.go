@@ -64,7 +64,7 @@ func TestYAMLAndGoPatchesMergeIdentically(t *testing.T) {
 			f := seeded(t, seed, true)
 			base, patch := f.document(empty), f.document(empty)
 
-			// Load the patch once, to reduce it to what YAML can express.
+			// Round-trip the random patch through YAML first, so that both forms of the patch hold only what YAML can express.
 			text := encode(t, patch)
 
 			loaded, err := Load([]byte(text))
@@ -255,7 +255,7 @@ func TestMergedConfigSharesNoMemoryWithItsInputs(t *testing.T) {
 			for _, c := range []*Config{configOf(t, base), configOf(t)} {
 				mustApply(t, c, built, nil)
 
-				// Apply another patch on top of the result, and on top of the first patch alone.
+				// Apply a second patch too, because merging into values that came from the first patch could modify that patch.
 				again, err := Build(f.document(empty))
 				if err != nil {
 					t.Fatal(err)

@@ -129,7 +129,7 @@ func TestFieldsMaskedBeyondTalosRedactionExistInMachinery(t *testing.T) {
 
 const secretText = "hunter2-do-not-show"
 
-// Every secret field of every kind is filled, and every printable output is searched for the value.
+// For every document kind, the test puts a known value in all secret fields, and checks that no printable output contains that value.
 func TestNoOutputFormShowsASecret(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		doc := full(t, empty, 0)
@@ -301,7 +301,7 @@ func TestUserInfoInAURLIsSecret(t *testing.T) {
 	}
 }
 
-// Fields that Talos does not parse as URLs can hold user info too.
+// A user name and password in an endpoint are masked even if Talos treats the field as a plain string rather than a URL.
 func TestUserInfoOfAnEndpointIsMasked(t *testing.T) {
 	c := configFrom(t, doc("EventSinkConfig", "", "endpoint: 'u:"+secretText+"@m.example:9000'"))
 

@@ -12,7 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 )
 
-// The search for plaintext secrets also covers document kinds that a TalosConfigPatch cannot hold yet.
+// Environment variables with secret-like names are detected both in maps and in lists of NAME=value. The patch is in Talos' format, so it
+// can use kinds that a TalosConfigPatch cannot hold yet.
 func TestSecretEnvironmentVariablesAreDetectedInMapsAndLists(t *testing.T) {
 	t.Parallel()
 
@@ -85,7 +86,8 @@ func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 	}
 }
 
-// The search for plaintext secrets also covers document kinds that a TalosConfigPatch cannot hold yet.
+// Plaintext secrets are detected in documents other than the legacy v1alpha1 config, including kinds that a TalosConfigPatch cannot hold
+// yet.
 func TestPlaintextSecretsAreDetectedInNonLegacyDocuments(t *testing.T) {
 	t.Parallel()
 
