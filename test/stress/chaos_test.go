@@ -22,7 +22,7 @@ const (
 	// longestLife is a manager's maximum lifetime. It needs about a second to start on an idle host.
 	longestLife = 6 * time.Second
 
-	// controlPlanes makes one in this many Machines, on average, a control-plane Machine, whose config also holds private keys.
+	// controlPlanes sets the share of control-plane Machines: on average, one in this many. Their configs also hold private keys.
 	controlPlanes = 5
 )
 
@@ -119,7 +119,7 @@ func (t *turnover) come(ctx context.Context, i int) error {
 	if len(t.gone) > 0 && t.random.IntN(3) == 0 {
 		again := t.gone[t.random.IntN(len(t.gone))]
 
-		// The old Secret may still exist, but the old TalosConfig must be gone to free the name.
+		// Reuse a deleted Machine's name only once its TalosConfig is gone. Its data Secret may still exist.
 		err := t.world.Admin.Get(ctx, client.ObjectKey{Namespace: namespace, Name: again}, &bootstrapv1.TalosConfig{})
 		if apierrors.IsNotFound(err) {
 			name, cluster = again, again[:2]

@@ -93,7 +93,7 @@ func (c *fakeCore) handOverTo(ctx context.Context, machine *clusterv1.Machine) e
 		return nil
 	}
 
-	// A TalosConfig that reports a Secret must have one, whatever happens to the managers.
+	// If a TalosConfig's status names a data Secret, that Secret must exist, no matter when a manager was killed.
 	secret := &corev1.Secret{}
 	if err := c.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: config.Status.DataSecretName}, secret); err != nil {
 		return err

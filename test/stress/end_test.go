@@ -63,7 +63,7 @@ func (e *endState) read(ctx context.Context) (objects, error) {
 	return read, nil
 }
 
-// ofCluster reports whether a Secret is cluster-wide.
+// ofCluster reports whether the named Secret belongs to a whole cluster, such as its secrets bundle, rather than to one Machine.
 func ofCluster(name string) bool {
 	for i := range clusters {
 		if slices.Contains(clusterSecrets(fmt.Sprintf("c%d", i)), name) {

@@ -53,7 +53,7 @@ func BenchmarkStart200(b *testing.B) {
 		g.Expect(world.Close()).To(Succeed())
 		b.StartTimer()
 	}
-	// CPU time stays meaningful on a loaded host.
+	// Report CPU time too, because unlike wall-clock time it stays meaningful on a busy host.
 	b.ReportMetric(float64(used.Milliseconds())/float64(b.N), "cpu-ms/op")
 }
 

@@ -28,12 +28,13 @@ type boot struct {
 	image osImage
 	// refused is the error with which the node rejected its config.
 	refused error
-	// initial is the config at boot, and stalled is set if EPHEMERAL stays locked or machine.files cannot be written.
+	// initial is the machine config that the node booted with. stalled is set if the boot cannot proceed, because EPHEMERAL stays locked or
+	// machine.files cannot be written.
 	initial *nodeConfig
 	stalled bool
 	// ticket is the node's place in the election queue for the virtual IP, or zero.
 	ticket atomic.Int64
-	// met are the start prerequisites of etcd and the kubelet that have been met in this boot.
+	// met records which of the conditions for starting etcd and the kubelet have held at some point in this boot.
 	met prerequisites
 	// recoveryFailed is set if etcd could not be restored from a snapshot.
 	recoveryFailed atomic.Bool
@@ -61,14 +62,14 @@ type boot struct {
 	// changing is held by the call that changes the config, and installing by the call that installs.
 	changing, installing sync.Mutex
 
-	// shown is set once the node's resources have been queried. showing guards it.
+	// shown is set once a client has queried the node's Talos resources, which are created only then. showing guards shown.
 	showing sync.Mutex
 	shown   atomic.Bool
 	// published holds the resources that the node currently serves. publishing guards it.
 	publishing sync.Mutex
 	published  map[string]resource.Resource
-	// confirmed is set once the node has been ready, which makes an upgrade permanent. Anything that an installer writes later concerns the
-	// next boot.
+	// confirmed is set once the node has been ready in this boot, which makes a preceding Talos upgrade permanent. An upgrade that is
+	// installed afterwards must be confirmed by the next boot.
 	confirmed bool
 
 	certificate atomic.Pointer[tls.Certificate]
@@ -101,7 +102,7 @@ type boot struct {
 	filesVersion, secretsVersion counter
 	// seen is the Kubernetes Node as the fake kubelet last read it.
 	seen *k8s.NodeStatusSpec
-	// started is true once the boot sequence is only waiting for services.
+	// started is true once the boot sequence has done all its own steps and only waits for the services to become healthy.
 	started bool
 	// reported is the machine status in the latest event.
 	reported *machine.MachineStatusEvent
@@ -112,7 +113,8 @@ type boot struct {
 	kubeletChanged signal
 }
 
-// bootFailures bounds the attempts of a machine that never boots. A real one keeps trying, but further attempts show nothing new.
+// bootFailures limits how often the simulator tries to boot a machine whose boots all fail. A real machine keeps trying, but further
+// attempts would show nothing new.
 const bootFailures = 3
 
 // errBootFails is returned by PowerOn for a machine that never comes up.
@@ -169,13 +171,14 @@ func (n *Node) revertUpgrade() {
 	}
 }
 
-// restartAfterFailure is how machined handles any failed sequence. Source: Talos, internal/app/machined/main.go.
+// restartAfterFailure reverts an unconfirmed upgrade and boots again, as machined does after any failed sequence. Source: Talos,
+// internal/app/machined/main.go.
 func (n *Node) restartAfterFailure(ctx context.Context) error {
 	n.revertUpgrade()
 	return n.start(ctx)
 }
 
-// run boots one image, or continues a boot that was waiting for a config.
+// run boots the node from one Talos image, or resumes a boot that was waiting in maintenance mode for a machine config.
 func (n *Node) run(ctx context.Context, image osImage, id string) error {
 	if err := n.unlockState(); err != nil {
 		n.note("cannot unlock STATE")

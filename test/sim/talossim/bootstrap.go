@@ -43,8 +43,8 @@ func (b *boot) bootstrapEtcd(etcd etcdMember, request *machine.BootstrapRequest)
 	})
 }
 
-// Bootstraps returns how many etcd clusters the machines have created, including destroyed machines. More Bootstrap calls may have
-// succeeded: a node that goes down in time forgets the call, and a repeated call has no effect.
+// Bootstraps returns how many etcd clusters the machines have created, including destroyed machines. That can be fewer than the successful
+// Bootstrap calls: a node that goes down before etcd starts forgets the call, and a repeated call has no effect.
 func (w *World) Bootstraps() int { return int(w.bootstraps.Load()) }
 
 // awaitBootstrap waits until the work started by Bootstrap is done.

@@ -70,7 +70,7 @@ func (b *boot) admit(ctx context.Context, method string, roles role.Set) error {
 
 var errGoingDown = status.Error(codes.Unavailable, "the node is going down")
 
-// guard runs a call with the one-time faults injected for it, and records it.
+// guard runs a Talos API call, triggers any one-time fault injected for it, such as by FailNext or CrashBefore, and records the call.
 func (b *boot) guard(ctx context.Context, full string, roles role.Set, request any, call func(context.Context) error) (err error) {
 	name, notes := shortMethod(full), &remarks{}
 	ctx = context.WithValue(ctx, remarksKey{}, notes)
@@ -165,7 +165,7 @@ func (b *boot) stream(server any, stream grpc.ServerStream, info *grpc.StreamSer
 	return err
 }
 
-// admittedStream carries the caller's roles.
+// admittedStream is a gRPC server stream whose context carries the authorized caller's Talos API roles.
 type admittedStream struct {
 	grpc.ServerStream
 

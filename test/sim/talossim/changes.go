@@ -48,7 +48,7 @@ func documents(raw []byte) map[string]any {
 	}
 }
 
-// differences recurses as long as both values are objects.
+// differences returns the paths at which two decoded values differ. It descends into them as long as both are objects.
 func differences(path string, before, after any) []string {
 	old, isObject := before.(map[string]any)
 	changed, stays := after.(map[string]any)

@@ -25,7 +25,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// Cluster generates configs and clients as talosctl would, for the simulator's own tests. Product tests use the product's.
+// Cluster generates machine configs and clients as talosctl would. It is meant for the simulator's own tests; tests of Ichor use the
+// configs that Ichor renders.
 type Cluster struct {
 	name       string
 	endpoint   string
@@ -41,7 +42,7 @@ func NewCluster(name, endpoint, contract, kubernetes string) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster %s: %w", name, err)
 	}
-	// The default RSA key takes seconds to generate.
+	// Use an ECDSA service account key, because the default RSA key takes seconds to generate.
 	bundle, err := secrets.NewBundle(secrets.NewClock(), parsed.Machinery(), secrets.WithECDSAServiceAccountKey())
 	if err != nil {
 		return nil, fmt.Errorf("cluster %s: secrets: %w", name, err)
@@ -49,7 +50,7 @@ func NewCluster(name, endpoint, contract, kubernetes string) (*Cluster, error) {
 	return &Cluster{name: name, endpoint: endpoint, kubernetes: kubernetes, contract: parsed, bundle: bundle}, nil
 }
 
-// At returns the cluster, with the same secrets, at another endpoint.
+// At returns a copy of the Cluster with the same secrets and a different control-plane endpoint.
 func (c *Cluster) At(endpoint string) *Cluster {
 	moved := *c
 	moved.endpoint = endpoint

@@ -103,8 +103,8 @@ func (w *World) load(ctx context.Context, image osImage, onMetal bool, raw []byt
 	return loaded, warnings, checkKubernetes(image.version, loaded)
 }
 
-// validate runs the part of load that also applies in the installer and to a stored config. It covers the Kubernetes version only from
-// 1.14 on.
+// validate runs those checks of load that Talos also runs in the installer and on a stored config. They include the Kubernetes version
+// check only from Talos 1.14 on.
 func validate(ctx context.Context, image osImage, onMetal bool, raw []byte) (*nodeConfig, []string, error) {
 	var warnings []string
 	var err error
@@ -122,7 +122,7 @@ func validate(ctx context.Context, image osImage, onMetal bool, raw []byte) (*no
 		return nil, nil, errors.New("the applied machine configuration doesn't contain v1alpha1 config")
 	}
 	if !image.version.Contract().Less(version.Newest()) {
-		// Local skips the checks that inspect the test host.
+		// Validate in local mode, which skips the checks that would inspect the test host as if it were the node.
 		if warnings, err = provider.ValidateAsClient(mode, validation.WithLocal()); err != nil {
 			return nil, warnings, fmt.Errorf("configuration validation failed: %w", err)
 		}

@@ -19,7 +19,7 @@ import (
 
 const (
 	labelPatch = `{machine: {sysctls: {"net.ipv4.ip_forward": "1"}}}`
-	// modernPatch uses a kind that was added in 1.14.
+	// modernPatch uses the document kind SysctlConfig, which only Talos 1.14 and later accept.
 	modernPatch   = "apiVersion: v1alpha1\nkind: SysctlConfig\nparams: {net.ipv4.ip_forward: \"1\"}\n"
 	rebootPatch   = `{machine: {env: {GRPC_GO_LOG_SEVERITY_LEVEL: info}}}`
 	hostnamePatch = "apiVersion: v1alpha1\nkind: HostnameConfig\nhostname: renamed\nauto: off\n"

@@ -17,7 +17,7 @@ import (
 
 const sourceRevert = "Talos source: internal/app/machined, main.go and revert.go; v1alpha1 sequencer"
 
-// rebootsAfter verifies that the current boot fails at a timeout, and not earlier.
+// rebootsAfter verifies that the node gives up its unfinished boot and reboots once timeout has elapsed, and not earlier.
 func rebootsAfter(s *subject, timeout time.Duration) {
 	before := s.node.BootID()
 	s.node.Elapse(timeout - time.Minute)

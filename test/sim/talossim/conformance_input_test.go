@@ -102,7 +102,8 @@ var inputClaims = []claim{
 		check: func(_ *testing.T, s *subject) {
 			disk, c := s.node.Config(), s.as(role.Admin)
 			tried, begun := 150*time.Millisecond, time.Time{}
-			// Retry with a longer try-mode timeout if the calls took longer than the timeout, because the result is then inconclusive.
+			// The calls in this loop must finish before Talos' try mode times out, or the result is inconclusive. If they took longer,
+			// repeat them with twice the timeout.
 			for begun.IsZero() || time.Since(begun) > tried {
 				tried, begun = 2*tried, time.Now()
 				_, err := c.ApplyConfiguration(s.ctx, &machine.ApplyConfigurationRequest{

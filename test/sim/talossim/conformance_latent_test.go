@@ -117,7 +117,7 @@ var latentHarmCases = []claim{
 			address, port := endpoint.Address()
 			s.node.UseVIPAsEndpoint()
 
-			// The Talos API stands in for the API server, which these nodes lack.
+			// These nodes run no Kubernetes API server, so test the endpoint with a TLS handshake to the Talos API instead.
 			handshake := func() error {
 				conn, err := tls.Dial("tcp", net.JoinHostPort(address, port), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})
 				if err != nil {

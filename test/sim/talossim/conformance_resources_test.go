@@ -104,7 +104,7 @@ var resourceClaims = []claim{
 		behavior: "no role can write", source: "Talos source: internal/app/resources, access policy", harmless: true,
 		check: func(_ *testing.T, s *subject) {
 			err := s.as(role.Admin).COSI.Destroy(s.ctx, runtimeres.NewMachineStatus().Metadata())
-			// The client reports the rejection as an owner conflict.
+			// The COSI client reports a forbidden write as an owner conflict error.
 			s.Expect(state.IsOwnerConflictError(err)).To(BeTrue(), "%v", err)
 		},
 	},

@@ -228,7 +228,8 @@ var serviceClaims = []claim{
 				data, _ := stream.Recv()
 				followed <- string(data.GetBytes())
 			}()
-			// Events from before the subscription are not delivered.
+			// Restart the kubelet repeatedly until a line arrives, because the stream omits whatever happened before the subscription took
+			// effect.
 			s.Eventually(func() string {
 				_, err := s.as(role.Operator).ServiceRestart(s.ctx, "kubelet")
 				s.Expect(err).NotTo(HaveOccurred())

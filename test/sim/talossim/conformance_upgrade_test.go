@@ -32,7 +32,7 @@ func pull(s *subject, c *client.Client, image string) error {
 	}
 }
 
-// upgrade returns the installer's exit code.
+// upgrade installs a Talos image on the node and returns the installer's exit code.
 func upgrade(s *subject, c *client.Client, image string) (int32, error) {
 	stream, err := c.LifecycleClient.Upgrade(s.ctx, &machine.LifecycleServiceUpgradeRequest{
 		Containerd: system(), Source: &machine.InstallArtifactsSource{ImageName: image},

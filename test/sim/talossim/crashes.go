@@ -76,7 +76,7 @@ func (b *boot) kubeletDown() bool {
 	return b.kubeletError() != "" || !b.met.nodeIP.Load() || !b.met.time.Load()
 }
 
-// klogError returns the last line that a Kubernetes component logs.
+// klogError formats a fatal error as the last log line of a Kubernetes component that exits with it.
 func klogError(fatal string) string {
 	return fmt.Sprintf(`E%s       1 run.go:72] "command failed" err=%q`, time.Now().Format("0102 15:04:05.000000"), fatal)
 }

@@ -54,7 +54,7 @@ func (c *nodeConfig) systemKeys(id string) keySlots {
 
 // opening is the result of unlocking a partition.
 type opening struct {
-	// boot is the number of the boot in which it happened.
+	// boot is the number of the boot in which the partition was unlocked.
 	boot        int
 	slot        int
 	failedSyncs []string

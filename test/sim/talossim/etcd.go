@@ -28,20 +28,21 @@ type etcdMember interface {
 
 	// running reports whether the member's process is running.
 	running() bool
-	// consents reports whether the member serves a linearizable read, which is Talos' health check for the service. It fails without quorum
-	// and on a learner. Source: Talos, internal/app/machined/pkg/system/services/etcd.go, HealthFunc; internal/pkg/etcd, ValidateQuorum.
+	// consents reports whether the etcd member can serve a linearizable read, which is Talos' health check for the etcd service. The read
+	// fails without quorum and on a learner. Source: Talos, internal/app/machined/pkg/system/services/etcd.go, HealthFunc;
+	// internal/pkg/etcd, ValidateQuorum.
 	consents() bool
-	// watch returns a channel that is closed when running or consents may have changed.
+	// watch returns a channel that is closed when the result of the method running or consents may have changed.
 	watch() <-chan struct{}
 	// id returns the etcd member's ID, or zero if it has none.
 	id() uint64
 
-	// As in Talos, list and remove call any reachable etcd member. If local is true, list calls only this node's member, as all other
-	// methods do.
+	// list returns the etcd members. As in Talos, list and remove use any reachable member, whereas all other methods use only this node's
+	// member. If local is true, list also uses only this node's member.
 	list(ctx context.Context, local bool) ([]*machine.EtcdMember, error)
 	remove(ctx context.Context, id uint64) error
 
-	// healthy checks another member at its listed addresses.
+	// healthy checks the health of another etcd member, using the addresses in its entry of the member list.
 	healthy(ctx context.Context, member *machine.EtcdMember) error
 
 	status(ctx context.Context) (*machine.EtcdMemberStatus, error)

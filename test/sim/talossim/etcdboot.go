@@ -9,7 +9,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 )
 
-// prepareEtcd sets up a control-plane node's etcd. Data on disk is kept as long as the etcd CA is unchanged.
+// prepareEtcd sets up a control-plane node's etcd member for a boot. The member's data on disk is kept as long as the config's etcd CA is
+// unchanged.
 func (n *Node) prepareEtcd(config *nodeConfig) error {
 	if !config.controlPlane() {
 		n.mu.Lock()
@@ -27,7 +28,7 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 	n.mu.Unlock()
 	if same {
 		if existing, ok := known.(*realEtcd); ok {
-			// The configured etcd arguments are read when etcd starts.
+			// Pass on the config's current etcd arguments, which the existing member uses at its next start.
 			existing.args = config.Cluster().Etcd().ExtraArgs()
 		}
 		return nil
@@ -189,7 +190,8 @@ func (n *Node) RaiseEtcdAlarm(alarm machine.EtcdMemberAlarm_AlarmType) error {
 	return etcd.raise(context.Background(), alarm)
 }
 
-// CrashEtcd kills the node's etcd process, which Talos restarts. The model has no process.
+// CrashEtcd kills the node's etcd process, which Talos restarts. It needs Options.Full, because the in-process etcd model has no process to
+// kill.
 func (n *Node) CrashEtcd() error {
 	etcd, ok := n.member().(*realEtcd)
 	if !ok {

@@ -61,7 +61,8 @@ func (s *machineService) etcdOf(api string) (etcdMember, error) {
 	return etcd, nil
 }
 
-// etcdError converts an error as a real node does: it recognizes one etcd error and wraps the others.
+// etcdError converts an etcd error to a gRPC status as a real node does: a missing member is NotFound, a timeout is DeadlineExceeded, and
+// anything else is Unknown.
 func etcdError(err error) error {
 	switch {
 	case err == nil:
@@ -141,7 +142,7 @@ func (b *boot) leaveEtcd(ctx context.Context) error {
 		if err == nil {
 			break
 		}
-		// A proposal during a leader change is lost, and its call times out.
+		// Retry after a timeout too: etcd loses a request that is proposed during a leader change, and the call then times out.
 		lost := errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
 		if !lost && !errors.Is(err, rpctypes.ErrUnhealthy) {
 			return err
@@ -242,7 +243,7 @@ func (s *machineService) EtcdSnapshot(_ *machine.EtcdSnapshotRequest, stream mac
 	return etcdError(etcd.snapshot(stream.Context(), chunks{stream}))
 }
 
-// chunks sends what is written to it as messages.
+// chunks is an io.Writer that sends the data written to it as messages on an EtcdSnapshot stream.
 type chunks struct {
 	stream machine.MachineService_EtcdSnapshotServer
 }

@@ -41,7 +41,7 @@ type modelMember struct {
 	dbSize   int64
 }
 
-// learnerLimit is etcd's default for learners at a time.
+// learnerLimit is how many learners an etcd cluster allows at a time by default.
 const learnerLimit = 1
 
 func newEtcdCluster() *etcdCluster {
@@ -161,7 +161,8 @@ func (c *etcdCluster) reads(id uint64) error {
 	return nil
 }
 
-// leads is like serves, for a call for which Talos requires an etcd leader. Without a leader, such a call fails immediately.
+// leads returns the error, if any, that a member would give for a call for which Talos requires an etcd leader. It differs from serves in
+// that the call fails immediately if there is no leader.
 func (c *etcdCluster) leads(id uint64) error {
 	if m := c.find(id); m != nil && m.up && c.leader == 0 {
 		return rpctypes.ErrNoLeader
@@ -175,7 +176,8 @@ func (c *etcdCluster) addLearner(address string) (*modelMember, error) {
 	case !c.hasQuorum():
 		return nil, rpctypes.ErrTimeout
 	case len(voters) > 1 && count(voters, isUp) < quorum(len(voters)+1):
-		// The new member counts as not running for the quorum check. A single member may always add a second.
+		// etcd rejects the addition if the running voters would be no majority once the new, not yet running member is counted. A
+		// single-member cluster may always add a second member.
 		return nil, rpctypes.ErrUnhealthy
 	case count(c.members, func(m *modelMember) bool { return m.address == address }) > 0:
 		return nil, rpctypes.ErrPeerURLExist
@@ -206,7 +208,7 @@ func (c *etcdCluster) promote(id uint64) error {
 	return nil
 }
 
-// removeMember applies the rules that protect the remaining members' quorum.
+// removeMember removes an etcd member, unless etcd would reject that to protect the remaining members' quorum.
 func (c *etcdCluster) removeMember(asker, id uint64) error {
 	if err := c.leads(asker); err != nil {
 		return err
@@ -220,7 +222,8 @@ func (c *etcdCluster) removeMember(asker, id uint64) error {
 		if count(rest, isStarted) < quorum(len(rest)) {
 			return rpctypes.ErrMemberNotEnoughStarted
 		}
-		// A member that is down is not part of the active quorum.
+		// Reject the removal of a running voter if the other running voters would have no quorum. Removing a voter that is down cannot cost
+		// quorum.
 		if (m.up || id == asker) && count(c.voters(), isUp)-1 < quorum(len(rest)) {
 			return rpctypes.ErrUnhealthy
 		}

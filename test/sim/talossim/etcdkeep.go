@@ -16,11 +16,11 @@ import (
 const (
 	// etcdRestart is Talos' delay before it restarts an exited etcd.
 	etcdRestart = 5 * time.Second
-	// A member is probed frequently until it responds, and less often afterwards.
+	// These are the intervals of the health probes of an etcd member: short until the member responds, and longer afterwards.
 	etcdAsksSoon  = 250 * time.Millisecond
 	etcdAsksLater = 10 * time.Second
-	// etcdLost is how long a running member may be unresponsive before its service is unhealthy. Talos probes every 20 seconds with a
-	// 15-second timeout. With less, every slow response on a busy host would restart an API server.
+	// etcdLost is how long a running etcd member may be unresponsive before its Talos service is unhealthy. Talos probes every 20 seconds
+	// with a 15-second timeout. With a shorter limit, every slow response on a busy host would restart an API server.
 	etcdLost = 35 * time.Second
 )
 

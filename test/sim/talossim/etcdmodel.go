@@ -24,7 +24,7 @@ var (
 	errNoTransferee = errors.New("cannot forfeit leadership, only one member")
 )
 
-// modelEtcd is one node's member in the model.
+// modelEtcd is one node's member of an etcdCluster, the in-process model that replaces real etcd.
 type modelEtcd struct {
 	name    string
 	address string
@@ -125,7 +125,8 @@ func (e *modelEtcd) start(context.Context) error {
 	return nil
 }
 
-// join adds the member once per boot. If it is removed before it has started, it stays down, like a real process.
+// join adds the node's member to the etcd cluster, at most once per boot. If the member is removed before it has started, it stays down,
+// like a real etcd process.
 func (e *modelEtcd) join(ctx context.Context) error {
 	c, added := e.home, e.exists()
 	for {

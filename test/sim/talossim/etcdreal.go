@@ -145,7 +145,7 @@ func (e *realEtcd) launch(ctx context.Context, state, initialCluster string) (*p
 		"cert-file": {filepath.Join(e.dir, "etcd-server.crt")}, "key-file": {filepath.Join(e.dir, "etcd-server.key")},
 		"peer-client-cert-auth": {"true"}, "peer-trusted-ca-file": {ca},
 		"peer-cert-file": {filepath.Join(e.dir, "etcd-peer.crt")}, "peer-key-file": {filepath.Join(e.dir, "etcd-peer.key")},
-		// The data need not survive a crash of the test host.
+		// Disable fsync for speed, because the data need not survive a crash of the test host.
 		"unsafe-no-fsync": {"true"}, "log-level": {"warn"},
 	}
 	return process.Start(ctx, e.dir, process.Program{
@@ -162,7 +162,7 @@ func (e *realEtcd) launch(ctx context.Context, state, initialCluster string) (*p
 	})
 }
 
-// ownID queries the member itself, which responds even without a leader or as a learner.
+// ownID asks this etcd member for its ID. The member responds even without a leader or as a learner.
 func (e *realEtcd) ownID(ctx context.Context) (uint64, error) {
 	var id uint64
 	err := e.with(ctx, []string{e.address}, func(ctx context.Context, c *clientv3.Client) error {

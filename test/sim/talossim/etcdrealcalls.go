@@ -52,7 +52,7 @@ func (e *realEtcd) healthy(ctx context.Context, member *machine.EtcdMember) erro
 		addresses = append(addresses, parsed.Hostname())
 	}
 	return e.with(ctx, addresses, func(ctx context.Context, c *clientv3.Client) error {
-		// Any key works, because only a successful linearizable read matters.
+		// The key need not exist: the health check only tests whether a linearizable read succeeds.
 		_, err := c.Get(ctx, "health")
 		return err
 	})
@@ -136,7 +136,7 @@ func (e *realEtcd) forfeit(ctx context.Context) (leader string, err error) {
 		if s.Leader != s.Header.MemberId {
 			return nil
 		}
-		// Talos picks the first other member, without checking whether it is a running voter.
+		// Like Talos, transfer leadership to the first other member, without checking whether it is a running voter.
 		to := list.Members[slices.IndexFunc(list.Members, func(m *etcdserverpb.Member) bool { return m.ID != s.Header.MemberId })]
 		switch _, err = c.MoveLeader(ctx, to.ID); {
 		case errors.Is(err, rpctypes.ErrNotLeader):

@@ -18,7 +18,7 @@ import (
 	"go.etcd.io/etcd/etcdutl/v3/snapshot"
 )
 
-// snapshotPageSize is the unit of a snapshot's database, which is followed by its SHA-256 checksum.
+// snapshotPageSize is the page size of an etcd snapshot, which consists of whole database pages followed by their SHA-256 checksum.
 const snapshotPageSize = 4096
 
 // EtcdRecover stores a snapshot for a later Bootstrap without verifying it. Source: Talos, internal/app/machined/internal/server/v1alpha1.

@@ -109,7 +109,7 @@ func (l *eventLog) start(request *machine.EventsRequest) int {
 	return all[len(all)-1].id
 }
 
-// eventID formats an event ID. IDs sort by time.
+// eventID is the format string for event IDs. It pads the number with zeros, so that the IDs sort in the order of the events.
 const eventID = "event%012d"
 
 // Events streams the requested past events and then new ones. The first message is empty, and signals that no later event will be missed.
@@ -187,7 +187,8 @@ func (b *boot) phase(actor, name string) {
 	b.events.add(actor, &machine.PhaseEvent{Phase: name, Action: machine.PhaseEvent_STOP})
 }
 
-// end emits the result event of a sequence. If the sequence ends the boot, no listener receives it.
+// end emits the event that reports a sequence's end and its error, if any. After a sequence that ends the boot, such as a reboot, no client
+// receives the event.
 func (b *boot) end(actor string, s sequence, err error) {
 	e := &machine.SequenceEvent{Sequence: s.name, Action: machine.SequenceEvent_STOP}
 	if err != nil {

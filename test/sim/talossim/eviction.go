@@ -15,7 +15,8 @@ import (
 // freeDiskPercent is how much of a simulated node's EPHEMERAL volume is available.
 const freeDiskPercent = 80
 
-// diskPressure evaluates the hard eviction threshold, if that is a percentage. Source: Kubernetes, pkg/kubelet/eviction.
+// diskPressure reports whether the node's free disk space is below the kubelet's hard eviction threshold. Only a threshold given as a
+// percentage is evaluated. Source: Kubernetes, pkg/kubelet/eviction.
 func (c *nodeConfig) diskPressure() bool {
 	threshold, _, _ := unstructured.NestedFieldNoCopy(c.K8sKubeletConfig().ExtraConfig(), "evictionHard", "nodefs.available")
 	text, _ := threshold.(string)
@@ -25,7 +26,8 @@ func (c *nodeConfig) diskPressure() bool {
 	return err == nil && freeDiskPercent < percent && percent < 100
 }
 
-// evictForPressure fails a pod, unless it is critical. The next tick retries a failed update.
+// evictForPressure marks a pod as failed, as a kubelet under disk pressure does, unless the pod is critical. If the update fails, the
+// kubelet's next tick retries it.
 func (k *kubelet) evictForPressure(ctx context.Context, pod *corev1.Pod) {
 	if strings.HasPrefix(pod.Spec.PriorityClassName, "system-") {
 		return

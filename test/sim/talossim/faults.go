@@ -60,9 +60,11 @@ type Faults struct {
 	DrainFails string
 	// PodsLinger keeps deleted pods terminating. It needs full fidelity.
 	PodsLinger bool
-	// RebootHangs holds a reboot after pods, the kubelet and etcd have stopped, as a stuck mount does. A forced reboot still works.
+	// RebootHangs makes a reboot hang after the pods, the kubelet and etcd have stopped, as a stuck mount does. A forced reboot still
+	// works.
 	RebootHangs bool
-	// BootHangs names an image that never reaches machined, so nothing reverts it. It matches as BootFails does.
+	// BootHangs names a Talos image whose boot hangs before machined starts, so that nothing reverts to the previous image. It names the
+	// image as BootFails does.
 	BootHangs string
 	// InstallHeld keeps the installer running until the fault is cleared.
 	InstallHeld bool
@@ -157,8 +159,9 @@ func (n *Node) spring(method string, when moment) *trap {
 	return nil
 }
 
-// OnCall runs observer before each call that the node executes, for the machine's lifetime. The call waits, so observer sees the state before it.
-// Methods are named as in Calls, and a stream has no request. If observer cuts the power or destroys the node, the call is not executed.
+// OnCall registers observer to run before each Talos API call that the node executes, for the machine's lifetime. The call waits for
+// observer, which therefore sees the node's state before the call. Methods are named as in Calls, and request is nil for a streaming call.
+// If observer cuts the power or destroys the node, the call is not executed.
 func (n *Node) OnCall(observer func(ctx context.Context, method string, request any)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

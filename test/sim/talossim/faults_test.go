@@ -164,7 +164,7 @@ func TestPowerLossOfAllNodesLosesNoEtcdMember(t *testing.T) {
 	}
 }
 
-// An observer that cuts the power must not deadlock, and the call must not be executed.
+// If an OnCall observer cuts the node's power, that must not deadlock, and the observed call must not be executed.
 func TestCallObserverCanCutThePower(t *testing.T) {
 	tests := map[string]struct {
 		cut   func(s *subject) error

@@ -36,8 +36,8 @@ func (c *nodeConfig) allows(source netip.Addr, port uint16) bool {
 	return byDefault
 }
 
-// etcdCutOff reports whether firewalls block new connections between the node and each other control-plane node. One direction is
-// enough for etcd. Source: etcd, server/etcdserver/api/rafthttp, streams and pipelines.
+// etcdCutOff reports whether firewalls block new etcd connections between this node and every other control-plane node. Two members can
+// still communicate if either one can connect to the other. Source: etcd, server/etcdserver/api/rafthttp, streams and pipelines.
 func (b *boot) etcdCutOff() bool {
 	peers := 0
 	for _, n := range b.node.world.Nodes() {

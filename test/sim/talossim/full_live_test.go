@@ -114,7 +114,8 @@ func (l *liveCluster) checkLegacyUpgrade(n *talossim.Node) {
 	l.Expect(err).NotTo(HaveOccurred())
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "managed", OwnerReferences: []metav1.OwnerReference{
-			// The pod needs a controller to be evicted. The Node will do, because it exists and creates no replacement pod.
+			// Give the pod a controller, because Talos' drain skips unmanaged pods. The Node serves as the controller, because it exists
+			// and creates no replacement pod.
 			{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: new(true)},
 		}},
 		Spec: corev1.PodSpec{NodeName: n.Name(), Containers: []corev1.Container{{Name: "c", Image: "example.com/c"}}},
@@ -130,7 +131,7 @@ func (l *liveCluster) checkLegacyUpgrade(n *talossim.Node) {
 		g.Expect(running.Status.HostIP).To(Equal(n.Address()))
 		g.Expect(running.Status.Conditions).To(ContainElement(And(HaveField("Type", corev1.PodReady), HaveField("Status", corev1.ConditionTrue))))
 	}, fullWait, "200ms").Should(Succeed(), "a pod that is bound to a node runs there")
-	// The load balancer may cut a watch, which then resumes.
+	// Use a watch that resumes by itself, because the load balancer may close the connection.
 	nodes, err := watch.NewRetryWatcherWithContext(l.ctx, node.ResourceVersion, &cache.ListWatch{
 		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (apiwatch.Interface, error) {
 			options.FieldSelector = "metadata.name=" + n.Name()

@@ -28,7 +28,7 @@ const (
 	extraPatch = "apiVersion: v1alpha1\nkind: KubeAPIServerConfig\ncertExtraSANs: [" + extraName + "]\n"
 )
 
-// ask calls an API server by its extra name, and verifies the certificate for it.
+// ask sends a request to a node's API server, and verifies that the server's certificate is valid for the extra SAN extraName.
 func (l *liveCluster) ask(n *talossim.Node, path string, headers map[string]string, certificates ...tls.Certificate) int {
 	roots := stdx509.NewCertPool()
 	l.Expect(roots.AppendCertsFromPEM(l.cluster.Bundle().Certs.K8s.Crt)).To(BeTrue())

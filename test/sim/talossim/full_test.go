@@ -78,7 +78,7 @@ func TestFullClusterComesUpFromMachineConfigs(t *testing.T) {
 		}
 		nodes = readyNodes()
 		g.Expect(nodes).To(HaveLen(5))
-		// A Node may be ready before Talos has set its labels.
+		// Check the labels while still polling, because a Node can be ready before Talos has set them.
 		g.Expect(nodes["cp1"].Labels).To(HaveKey("node-role.kubernetes.io/control-plane"))
 		g.Expect(nodes["w1"].Labels).To(HaveKeyWithValue("example.com/disk", "fast"))
 	}, fullWait, "200ms").Should(Succeed())
@@ -88,7 +88,8 @@ func TestFullClusterComesUpFromMachineConfigs(t *testing.T) {
 	s.Expect(nodes["w1"].Status.NodeInfo.KubeletVersion).To(Equal("v1.35.0"))
 	s.Expect(nodes["w1"].Status.NodeInfo.BootID).To(Equal(world.Nodes()[3].BootID()))
 	live := &liveCluster{subject: s, kubeconfig: kubeconfig, kubernetes: kubernetes}
-	// A control-plane Node can become ready through other API servers before its own is running.
+	// Wait for each node's own API server, because a control-plane Node can become ready through the other API servers before its own is
+	// running.
 	for _, n := range s.nodes {
 		s.Eventually(func() string { return live.provenVersion(n) }, fullWait, "200ms").ShouldNot(BeEmpty())
 	}
@@ -182,7 +183,7 @@ func (s *subject) checkRealEtcd() {
 
 	lost := s.nodes[1].EtcdMemberID()
 	s.nodes[1].PowerOff()
-	// The cluster must first elect a new leader.
+	// Retry the removal, because etcd rejects it until the remaining members have elected a leader.
 	s.Eventually(func() error { return remove(s, s.node, lost) }, fullWait, "100ms").Should(Or(Succeed(), code(codes.NotFound)))
 	s.Eventually(voting, fullWait, "100ms").Should(Equal(2))
 }

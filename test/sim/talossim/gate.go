@@ -9,7 +9,8 @@ import (
 	"sync"
 )
 
-// gate is a node's network interface. It outlives boots, so that connections can be refused or black-holed in any node state.
+// gate is a node's simulated network interface. It outlives boots, so that a fault can refuse connections or silently drop their traffic in
+// any state of the node.
 type gate struct {
 	address string
 
@@ -22,7 +23,8 @@ type gate struct {
 	filtered  bool
 	// refused is the error with which listening on the address failed.
 	refused error
-	// open is a channel that is closed unless the network interface drops all traffic.
+	// open is a channel that connections wait on before they pass data. It is closed, so that they proceed, unless the BlackHole fault is
+	// set.
 	open chan struct{}
 	// changed is closed and replaced when the listener may have been reopened.
 	changed chan struct{}
@@ -68,7 +70,7 @@ func (g *gate) apply() {
 	case listen && g.listener == nil:
 		listener, err := net.Listen("tcp", g.address)
 		if err != nil {
-			// Another process took the address despite the reservation. The next change retries.
+			// Another process took the address despite the reservation. Record the error; the next call to apply tries to listen again.
 			g.refused = fmt.Errorf("the Talos API cannot listen: %w", err)
 			return
 		}
@@ -153,7 +155,7 @@ func (l *bootListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends Accept, and leaves the connections to the server.
+// Close makes Accept return. It does not close the accepted connections, which the gRPC server owns.
 func (l *bootListener) Close() error {
 	l.once.Do(func() {
 		close(l.closed)

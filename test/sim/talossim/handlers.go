@@ -41,8 +41,8 @@ func (h *handlers) aside(do func()) bool {
 	return h.enter()
 }
 
-// end marks the boot as ended and waits until no call is in progress. It does not wait for calls inside aside, which later returns false to
-// them.
+// end marks the boot as ended and waits until no Talos API call is in progress. It does not wait for a call that is inside aside; such a
+// call learns from aside's result that the boot has ended.
 func (h *handlers) end() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

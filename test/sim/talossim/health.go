@@ -21,7 +21,8 @@ const (
 	NodeWaiting NodeState = "waiting for a configuration"
 	// NodeUnready is booting or shutting down.
 	NodeUnready NodeState = "not ready"
-	// NodeUnhealthy is running but lacks something that it needs to serve, which briefly includes etcd leader elections.
+	// NodeUnhealthy is a running machine that lacks something it needs in order to serve. A node is also briefly unhealthy during an etcd
+	// leader election.
 	NodeUnhealthy NodeState = "not healthy"
 	// NodeReady is running everything in its config.
 	NodeReady NodeState = "ready"

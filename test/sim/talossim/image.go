@@ -47,7 +47,7 @@ type disk struct {
 	// slots are the two boot entries, and next is the boot loader's default. An empty slot has no reference.
 	slots [2]osImage
 	next  int
-	// fallback is the entry that an upgrade leaves for reverting a failed boot, or -1.
+	// fallback is the index of the boot entry to revert to if the first boot after an upgrade fails, or -1 if there is none.
 	fallback int
 	// staged is an image that the next boot installs before it boots again.
 	staged *osImage
@@ -99,7 +99,7 @@ func (d *disk) wipeDevice(name string, drop bool) {
 	d.drop(func(p partition) bool { return p.disk == name || drop && p.device() == name })
 	for i, p := range d.partitions {
 		if p.device() == name {
-			// An empty, unlabeled partition remains.
+			// A partition that is wiped but not dropped stays on the disk, empty and without a label.
 			d.partitions[i] = partition{disk: p.disk, index: p.index, size: p.size, uuid: p.uuid}
 		}
 	}

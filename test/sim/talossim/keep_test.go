@@ -73,7 +73,7 @@ func TestMachinesKeepTheirStateAcrossASimulatorRestart(t *testing.T) {
 	s.Expect(err).NotTo(HaveOccurred())
 	s.Expect(filepath.Join(options.Dir, "on")).NotTo(BeADirectory())
 
-	// A half-written file is an error, not an absent machine.
+	// If a machine's state file is half-written, Restore must return an error instead of reporting that the machine does not exist.
 	s.Expect(os.WriteFile(filepath.Join(options.Dir, "off", "machine.json"), []byte("{"), 0o600)).To(Succeed())
 	_, err = third.Restore(s.ctx, "off", "p://off")
 	s.Expect(err).To(MatchError(ContainSubstring("machine off: machine.json:")))

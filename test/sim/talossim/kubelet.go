@@ -94,7 +94,8 @@ func (b *boot) newKubelet() (*kubelet, error) {
 	if err != nil {
 		return nil, err
 	}
-	// KubePrism, which is on by default, lets the kubelet reach any API server.
+	// Prefer the node's own API server if it is serving, and otherwise use the cluster endpoint. This imitates KubePrism, which is on by
+	// default and lets the kubelet reach any API server.
 	server := c.K8sClusterConfig().ClusterEndpoint().String()
 	if b.runningPods()[k8s.APIServerID].serving {
 		server = "https://" + c.serverAddress(b.node.address)
@@ -269,7 +270,7 @@ func (k *kubelet) conditions(before []corev1.NodeCondition, now metav1.Time) []c
 			}
 		}
 	}
-	// A kubelet keeps the conditions that others have added.
+	// Like a real kubelet, keep the Node conditions that other controllers have added.
 	for _, old := range before {
 		if !slices.ContainsFunc(conditions, func(c corev1.NodeCondition) bool { return c.Type == old.Type }) {
 			conditions = append(conditions, old)
@@ -278,13 +279,14 @@ func (k *kubelet) conditions(before []corev1.NodeCondition, now metav1.Time) []c
 	return conditions
 }
 
-// tick runs the work that is due. The next tick retries failures.
+// tick runs the fake kubelet's periodic work that is due, such as syncing pods and renewing its lease. Work that fails is retried at the
+// next tick.
 func (k *kubelet) tick(ctx context.Context) {
 	k.syncPods(ctx)
 	if err := k.boot.node.LabelError(); err != nil && !apierrors.IsForbidden(err) {
 		k.own(ctx)
 	}
-	// The in-memory API has no leases.
+	// Renew the Node's lease only with a real API server, because the in-memory API has no leases.
 	if k.boot.node.world.memory == nil && time.Since(k.leased) >= kubeletLease && k.renewLease(ctx) == nil {
 		k.leased = time.Now()
 	}

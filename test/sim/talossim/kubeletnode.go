@@ -57,7 +57,8 @@ func (k *kubelet) apply(ctx context.Context, labels, annotations map[string]stri
 	return err
 }
 
-// withRemoved adds a null for each key that was set earlier and is no longer wanted. A Node annotation lists the earlier keys.
+// withRemoved builds the labels or annotations for a merge patch: the wanted ones, plus a null that deletes each key that was set earlier
+// and is no longer wanted. The Node annotation named by listedIn lists the earlier keys.
 func withRemoved(wanted map[string]string, node *corev1.Node, listedIn string) map[string]any {
 	all := stringMap(wanted)
 	var before []string

@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// ofNodes finds goroutines that a world or a server of its nodes started.
+// ofNodes matches the stack traces of goroutines that were started by the simulator or by its nodes' servers.
 var ofNodes = regexp.MustCompile(`test/sim/talossim\.\(|grpc\.\(\*Server\)`)
 
 // leftovers returns the nodes' goroutines that are still running.

@@ -18,7 +18,8 @@ type lifecycleService struct {
 	boot *boot
 }
 
-// Install is for a machine booted from a medium. It reports if the disk already has a system.
+// Install, which Talos offers for a machine booted from a medium, always fails here: with AlreadyExists if Talos is installed on the disk,
+// and otherwise with Unimplemented.
 func (s *lifecycleService) Install(*machine.LifecycleServiceInstallRequest, machine.LifecycleService_InstallServer) error {
 	n := s.boot.node
 	n.mu.Lock()

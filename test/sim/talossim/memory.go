@@ -118,7 +118,7 @@ func (m *memory) monitorNodes(ctx context.Context) {
 
 func (m *memory) monitor(ctx context.Context, group string) {
 	c := m.manager.GetResourceGroup(group).GetClient()
-	// The store keeps patched objects unstructured, which makes a typed list fail.
+	// List the Nodes as unstructured objects. The in-memory store keeps patched objects in that form, which makes a typed list fail.
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
 	if c.List(ctx, list) != nil {

@@ -35,8 +35,8 @@ type NodeOptions struct {
 	// a schematic's ID in it gives the system extensions. Default: DefaultImage.
 	Image string
 
-	// Blank is a machine with an empty disk, booted from a medium. Given a config, it installs the configured image and reboots. Otherwise
-	// the machine runs a disk image.
+	// Blank makes the machine start with an empty disk and boot from a medium. Once it gets a config, it installs the configured image and
+	// reboots. If Blank is false, Talos is already on the disk.
 	Blank bool
 
 	// Metal is a bare-metal machine, whose config must have install settings. Otherwise it is a cloud machine.
@@ -48,8 +48,8 @@ type NodeOptions struct {
 	// UKI is a machine that boots a unified kernel image with systemd-boot. Without it, the boot loader is GRUB.
 	UKI bool
 
-	// ProviderID is the machine's ID on its platform. At full fidelity, a fake cloud controller manager writes it to a Node that registered
-	// without one. If it is empty, there is no such manager.
+	// ProviderID is the machine's ID on its platform. With Options.Full, a fake cloud controller manager writes it to a Node that
+	// registered without one. If ProviderID is empty, no cloud controller manager runs.
 	ProviderID string
 
 	// Disks lists the machine's disks, with the system disk first. Default: one of 20 GiB.
@@ -62,7 +62,7 @@ type Node struct {
 	// internal/app/machined/pkg/controllers/config, AcquireController.
 	persisted atomic.Bool
 
-	// speedup divides the delays of a real node. Zero means none.
+	// speedup is the factor by which UseDelays shortens the delays of a real node. Zero means that the node has no delays.
 	speedup atomic.Int64
 
 	world   *World
@@ -219,7 +219,7 @@ func (n *Node) halt() {
 	n.mu.Lock()
 	etcd := n.etcd
 	n.boot = nil
-	// The system containerd keeps its images in memory.
+	// Forget the images of the system containerd instance, which keeps them only in memory.
 	maps.DeleteFunc(n.images, func(key imageKey, _ *storedImage) bool { return key.store.driver == common.ContainerDriver_CONTAINERD })
 	n.mu.Unlock()
 	if etcd != nil {
@@ -253,7 +253,8 @@ const (
 	drainBound = time.Second
 )
 
-// leaveFor ends this boot gracefully after the requesting call has returned, and then runs next. If the shutdown fails, the boot continues.
+// leaveFor ends the boot b gracefully, once the Talos API call that requested that has returned. It runs stage as the shutdown, and then
+// next, such as another boot. If the shutdown fails, the boot continues.
 func (n *Node) leaveFor(b *boot, stage func(*boot) error, next func(context.Context) error) {
 	n.background.Go(func() {
 		if stage(b) != nil {
@@ -397,7 +398,8 @@ func (n *Node) fail(err error) {
 	n.failure = err
 }
 
-// Failure is why the Talos API does not listen, or a component of full fidelity did not start, or nil.
+// Failure returns why the Talos API could not listen or why a real etcd or Kubernetes component did not start. It returns nil if neither
+// happened.
 func (n *Node) Failure() error {
 	if err := n.gate.failure(); err != nil {
 		return err

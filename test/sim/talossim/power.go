@@ -56,8 +56,8 @@ func (b *boot) leave(s sequence, stage runtimeres.MachineStage, first, next func
 	return actor
 }
 
-// takeOver makes a reboot, shutdown or reset sequence the running one, preempting another if Talos allows it, and reports whether it
-// succeeded. The context ends with the boot or the next takeover.
+// takeOver makes a reboot, shutdown or reset the node's running sequence, preempting another one if Talos allows that, and reports whether
+// it succeeded. The returned context is canceled when the boot ends or this sequence is preempted in turn.
 func (b *boot) takeOver(s sequence) (ctx context.Context, free bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

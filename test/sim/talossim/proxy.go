@@ -331,7 +331,7 @@ func passRequests(from grpc.ServerStream, to []grpc.ClientStream, m method, canc
 			return
 		}
 		for _, upstream := range to {
-			// Errors surface when the responses are read.
+			// Ignore send errors here, because the same errors are returned when the nodes' responses are read.
 			switch {
 			case upstream == nil:
 			case err != nil:

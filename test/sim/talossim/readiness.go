@@ -20,7 +20,7 @@ func (b *boot) booted() {
 	b.publish()
 }
 
-// seeBooted reports whether the boot finishes now, because all its services are up.
+// seeBooted moves the node from the stage Booting to Running if all its services are up, and reports whether it did.
 func (b *boot) seeBooted() bool {
 	for _, s := range b.services() {
 		if s.state != "Finished" && (!s.running || !s.healthy) {

@@ -130,7 +130,7 @@ func (n *Node) wipe(config *nodeConfig, mode machine.ResetRequest_WipeMode, labe
 	}
 }
 
-// dedicatedEtcd reports whether etcd's data has its own partition, which 1.14 supports.
+// dedicatedEtcd reports whether the config requests a dedicated partition for etcd's data, which is possible since Talos 1.14.
 func (c *nodeConfig) dedicatedEtcd() bool {
 	if c == nil {
 		return false

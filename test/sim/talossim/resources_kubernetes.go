@@ -19,7 +19,8 @@ type component struct {
 	id    string
 	image string
 	args  map[string][]string
-	// config is the component's config resource, and version its version, which the pod carries.
+	// config is the Talos resource that holds the component's settings. version is that resource's version, which the static pod carries in
+	// an annotation.
 	config  resource.Resource
 	version string
 	// filesVersion and secretsVersion are the versions of the config files and of the secrets that the static pods share.
@@ -147,7 +148,7 @@ func (b *boot) wantedPods(c *nodeConfig) []component {
 			all = append(all, one)
 		}
 	}
-	// An existing pod whose change Talos rejects stays as it is.
+	// If Talos rejects a component's new arguments, keep the component's existing static pod unchanged.
 	for _, one := range b.podsBefore() {
 		if !slices.ContainsFunc(all, func(other component) bool { return other.id == one.id }) && c.refuses(b, one.id) {
 			all = append(all, one)
@@ -218,7 +219,8 @@ func (p pod) container() map[string]any {
 
 func (p pod) containerURL() string { return "containerd://" + p.containerID }
 
-// podResources returns the resources for the desired and running static pods. Without a real API server, the two always match.
+// podResources returns the Talos resources for the desired static pods and for the status of the running ones. Without a real API server,
+// the running pods always match the desired ones.
 func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 	if !c.controlPlane() {
 		return nil

@@ -39,7 +39,7 @@ var allowedRoles = methods(map[string]map[string]role.Set{
 		"Pull":   operators,
 		"Verify": role.MakeSet(role.Admin, role.Operator, role.Reader, role.ImageVerifier),
 	},
-	// accessRule applies further rules for each resource type.
+	// These methods are open to readers, but accessRule further restricts access by resource type.
 	"/cosi.resource.State/": {
 		"Get List Watch": readers,
 	},

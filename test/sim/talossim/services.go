@@ -271,7 +271,8 @@ type dataStream interface {
 	Context() context.Context
 }
 
-// follow sends lines, limited to the last tail unless that is negative, and then new lines if requested.
+// follow streams log lines to a caller: the last tail lines, or all of them if tail is negative. If onwards is true, it keeps sending new
+// lines.
 func (b *boot) follow(stream dataStream, lines func() []string, onwards bool, tail int) error {
 	sent := 0
 	if tail >= 0 {
@@ -329,7 +330,7 @@ func (s *machineService) Containers(_ context.Context, request *machine.Containe
 	return &machine.ContainersResponse{Messages: []*machine.Container{list}}, nil
 }
 
-// signal wakes a waiter, or the next one if none is waiting yet.
+// signal is a channel that wakes one waiting goroutine. If none is waiting, the next one to wait is woken immediately.
 type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }
@@ -341,7 +342,7 @@ func (s signal) send() {
 	}
 }
 
-// The statistics of an idle machine.
+// These are the fixed memory figures that a simulated node reports, modeled on an idle machine.
 const (
 	memoryKiB = 8 << 20
 	freeKiB   = 6 << 20

@@ -83,7 +83,7 @@ var resourceKinds = []struct {
 	{kind: v1alpha1.NewService("")},
 }
 
-// prepareState creates an empty state.
+// prepareState creates the empty COSI state that holds the node's Talos resources.
 func (b *boot) prepareState() { b.state = state.WrapCore(namespaced.NewState(inmem.Build)) }
 
 // show creates the node's resources on the first query, because most nodes of a large simulation are never queried.
@@ -91,7 +91,8 @@ func (b *boot) show() error {
 	b.showing.Lock()
 	defer b.showing.Unlock()
 	if b.shown.Load() {
-		// Wait for an update in progress, so that a caller that saw part of it sees all of it on its next query.
+		// Wait for any publish that is in progress, so that a caller that has seen some of its resource updates sees all of them in this
+		// query.
 		b.publishing.Lock()
 		defer b.publishing.Unlock()
 		return nil
@@ -156,12 +157,12 @@ func (b *boot) publish() {
 	wanted := map[string]resource.Resource{}
 	b.putAll(wanted, b.resources(stage, unmet))
 	if c := b.config(); c != nil {
-		// The pods carry the versions that their config resources have just received.
+		// Build the static pods last, because they carry the versions that their config resources received in the previous call.
 		b.putAll(wanted, b.podResources(c))
 	}
 	for key, old := range b.published {
 		if wanted[key] == nil {
-			// Only a finalizer or context error is possible here, and no finalizer is ever set.
+			// Ignore the error: Destroy can fail only because of a finalizer, which is never set, or because the boot has ended.
 			_ = b.state.Destroy(b.ctx, old.Metadata())
 			delete(b.published, key)
 		}

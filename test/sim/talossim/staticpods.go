@@ -105,7 +105,7 @@ func (b *boot) refreshPodStatus() {
 	b.publish()
 }
 
-// reportedPods returns the static pods as Talos reports them. It has their status only from a running kubelet.
+// reportedPods returns the static pods as Talos reports them. Talos knows their status only while the kubelet is running.
 func (b *boot) reportedPods() map[string]pod {
 	if b.kubeletDown() {
 		return nil

@@ -120,7 +120,7 @@ func (n *Node) provision(c *nodeConfig) []volume {
 		provisioning: ephemeral.Provisioning(), keys: c.systemKeys(constants.EphemeralPartitionLabel), system: true,
 	}))
 	if c.controlPlane() {
-		// A directory on the parent volume, unless 1.14 gives it its own partition.
+		// etcd's data is a directory on EPHEMERAL, unless the config requests a dedicated partition (since Talos 1.14).
 		etcd, _ := c.Volumes().ByName(constants.EtcdDataVolumeID)
 		asked := request{id: constants.EtcdDataVolumeID, target: constants.EtcdDataPath, kind: block.VolumeTypeDirectory}
 		if c.dedicatedEtcd() {

@@ -28,8 +28,8 @@ const drainTimeout = 5 * time.Minute
 // drainInterval is the retry interval for an eviction that a disruption budget blocks.
 const drainInterval = 100 * time.Millisecond
 
-// Upgrade is the legacy call, which validates and then performs the whole upgrade. Data is always kept; Preserve only skips the etcd check,
-// as Force does.
+// Upgrade implements the legacy MachineService call, which validates and then performs the whole Talos upgrade. The node's data is always
+// kept. The request's Preserve flag only skips the etcd health check, as Force does.
 func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRequest) (*machine.UpgradeResponse, error) {
 	b, n := s.boot, s.boot.node
 	remark(ctx).say("image=%s", request.GetImage())
@@ -240,7 +240,7 @@ func (k *kubelet) evict(ctx context.Context, pod *corev1.Pod) bool {
 	return true
 }
 
-// uncordon reverts a cordon from cordonAndDrain before this boot, but no other.
+// uncordon uncordons the Node if cordonAndDrain cordoned it in an earlier boot. It leaves any other cordon in place.
 func (k *kubelet) uncordon(ctx context.Context) {
 	node, err := k.nodes.Get(ctx, k.name, metav1.GetOptions{})
 	if err != nil || node.Annotations[constants.AnnotationCordonedKey] == "" {

@@ -40,8 +40,8 @@ func (w *World) publishVIP() {
 	}
 }
 
-// VIPHolder returns the node that holds the virtual IP, or nil. A holder that leaves etcd
-// cannot resign, and blocks the queue until it goes down.
+// VIPHolder returns the node that holds the virtual IP, or nil. A holder that has left etcd cannot resign from the election, so no other
+// node gets the virtual IP until the holder goes down.
 func (w *World) VIPHolder() *Node {
 	var first *boot
 	for _, n := range w.Nodes() {

@@ -52,8 +52,8 @@ type Options struct {
 	// Hosts limits the number of machines. A new machine reuses the address and system UUID of a destroyed one. Zero means no limit.
 	Hosts int
 
-	// Keep stores each machine in Dir, so that Restore can recreate it in a later process. A real etcd member's data survives too; the
-	// model's does not.
+	// Keep stores each machine in Dir, so that Restore can recreate it in a later process. The data of a real etcd member survives too, but
+	// the state of the in-process etcd model does not.
 	Keep bool
 }
 
@@ -187,7 +187,8 @@ func (w *World) AuditLogs() ([]string, error) {
 	return filepath.Glob(filepath.Join(w.auditDir(), "*.log"))
 }
 
-// auditDir returns the directory for audit logs. No node can have this name.
+// auditDir returns the directory for the API servers' audit logs. Its name is not a valid node name, so it cannot collide with a node's
+// directory.
 func (w *World) auditDir() string { return filepath.Join(w.options.Dir, ".audit") }
 
 func (w *World) auditLog(n *Node) string { return filepath.Join(w.auditDir(), n.Name()+".log") }
@@ -284,7 +285,7 @@ func (w *World) wake() {
 	}
 }
 
-// announce publishes a CA's key, as a control-plane node's trustd does.
+// announce makes a Talos CA's key available for signing workers' certificates, which simulates trustd starting on a control-plane node.
 func (w *World) announce(ca *x509.CertificateAuthority) {
 	w.mu.Lock()
 	w.authorities[fingerprint(ca.CrtPEM)] = ca
