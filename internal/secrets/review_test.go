@@ -85,7 +85,7 @@ func TestTalosconfigIsRenewedOnlyWhenNecessary(t *testing.T) {
 		c.Contexts["c"].Nodes = []string{"192.0.2.3"}
 	})
 
-	// The certificate is backdated for nodes whose clocks are behind.
+	// next is when the talosconfig is due for renewal: halfway through the one-year lifetime of its certificate.
 	next := birth.Add(year / 2)
 
 	annotated := func(object *corev1.Secret, values ...string) *corev1.Secret {
@@ -262,7 +262,8 @@ func TestTalosconfigCanBeIssuedByAnRSACA(t *testing.T) {
 	}
 }
 
-// A rotation request is fulfilled once, is remembered while its annotation is set, and can be repeated after that was removed.
+// Each value of the rotate annotation triggers one rotation, and is then copied to the rotated annotation. Removing the rotate annotation
+// clears that record, so the same value can request another rotation.
 func TestRotationRequestIsFulfilledOnce(t *testing.T) {
 	t.Parallel()
 

@@ -81,7 +81,8 @@ func TestTalosconfigHasOneContextForTheCluster(t *testing.T) {
 	}
 }
 
-// A client certificate is backdated slightly, but never to before its CA, when it would not be trusted.
+// A talosconfig's client certificate is backdated by a few minutes, but never to before its CA became valid, because it would not be
+// trusted then.
 func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 	t.Parallel()
 
@@ -122,7 +123,7 @@ func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 	}
 }
 
-// The report includes the time from which all CAs are valid.
+// secrets.Pending lists the bundle's CAs that are not valid yet, and returns the time from which all of them are.
 func TestCAsThatAreNotYetValidAreReported(t *testing.T) {
 	t.Parallel()
 

@@ -23,7 +23,8 @@ import (
 
 var cluster = types.NamespacedName{Namespace: "team", Name: "c"}
 
-// testStore saves snapshots of several upload parts in a store whose files appear in a directory.
+// testStore tests a snapshot store with snapshots large enough for a multipart upload. files is the local directory in which the store's
+// objects appear.
 func testStore(t *testing.T, store snapshot.Store, files string) {
 	t.Helper()
 

@@ -56,8 +56,8 @@ func all(changes ...change) change {
 	}
 }
 
-// verdictCase is a storage check with its expected result, reasons and eviction (unless NotNeeded). text is part of the message or of a
-// warning.
+// verdictCase is a test case for a storage check. want lists the expected result, reasons and eviction feasibility, omitting the last if no
+// eviction is needed. text must occur in the verdict's message or in a warning.
 type verdictCase struct {
 	given      given
 	want, text string
@@ -339,7 +339,8 @@ func rebuilding(on string) change {
 	}))
 }
 
-// unscheduled adds an empty replica without a disk. affinity is the node to which data locality binds it.
+// unscheduled adds an empty replica that Longhorn has not placed on any disk. affinity is the node that the volume's data locality requires
+// it to be on.
 func unscheduled(affinity string) change {
 	return all(addReplica(""), empty(""), replica("", func(r *storage.Replica) { r.Spec.HardNodeAffinity = affinity }))
 }

@@ -46,7 +46,7 @@ func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
 	uuid := func(value string) change { return diskStatus("a", func(d *storage.DiskStatus) { d.UUID = value }) }
 	inUse, lost := given{data("a b"), attached("b")}, all(restarted, failed("a"))
 
-	// Each case's after changes are applied on top of its before changes.
+	// In each case, before sets up the cluster as it was before the reboot, and after lists the changes since then.
 	for name, test := range map[string]struct {
 		before, after given
 		want, text    string

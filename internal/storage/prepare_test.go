@@ -328,7 +328,7 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 	}
 	nodeID := bootstrapv1.StorageEncryptionKeyNodeID
 
-	// want is what the error must contain: field and reason.
+	// In each case, want lists substrings of the expected error: the field path and the reason.
 	tests := map[string]struct {
 		spec bootstrapv1.TalosStorageSpec
 		want []string

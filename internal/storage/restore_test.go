@@ -10,7 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// Nodes c and d are the workers. In a case without a current state, the workload cluster's API is unreachable.
+// An etcd restore loses the Longhorn volumes that have no healthy replica on a worker, here nodes c and d. A case with no current state
+// simulates an unreachable workload cluster, so only the snapshot is known.
 func TestVolumesThatAnEtcdRestoreWouldLoseAreListed(t *testing.T) {
 	for name, test := range map[string]struct {
 		snapshot, current given

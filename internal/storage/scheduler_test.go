@@ -8,7 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
-// In these tests, c is the only node that could receive the replica from a, unless a case adds another.
+// The tests in this file evict a Longhorn replica from node a. Node c is its only possible destination, unless a case adds another node.
 
 func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 	two := data("a b")
@@ -89,7 +89,8 @@ func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 	})
 }
 
-// In all cases a volume has 10 GiB, of which 1 GiB is used. By default, 25 GiB of a disk must stay free.
+// A replica can be evicted only if another node has room for it. In every case the volume's size is 10 GiB, of which 1 GiB is used, and by
+// default 25 GiB of each disk must stay free.
 func TestReplicaEvictionNeedsFreeSpaceOnAnotherNode(t *testing.T) {
 	const noSpace = "blocked NoSpace Infeasible"
 

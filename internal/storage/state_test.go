@@ -65,7 +65,7 @@ func TestStorageCheckDetectsObjectsMissingFromALonghornDump(t *testing.T) {
 		return diskStatus("c", func(d *storage.DiskStatus) { d.ScheduledReplica = map[string]int64{name: gib} })
 	}
 
-	// Node a holds no replica, so only an incomplete dump can make the check fail.
+	// Check a reboot of node a. It holds no replica, so the check can fail only because objects are missing from the dump.
 	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
 		"complete":               {given{dump, data("b c"), scheduled("replica-1")}, "ok", ""},
 		"complete with shards":   {given{dump, sharded("b c", 1), scheduled("shard-c")}, "ok", ""},

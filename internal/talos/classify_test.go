@@ -13,7 +13,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 )
 
-// A host keeps its maintenance certificate for some seconds after it has left maintenance mode.
+// A host still serves its maintenance-mode certificate for a few seconds after it receives a config. That must be reported as "not ready",
+// not as a node of another cluster.
 func TestMaintenanceCertificateIsReportedAsNotReadyRatherThanForeign(t *testing.T) {
 	for name, want := range map[string]error{constants.MaintenanceServiceCommonName: ErrNotReady, "node": ErrForeign} {
 		g := NewWithT(t)

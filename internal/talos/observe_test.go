@@ -96,13 +96,14 @@ func TestCallsUseTheLeastPrivilegedRole(t *testing.T) {
 	}
 }
 
-// Three of ten nodes accept connections but never respond. Both new and existing connections are covered.
+// Three of ten nodes accept connections but never respond, which must not delay probing the other seven. The test covers both new and
+// already open connections.
 func TestUnresponsiveNodesDoNotDelayTheOthers(t *testing.T) {
 	tier.OnlyLong(t)
 
 	t.Parallel()
 
-	// A third of the timeout is reserved for connecting, to all nodes at once.
+	// The pool allows a third of this timeout for connecting, which must suffice for all ten nodes at once.
 	const timeout = 15 * time.Second
 
 	w := newWorld(t, talos.Options{Timeout: timeout})
@@ -174,7 +175,8 @@ func TestTalosAPIErrorsAreClassifiedAndExplained(t *testing.T) {
 				"from the management cluster",
 		},
 		"slow": {
-			// A third of the timeout is for connecting, which must succeed in that time.
+			// The pool allows a third of the timeout for connecting. Nine seconds lets the connection succeed, so that only the call times
+			// out.
 			faults: talossim.Faults{Delay: time.Hour}, timeout: 9 * time.Second, class: talos.ErrSlow,
 			words: "machine cp1: its node at ADDRESS:50000 did not respond in time: it may be overloaded, or the network may be dropping packets",
 		},
@@ -412,7 +414,7 @@ func TestNodeProbeReportsTheNodesEtcdState(t *testing.T) {
 	})
 }
 
-// In each case the node appears to have no etcd data, but the probe cannot verify that.
+// The probe must not report that a node has no etcd data unless it could verify that. In each case the data directory cannot be checked.
 func TestEtcdDataIsUnknownIfItsAbsenceCannotBeVerified(t *testing.T) {
 	t.Parallel()
 

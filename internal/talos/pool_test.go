@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// ofClients finds the connection goroutines of this package and of gRPC clients.
+// ofClients matches the stack traces of goroutines that belong to this package's connections or to gRPC clients.
 var ofClients = regexp.MustCompile(`internal/talos\.\(|grpc\.\(\*ClientConn\)|grpc\.\(\*addrConn\)|transport\.newHTTP2Client`)
 
 func leftovers() []string {
@@ -68,7 +68,7 @@ func TestCloseLeaksNoGoroutines(t *testing.T) {
 	w.Expect(err).To(MatchError(talos.ErrStopped))
 }
 
-// Forgetting a cluster also closes its connections.
+// The pool closes its connection to a Machine that is no longer listed, and all connections of a cluster when Forget is called.
 func TestConnectionsToDeletedMachinesAreClosed(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	w.grow(2)
@@ -103,7 +103,7 @@ func TestConnectionIsReusedUntilItsCertificateNeedsRenewal(t *testing.T) {
 	w.Expect(first.ConnectionTo(w.nodes[0].Address()+":50000")).To(BeIdenticalTo(one), "it is used again")
 	w.Expect(w.client()).To(BeIdenticalTo(first))
 
-	// Advance both clocks to half of the certificate's lifetime.
+	// Advance the pool's and the node's clocks past half of the client certificate's lifetime, when it is due for renewal.
 	const half = 31 * time.Minute
 
 	clock.SetTime(clock.Now().Add(half))
@@ -133,7 +133,8 @@ func TestPermissionDeniedKeepsTheConnection(t *testing.T) {
 	w.Expect(w.client().ConnectionTo(address)).NotTo(BeIdenticalTo(one))
 }
 
-// The test also checks that a node which has not switched to the new CA is reported.
+// When the cluster's Talos CA changes, the pool closes the connections that used the old one. Probing a node that still has the old CA
+// reports an error.
 func TestCARotationClosesOldConnections(t *testing.T) {
 	t.Parallel()
 

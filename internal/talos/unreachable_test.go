@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// After a node has timed out once, it is abandoned soon after the others respond. It later gets the full timeout again, because a recovered
-// node may be slower than the others.
+// Once a node has timed out, later probes stop waiting for it shortly after the other nodes have responded. After a while it gets the full
+// timeout again, because a recovered node may be slower than the others.
 func TestUnreachableNodeDelaysObservationOnlyOnce(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -44,7 +44,7 @@ func TestUnreachableNodeDelaysObservationOnlyOnce(t *testing.T) {
 	w.Expect(again).To(Equal(first), "the same error is reported for it")
 	w.Expect(hurried).To(BeNumerically("<", waited/2))
 
-	// The node is back, but slower than the shortened timeout allows.
+	// The node responds again, but too slowly for the shortened timeout. A minute later it gets the full timeout, so the probe succeeds.
 	odd.SetFaults(talossim.Faults{Delay: 1500 * time.Millisecond})
 	clock.SetTime(clock.Now().Add(time.Minute))
 
@@ -53,7 +53,7 @@ func TestUnreachableNodeDelaysObservationOnlyOnce(t *testing.T) {
 	w.Expect(back.Etcd.Self).To(Equal(member(odd)))
 }
 
-// The node responds too slowly to finish the probe, which implies nothing about its etcd member.
+// If a slow node makes the probe time out before etcd is queried, the state of its etcd member is reported as unknown.
 func TestTimeoutBeforeTheEtcdQueryLeavesEtcdUnknown(t *testing.T) {
 	t.Parallel()
 

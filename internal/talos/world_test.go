@@ -27,8 +27,8 @@ const (
 	testTimeout = 2 * waitTimeout
 )
 
-// frozenClock returns a clock for the pool, which verifies certificates with it. A node's certificate is valid only from its creation,
-// so the clock starts later than any node of the test can.
+// frozenClock returns a fake clock with which the connection pool verifies node certificates. It is set into the future, because a node's
+// certificate is valid only from the moment that the test creates the node.
 func frozenClock() *clocktesting.FakePassiveClock {
 	return clocktesting.NewFakePassiveClock(time.Now().Add(testTimeout))
 }

@@ -21,7 +21,8 @@ const (
 	maxHostileCount = 1_200_000
 )
 
-// Validation checks sizes and counts first, and stops after enough errors.
+// Validating a worst-case patch allocates a bounded amount of memory, because validation checks sizes and counts first and stops after a
+// limited number of errors.
 func TestValidatingAHostilePatchStaysWithinAllocationLimits(t *testing.T) {
 	specs := hostile.Specs()
 

@@ -59,7 +59,8 @@ func look(t *testing.T, kind, spec string) validation.Report {
 	}
 }
 
-// The expected messages are those that the API server shows to users.
+// Validation reports every error in an object, in order and with its field path. The expected messages are worded as users see them from
+// the API server.
 func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 	t.Parallel()
 

@@ -104,7 +104,8 @@ func TestSupportedContractsFollowTheMachineryVersion(t *testing.T) {
 		got = append(got, contract.String())
 	}
 
-	// Hard-coded, so that upgrading machinery forces a review of the new contract.
+	// The expected list is hard-coded, so that upgrading Talos machinery fails this test until someone has reviewed the new config
+	// contract.
 	if diff := cmp.Diff([]string{"v1.12", "v1.13", "v1.14"}, got); diff != "" {
 		t.Errorf("supported contracts (-want +got):\n%s", diff)
 	}
@@ -114,8 +115,8 @@ func TestSupportedContractsFollowTheMachineryVersion(t *testing.T) {
 	}
 }
 
-// Talos machinery must generate a config for every contract that ParseContract accepts, and must not treat that contract as its own current
-// one.
+// For every config contract that ParseContract accepts, Talos machinery must generate a valid config for exactly that version, rather than
+// fall back to its own newest one.
 func TestMachineryGeneratesValidConfigsForEveryVersionContract(t *testing.T) {
 	t.Parallel()
 

@@ -134,7 +134,8 @@ func TestTooNewErrorNamesTheField(t *testing.T) {
 	}
 }
 
-// The kinds are read from machinery's source. A new kind needs a row, or an older Talos would be sent a document that it rejects.
+// version.Kinds must list every document kind registered in Talos machinery's source. If a new kind were missing, Ichor could send it to an
+// older Talos, which would reject it.
 func TestKindsTableListsExactlyTheDocumentKindsOfTalosMachinery(t *testing.T) {
 	t.Parallel()
 

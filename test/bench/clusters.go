@@ -32,8 +32,8 @@ const (
 	// 30 seconds just to connect.
 	maxAvailable = 35
 
-	// clusterNodes is the control-plane size of each cluster. The manager's usage is measured first with 1/fewClusters of the clusters, and
-	// then with all of them.
+	// clusterNodes is the number of control-plane nodes in each cluster. The manager's usage is measured twice: with the number of clusters
+	// divided by fewClusters, and with all of them.
 	clusterNodes = 3
 	fewClusters  = 5
 
@@ -137,7 +137,8 @@ func (w *clusters) measure(ctx context.Context, s sizes) ([]result, error) {
 	}, steady...), nil
 }
 
-// maxGoroutines is the limit per cluster. It covers Cluster API's connection and watches, and three node connections.
+// maxGoroutines limits the manager's goroutines per workload cluster. It allows for Cluster API's connection and watches, and for
+// connections to three Talos nodes.
 const maxGoroutines = 150
 
 // grow creates clusters until there are n, and waits until all their control planes are up to date.
@@ -307,8 +308,8 @@ func (w *clusters) writes(since time.Time) ([]string, error) {
 	return all, nil
 }
 
-// newcomer creates a cluster. It returns the time from the first Node to Available, and the manager's detection delays until
-// the control plane settles.
+// newcomer adds one more cluster. It returns the time from that cluster's first Node until its control plane is Available, and how long the
+// manager took to notice each step of the startup.
 func (w *clusters) newcomer(ctx context.Context) (time.Duration, *detectionDelay, error) {
 	name := clusterName(w.made)
 	if err := w.create(ctx, name); err != nil {

@@ -25,7 +25,7 @@ const (
 
 	noticedPoll = 50 * time.Millisecond
 
-	// greeting is the first Talos API call of every probe, even on a node without etcd.
+	// greeting is the Talos API method that the manager calls first in every probe of a node, so a call to it marks a probe.
 	greeting = "Version"
 )
 
@@ -47,7 +47,8 @@ type detectionDelay struct {
 
 // newNode tracks a node until the manager detects that it is ready.
 type newNode struct {
-	// state is the node's latest state. since is the time of its oldest undetected change, or zero if there is none.
+	// state is the simulated node's latest state. since is when it first changed after the manager's last probe, or zero if it has not
+	// changed.
 	state string
 	since time.Time
 }

@@ -50,7 +50,7 @@ func measureFleet(ctx context.Context, s sizes) ([]result, error) {
 	})
 }
 
-// measureRest counts writes and probes during one health interval.
+// measureRest counts the manager's API writes and node probes during one health check interval in which nothing changes.
 func (o *operations) measureRest(ctx context.Context, world *talossim.World) ([]result, error) {
 	probes := func() (total int) {
 		for _, node := range world.Nodes() {

@@ -29,7 +29,8 @@ const (
 	// webhookTimeout bounds the wait for the API server to start calling the webhooks on a busy machine.
 	webhookTimeout = 2 * time.Minute
 
-	// digestion is the time allowed for controllers to process an accepted patch, so that their memory use is included.
+	// digestion is how long the benchmark waits after a patch is accepted, so that the measured memory includes the controllers' work on
+	// it.
 	digestion = 500 * time.Millisecond
 )
 
@@ -91,7 +92,9 @@ func measureHostile(ctx context.Context, world *scale.World, s sizes) ([]result,
 	return append(hostileResults(plain, alone, whole, asked), kept...), manager.Stop()
 }
 
-// hostileResults returns the worst value of each measurement, and names the patch that caused it.
+// hostileResults returns the worst value of each measurement, and names the patch that caused it. The arguments hold the answers by patch
+// name: from the API server with a schemaless CRD (plain), with the real CRD (alone) and with the webhook too (whole), and from the webhook
+// directly (asked).
 func hostileResults(plain, alone, whole, asked map[string]answer) []result {
 	var own, slowest, server, busiest, manages, adds, serves, servesPlain result
 
@@ -133,8 +136,8 @@ type hostileBench struct {
 	namespace     string
 	specs         map[string]string
 
-	// settling is how long memory must be stable before the first patch and after the last. A third of it applies between
-	// patches.
+	// settling is how long memory use must be stable before the idle memory is measured at the start and end of the run. Between patches, a
+	// third of that time is enough.
 	settling time.Duration
 
 	managerRest, serverRest   scale.Memory // before the patch

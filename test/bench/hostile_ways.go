@@ -95,7 +95,7 @@ func (b *hostileBench) remove(ctx context.Context, code int) error {
 	return errors.Join(errs...)
 }
 
-// review builds the AdmissionReview for creating a patch.
+// review returns the body of the AdmissionReview request for creating a TalosConfigPatch with the given spec.
 func (b *hostileBench) review(spec string) []byte {
 	return scale.Review(b.namespace, "hostile", hostilePatch(spec))
 }

@@ -25,13 +25,13 @@ const (
 	// The limit for writes per cluster: the cluster-wide Secrets, and the status of the TalosClusterConfig and patches.
 	maxClusterWrites = 50
 
-	// The limit for events per cluster.
+	// maxClusterWrites limits the writes that concern the whole cluster: its Secrets, and the status of the TalosClusterConfig and patches.
 	maxClusterEvents = 5
 
-	// The limit for the manager's time, as a multiple of the baseline loop's.
+	// maxClusterEvents limits the Events that the manager emits per cluster.
 	maxLoopTime = 1.75
 
-	// quiet is the write-free period that ends a round once all Secrets exist. It is excluded from the measured time.
+	// maxLoopTime limits the manager's time to render all machines, as a multiple of the time that the baseline, bareLoop, takes.
 	quiet = 3 * time.Second
 
 	// steadyPasses is how often each TalosConfig is reconciled while nothing changes.
@@ -115,7 +115,7 @@ func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	return nil
 }
 
-// note records the highest request counts across rounds.
+// note updates the highest write and event counts seen so far with those of the measured round.
 func (b *machinesBench) note(measured round) {
 	if most := measured.writes.mostOfMachine(); len(most) > len(b.machine) {
 		b.machine = most
@@ -272,7 +272,7 @@ func (b *machinesBench) steady(ctx context.Context, namespace string, period tim
 		return err
 	}
 
-	// The first reconcile of each object may bypass the cache, but must not write.
+	// Wait for the first reconcile of every TalosConfig. It may read directly from the API server, but must not write.
 	if _, err = reconciled(ctx, b.world, process, b.machines); err != nil {
 		return nil, err
 	}

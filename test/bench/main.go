@@ -41,19 +41,19 @@ type sizes struct {
 
 	planMachines, planRounds int
 
-	// The "storage-reads" part reads its volumes storageRounds times, and observes each wait for storageWait.
-	// The "storage-dump" part writes that many volumes to a file.
+	// volumes is the number of Longhorn volumes in the "storage-reads" and "storage-dump" benchmarks. "storage-reads" reads them
+	// storageRounds times, and watches the blocked controllers for storageWait.
 	volumes, storageRounds int
 	storageWait            time.Duration
 
-	// workers is the node count of the "operations" part, and fleet that of the "rollouts", "fleet" and "hosts" parts.
+	// workers is the number of nodes in the "operations" benchmark. fleet is the number in the "rollouts", "fleet" and "hosts" benchmarks.
 	workers, fleet int
 
 	// The "clusters" part observes its idle clusters for steadyIntervals health intervals. Zero skips that step.
 	clusters, steadyIntervals int
 
-	// The "nodes" part starts lightNodes nodes nodeRounds times, and one full-fidelity cluster with fullControlPlanes
-	// control-plane nodes.
+	// The "nodes" benchmark starts lightNodes simulated nodes without Kubernetes, nodeRounds times. It also starts one cluster with real
+	// etcd members and API servers on fullControlPlanes control-plane nodes.
 	lightNodes, nodeRounds, fullControlPlanes int
 
 	// adoptFiles is the number of config files in the smaller run of the "adopt" part.

@@ -161,7 +161,7 @@ func renderedMemory(ctx context.Context, s sizes, world *scale.World, fleet *sca
 	return rendering, rendered, errors.Join(err, process.Stop())
 }
 
-// waitForSecrets waits for more than n Secrets, without listing them all.
+// waitForSecrets waits until the namespace has more than n Secrets. It counts them from the remainingItemCount of a one-item list.
 func waitForSecrets(ctx context.Context, c client.Client, namespace string, n int) error {
 	for {
 		page := &corev1.SecretList{}

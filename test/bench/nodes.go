@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// Startup limits in seconds for the light nodes and for a full-fidelity cluster.
+	// The maximum seconds for starting the simulated nodes without Kubernetes, and a cluster with real etcd members and API servers.
 	maxLightNodes  = 2
 	maxFullCluster = 60
 

@@ -15,14 +15,15 @@ import (
 )
 
 const (
-	// The limit for one decision on 1,000 Machines, in milliseconds.
+	// maxPlan limits the milliseconds that the rollout planner takes for one decision on 1,000 Machines.
 	maxPlan = 20
 
-	// Four times as many Machines may take six times as long: linear growth plus 50% for cache effects.
+	// With planGrowth times as many Machines, a decision may take maxPlanGrowth times as long: linear growth plus 50% for CPU cache
+	// effects.
 	planGrowth    = 4
 	maxPlanGrowth = 6
 
-	// The etcd member count, deliberately larger than recommended.
+	// planMembers is the number of etcd members in the benchmark's control plane, deliberately more than recommended.
 	planMembers = 7
 )
 

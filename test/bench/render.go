@@ -23,7 +23,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// The limits for a render, as multiples of the cost with Talos machinery alone, followed by the settings of the test cluster.
+// The max constants limit the cost of rendering a machine config, as multiples of the cost with Talos machinery alone. The other constants
+// describe the benchmark's cluster.
 const (
 	maxRenderTime      = 1.25
 	maxRenderAllocs    = 1.3

@@ -43,7 +43,8 @@ type rollouts struct {
 	peakMegabytes float64
 }
 
-// measureRollouts patches and upgrades the workers of a large cluster, and of one with a tenth of its size.
+// measureRollouts measures rolling out a config patch and a Talos upgrade to all workers, in a large cluster and in one a tenth of its
+// size.
 func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
 	small, err := runRollouts(ctx, s.fleet/10, s.profiles)
 	if err != nil {

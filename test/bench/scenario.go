@@ -18,7 +18,7 @@ const (
 	// to settle and deletes it.
 	lightScenario = "TestClusterWithoutKubernetesIsBootstrappedAndDeleted"
 
-	// The limit in seconds, excluding startup of the test environment.
+	// maxScenario limits the seconds that lightScenario may take, excluding startup of the test environment.
 	maxScenario = 10
 )
 

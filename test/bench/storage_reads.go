@@ -37,7 +37,8 @@ type storageBench struct {
 	volumes *volumeCluster
 }
 
-// measureStorageReads measures how the controllers read Longhorn: fresh for a check that permits a disruption, and cached while they wait.
+// measureStorageReads measures the cost of reading Longhorn's objects. The controllers must read them from the API server before they
+// permit a disruption, but only from their cache while they wait.
 func measureStorageReads(ctx context.Context, s sizes) (results []result, err error) {
 	program, err := harness.BuildProvider(ctx, "controlplane")
 	if err != nil {
@@ -125,7 +126,8 @@ func (b *storageBench) measureCheck(ctx context.Context, s sizes) ([]result, err
 	)}, err
 }
 
-// measureControllers blocks a reboot and a deletion, and counts the lists while they wait and when the deletion is permitted.
+// measureControllers makes Longhorn block a node reboot and a Machine deletion. It counts the controllers' list requests for Longhorn
+// objects while both wait, and when the deletion is finally permitted.
 func (b *storageBench) measureControllers(ctx context.Context, s sizes) ([]result, error) {
 	progress("blocking a reboot and a deletion")
 
@@ -160,7 +162,8 @@ func (b *storageBench) measureControllers(ctx context.Context, s sizes) ([]resul
 	}, errors.Join(err, memoryErr)
 }
 
-// block fails a replica on w2, the third node. That blocks the reboot of w1, and w2 has no node to evict its other replicas to.
+// block marks one replica on w2 as failed, so that a reboot of w1 is unsafe. Deleting w2 is blocked too, because no node can take its other
+// replicas.
 func (b *storageBench) block(ctx context.Context) error {
 	if err := errors.Join(
 		b.volumes.patch(ctx, "replicas/"+volumeName(0)+"-r-2", `{"spec":{"failedAt":"2026-01-02T00:00:00Z"}}`),

@@ -10,7 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// The measurement fails unless every page is complete. The limits are not checked, because the cluster is small.
+// The UI benchmark runs on a small cluster and must load every page completely. Its time and memory limits apply to large clusters, so they
+// are not checked here.
 func TestUIBenchmarkLoadsEveryPage(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -27,7 +27,7 @@ const (
 	upRounds = 3
 )
 
-// measureUp creates a cluster with the installed CLI, and then runs up with nothing to do and with its default flags.
+// measureUp measures the CLI's up command: first creating a cluster, then running again with default flags when there is nothing to change.
 func measureUp(ctx context.Context, s sizes) (_ []result, err error) {
 	bin, binErr := scratch.Dir("install")
 	user, userErr := workstation.New(bin)

@@ -123,7 +123,8 @@ func TestClustersComeUpWithinTheGoroutineLimit(t *testing.T) {
 	g.Expect(named(results, "a new cluster: longest detection delay").measured).To(BeNumerically(">", 0))
 }
 
-// A few nodes of each kind start. Only make bench checks how fast.
+// The "nodes" benchmark starts a few simulated nodes, both without Kubernetes and with real etcd and API servers. Only make bench checks
+// the startup times.
 func TestNodeBenchmarkStartsNodesOfEachFidelity(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -14,7 +14,8 @@ import (
 // capdCluster returns a Cluster on CAPD's in-memory machines, which become Nodes as soon as they have bootstrap data, without reading it.
 // No control-plane provider for them works with Ichor, so the control-plane Machine is created directly.
 func capdCluster(w *world) []builder.Builder {
-	// CAPD signs with the CA keys and supports only RSA, so supply RSA CAs for the bundle to import.
+	// Create RSA CAs for Ichor to import into the secrets bundle, because CAPD signs certificates with the cluster's CA keys and supports
+	// only RSA.
 	w.Expect(w.Client().Create(w.t.Context(), authority(w, "c-ca"))).To(Succeed())
 	w.Expect(w.Client().Create(w.t.Context(), authority(w, "c-etcd"))).To(Succeed())
 

@@ -120,7 +120,7 @@ func (w *world) nodes(count int) []corev1.Node {
 	return list.Items
 }
 
-// describes checks that clusterctl describe shows the cluster.
+// describes checks that the output of clusterctl describe lists the workers' MachineDeployment, TalosConfigs and infrastructure machines.
 func (w *world) describes() {
 	w.t.Helper()
 

@@ -93,7 +93,7 @@ func run(m *testing.M) (code int, err error) {
 		return 1, fmt.Errorf("-machines %d: at least 10", *machines)
 	}
 
-	// The directory for the sim provider's machine state.
+	// Create the directory in which the sim infrastructure provider stores the state of its machines.
 	dir, err := scratch.Dir("e2e")
 	if err != nil {
 		return 1, err

@@ -63,7 +63,7 @@ func TestShortenedTextRespectsTheByteLimit(t *testing.T) {
 	}
 }
 
-// The message does not depend on the order in which findings are added.
+// Findings merges the same finding on many Machines into one entry of its message, whatever the order in which they were added.
 func TestSameFindingOnManyMachinesIsReportedOnce(t *testing.T) {
 	var forth, back Findings
 
@@ -94,7 +94,7 @@ func TestSameFindingOnManyMachinesIsReportedOnce(t *testing.T) {
 	}
 }
 
-// The message fits for any number of findings and any length of messages and names.
+// The text of Findings stays within the size limit of a condition message, however many findings there are and however long they are.
 func TestFindingsStayWithinTheConditionMessageSizeLimit(t *testing.T) {
 	var f Findings
 

@@ -10,7 +10,7 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 )
 
-// Every character survives as a key and as a value, with every parser.
+// Any Unicode character that Marshal writes in a YAML key or value is read back unchanged by each of the YAML parsers.
 func TestMarshalPreservesEveryCharacter(t *testing.T) {
 	for r := rune(0); r <= 0x10ffff; r++ {
 		// Test all characters in the ranges where parsers differ, and a sample of the rest.

@@ -15,7 +15,7 @@ import (
 
 var root = filepath.Join("..", "..", "..")
 
-// Each error for an invalid version includes the remedy.
+// A release version that clusterctl would not accept is rejected with an error that says how to fix it.
 func TestOnlyVersionsThatClusterctlAcceptsAreBuilt(t *testing.T) {
 	metadata, err := os.ReadFile(filepath.Join(root, MetadataFile))
 	if err != nil {
@@ -59,7 +59,8 @@ func TestReleaseRequiresARegistry(t *testing.T) {
 	}
 }
 
-// Adding a release to a clusterctl repository keeps its other versions.
+// The release's manifests name the manager images, and its checksum file covers its files. The test also checks that adding a release to a
+// clusterctl repository keeps the versions already in it.
 func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 	output := t.TempDir()
 	options := Options{Root: root, Version: "v0.1.0", Registry: "registry.example.com/ichor", Output: filepath.Join(output, "release")}

@@ -40,7 +40,8 @@ func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.
 		t.Run(revision, func(t *testing.T) {
 			c := newCluster(t, checkout(t, revision))
 
-			// A release that has node operations activates them for each cluster that it creates.
+			// Choose the scenario by whether the old release supports node operations. If it does, it has enabled them on the cluster that
+			// it just created.
 			if c.controlPlane(c).NodeOperationsEnabled() {
 				upgradeDuringAnOperation(c)
 			} else {
@@ -126,7 +127,7 @@ func upgradeDuringAnOperation(c *cluster) {
 	c.Expect(c.nodes(c)).To(Equal(before), "the new release finds nothing else to do")
 }
 
-// checkout exports an old revision. The path is stable so that the build cache applies.
+// checkout extracts a Git revision of Ichor and returns its directory. The path is always the same, so that Go's build cache can be reused.
 func checkout(t *testing.T, revision string) string {
 	t.Helper()
 

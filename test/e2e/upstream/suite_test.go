@@ -116,7 +116,8 @@ func (p directProxy) GetWorkloadCluster(ctx context.Context, namespace, name str
 	return framework.NewClusterProxy(name, path, p.GetScheme(), options...)
 }
 
-// waiters replace the framework's defaults, which look for a KubeadmControlPlane.
+// waiters wait for the control plane through the Cluster's conditions. The default waiters of Cluster API's test framework look for a
+// KubeadmControlPlane.
 var waiters = clusterctl.ControlPlaneWaiters{
 	WaitForControlPlaneInitialized:   waitFor(clusterv1.ClusterControlPlaneInitializedCondition),
 	WaitForControlPlaneMachinesReady: waitFor(clusterv1.ClusterControlPlaneMachinesReadyCondition),

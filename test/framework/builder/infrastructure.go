@@ -37,7 +37,7 @@ type Sim struct {
 	// Hosts limits the number of the cluster's machines.
 	Hosts int32
 
-	// MachineSpec is used for machines, templates and pools.
+	// MachineSpec is the spec of the simulated machines in each SimMachine, SimMachineTemplate and SimMachinePool that is built.
 	MachineSpec infrav1.SimMachineSpec
 }
 
@@ -112,7 +112,8 @@ func (CAPD) Template(name string) client.Object {
 	return capdObject("DevMachineTemplate", name, map[string]any{"template": map[string]any{"spec": inMemory()}})
 }
 
-// Hosts builds objects for Ichor's infrastructure provider, which has no cluster object.
+// Hosts builds objects for Ichor's own infrastructure provider, which runs Machines on TalosHosts and needs no infrastructure cluster
+// object.
 type Hosts infrastructurev1.HostSelection
 
 // AnyHost selects every TalosHost of the namespace.

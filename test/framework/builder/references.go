@@ -10,7 +10,8 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// The Secret, Secret key and ConfigMap content that References uses.
+// The patch from References reads its private key from key WireguardKey of Secret WireguardSecret, and a file containing NFSSetting from a
+// ConfigMap.
 const (
 	WireguardSecret = "wireguard"
 	WireguardKey    = "private"

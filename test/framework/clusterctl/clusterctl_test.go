@@ -37,10 +37,12 @@ type subject struct {
 	// name is the name of the manager's objects, and label is the provider label. flag and kind identify the provider type to clusterctl.
 	name, label, flag, kind string
 
-	// definitions is the number of the provider's CRDs.
+	// name is the name prefix of the manager's objects, and label is the value of the provider label on them. flag is the clusterctl flag
+	// for this type of provider, and kind is the type as clusterctl prints it.
 	definitions int
 
-	// good is a valid object, bad an invalid one, and refusal the expected error.
+	// good is the manifest of an object that the provider's webhook accepts, and bad of one that it rejects. refusal holds parts of the
+	// expected error.
 	good, bad string
 	refusal   []string
 
@@ -143,7 +145,7 @@ func generates(t *testing.T, w *World, s *subject) {
 func installs(t *testing.T, w *World, s *subject) {
 	g := NewWithT(t)
 
-	// All providers are installed at once. clusterctl waits until their Deployments are available.
+	// One clusterctl init installs all providers, so run it only for the first one. It waits until their Deployments are available.
 	if s == subjects[0] {
 		g.Expect(w.InitVersion(t.Context(), EarlierVersion, "sim")).To(Succeed())
 	}
@@ -168,7 +170,8 @@ func installs(t *testing.T, w *World, s *subject) {
 	s.isVersion(t, g, w, EarlierVersion)
 }
 
-// answers checks that the installed webhooks reject invalid objects, through their Service and with cert-manager's CA.
+// answers checks that the API server reaches the installed webhooks through their Service, trusting the CA that cert-manager injected, and
+// that they reject an invalid object.
 func answers(t *testing.T, w *World, s *subject) {
 	g := NewWithT(t)
 
@@ -210,8 +213,8 @@ func restarts(t *testing.T, w *World, s *subject) {
 	}, waitTimeout, time.Second/4).Should(Succeed())
 }
 
-// upgrades goes from the earlier version to this checkout. The manager gets a new binary and arguments, the CRD gets its new field,
-// obsolete objects are deleted, and the user's objects remain.
+// upgrades uses clusterctl to upgrade the provider from EarlierVersion to this checkout. It checks that the manager gets its new binary and
+// arguments, the CRD gets its new field, obsolete objects are deleted, and the user's objects remain.
 func upgrades(t *testing.T, w *World, s *subject) {
 	g := NewWithT(t)
 	field := laterFields[s.label][s.later]
@@ -348,7 +351,7 @@ func decode(t *testing.T, manifest string) *unstructured.Unstructured {
 	return objects[0]
 }
 
-// line returns the line of a text that starts with the given word.
+// line returns the first line of text that starts with word, ignoring indentation, or an empty string.
 func line(text, word string) string {
 	for each := range strings.Lines(text) {
 		if strings.HasPrefix(strings.TrimSpace(each), word) {

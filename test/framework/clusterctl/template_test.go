@@ -25,7 +25,7 @@ func generatesClusters(t *testing.T, w *World, _ *subject) {
 		},
 		"topology": {
 			"Cluster": 1, "TalosClusterConfig": 1,
-			// clusterctl adds the cluster's ClusterClass.
+			// clusterctl generate also outputs the ClusterClass that the Cluster references, with its templates.
 			"ClusterClass": 1, "TalosControlPlaneTemplate": 1, "TalosConfigTemplate": 1, "SimClusterTemplate": 1, "SimMachineTemplate": 2,
 		},
 	} {
@@ -60,7 +60,8 @@ func generatesClusters(t *testing.T, w *World, _ *subject) {
 			})
 
 			for _, object := range objects {
-				// The class must exist before its cluster. The cluster itself is a dry run, so that nothing is provisioned.
+				// Really create the ClusterClass and its templates, because validating the Cluster needs them. The Cluster is created only
+				// as a dry run, so that nothing is provisioned.
 				if flavor == "topology" && object.GetKind() != "Cluster" {
 					g.Expect(w.Client().Create(t.Context(), object, client.FieldValidation("Strict"))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
 					t.Cleanup(func() { g.Expect(w.Client().Delete(context.WithoutCancel(t.Context()), object)).To(Succeed()) })

@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// The Ichor versions in the clusterctl repository. Version is this checkout, and makeEarlier describes how the earlier one differs. Each
-// manager reports its version.
+// The two Ichor versions in the clusterctl repository, as their managers report them. Version is this checkout. EarlierVersion is the
+// release that upgrade tests start from; see makeEarlier.
 const (
 	EarlierVersion = "v0.1.0"
 	Version        = harness.ProviderVersion
@@ -42,7 +42,7 @@ type Options struct {
 	// EarlierCheckout is a checkout of an older Ichor, which is published unmodified as EarlierVersion. Do not combine it with Earlier.
 	EarlierCheckout string
 
-	// FastRetry runs tools.CAPICoreFastRetry instead of the stock core manager.
+	// FastRetry runs a build of Cluster API's core manager that retries connecting to a workload cluster every second instead of every 30.
 	FastRetry bool
 }
 
@@ -134,7 +134,7 @@ func (w *World) addIchor(ctx context.Context, options Options) ([]release.Entry,
 		return nil, err
 	}
 
-	// The newest version goes last, because each one overwrites the list of providers.
+	// Write the versions from oldest to newest, because each write replaces the repository's list of providers.
 	for _, version := range slices.Sorted(maps.Keys(checkouts)) {
 		if err := release.WriteRepository(ctx, release.Options{Root: checkouts[version], Version: version, Registry: registry, Output: w.Repository()}); err != nil {
 			return nil, err
@@ -218,8 +218,8 @@ func (w *World) run(ctx context.Context, arguments, flags []string) (string, err
 		return "", err
 	}
 
-	// Pass on the caller's provider variables, disable the limit of one reconcile per object per second, and enable
-	// ClusterClasses.
+	// Give clusterctl this process's environment, which may hold provider variables. Also turn off Cluster API's reconcile rate limit, and
+	// enable ClusterClasses.
 	command.Env = slices.Concat(os.Environ(), command.Env, []string{"EXP_RECONCILER_RATE_LIMITING=false", "CLUSTER_TOPOLOGY=true"})
 
 	var output, messages bytes.Buffer

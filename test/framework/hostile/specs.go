@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// The webhooks' limits on a spec's size in bytes and its number of values.
+// The webhooks' limits for a TalosConfigPatch spec: Largest is its maximum size in bytes, and ManyValues its maximum number of JSON values.
 const (
 	Largest    = 1 << 20
 	ManyValues = 20_000

@@ -33,7 +33,8 @@ const (
 	webhookInterval = 20 * time.Millisecond
 )
 
-// Speedup is the factor by which simulated nodes must be faster than real ones for OperationTiming; see talossim.Node.UseDelays.
+// Speedup is how many times faster than real nodes the simulated nodes must run to finish within the timeouts in OperationTiming. See
+// talossim.Node.UseDelays.
 const Speedup = 20
 
 // OperationTiming holds the timeouts of node operations for simulated nodes. They are longer than Speedup implies, to tolerate a busy host.
@@ -116,7 +117,7 @@ func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluste
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
 	mgr, err := c.provider.newManager(ctx, config, !c.DefaultTiming, func(o *launch.Options) { quiet(o, installed.Webhooks) }, func(o *ctrl.Options) {
-		// Controller names repeat when one process runs managers for several management clusters.
+		// Skip the check for unique controller names, because one test process may run managers for several management clusters.
 		o.Controller.SkipNameValidation = new(true)
 	})
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 )
 
-// A namespaced manager has all permissions in its namespace, and elsewhere only on a few cluster-scoped objects. A binding that the overlay
-// missed would still apply cluster-wide.
+// With the namespaced kustomize overlay, a manager has its full RBAC permissions only in its own namespace, and cluster-wide only the few
+// roles listed here. The test catches a ClusterRoleBinding that the overlay failed to convert.
 func TestNamespacedOverlayConfinesPermissions(t *testing.T) {
 	tests := map[string]struct {
 		provider installation.Provider
@@ -43,7 +43,8 @@ func TestNamespacedOverlayConfinesPermissions(t *testing.T) {
 	}
 }
 
-// bound returns the manager's roles in the namespace, or cluster-wide if it is empty.
+// bound returns the roles that objects bind to the manager in the namespace. If namespace is empty, it returns the roles bound
+// cluster-wide.
 func bound(g Gomega, objects []*unstructured.Unstructured, provider installation.Provider, namespace string) []string {
 	kind := "ClusterRoleBinding"
 	if namespace != "" {

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// watchedClient signals when a watch starts.
+// watchedClient is a client that signals on watched whenever a watch is started through it.
 type watchedClient struct {
 	client.WithWatch
 

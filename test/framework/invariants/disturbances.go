@@ -31,8 +31,8 @@ type machine struct {
 	lastReady, leaves time.Time
 }
 
-// planes is the state for detecting missing control-plane machines. standing is the peak number of healthy ones, capped at the desired
-// replicas. asked is when the TalosControlPlane's spec was last read.
+// planes is the state for detecting control-plane machines that are down or gone without a replacement. standing is the highest number of
+// healthy machines seen, capped at the desired replicas. asked is when the desired replicas were last read.
 type planes struct {
 	standing int
 	asked    time.Time
@@ -48,8 +48,8 @@ func (w *Watch) sampleDisturbances(ctx context.Context) {
 	w.planes.standing = max(w.planes.standing, len(well))
 
 	if len(disturbed) > w.allowed || w.planes.standing-len(well) > w.allowed {
-		// Nodes are sampled sequentially, so one may recover before the next goes down. Only those disrupted in both passes
-		// overlapped.
+		// Sample again, and keep only the nodes that are disrupted both times. A single pass reads the nodes one by one, so it could count
+		// two nodes that were never down together.
 		still, back := w.classify(nodes)
 		maps.DeleteFunc(disturbed, func(node *talossim.Node, _ string) bool { return still[node] == "" })
 		maps.Copy(well, back)
@@ -114,8 +114,8 @@ func (m *machine) trouble(node *talossim.Node, state talossim.NodeState) string 
 	}
 }
 
-// judgeMissing compares the healthy machines with the desired replicas, so that a scale-down is not a disruption. No machine
-// counts as missing if the TalosControlPlane is absent or being deleted.
+// judgeMissing records a violation if too many control-plane machines are unhealthy or gone; well is the number of healthy ones. Machines
+// above the desired replicas do not count, nor do any if the TalosControlPlane is absent or being deleted.
 func (w *Watch) judgeMissing(ctx context.Context, well int) {
 	wanted := 0
 

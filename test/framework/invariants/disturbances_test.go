@@ -87,7 +87,8 @@ func TestMachineIsDisruptedFromLeavingEtcdUntilItIsDestroyed(t *testing.T) {
 	}
 }
 
-// A missing machine does not count if the control plane is scaling down.
+// A control-plane machine that is gone counts toward the disruption limit until its replacement is ready, unless the control plane is
+// scaling down or being deleted.
 func TestMissingMachineCountsAsDisruptedUntilReplaced(t *testing.T) {
 	controlPlane := func(replicas int32) *controlplanev1.TalosControlPlane {
 		return &controlplanev1.TalosControlPlane{

@@ -14,7 +14,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// controlPlaneKind is the owner kind of the Machines that need the hook.
+// controlPlaneKind is the owner kind of the Machines that must be created with Ichor's pre-terminate hook.
 const controlPlaneKind = "TalosControlPlane"
 
 // followMachines uses a watch to see each Machine as it was created, which polling could miss.

@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// sampleMembers maps member IDs to nodes, because a member may be removed after its machine is gone. It also starts
-// observing the calls to new nodes.
+// sampleMembers records which node each etcd member ID belongs to, so that a member removed after its node is gone can still be identified.
+// It also starts observing the Talos API calls to new nodes.
 func (w *Watch) sampleMembers() {
 	for _, node := range w.options.Nodes() {
 		member := node.EtcdMemberID()
@@ -38,8 +38,9 @@ func (w *Watch) sampleMembers() {
 	}
 }
 
-// seeCall checks a call that removes an etcd member. It blocks the node, so it sees the Machine as of the call. It ignores
-// cancellation, because the node completes the call even if the manager is killed.
+// seeCall checks that a Talos API call removes an etcd member only after its Machine was drained. The call waits for this check, so the
+// Machine is read as it was at that moment. The check ignores cancellation, because the node completes the call even if the manager is
+// killed.
 func (w *Watch) seeCall(ctx context.Context, node *talossim.Node, method string, request any) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
 	defer cancel()

@@ -33,7 +33,7 @@ func leaving(name, reason string) *clusterv1.Machine {
 	return machine
 }
 
-// The violation is detected whether the call goes to the member's own node or to another one.
+// Removing an etcd member before its Machine is drained is a violation, whether the member leaves by itself or another node removes it.
 func TestMemberRemovalBeforeTheDrainIsDetected(t *testing.T) {
 	drained, drains := clusterv1.MachineDeletingWaitingForPreTerminateHookReason, clusterv1.MachineDeletingDrainingNodeReason
 
@@ -123,7 +123,7 @@ func TestMemberRemovalIsCheckedAfterTheCallerIsKilled(t *testing.T) {
 	call, kill := context.WithCancel(t.Context())
 	received := make(chan context.Context, 1)
 
-	// This callback runs before that of the invariant check.
+	// Capture the context of the leave call. This callback is registered first, so it runs before the invariant check's callback.
 	leaver.OnCall(func(ctx context.Context, method string, _ any) {
 		if method == "EtcdLeaveCluster" {
 			received <- ctx

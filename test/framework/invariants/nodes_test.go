@@ -20,7 +20,8 @@ func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 			`","objectRef":{"resource":"` + resource + `","name":"cp1","apiVersion":"v1"}}` + "\n"
 	}
 
-	// User agents as Cluster API's library builds them.
+	// These user agents have the format that Cluster API's library produces: one of the core manager, and one of Ichor's manager in a test
+	// binary.
 	core := "capi-core-manager/v1.14.2 cluster-api-controller-manager (linux/amd64) cluster.x-k8s.io/unknown"
 	inTest := "controlplane.test/unknown ichor-controlplane-manager (linux/amd64) cluster.x-k8s.io/unknown"
 

@@ -35,9 +35,9 @@ type quorum struct {
 	asked  time.Time
 }
 
-// sampleQuorum checks that a majority of voters is running. It refreshes the voters before reporting a violation, because a
-// member that has left may stop. Fewer than three voters tolerate no failure, so only Check verifies that such a cluster
-// recovers.
+// sampleQuorum checks that a majority of etcd voters is running. Before reporting a violation it reads the voter list again, because a
+// stopped member may have left etcd. It skips clusters with fewer than three voters, which lose quorum in any reboot; Check verifies that
+// those recover.
 func (w *Watch) sampleQuorum(ctx context.Context) {
 	w.mu.Lock()
 	known := w.quorum
@@ -73,7 +73,7 @@ func (w *Watch) sampleQuorum(ctx context.Context) {
 	w.fault(Quorum, "of %d members with a vote too few run: %s do not", len(w.quorum.voters), lost)
 }
 
-// missing returns the names of the stopped etcd members if quorum is lost.
+// missing returns the names of the stopped etcd voters if too few are running for a quorum. Otherwise it returns an empty string.
 func missing(voters map[uint64]string, nodes []*talossim.Node) string {
 	if len(voters) < redundant {
 		return ""

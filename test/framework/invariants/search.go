@@ -33,7 +33,7 @@ type Search struct {
 	written Texts
 }
 
-// kind is a listable API kind.
+// kind is an API kind whose objects Search lists and scans for secret values.
 type kind struct {
 	schema.GroupVersionKind
 
@@ -70,7 +70,8 @@ func NewSearch(config *rest.Config, c client.Client, logs ...string) (*Search, e
 	return s, nil
 }
 
-// Wrote registers a Secret value to search for, in case it is overwritten before the search runs.
+// Wrote adds a value that a test wrote to a Secret to the values searched for, in case the Secret is overwritten before the search runs.
+// origin identifies the value in reports.
 func (s *Search) Wrote(value, origin string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -159,7 +160,7 @@ func (s *Search) readObjects(ctx context.Context, of kind, namespace string, pla
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(of.GroupVersionKind)
 
-	// The kind may have been removed since discovery.
+	// Ignore a kind that is no longer served: its CRD may have been deleted since discovery.
 	if err := s.client.List(ctx, list, client.InNamespace(namespace)); err != nil {
 		if meta.IsNoMatchError(err) {
 			return nil
@@ -180,7 +181,8 @@ func (s *Search) readObjects(ctx context.Context, of kind, namespace string, pla
 	return nil
 }
 
-// leaksIn reports the secrets found in places, sorted by place.
+// leaksIn returns a description of each secret value from texts that occurs in places, which maps the name of a log or object to its
+// content. The result is sorted by place.
 func leaksIn(places map[string]string, texts Texts) []string {
 	var leaks []string
 

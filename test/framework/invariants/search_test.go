@@ -93,7 +93,7 @@ trustdinfo: {token: abcdef.0123456789abcdef}`,
 	}
 }
 
-// The report of a leak does not quote the secret.
+// Search finds a secret value in logs and in objects other than Secrets, and reports where without quoting the value.
 func TestLogsAndObjectsAreSearchedForLeakedSecrets(t *testing.T) {
 	const password = "hunter2-hunter2"
 

@@ -35,7 +35,7 @@ type Quiet struct {
 	For, Within time.Duration
 }
 
-// writes lists the mutating verbs.
+// writes lists the Kubernetes API verbs that modify objects.
 var writes = []string{"create", "update", "patch", "delete", "deletecollection"}
 
 // accounts lists the resources whose writes are ignored, because they record activity rather than state.
