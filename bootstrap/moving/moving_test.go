@@ -201,7 +201,7 @@ func TestPersistentLabelFailureIsReported(t *testing.T) {
 	w.expectMovable(4, metav1.ConditionTrue, bootstrapv1.MovableReason)
 }
 
-func TestMoveLabelingReportsNothingWithoutReferencedObjects(t *testing.T) {
+func TestMoveLabelerReturnsNoConditionIfNoReferencedObjectExists(t *testing.T) {
 	w := newWorld(t)
 
 	got, err := w.labeller.Label(t.Context(), "ns", nil, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: "none"})

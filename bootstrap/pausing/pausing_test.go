@@ -19,7 +19,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-func TestForbiddenFirstStatusWriteReturnsAForbiddenError(t *testing.T) {
+func TestEnsureReturnsForbiddenIfRBACDeniesTheStatusPatch(t *testing.T) {
 	g := NewWithT(t)
 
 	scheme := runtime.NewScheme()

@@ -12,7 +12,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-func TestMissingClusterIsExplained(t *testing.T) {
+func TestMessageExplainsWhyAClusterNameOrSelectorMatchesNoCluster(t *testing.T) {
 	named := func(names ...string) []clusterv1.Cluster {
 		var clusters []clusterv1.Cluster
 		for _, name := range names {

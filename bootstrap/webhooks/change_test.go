@@ -13,7 +13,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-func TestUpdatingAnUnmovableClusterConfigOnlyWarns(t *testing.T) {
+func TestUpdateKeepingSecretsRefWithClusterSelectorOnlyWarnsAboutMove(t *testing.T) {
 	g := NewWithT(t)
 
 	object := &bootstrapv1.TalosClusterConfig{}

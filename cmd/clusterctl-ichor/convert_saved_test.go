@@ -20,7 +20,7 @@ import (
 	ichorversion "github.com/maesh-dev/ichor/internal/version"
 )
 
-func TestConvertAcceptsSavedConfigs(t *testing.T) {
+func TestConvertOutputForExistingMachineConfigsMatchesGoldenFiles(t *testing.T) {
 	t.Parallel()
 
 	for name, flags := range map[string]string{

@@ -106,7 +106,7 @@ const wholeCluster = `---
 {apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfig, metadata: {name: m}, spec: {patchRefs: [{name: %s}]}}
 `
 
-func TestWholeConfigSurvivesARoundTrip(t *testing.T) {
+func TestCompleteMachineConfigSurvivesConvertAndRender(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range ichorversion.Supported() {

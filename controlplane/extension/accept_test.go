@@ -62,7 +62,7 @@ func (s *situation) extension(t *testing.T) *Extension {
 	return &Extension{Client: c}
 }
 
-func TestExtensionAcceptsOnlyInPlaceUpdatesThatWillBeApplied(t *testing.T) {
+func TestExtensionAcceptsInPlaceUpdatesOnlyIfNodeOperationsWillApplyThem(t *testing.T) {
 	const report, planOnly, oldTalos = controlplanev1.ReportConfigChanges, controlplanev1.PlanOnlyMode, "v1.12.11"
 
 	for name, test := range map[string]struct {

@@ -8,7 +8,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-func TestCanUpdateReturnsPatchesForInPlaceChanges(t *testing.T) {
+func TestCanUpdatePatchesOnlyTheKubernetesVersionAndInstallerImage(t *testing.T) {
 	for name, test := range map[string]struct {
 		desired bootstrapv1.TalosConfigSpec
 		want    string

@@ -133,7 +133,7 @@ func TestAdoptPreservesTheClusterNameAndEndpoint(t *testing.T) {
 	}
 }
 
-func TestAdoptReadsConfigsOfSeveralGenerations(t *testing.T) {
+func TestAdoptAcceptsNodesWithDifferentTalosVersionsAndContracts(t *testing.T) {
 	t.Parallel()
 
 	a := newAdoption(t, 6)
@@ -188,7 +188,7 @@ func TestAdoptSharesTheKubeletArgumentsThatAllNodesHave(t *testing.T) {
 	a.Expect(a.file("cluster.yaml")).To(And(MatchRegexp(`(?s)cloud-provider.*layer: Cluster`), Not(ContainSubstring("id=worker"))))
 }
 
-func TestAdoptKeepsUnrecognizedCredentialsOutOfTheFolder(t *testing.T) {
+func TestAdoptKeepsPossibleSecretsOutOfManifestsOrRequiresAllow(t *testing.T) {
 	t.Parallel()
 
 	a := newAdoption(t, 13)
@@ -223,7 +223,7 @@ func TestAdoptCreatesAHostPerAddressAndMarksConfigsWithoutOneIncomplete(t *testi
 	a.Expect(out).To(ContainSubstring("type: controlplane"))
 }
 
-func TestAdoptNeedsConsentIfAConfigWouldChange(t *testing.T) {
+func TestAdoptRequiresAcceptChangeIfANodesConfigWouldChange(t *testing.T) {
 	t.Parallel()
 
 	const path = "Config:/cluster/clusterName"

@@ -60,7 +60,7 @@ func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {
 	}
 }
 
-func TestValidateComparesConfigsWithTheirHosts(t *testing.T) {
+func TestValidateChecksConfigsAgainstTheHostsAddressAndSystemUUID(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -224,7 +224,7 @@ func TestMarkdownDiffKeepsErrorsWhenThereAreManyNotes(t *testing.T) {
 	g.Expect(code).To(Equal(1))
 }
 
-func TestMachineFlagAcceptsAClaimedHost(t *testing.T) {
+func TestMachineFlagSelectsAMachineByTheNameOfItsTalosHost(t *testing.T) {
 	t.Parallel()
 
 	machine := tempFile(t, `apiVersion: cluster.x-k8s.io/v1beta2

@@ -37,7 +37,7 @@ func edited(t *testing.T, name string, replacements ...string) string {
 	return path
 }
 
-func TestSkippedSubdirectoryIsReported(t *testing.T) {
+func TestCommandsNoteSubdirectoriesSkippedWithoutTheRecursiveFlag(t *testing.T) {
 	const (
 		before, after = diffCases + "subdirectory/before", diffCases + "subdirectory/after"
 		note          = "note: " + after + "/patches: the subdirectory has manifests that are not read: add -R to read subdirectories"

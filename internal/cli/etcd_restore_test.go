@@ -111,7 +111,7 @@ func (r *restoreTest) reportHold() {
 	})
 }
 
-func TestRestoreChangesNothingUnlessItCanSucceed(t *testing.T) {
+func TestEtcdRestoreChangesNothingIfAPreconditionFails(t *testing.T) {
 	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
 
 	for name, test := range map[string]struct {
@@ -251,7 +251,7 @@ func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
 
 // The restore command warns about Longhorn volumes that have no replica on a worker. It reads them from the etcd snapshot, because the
 // workload cluster's API is unreachable when etcd has no quorum.
-func TestRestoreNeedsConsentToLoseAVolume(t *testing.T) {
+func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testing.T) {
 	const (
 		volumeKey  = "/registry/longhorn.io/volumes/longhorn-system/data"
 		replicaKey = "/registry/longhorn.io/replicas/longhorn-system/data-r"

@@ -42,7 +42,7 @@ func TestInitRejectsInvalidFlagsBeforeContactingHosts(t *testing.T) {
 	}
 }
 
-func TestInteractivePromptIsRepeatedUntilAnswered(t *testing.T) {
+func TestInitPromptRepeatsUntilTheAnswerIsOneOfTheChoices(t *testing.T) {
 	g, question := NewWithT(t), scaffold.Question{Subject: "the disk", Choices: []string{"/dev/sda", "/dev/sdb"}}
 	ask := asker(bufio.NewReader(strings.NewReader("\nsdb\n/dev/sdb\n")), io.Discard)
 

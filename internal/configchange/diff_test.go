@@ -283,7 +283,7 @@ func TestChangesToAnUnloadableConfigAreClassifiedAsRebootOrImpossible(t *testing
 	}
 }
 
-func TestChangesWithSideEffectsGetANote(t *testing.T) {
+func TestDiffNotesChangesThatLeaveExistingKubernetesObjectsAsTheyAre(t *testing.T) {
 	const manifest = "---{kind: KubeInlineManifestConfig, name: m, manifest: %s}"
 
 	tests := map[string]struct {

@@ -164,7 +164,7 @@ func (m *model) deleteMachine(teardown bool) {
 	}
 }
 
-func TestRandomSequences(t *testing.T) {
+func TestRandomSequencesOfHostEventsKeepInvariantsAndNeverBlockDeletion(t *testing.T) {
 	var configs, resets int
 
 	for seed := range uint64(500) {

@@ -90,7 +90,7 @@ func TestNewValidationRuleOnlyWarnsOnStoredObjects(t *testing.T) {
 	g.Expect(machineconfig.Render(in)).Error().NotTo(HaveOccurred())
 }
 
-func TestLegacySettingMayReplaceADeletedDocument(t *testing.T) {
+func TestRequiredDocumentMayBeDeletedIfThePatchSetsItsLegacyEquivalent(t *testing.T) {
 	t.Parallel()
 
 	for _, tc := range []struct{ deletions, legacy, want string }{

@@ -146,7 +146,7 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 }
 
 // The fingerprint is keyed with the secrets bundle, so an input without one has no fingerprint.
-func TestInvalidInputHasNoFingerprint(t *testing.T) {
+func TestFingerprintFailsForAMissingPatchOrSecretsBundle(t *testing.T) {
 	t.Parallel()
 
 	in := fingerprinted(t)

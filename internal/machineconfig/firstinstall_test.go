@@ -73,7 +73,7 @@ func TestInstallChecksBlockOnlyAMachinesFirstInstall(t *testing.T) {
 	}
 }
 
-func TestMissingAddressIsToleratedOnlyIfARunningNodeAlsoHasNone(t *testing.T) {
+func TestConfigWithoutAnIPAddressOnlyWarnsIfARunningNodesConfigHasNone(t *testing.T) {
 	t.Parallel()
 
 	g, in := NewWithT(t), withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
@@ -90,7 +90,7 @@ func TestMissingAddressIsToleratedOnlyIfARunningNodeAlsoHasNone(t *testing.T) {
 	g.Expect(machineconfig.Render(in)).Error().To(MatchError(ofRule("no-address")))
 }
 
-func TestMissingAddressOnlyWarnsIfSomethingElseCanSupplyOne(t *testing.T) {
+func TestConfigWithoutAnIPAddressOnlyWarnsForAMachineWithoutATalosHost(t *testing.T) {
 	t.Parallel()
 
 	g, in := NewWithT(t), withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
@@ -102,7 +102,7 @@ func TestMissingAddressOnlyWarnsIfSomethingElseCanSupplyOne(t *testing.T) {
 	g.Expect(renderWarnings(t, in)).NotTo(ContainSubstring("no-address"))
 }
 
-func TestUnusableSubnetsBlockOnlyANewCluster(t *testing.T) {
+func TestUnusablePodOrServiceSubnetsFailANewClusterButOnlyWarnLater(t *testing.T) {
 	t.Parallel()
 
 	for _, tc := range []struct{ contract, pods, services, want string }{

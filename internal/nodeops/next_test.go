@@ -205,7 +205,7 @@ func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
 	}
 }
 
-func TestRecordedFailureIsReplacedOnlyIfTheOperationKindOrGoalDiffers(t *testing.T) {
+func TestEarlierFailureIsKeptWhenTheSameOperationFailsAgain(t *testing.T) {
 	for _, earlier := range []nodeops.Failure{
 		{Kind: nodeops.KindUpgrade, Goal: upgrade.Goal, Message: "earlier"},
 		{Kind: nodeops.KindUpgrade, Goal: "other", Message: "earlier"},

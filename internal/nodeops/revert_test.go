@@ -82,7 +82,7 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 	}
 }
 
-func TestABackgroundCallEndsAtTheDeadlineOfItsStep(t *testing.T) {
+func TestPullInstallAndRebootCallsAreInterruptedAtTheStepDeadline(t *testing.T) {
 	for _, step := range []nodeops.Step{nodeops.StepPull, nodeops.StepInstall, nodeops.StepReboot} {
 		o := upgradeAt(step)
 		o.Installing, o.Node.GoingDown = true, step == nodeops.StepReboot
@@ -179,7 +179,7 @@ func TestRolloutStaysStoppedWhenTheFailedMachineIsDeleted(t *testing.T) {
 	}
 }
 
-func TestALoadBalancerGetsTimeToFindItsOnlyBackendAgain(t *testing.T) {
+func TestBriefEndpointOutageAfterTheOnlyAPIServerRestartsUndoesNothing(t *testing.T) {
 	c := newCluster()
 	c.keepOneControlPlane()
 	c.converge()
@@ -194,7 +194,7 @@ func TestALoadBalancerGetsTimeToFindItsOnlyBackendAgain(t *testing.T) {
 	}
 }
 
-func TestOnlyTheFirstNodePullsAnImageAsAProbe(t *testing.T) {
+func TestImagePullProbeIsSkippedOnceAnotherNodeHasPassedWithTheChange(t *testing.T) {
 	for _, proven := range []bool{false, true} {
 		work := nodeops.Work{Kind: nodeops.KindConfig, Key: "k", Try: true, Probes: []string{nodeops.ProbeResolver, nodeops.ProbeImagePull}}
 		o := nodeops.Operation{Assessment: nodeops.Assessment{Work: work}, Granted: nodeops.OperationID(work, nodeops.History{}), Proven: proven}
@@ -206,7 +206,7 @@ func TestOnlyTheFirstNodePullsAnImageAsAProbe(t *testing.T) {
 	}
 }
 
-func TestAPendingRebootDoesNotHoldUpTheDeletionOfAHarmfulPatch(t *testing.T) {
+func TestHarmfulPatchIsRemovedFromNodesEvenWhileARebootIsPending(t *testing.T) {
 	c := newCluster()
 	c.setFirewall("cp", blocksEtcd)
 	c.insistOnChange()

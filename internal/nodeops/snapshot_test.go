@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
-func TestEtcdSnapshotIsValidForOneUpgradeForAnHour(t *testing.T) {
+func TestPreUpgradeEtcdSnapshotCoversOnlyItsOwnUpgradeAndExpiresInAnHour(t *testing.T) {
 	record := nodeops.SnapshotRecord{Upgrade: "first"}
 	record.LastSuccessTime.Time = now
 

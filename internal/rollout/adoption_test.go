@@ -45,7 +45,7 @@ func TestAdoptionWaitsUntilEveryEtcdMemberHasAMachine(t *testing.T) {
 	}
 }
 
-func TestACompleteAdoptionIsRecordedOnce(t *testing.T) {
+func TestCompletedAdoptionIsRecordedBeforeScalingResumes(t *testing.T) {
 	t.Parallel()
 
 	s := adopting()

@@ -13,7 +13,7 @@ import (
 
 // While etcd is still to be bootstrapped on cp01, the deleting Machine cp02 keeps its pre-terminate hook. The hook is removed only if the
 // bootstrap would otherwise wait for cp02.
-func TestPendingBootstrapKeepsTheHookUnlessTheDeletedMachineBlocksIt(t *testing.T) {
+func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T) {
 	t.Parallel()
 
 	silent := func(i int) func(*rollout.Snapshot) {

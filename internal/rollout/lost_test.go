@@ -92,7 +92,7 @@ func TestPlanSuggestsDeletingTheMachineIfTheFirstAPIServerIsOverdue(t *testing.T
 	}
 }
 
-func TestDefaultStrategyReplacesMachines(t *testing.T) {
+func TestRolloutReplacesMachinesUnlessTheStrategyTypeIsInPlace(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct {

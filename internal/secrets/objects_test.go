@@ -40,7 +40,7 @@ func allSecrets(t *testing.T, bundle *secrets.Bundle) []*corev1.Secret {
 	return append(objects, own, issued(t, bundle, year))
 }
 
-func TestSecretsFollowClusterAPIConventions(t *testing.T) {
+func TestClusterSecretsHaveTheNamesKeysAndMetadataThatClusterAPIExpects(t *testing.T) {
 	t.Parallel()
 
 	got := map[string][]string{}
@@ -235,7 +235,7 @@ func TestAdoptImportsSuppliedCAs(t *testing.T) {
 	}
 }
 
-func TestAdoptRejectsUnusableInput(t *testing.T) {
+func TestAdoptRejectsIncompleteExpiredOrMalformedCASecrets(t *testing.T) {
 	t.Parallel()
 
 	certificate, key := authority(t)
@@ -277,7 +277,7 @@ func TestAdoptRejectsUnusableInput(t *testing.T) {
 	}
 }
 
-func TestSuppliedSecretsMustMatchTheBundle(t *testing.T) {
+func TestSuppliedCAOrKeyThatDiffersFromTheBundleIsAMismatch(t *testing.T) {
 	t.Parallel()
 
 	bundle := newBundle(t)

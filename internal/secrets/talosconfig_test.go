@@ -169,7 +169,7 @@ func TestTalosconfigDoesNotOutliveItsCA(t *testing.T) {
 	}
 }
 
-func TestTalosconfigRejectsInvalidInput(t *testing.T) {
+func TestIssuingATalosconfigFailsWithoutALifetimeOrAUsableCA(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct {

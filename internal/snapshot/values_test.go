@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/etcdfile"
 )
 
-func TestSnapshotValuesAreReadAtTheLatestRevision(t *testing.T) {
+func TestReadingAnEtcdSnapshotYieldsTheLatestValueOfEachLiveKey(t *testing.T) {
 	file := etcdfile.Write(t, []etcdfile.Change{
 		{Key: "updated", Value: "old"},
 		{Key: "deleted", Value: "old"},

@@ -106,7 +106,7 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 	}
 }
 
-func TestCachedStorageStateNeverAdvancesADeletion(t *testing.T) {
+func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T) {
 	cached := func(c *cluster) { c.Cached = true }
 	own := holders{"a": {Node: "a", Evacuating: true}}
 

@@ -23,7 +23,7 @@ func checkProblem(t *testing.T, name, got, want string) {
 	}
 }
 
-func TestMissingExtensionsAreReported(t *testing.T) {
+func TestMissingTalosExtensionsThatLonghornNeedsAreReported(t *testing.T) {
 	for installed, want := range map[string]string{
 		"iscsi-tools util-linux-tools": "",
 		"util-linux-tools":             "add siderolabs/iscsi-tools to",

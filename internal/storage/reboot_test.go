@@ -106,7 +106,7 @@ func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 	})
 }
 
-func TestRequiredReplicasDependOnUsableNodes(t *testing.T) {
+func TestReplicasRequiredForARebootDependOnTheNumberOfUsableStorageNodes(t *testing.T) {
 	const oneOfTwo = "has 1 of 2 required healthy replicas on other nodes"
 
 	// Each case leaves one healthy replica on another node, so the reboot is allowed only if the check requires just one such replica.
@@ -183,7 +183,7 @@ func TestRebootThatTakesAVolumeOfflineRequiresAnExplicitOptIn(t *testing.T) {
 	})
 }
 
-func TestRebootWaitsForVolumeOperations(t *testing.T) {
+func TestRebootIsBlockedWhileAVolumeMigratesRestoresClonesOrExpands(t *testing.T) {
 	const migrating, busy = "blocked VolumeMigrating", "blocked VolumeBusy"
 
 	three := all(data("a b c"), attached("b"))
@@ -205,7 +205,7 @@ func TestRebootWaitsForVolumeOperations(t *testing.T) {
 	})
 }
 
-func TestRebootNeedsEnoughHealthyShards(t *testing.T) {
+func TestRebootIsBlockedIfAnErasureCodedVolumeWouldLoseTooManyShards(t *testing.T) {
 	const intolerant = "blocked ShardGroupNotTolerant"
 
 	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
@@ -237,7 +237,7 @@ func TestRebootWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	})
 }
 
-func TestDrainSkipsInstanceManagersOnlyWhenSafe(t *testing.T) {
+func TestDrainSkipsInstanceManagerPodsOnlyByPolicyConsentOrADeletedNode(t *testing.T) {
 	skip := func(c *cluster) { c.request.Policy.Reboot.InstanceManagerPods = bootstrapv1.InstanceManagerPodsSkip }
 
 	for name, test := range map[string]struct {

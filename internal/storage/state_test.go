@@ -109,7 +109,7 @@ func TestNodesAreFoundByProviderID(t *testing.T) {
 	}
 }
 
-func TestStorageCheckNamesVolumesAndClaims(t *testing.T) {
+func TestStorageVerdictNamesTheBlockingVolumeAndItsPVC(t *testing.T) {
 	claimed := edit(func(v *storage.Volume) {
 		v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName = "db", "pg"
 	})

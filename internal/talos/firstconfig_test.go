@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-func TestConfigSummaryReadsLegacyFieldsAndDocuments(t *testing.T) {
+func TestHostnameAddressesAndNodeIDKeysAreReadFromBothConfigFormats(t *testing.T) {
 	const (
 		nodeID   = "{provider: luks2, keys: [{slot: 0, nodeID: {}}]}"
 		document = "machine: {}\n---\napiVersion: v1alpha1\n"

@@ -78,7 +78,7 @@ func TestNodeIdentityIsVerified(t *testing.T) {
 	}
 }
 
-func TestOneNodeRespondingForSeveralMachinesIsDetected(t *testing.T) {
+func TestSameNodeAnsweringAtSeveralMachinesAddressesIsDetected(t *testing.T) {
 	t.Parallel()
 
 	seen := func(name, boot string, by proof) Node {
@@ -137,7 +137,7 @@ func TestOneNodeRespondingForSeveralMachinesIsDetected(t *testing.T) {
 }
 
 // An error mentions the addresses that were not tried only if the node could still be at one of them.
-func TestSkippedAddressesAreReported(t *testing.T) {
+func TestErrorMentionsUntriedAddressesOnlyIfTheNodeCouldBeAtOne(t *testing.T) {
 	t.Parallel()
 
 	const why = "1 more"

@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestBootstrapClassifiesTheNodesResponse(t *testing.T) {
+func TestBootstrapDistinguishesNotReadyRejectedAndAlreadyBootstrapped(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})

@@ -71,7 +71,7 @@ func TestProbesDetectBrokenConfigsWhileAllProcessesRun(t *testing.T) {
 	w.Expect(w.open().CheckKubeletSpec(w.ctx, "cp1", unbuilt)).To(fails("does not pass --v"))
 }
 
-func TestFirewallAdmitsTrafficBySourcePortAndDefaultAction(t *testing.T) {
+func TestFirewallDecidesBySourceSubnetDestinationPortAndDefaultAction(t *testing.T) {
 	t.Parallel()
 
 	w := newWorld(t, talos.Options{})

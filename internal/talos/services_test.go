@@ -8,7 +8,7 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 )
 
-func TestServiceWaitingForItsSandboxIsNotAFailure(t *testing.T) {
+func TestServiceRestartingUntilItsSandboxNamespaceExistsIsNotFailing(t *testing.T) {
 	for cause, failing := range map[string]bool{"sandbox namespace not available yet": false, "exit status 1": true} {
 		event := &machineapi.ServiceEvent{State: "Waiting", Msg: `Error running Process(["/bin/containerd"]), going to restart forever: ` + cause}
 		events := &machineapi.ServiceEvents{Events: []*machineapi.ServiceEvent{event, event, event}}

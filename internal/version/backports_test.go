@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestBackportedFieldsNeedTheirPatchRelease(t *testing.T) {
+func TestBackportedFieldNeedsTheTalosPatchReleaseThatAddedIt(t *testing.T) {
 	t.Parallel()
 
 	for talos, want := range map[string]string{"v1.12.8": "needs Talos v1.12.9", "v1.12.9": "<nil>", "v1.13.3": "needs Talos v1.13.4", "v1.13.4": "<nil>"} {

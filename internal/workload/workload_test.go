@@ -40,7 +40,7 @@ func (c clients) GetUncachedClient(context.Context, client.ObjectKey) (client.Cl
 }
 
 // One real API server acts as both the management and the workload cluster.
-func TestWorkloadClientReadsARealAPIServer(t *testing.T) {
+func TestWorkloadClientReadsNodesAndReadinessFromARealAPIServer(t *testing.T) {
 	t.Parallel()
 
 	mc := harness.ForTest(t, harness.Options{})

@@ -82,7 +82,7 @@ func ready(ctx context.Context, config *rest.Config) error {
 	return server.RESTClient().Get().AbsPath("/readyz").MaxRetries(0).Do(ctx).Error()
 }
 
-func TestProbeFailsUnlessTheEndpointResponds(t *testing.T) {
+func TestEndpointProbeReturnsAnErrorIfNoReadyzQuerySucceeded(t *testing.T) {
 	g := NewWithT(t)
 
 	var status atomic.Int32

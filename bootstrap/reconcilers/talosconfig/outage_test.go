@@ -22,7 +22,7 @@ spec:
   documents: [{kind: Config, config: {machine: {sysctls: {vm.overcommit_memory: "2"}}}}]
 `
 
-func TestNewMachineGetsAHarmfulPatchOnlyIfANodeRunsIt(t *testing.T) {
+func TestOutageCausingPatchBlocksNewMachinesUnlessANodeAlreadyRunsIt(t *testing.T) {
 	w := newWorld(t)
 	w.secret("registry", map[string]string{"password": registryPassword})
 	w.cluster()

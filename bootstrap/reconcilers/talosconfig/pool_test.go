@@ -179,7 +179,7 @@ func TestMachineNameAsHostnameIsRejectedForAMachinePool(t *testing.T) {
 	w.Expect(after.ResourceVersion).To(Equal(before.ResourceVersion))
 }
 
-func TestDamagedPoolSecretIsRestoredWithItsHash(t *testing.T) {
+func TestMachinePoolSecretIsRestoredIfItsValueOrHashAnnotationIsRemoved(t *testing.T) {
 	w := newCluster(t)
 
 	before := w.pool()
@@ -282,7 +282,7 @@ func TestManagersOfDifferentBuildsDoNotFightOverAPoolSecret(t *testing.T) {
 }
 
 // An error that affects a pool's future instances is reported while it lasts, even if the pool has not changed.
-func TestPoolReportsErrorsInClusterSecrets(t *testing.T) {
+func TestMachinePoolConfigReportsAMismatchedCAOrLostSecretsBundle(t *testing.T) {
 	w := newCluster(t)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")

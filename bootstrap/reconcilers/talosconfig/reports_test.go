@@ -290,7 +290,7 @@ func TestLongAndNonLatinMessagesStayWithinTheConditionSizeLimit(t *testing.T) {
 	w.patchReports(patch.Name, "Effective", "True", "Effective")
 }
 
-func TestConcurrentManagersAgreeOnReportsAndStopWriting(t *testing.T) {
+func TestConcurrentManagersAgreeOnObjectStatusesAndStopWriting(t *testing.T) {
 	tier.OnlyLong(t)
 
 	second := &requests{}

@@ -39,7 +39,7 @@ func (u *unreadable) Get(ctx context.Context, key client.ObjectKey, object clien
 
 // An unreadable Secret is reported only by the patches that apply to machines which need it. Other patches report as usual. The reconciler
 // tries to read the Secret once, however many machines need it, and retries soon.
-func TestUnreadableSecretAffectsOnlyMachinesThatNeedIt(t *testing.T) {
+func TestUnreadableSecretAffectsOnlyPatchesOfMachinesThatNeedIt(t *testing.T) {
 	tunnel, elsewhere, everywhere := sysctl("tunnel", ""), sysctl("elsewhere", "kernel.a"), sysctl("everywhere", "kernel.b")
 	tunnel.Spec.Documents = []machineconfigv1alpha1.Document{{
 		Kind: machineconfigv1alpha1.KindWireguardConfig,

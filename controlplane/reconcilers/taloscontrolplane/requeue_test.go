@@ -79,7 +79,7 @@ func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
 }
 
 // Expected waits and lost races are not reported to users as failures.
-func TestWaitsAndConflictsAreNotRecordedAsFailures(t *testing.T) {
+func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 	node := errors.New("machine cp-1: etcd cannot be bootstrapped yet: time is not in sync yet")
 
 	tests := map[string]struct {

@@ -15,7 +15,7 @@ import (
 
 // A running manager sets a Machine's condition with a single write. A killed manager writes nothing, which shows that the write goes
 // through the same client as all other changes.
-func TestMachineConditionWritesDetectConflicts(t *testing.T) {
+func TestMachineConditionIsWrittenOnceAndNotByAKilledManager(t *testing.T) {
 	l, p := grown(t)
 	written := l.machines()[0]
 

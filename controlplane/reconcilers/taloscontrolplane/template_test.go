@@ -99,7 +99,7 @@ func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 	})
 }
 
-func TestUnreadableKindIsReadOnceAndReported(t *testing.T) {
+func TestUnreadableInfrastructureKindIsReportedAndNotReadAgain(t *testing.T) {
 	kind := schema.GroupKind{Group: "infrastructure.example.com", Kind: "FooMachine"}
 	resource := schema.GroupResource{Group: kind.Group, Resource: "foomachines"}
 

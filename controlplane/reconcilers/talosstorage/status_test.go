@@ -81,7 +81,7 @@ func TestStorageSafeConditionFollowsTheRebootStrategy(t *testing.T) {
 	}
 }
 
-func TestStorageGenerationCheckTellsAnEditFromAClusterctlMove(t *testing.T) {
+func TestGenerationChangeCountsAsAnEditUnlessAMoveResetItToOne(t *testing.T) {
 	for name, test := range map[string]struct {
 		running, current int64
 		want             bool

@@ -340,7 +340,7 @@ func TestUnconvertibleDocumentsAreExplained(t *testing.T) {
 	}
 }
 
-func TestOversizedInputFailsEarly(t *testing.T) {
+func TestConvertRejectsOversizedTooDeeplyNestedOrEmptyInput(t *testing.T) {
 	t.Parallel()
 
 	bomb := "a: &a [x, x, x, x, x, x, x, x, x, x]\n"

@@ -16,7 +16,7 @@ import (
 )
 
 // Credentials, whole pods and content with a recognizable secret move into the Secret. Everything else stays in the patch.
-func TestSecretContentBecomesReferences(t *testing.T) {
+func TestConvertMovesSecretContentToASecretThatThePatchReferences(t *testing.T) {
 	t.Parallel()
 
 	data, err := os.ReadFile("testdata/references.yaml")

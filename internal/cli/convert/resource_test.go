@@ -104,7 +104,7 @@ func TestDumpYieldsTheActiveConfigOfTheSelectedNode(t *testing.T) {
 	}
 }
 
-func TestResourceDumpsConvertInEveryForm(t *testing.T) {
+func TestMachineConfigResourceDumpsInEveryFormatYieldTheSamePatch(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 

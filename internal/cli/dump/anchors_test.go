@@ -80,7 +80,7 @@ func TestInvalidAliasesAreErrors(t *testing.T) {
 	}
 }
 
-func TestAliasLimitCoversTheWholeFile(t *testing.T) {
+func TestYAMLAliasExpansionLimitIsSharedByAllItemsOfAFile(t *testing.T) {
 	expanded := maxAliasSize - 1000
 	known := &anchors{values: map[string][]byte{"a": fmt.Appendf(nil, "%q", strings.Repeat("x", 300))}, expanded: &expanded}
 	item := &fragment{text: []byte("- *a\n"), lines: []int{1}}

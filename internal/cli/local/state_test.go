@@ -17,7 +17,7 @@ var cluster = &clusterv1.Cluster{
 	Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "2001:db8::10"}},
 }
 
-func TestLocalStateOfAnUnknownFormatIsRejected(t *testing.T) {
+func TestStateFileThatIsTruncatedOrFromANewerReleaseIsRejected(t *testing.T) {
 	for name, test := range map[string]struct{ record, version, wantErr string }{
 		"format 1":            {record: `{"format":1,"version":"v0.1.0","created":true}`, version: "v0.2.0"},
 		"an earlier patch":    {record: `{"format":1,"version":"v0.2.99","created":true}`, version: "v0.2.0-3-gabcdef0"},

@@ -10,7 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-func TestConcatenatedListsAreAllRead(t *testing.T) {
+func TestConcatenatedListsAreReadOrAMissingSeparatorIsReported(t *testing.T) {
 	t.Parallel()
 
 	const (

@@ -148,7 +148,7 @@ func TestDisksToBeErasedAreListed(t *testing.T) {
 	}
 }
 
-func TestAmbiguousChoicePromptsTheUser(t *testing.T) {
+func TestUserIsAskedToChooseAmongSeveralInstallDisks(t *testing.T) {
 	g := NewWithT(t)
 
 	ask := func(question scaffold.Question) (string, error) {
@@ -249,7 +249,7 @@ func TestSubnetsAvoidTheNetworksOfTheHosts(t *testing.T) {
 	NewWithT(t).Expect(outcome(scaffold.Options{}, host(nvme), worker)).To(ContainSubstring("differ in their IP family"))
 }
 
-func TestASharedUUIDIsReportedAndIdentifiesNoHost(t *testing.T) {
+func TestSystemUUIDSharedByTwoHostsIsWarnedAboutAndLeftOutOfManifests(t *testing.T) {
 	g, first, second := NewWithT(t), host(nvme), host(nvme)
 	first.SystemUUID, second.SystemUUID = unique, placeholder
 	second.Address, second.ControlPlane = "192.0.2.21", false

@@ -51,7 +51,7 @@ func TestClusterPageOmitsEventsOfOtherClusters(t *testing.T) {
 	g.Expect(shown("a")).To(HaveExactElements("Machine a", "Machine b", "Cluster a"), "Machine b was deleted")
 }
 
-func TestNodePoolsKeepTheirOrderAcrossPages(t *testing.T) {
+func TestPaginatedNodeListStaysGroupedByPool(t *testing.T) {
 	pageOf := func(target string) ([]poolView, pager) {
 		rows := make([]nodeRow, 150)
 		for i := range rows {
@@ -71,7 +71,7 @@ func TestNodePoolsKeepTheirOrderAcrossPages(t *testing.T) {
 	g.Expect(second[0].Nodes[0].Order).To(Equal(52))
 }
 
-func TestFailureIsShownWhenAnotherNodeIsFirstInThePlan(t *testing.T) {
+func TestClusterPageReportsAFailedNodeThatIsNeitherRunningNorNext(t *testing.T) {
 	overshadows := func(summary string, reasons ...string) bool {
 		s := clusterSummary{Plan: nodeops.Plan{Summary: nodeops.Summary{Reason: summary}}}
 		for _, reason := range reasons {

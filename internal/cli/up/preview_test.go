@@ -109,7 +109,7 @@ func TestPreviewListsAnAlreadyAppliedScaleDownAsDisruptive(t *testing.T) {
 	g.Expect(p.disruptions).To(Equal(map[string][]string{deletes: {"workers"}}))
 }
 
-func TestMachinesArePrunedBeforeTheirStorage(t *testing.T) {
+func TestRemovedHostsAreDeletedBeforeTheRemovedTalosStorage(t *testing.T) {
 	g := NewWithT(t)
 	host, storage := local.Entry{Ref: manifest.Ref{Kind: kindHost}}, local.Entry{Ref: manifest.Ref{Kind: "TalosStorage"}}
 

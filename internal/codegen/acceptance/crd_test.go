@@ -201,7 +201,7 @@ func normalize(v any) any {
 	return v
 }
 
-func TestDocumentKindMustMatchItsContent(t *testing.T) {
+func TestCRDSchemaValidatesDocumentKindsFieldsAndReferences(t *testing.T) {
 	server := newAPIServer(t)
 
 	for name, tc := range map[string]struct {

@@ -14,7 +14,7 @@ import (
 
 // For every field that references a Secret or ConfigMap key, binary values and oversized credentials are rejected. The error names the
 // field, object and key, but does not quote the value.
-func TestBinaryAndOversizedValuesAreRejected(t *testing.T) {
+func TestBinaryOrOversizedValuesFromSecretsAndConfigMapsAreRejected(t *testing.T) {
 	secretKey := map[string]any{"name": "object", "key": "entry"}
 
 	places := map[reflect.Type]map[string]any{

@@ -338,7 +338,7 @@ func TestRejectedSecretIsReportedAndRetried(t *testing.T) {
 	d.Expect(ReasonOf(err)).To(BeEmpty())
 }
 
-func TestConflictingSecretPreventsAllWrites(t *testing.T) {
+func TestNoSecretIsWrittenWhileACASecretConflictsWithTheBundle(t *testing.T) {
 	for _, name := range secrets.AuthorityNames("c") {
 		t.Run(name, func(t *testing.T) {
 			d := newKeeperFixture(t, nil)

@@ -153,7 +153,7 @@ func TestConcurrentCallersShareAFreshLiveRead(t *testing.T) {
 	g.Expect(count.Load()).To(And(BeNumerically(">=", 1), BeNumerically("<", many)), "a few may ask a moment after the others")
 }
 
-func TestOneCallersTimeoutDoesNotFailTheOthers(t *testing.T) {
+func TestCallerRepeatsASharedReadThatTimedOutOrWasCanceled(t *testing.T) {
 	for name, test := range map[string]struct {
 		err  error
 		want string

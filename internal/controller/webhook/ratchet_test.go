@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func TestFieldPathsResolveToTheirValues(t *testing.T) {
+func TestFieldPathResolvesToItsValueOrItsNearestExistingParent(t *testing.T) {
 	var object map[string]any
 
 	NewWithT(t).Expect(yaml.Unmarshal([]byte(`
@@ -50,7 +50,7 @@ func TestNumberOfAdmissionWarningsIsCapped(t *testing.T) {
 	g.Expect(capWarnings(many[:maxWarnings])).To(HaveLen(maxWarnings))
 }
 
-func TestCountValuesIgnoresCommasInStrings(t *testing.T) {
+func TestCountOfJSONValuesIgnoresCommasInsideStrings(t *testing.T) {
 	for text, want := range map[string]int{
 		`{}`:                            1,
 		`{"a":1}`:                       1,

@@ -331,7 +331,7 @@ func TestDeletingAListElementByPointerMatchesPatchDelete(t *testing.T) {
 	}
 }
 
-func TestNumericListKeyIsNotAnIndex(t *testing.T) {
+func TestNumberInADeletionPathMatchesAVLANIDNotAListIndex(t *testing.T) {
 	const base = "machine: {network: {interfaces: [{interface: e, vlans: [{vlanId: 5}, {vlanId: 6}]}]}}"
 
 	c := configFrom(t, base)

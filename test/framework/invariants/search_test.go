@@ -149,7 +149,7 @@ func TestLogsAndObjectsAreSearchedForLeakedSecrets(t *testing.T) {
 	}
 }
 
-func TestReplacedSecretIsStillSearchedFor(t *testing.T) {
+func TestLeakSearchStillLooksForOverwrittenSecretValues(t *testing.T) {
 	g := NewWithT(t)
 	registry := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "registry"}, Data: map[string][]byte{"password": []byte("the-first-password")}}
 	c := fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(registry).Build()

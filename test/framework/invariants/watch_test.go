@@ -116,7 +116,7 @@ func brokenOf(t *testing.T, err error) map[invariants.Invariant]string {
 	return broken
 }
 
-func TestSequentialDisruptionsAreAllowed(t *testing.T) {
+func TestCrashingNodesOneAtATimeViolatesNoInvariant(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
 	for _, node := range c.Nodes() {
@@ -128,7 +128,7 @@ func TestSequentialDisruptionsAreAllowed(t *testing.T) {
 }
 
 // Powering off two of three nodes violates two invariants, and both are still reported after the nodes have returned.
-func TestTwoNodesDownAtOnceViolateTheInvariants(t *testing.T) {
+func TestTwoNodesDownAtOnceViolateTheQuorumAndDisturbancesInvariants(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
 	for _, node := range c.Nodes()[1:] {

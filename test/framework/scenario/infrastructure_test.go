@@ -94,7 +94,7 @@ func TestPausedSimMachineReportsPausedAndDefersSpecChanges(t *testing.T) {
 	s.Expect(node.On()).To(BeFalse())
 }
 
-func TestExternallyManagedClusterIsLeftAlone(t *testing.T) {
+func TestSimProviderIgnoresAnExternallyManagedSimCluster(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -148,7 +148,7 @@ func TestRejectedConfigIsReportedOnTheMachine(t *testing.T) {
 	s.Expect(conditions.Get(object, infrav1.ReadyCondition).Message).To(Equal("the node stays in maintenance mode: it refuses the machine config in Secret given"))
 }
 
-func TestTemplatesAreImmutableExceptInTopologyDryRuns(t *testing.T) {
+func TestSimTemplatesAreImmutableExceptInTopologyDryRuns(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 
@@ -176,7 +176,7 @@ func TestTemplatesAreImmutableExceptInTopologyDryRuns(t *testing.T) {
 	s.Expect(change(asking, client.DryRunAll)).To(Succeed())
 }
 
-func TestProviderRestartDoesNotAffectMachines(t *testing.T) {
+func TestRestartingTheSimProviderKeepsItsMachinesRunning(t *testing.T) {
 	s := suite.New(t)
 
 	s.Create(builder.Cluster(scenario.Cluster).Light(), builder.ControlPlaneMachine(scenario.Cluster, "cp1"))
@@ -250,7 +250,7 @@ func TestLostMachineIsReportedAndNotRecreated(t *testing.T) {
 	s.DeleteCluster()
 }
 
-func TestObjectsCanBeDeletedFromAnyState(t *testing.T) {
+func TestSimClustersAndSimMachinesCanBeDeletedFromAnyState(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
 

@@ -14,7 +14,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-func TestControlPlaneOutageIsReported(t *testing.T) {
+func TestPoweredOffControlPlaneMachineIsReportedInConditions(t *testing.T) {
 	tier.OnlyLong(t) // a control plane reports a node as lost after five minutes without a response
 
 	s := suite.New(t)

@@ -92,7 +92,7 @@ func TestTemporaryFilesOfAKilledProcessAreDeleted(t *testing.T) {
 	g.Expect(living.Wait()).To(MatchError(ContainSubstring("killed")))
 }
 
-func TestTemporaryDirectoryIsRemoved(t *testing.T) {
+func TestRemoveDeletesTheDirectoryThatDirCreated(t *testing.T) {
 	g := NewWithT(t)
 	dir, err := scratch.Dir("test")
 	g.Expect(err).NotTo(HaveOccurred())

@@ -124,7 +124,7 @@ func TestRunningMachineAcceptsOnlyMutableConfigChanges(t *testing.T) {
 }
 
 // An object stored before a rule existed can still be labeled, have its status updated, be partly fixed, and be deleted.
-func TestExistingErrorsDoNotBlockUpdates(t *testing.T) {
+func TestValidationErrorsInAStoredObjectDoNotBlockUpdates(t *testing.T) {
 	g := NewWithT(t)
 
 	stored := object("TalosConfigPatch", "stored", `{layer: Cluster, clusterName: a, documents: [
@@ -199,7 +199,7 @@ func TestExistingRegistryErrorIsToleratedWhenTheEntryChangesIndex(t *testing.T) 
 }
 
 // Changing a TalosStorage's volume causes a warning that only new machines are affected. Changing its node tags does not.
-func TestStorageChangeIsAcceptedWithAWarning(t *testing.T) {
+func TestTalosStorageVolumeChangeWarnsThatOnlyNewMachinesAreAffected(t *testing.T) {
 	g := NewWithT(t)
 
 	storage := object("TalosStorage", "changed", "{clusterName: a, preset: longhorn-v1, volume: {type: Partition, diskSelector: '!system_disk'}}")

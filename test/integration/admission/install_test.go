@@ -89,7 +89,7 @@ func TestWebhookCertificateWiringIsConsistent(t *testing.T) {
 	})
 }
 
-func TestEveryKindHasAWebhookThatOnlyValidates(t *testing.T) {
+func TestEveryKindHasAValidatingAndNoMutatingWebhook(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 

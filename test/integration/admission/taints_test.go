@@ -15,7 +15,7 @@ import (
 )
 
 // A worker taint that Talos 1.13 cannot set is rejected when it is new or changed, and tolerated where it is already stored.
-func TestWorkerTaintIsRejectedOnlyWhenNew(t *testing.T) {
+func TestUnsupportedWorkerTaintIsRejectedUnlessAlreadyStored(t *testing.T) {
 	g := NewWithT(t)
 	spec := func(value, more string) string {
 		return "{layer: Role, role: Worker, clusterName: tainted, documents: [{kind: Config, config: {machine: {nodeTaints: {gpu: '" + value + ":NoSchedule'}}}}]" + more + "}"

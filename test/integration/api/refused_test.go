@@ -157,7 +157,7 @@ func kindOf(member string) string {
 
 // Every forbidden field is applied with every form of value, by client-side and server-side kubectl apply. Each is rejected with Ichor's
 // message, without revealing the value.
-func TestForbiddenFieldsAreRejected(t *testing.T) {
+func TestForbiddenPatchFieldsAreRejectedWithoutRevealingTheirValues(t *testing.T) {
 	t.Parallel()
 
 	crd := &apiextensionsv1.CustomResourceDefinition{}

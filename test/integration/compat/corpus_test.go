@@ -55,7 +55,7 @@ var corpus = map[string]struct{ patch, since string }{
 
 // Each patch is merged into a config for an older Talos minor. That minor's machinery must reject exactly the configs that Ichor's tables
 // of per-version fields reject.
-func TestVersionTablesAgreeWithOlderMachinery(t *testing.T) {
+func TestIchorAndOlderTalosMachineryRejectTheSamePatches(t *testing.T) {
 	t.Parallel()
 
 	for contract, name := range validators {

@@ -17,7 +17,7 @@ import (
 var helpFlag = regexp.MustCompile(`(?m)^\s+--([a-z0-9-]+)`)
 
 // The etcd flags that users may set are compared with those of the etcd 3.6 binary.
-func TestKnownEtcdFlagsMatchTheBinary(t *testing.T) {
+func TestIchorsListOfEtcdFlagsMatchesTheEtcdBinary(t *testing.T) {
 	t.Parallel()
 
 	etcd, err := tools.Path(t.Context(), tools.Etcd)
@@ -111,7 +111,7 @@ func TestIchorRejectsTheSameCORSOriginsAsTheEtcdBinary(t *testing.T) {
 	}
 }
 
-func TestKnownKubernetesFlagsMatchTheBinaries(t *testing.T) {
+func TestIchorsListsOfKubernetesFlagsMatchTheComponentBinaries(t *testing.T) {
 	t.Parallel()
 
 	apiServer, controllerManager := rules.KubernetesFlags()

@@ -14,7 +14,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-func TestCLIReadsALiveCluster(t *testing.T) {
+func TestRenderExplainValidateAndImagesCommandsWorkOnALiveCluster(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 

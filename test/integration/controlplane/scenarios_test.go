@@ -246,7 +246,7 @@ func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
 }
 
 // contract: nothing is done while the Cluster is paused.
-func TestPausedClusterWaitsAndResumes(t *testing.T) {
+func TestControlPlaneIsReconciledOnlyAfterItsClusterIsUnpaused(t *testing.T) {
 	s := newScenario(t)
 	t.Parallel()
 

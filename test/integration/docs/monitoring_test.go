@@ -54,7 +54,7 @@ func exportedMetrics(g Gomega) map[string][]string {
 	return labels
 }
 
-func TestMonitoringUsesExistingMetrics(t *testing.T) {
+func TestMonitoringManifestsReferOnlyToMetricsThatTheManagersExport(t *testing.T) {
 	g := NewWithT(t)
 	exported := exportedMetrics(g)
 

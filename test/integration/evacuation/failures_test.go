@@ -179,7 +179,7 @@ func TestMachineDeletionWaitsWhileAnUpgradeHoldsTheDisruptionLease(t *testing.T)
 	e.finish()
 }
 
-func TestHooksDoNotBlockDeletionWithoutLonghorn(t *testing.T) {
+func TestStorageHooksDoNotBlockMachineDeletionIfLonghornIsNotInstalled(t *testing.T) {
 	e := newEnv(t)
 	hooked := HaveField("Annotations", HaveKey(controlplanev1.StoragePreTerminateHookAnnotation))
 

@@ -118,7 +118,7 @@ func TestAnotherMachineAtAKnownAddressIsNotConfigured(t *testing.T) {
 	l.Expect(l.nodes["h"].CallCount("Reset")).To(BeZero())
 }
 
-func TestInvalidObjectsAreRejected(t *testing.T) {
+func TestInvalidTalosHostsAndTalosHostMachineChangesAreRejected(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityLight)

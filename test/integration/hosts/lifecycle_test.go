@@ -247,7 +247,7 @@ func TestClusterTemplateYieldsAWorkingClusterOnHosts(t *testing.T) {
 	l.UpToDate(2)
 }
 
-func TestSingleHostNeedsNoEndpoint(t *testing.T) {
+func TestInitCreatesASingleHostClusterWithoutTheEndpointFlag(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityInMemory)

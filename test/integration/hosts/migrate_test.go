@@ -241,7 +241,7 @@ func TestAMigratedClusterGetsNewMachinesFromIchor(t *testing.T) {
 	o.Expect(string(o.Node(added[0]).Config())).To(And(ContainSubstring("hostname: "+added[0]), ContainSubstring(talosctl.RegistryPassword)))
 }
 
-func TestMigrationRebuildsTheBundleForGenerateTypeNone(t *testing.T) {
+func TestMigrationRebuildsTheSecretsBundleFromUserSuppliedConfigs(t *testing.T) {
 	t.Parallel()
 
 	o := newOld(t, 12, 1, func(generator *talosctl.Cluster, role string) map[string]any {

@@ -117,7 +117,7 @@ func TestHostIsRetainedIfItsDrainIsSkipped(t *testing.T) {
 	l.Expect(l.nodes[firstWorker].CallCount("Reset")).To(BeZero())
 }
 
-func TestDeletedMachinesReleaseTheirHostsByPolicy(t *testing.T) {
+func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityLight)

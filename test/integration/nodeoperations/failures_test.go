@@ -172,7 +172,7 @@ func TestCanaryNeverBecomingReadyStopsTheRollout(t *testing.T) {
 	c.upgraded(talos113, c.workers...)
 }
 
-func TestRevertedSchematicRepairsTheNode(t *testing.T) {
+func TestRevertedSchematicRollsBackANodeThatNeverBecameReady(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := parallel(t, shape{workers: 1})

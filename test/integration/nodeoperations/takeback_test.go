@@ -34,7 +34,7 @@ func (c *cluster) insistOnChange() {
 	c.Patch(tcp, tcp.Name, func() { metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.InsistAnnotation, id[1]) })
 }
 
-func TestChangeIsRevertedAfterAFailureOnTheLastNode(t *testing.T) {
+func TestConfigChangeIsRevertedOnAllNodesIfTheLastNodeBecomesUnhealthy(t *testing.T) {
 	c := parallel(t, shape{workers: 2, talos: talos114})
 
 	c.Create(builder.Patch(scenario.Cluster, "earlier", builder.Sysctl("fs.aio-max-nr", "65537")))

@@ -110,7 +110,7 @@ func TestUpgradeRespectsAPauseAndAChangedTargetVersion(t *testing.T) {
 	c.Expect(c.installs("w1")).To(Equal(2))
 }
 
-func TestMachinesAreUpgradedFromTheirBootVersion(t *testing.T) {
+func TestMachinesThatBootAnOlderTalosAreUpgradedToTheTargetVersion(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := parallel(t, shape{})

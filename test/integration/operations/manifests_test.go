@@ -31,7 +31,7 @@ func shipped(g Gomega, name string) []*unstructured.Unstructured {
 	return objects
 }
 
-func TestPodMonitorFindsTheManagers(t *testing.T) {
+func TestShippedPodMonitorMatchesTheManagerPods(t *testing.T) {
 	g := NewWithT(t)
 	newScraper(t)
 
@@ -72,7 +72,7 @@ func TestPodMonitorFindsTheManagers(t *testing.T) {
 }
 
 // The Pod needs an fsGroup, because the snapshot volume would otherwise belong to root and the manager could not write to it.
-func TestSnapshotVolumeIsWritable(t *testing.T) {
+func TestManagerPodHasAnFSGroupForTheEtcdSnapshotVolume(t *testing.T) {
 	g := NewWithT(t)
 	pod := deploymentOf(g, controlPlane).Spec.Template.Spec
 

@@ -20,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-func TestSimReactsToOtherClientsInRealTime(t *testing.T) {
+func TestSimulatorReactsToAPIChangesWithoutManualSettleCalls(t *testing.T) {
 	t.Parallel()
 
 	g, id := NewWithT(t), fmt.Sprintf("t%d", count.Add(1))

@@ -60,7 +60,7 @@ func TestNetworkFaultsFailNewConnections(t *testing.T) {
 	}
 }
 
-func TestFaultsAffectExistingConnections(t *testing.T) {
+func TestNetworkFaultsAlsoFailCallsOnExistingConnections(t *testing.T) {
 	tests := map[string]struct {
 		faults talossim.Faults
 		want   codes.Code
@@ -137,7 +137,7 @@ func TestInjectedFaultCrashesTheNodeOrFailsOneCall(t *testing.T) {
 	}
 }
 
-func TestCallsAreRecordedAndCounted(t *testing.T) {
+func TestNodeRecordsEveryTalosCallButCountsOnlySuccessfulOnes(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, subjectOptions{})
 	s.Expect(s.node.CallCount("Bootstrap")).To(Equal(1))
@@ -165,7 +165,7 @@ func TestPowerLossOfAllNodesLosesNoEtcdMember(t *testing.T) {
 }
 
 // If an OnCall observer cuts the node's power, that must not deadlock, and the observed call must not be executed.
-func TestCallObserverCanCutThePower(t *testing.T) {
+func TestCuttingThePowerInOnCallAbortsTheCallWithoutADeadlock(t *testing.T) {
 	tests := map[string]struct {
 		cut   func(s *subject) error
 		after talossim.NodeState

@@ -56,7 +56,7 @@ func TestBootErrorLastsUntilABootSucceeds(t *testing.T) {
 	g.Expect(n.BootError()).NotTo(HaveOccurred())
 }
 
-func TestEndpointCanRestartAtTheSameAddress(t *testing.T) {
+func TestLoadBalancerCanBeRestartedAtItsPreviousAddress(t *testing.T) {
 	g := NewWithT(t)
 	world := talossim.ForTest(t, talossim.Options{})
 
