@@ -21,9 +21,11 @@ var (
 	oneSeed = flag.Uint64("seed", 0, "run only this sequence, and print its transcript")
 )
 
-// TestRandomSequencesOfEditsAndFaultsKeepInvariantsAndConverge mixes edits, faults, failed calls and manager restarts. Every run must keep the invariants and come to rest. It
-// must then converge once the user has done what the messages advise.
-func TestRandomSequencesOfEditsAndFaultsKeepInvariantsAndConverge(t *testing.T) { runSeeds(t, runSequence) }
+// Each sequence mixes edits, faults, failed calls and manager restarts. It must keep the invariants and come to rest, and then converge
+// once the user has done what the messages advise.
+func TestRandomSequencesOfEditsAndFaultsKeepInvariantsAndConverge(t *testing.T) {
+	runSeeds(t, runSequence)
+}
 
 func runSeeds(t *testing.T, run func(seed uint64) *cluster) {
 	t.Helper()
