@@ -97,8 +97,8 @@ func TestConvertNotesLegacySettingsThatTheConfigContractReplaces(t *testing.T) {
 	g.Expect(older.errOut).NotTo(ContainSubstring("SysctlConfig"))
 }
 
-// A patch is incomplete only if another patch could supply its missing fields. convert then does not suggest rendering it alone.
-func TestConvertSuggestsNoRenderForAnIncompletePatch(t *testing.T) {
+// A patch is incomplete only if another patch could supply its missing fields. convert then suggests --no-render.
+func TestConvertSuggestsTheNoRenderFlagForAnIncompletePatch(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
 

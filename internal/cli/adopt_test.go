@@ -188,7 +188,7 @@ func TestAdoptSharesTheKubeletArgumentsThatAllNodesHave(t *testing.T) {
 	a.Expect(a.file("cluster.yaml")).To(And(MatchRegexp(`(?s)cloud-provider.*layer: Cluster`), Not(ContainSubstring("id=worker"))))
 }
 
-func TestAdoptKeepsPossibleSecretsOutOfManifestsOrRequiresAllow(t *testing.T) {
+func TestAdoptWritesAPossibleSecretToAManifestOnlyWithTheAllowFlag(t *testing.T) {
 	t.Parallel()
 
 	a := newAdoption(t, 13)

@@ -316,7 +316,7 @@ func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 
 // If the call that confirms a config in try mode fails, the change is recorded as harmful: a new firewall rule can block that call while
 // the health probes still pass.
-func TestFailedConfirmationMarksTheChangeAsHarmful(t *testing.T) {
+func TestFailureToConfirmATryModeConfigMarksItAsHarmful(t *testing.T) {
 	o := upgradeAt(nodeops.StepTry)
 	confirm := nodeops.Decision{State: o.State, Action: nodeops.Confirm{}}
 

@@ -201,7 +201,7 @@ func TestEveryTalosConfigFieldIsComparedForRollout(t *testing.T) {
 	}
 }
 
-func TestMachineSnapshotIsBuiltFromItsObjects(t *testing.T) {
+func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 	t.Parallel()
 
 	s := load(t, "0001-full.yaml")

@@ -167,7 +167,7 @@ func TestConfigDocumentExposesItsContentAndName(t *testing.T) {
 	}
 }
 
-func TestForbiddenFieldDecodesWithoutItsValueAndFailsTalosJSON(t *testing.T) {
+func TestForbiddenFieldIsEmptiedOnDecodeAndBlocksConversionToTalosConfig(t *testing.T) {
 	doc := decode(t, `{"kind":"Config","config":{"machine":{"token":"hunter2","ca":{"key":"hunter2"},"acceptedCAs":[{"crt":"hunter2"}]}}}`)
 
 	got, err := json.Marshal(doc)

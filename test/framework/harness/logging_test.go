@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-func TestLoggerDropsOnlyTheQueueItemsMessage(t *testing.T) {
+func TestLoggerDropsTheWorkqueueDumpAndKeepsOtherMessages(t *testing.T) {
 	g := NewWithT(t)
 
 	var out bytes.Buffer

@@ -92,7 +92,7 @@ func TestMissingUnusedAndWildcardRBACPermissionsAreFound(t *testing.T) {
 	g.Expect(Compare([]Permission{secrets, healthz}, requests[4:6])).To(BeEmpty())
 }
 
-func TestApplyWatchListAndEventRequestsNeedASecondRBACVerb(t *testing.T) {
+func TestRequestsSuchAsServerSideApplyNeedTwoRBACVerbs(t *testing.T) {
 	tests := map[string]struct {
 		request harness.Request
 		want    []string

@@ -91,7 +91,7 @@ type boot struct {
 	try chan struct{}
 	// registered is set once the fake kubelet has registered the Node.
 	registered bool
-	// podsEnded is set when the boot has ended all pods.
+	// podsEnded is set once a reboot, shutdown or reset has stopped the node's pods.
 	podsEnded bool
 
 	// pods holds the running static pods, by component.
