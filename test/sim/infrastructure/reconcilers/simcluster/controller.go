@@ -104,10 +104,6 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (_ ctr
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	if Moved(object) {
-		return ctrl.Result{}, nil
-	}
-
 	cluster, err := util.GetOwnerCluster(ctx, r.Client, object.ObjectMeta)
 	if client.IgnoreNotFound(err) != nil {
 		return ctrl.Result{}, fmt.Errorf("owner of SimCluster: %w", err)
@@ -170,7 +166,7 @@ func (r *Reconciler) balance(cluster *clusterv1.Cluster, object *infrav1.SimClus
 // had a Machine has no finalizer and disappears without a deletion event.
 func (r *Reconciler) delete(ctx context.Context, object *infrav1.SimCluster) (ctrl.Result, error) {
 	key, known := clusterKey(object)
-	if !known {
+	if !known || Moved(object) {
 		controllerutil.RemoveFinalizer(object, infrav1.ClusterFinalizer)
 
 		return ctrl.Result{}, nil
