@@ -24,6 +24,8 @@ const gateVariable = "object"
 func (r *Report) nodeOperations(path *field.Path, spec *controlplanev1.NodeOperationsSpec) {
 	r.windows(path.Child("windows"), spec.Windows)
 	r.skipSelectors(path.Child("drain", "skipSelectors"), spec.Drain.SkipSelectors)
+	r.hook(path.Child("hooks", "beforeDrain"), spec.Hooks.BeforeDrain)
+	r.hook(path.Child("hooks", "afterReboot"), spec.Hooks.AfterReboot)
 
 	for i := range spec.Gates {
 		r.gate(path.Child("gates").Key(spec.Gates[i].Name), &spec.Gates[i])
@@ -94,6 +96,13 @@ func (r *Report) gate(path *field.Path, gate *controlplanev1.Gate) {
 
 	if err != nil {
 		r.fail(path.Child("expression"), fmt.Sprintf("not a valid boolean expression over the object: %v", err))
+	}
+}
+
+func (r *Report) hook(path *field.Path, cronJob controlplanev1.CronJobReference) {
+	if cronJob.IsDefined() {
+		r.objectName(path.Child("namespace"), "Namespace", cronJob.Namespace)
+		r.objectName(path.Child("name"), "CronJob", cronJob.Name)
 	}
 }
 

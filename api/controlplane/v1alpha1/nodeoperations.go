@@ -44,6 +44,9 @@ const (
 
 	// GatesHookAnnotation holds the drain of a deleted Machine until the gates with deletions: Hold are open.
 	GatesHookAnnotation = clusterv1.PreDrainDeleteHookAnnotationPrefix + "/ichor-gates"
+
+	// AfterRebootHookAnnotation keeps a deleted Machine, and with it the record of its operation, until hooks.afterReboot has run.
+	AfterRebootHookAnnotation = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/ichor-after-reboot"
 )
 
 // NodeChangesAnnotation on a Node lists the changes that the running operation undoes when it ends: cordon, scale-down.

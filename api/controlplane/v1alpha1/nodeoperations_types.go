@@ -48,6 +48,10 @@ type NodeOperationsSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Gates []Gate `json:"gates,omitempty"`
 
+	// hooks are Jobs that run in the workload cluster around each reboot.
+	// +optional
+	Hooks RebootHooks `json:"hooks,omitempty,omitzero"`
+
 	// drain configures the drain before a reboot.
 	// +optional
 	Drain DrainSpec `json:"drain,omitempty,omitzero"`
