@@ -143,6 +143,6 @@ func (u *uninstallHooks) remove(ctx context.Context, c client.Client, key client
 func ichorHooks(machine *clusterv1.Machine) []string {
 	return slices.DeleteFunc([]string{
 		controlplanev1.GatesHookAnnotation, controlplanev1.StoragePreDrainHookAnnotation,
-		controlplanev1.StoragePreTerminateHookAnnotation, controlplanev1.PreTerminateHookAnnotation,
+		controlplanev1.StoragePreTerminateHookAnnotation, controlplanev1.PreTerminateHookAnnotation, controlplanev1.AfterRebootHookAnnotation,
 	}, func(hook string) bool { return !metav1.HasAnnotation(machine.ObjectMeta, hook) })
 }

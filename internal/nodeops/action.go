@@ -38,6 +38,12 @@ type (
 
 	// Restore undoes the changes to the Node and to Longhorn.
 	Restore struct{}
+
+	// StartHook creates a hook's Job. The stored record determines its name, so a second call creates no second Job.
+	StartHook struct{ Hook Hook }
+
+	// StopHook deletes the Job of HookBeforeDrain and its Pods.
+	StopHook struct{}
 )
 
 // These actions must not be repeated. The executor stores the Decision's state first, and only the manager whose write succeeds calls
@@ -65,6 +71,8 @@ func (Undo) isAction()          {}
 func (Revert) isAction()        {}
 func (SyncManifests) isAction() {}
 func (Restore) isAction()       {}
+func (StartHook) isAction()     {}
+func (StopHook) isAction()      {}
 func (Install) isAction()       {}
 func (Reboot) isAction()        {}
 func (Try) isAction()           {}

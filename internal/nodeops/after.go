@@ -64,16 +64,18 @@ func (o *Operation) failed(d Decision, result Result) State {
 func (o *Operation) succeeded(d Decision) State {
 	switch d.Action.(type) {
 	case Pull:
-		return o.State.At(afterPull(o.State.Record.Work), o.Now)
+		return o.State.At(o.afterPull(o.State.Record.Work), o.Now)
 	case Install:
 		return o.State.installed(o.Now, true)
 	case SyncManifests:
 		return o.State.restore(o.Now)
 	case Restore:
 		return o.restored()
+	case StartHook:
+		return o.State.At(o.State.Record.Step, o.Now) // each Job gets the whole timeout
 	case Reboot, Try, Rollback:
 		return o.State
-	case EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert:
+	case EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert, StopHook:
 	}
 
 	return d.State
@@ -101,7 +103,7 @@ func (o *Operation) rejected(d Decision, result Result) (state State, final bool
 		}
 
 		return o.State.fail(o.Now, "failed to %s: %s", work.Summary, result.Error), true
-	case Pull, Install, Rollback, EvictReplicas, Drain, MoveVIP, Confirm, Undo, SyncManifests, Restore:
+	case Pull, Install, Rollback, EvictReplicas, Drain, MoveVIP, Confirm, Undo, SyncManifests, Restore, StartHook, StopHook:
 	}
 
 	return State{}, false

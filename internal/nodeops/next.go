@@ -61,6 +61,10 @@ type Operation struct {
 
 	// HoldsVIP is true if the node may hold a virtual IP that another node can take.
 	HoldsVIP bool
+
+	// Jobs holds the Job of each hook of the record. TemplateProblem is why the hooks of the settings cannot run.
+	Jobs            map[Hook]Job
+	TemplateProblem string
 }
 
 // Decision is the next step of an operation.
@@ -144,7 +148,7 @@ func (o *Operation) next() Decision {
 		return o.idle()
 	case o.State.Abort:
 		return store(o.abort())
-	case o.Deleting && rules.Step != StepRestore:
+	case o.Deleting && rules.Step != StepRestore && rules.Step != StepAfterHook:
 		return store(o.State.abandon(o.Now)) // Longhorn cannot evict replicas from a drained node
 	case rules.run == nil:
 		return store(o.State.stuck("this release of Ichor does not know the step; restore the release that started the operation"))
@@ -304,15 +308,18 @@ func (o *Operation) start(s State, work Work) State {
 		return s.At(StepPull, o.Now)
 	}
 
-	return s.At(afterPull(work), o.Now)
+	return s.At(o.afterPull(work), o.Now)
 }
 
-func afterPull(work Work) Step {
-	if work.Reboot {
+func (o *Operation) afterPull(work Work) Step {
+	switch {
+	case !work.Reboot:
+		return StepApply
+	case o.Settings.hasHooks():
+		return StepBeforeHook
+	default:
 		return StepPrepare
 	}
-
-	return StepApply
 }
 
 func (o *Operation) pull() Decision { return Decision{o.State, Pull{}} }
@@ -338,7 +345,7 @@ func (o *Operation) canceled() bool {
 const restoreGrace = 30 * time.Second
 
 // abort ends the operation at the user's request, and stops the rollout so that it does not start again. It still takes back a
-// tried config and the cordon, unless that is the step that hangs.
+// tried config and the cordon, and runs the second hook, unless that is the step that hangs.
 func (o *Operation) abort() State {
 	s := o.State.failed("the operation was aborted at step %s", o.State.Record.Step)
 	s.Abort = false
@@ -348,9 +355,17 @@ func (o *Operation) abort() State {
 	case StepTry:
 		return s.At(StepUndo, o.Now)
 	case StepRestore:
-		if o.elapsed() < restoreGrace {
-			s.Record.Storage = nil
+		s.Record.Storage = nil
 
+		if o.elapsed() < restoreGrace {
+			return s
+		}
+
+		return s.finish(o.Now)
+	case StepAfterHook:
+		s.Record.Storage = nil
+
+		if !s.Record.Stuck {
 			return s
 		}
 

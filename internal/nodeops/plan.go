@@ -65,7 +65,8 @@ func NewPlan(admissions []Admission) Plan {
 	var oldest version.Talos
 
 	for _, admission := range admissions {
-		if admission.Machine.Deleting {
+		// A deleted Machine is listed only while it waits for its second hook.
+		if m := admission.Machine; m.Deleting && !m.State.Record.Hooks.Open() {
 			continue
 		}
 

@@ -69,6 +69,9 @@ type Record struct {
 
 	// Evicting is true if Longhorn may have been asked to evict the node's replicas.
 	Evicting bool `json:"evicting,omitempty"`
+
+	// Hooks is set from before the first hook starts until the second has succeeded.
+	Hooks HookRecord `json:"hooks,omitzero"`
 }
 
 // UnmarshalJSON also reads the records of earlier releases, which have flags in place of Harm and StepRecover.
@@ -274,6 +277,12 @@ func (s State) Store(annotations map[string]string) error {
 
 	if !s.Abort {
 		delete(annotations, controlplanev1.AbortOperationAnnotation)
+	}
+
+	delete(annotations, controlplanev1.AfterRebootHookAnnotation)
+
+	if s.Record.Hooks.Open() {
+		annotations[controlplanev1.AfterRebootHookAnnotation] = ""
 	}
 
 	suspend := s.Running() && s.Record.Step != StepHeal

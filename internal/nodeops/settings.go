@@ -19,6 +19,7 @@ import (
 const (
 	defaultDrainTimeoutSeconds = 1800
 	defaultReadyTimeoutSeconds = 1200
+	defaultHookTimeoutSeconds  = 600
 )
 
 // Settings are the node operation settings for one Machine, with pool overrides and defaults applied.
@@ -38,6 +39,8 @@ type Settings struct {
 
 	DrainTimeout, ReadyTimeout time.Duration
 
+	Hooks controlplanev1.RebootHooks
+
 	Replace, ReportConfig, PowerCycle bool
 }
 
@@ -48,7 +51,7 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 
 	s := Settings{
 		Pool: pool.Name, PoolRank: slices.Index(spec.Order.Pools, pool.Name), PoolMaxUnavailable: pool.MaxUnavailableWorkers,
-		Hold: holdOf(tcp, pool, machine), Windows: spec.Windows, SkipSelectors: spec.Drain.SkipSelectors,
+		Hold: holdOf(tcp, pool, machine), Windows: spec.Windows, SkipSelectors: spec.Drain.SkipSelectors, Hooks: spec.Hooks,
 		DrainTimeout: time.Duration(cmp.Or(pool.Drain.TimeoutSeconds, spec.Drain.TimeoutSeconds, defaultDrainTimeoutSeconds)) * time.Second,
 		ReadyTimeout: time.Duration(cmp.Or(pool.ReadyTimeoutSeconds, spec.ReadyTimeoutSeconds, defaultReadyTimeoutSeconds)) * time.Second,
 		Replace:      pool.Strategy == controlplanev1.ReplacePool,
@@ -73,6 +76,14 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 	}
 
 	return s
+}
+
+func (s *Settings) hasHooks() bool {
+	return s.Hooks.BeforeDrain.IsDefined() || s.Hooks.AfterReboot.IsDefined()
+}
+
+func (s *Settings) hookTimeout() time.Duration {
+	return time.Duration(cmp.Or(s.Hooks.TimeoutSeconds, defaultHookTimeoutSeconds)) * time.Second
 }
 
 func poolOf(spec *controlplanev1.NodeOperationsSpec, machine *clusterv1.Machine) (controlplanev1.NodeOperationsPool, error) {

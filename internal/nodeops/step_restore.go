@@ -15,8 +15,8 @@ func (o *Operation) syncManifests() Decision {
 func (o *Operation) restore() Decision { return Decision{o.State, Restore{}} }
 
 func (o *Operation) restored() State {
-	if o.State.Record.Storage == nil || o.Deleting {
-		return o.State.end()
+	if o.State.Record.Hooks.Open() || o.State.Record.Storage == nil || o.Deleting {
+		return o.State.finish(o.Now)
 	}
 
 	return o.State.At(StepHeal, o.Now)

@@ -65,7 +65,7 @@ func (o *Operation) mustGoBack() bool {
 		return due && !record.Work.Urgent
 	case StepVerify:
 		return due && next.Key != record.Work.Key
-	case StepRestore:
+	case StepRestore, StepAfterHook:
 		justTried := record.Work.Urgent && next.Key == record.Work.Key && o.elapsed() < o.Timing.Backoff
 		urgentlyDue := due && o.Orders.Urgent
 

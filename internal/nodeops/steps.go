@@ -11,6 +11,7 @@ type Step string
 // reached the node.
 const (
 	StepPull        Step = "Pull"
+	StepBeforeHook  Step = "BeforeDrainHook"
 	StepPrepare     Step = "Prepare"
 	StepEvict       Step = "EvictReplicas"
 	StepDrain       Step = "Drain"
@@ -28,6 +29,7 @@ const (
 	StepRecover     Step = "Recover"
 	StepSync        Step = "SyncManifests"
 	StepRestore     Step = "Restore"
+	StepAfterHook   Step = "AfterRebootHook"
 	StepHeal        Step = "Heal"
 
 	// StepEnd stands for the end of the operation in Rules.Next.
@@ -55,6 +57,9 @@ const (
 
 	// ReadsVIP is whether the node holds a virtual IP.
 	ReadsVIP
+
+	// ReadsHooks is the Jobs of the record's hooks, or the templates if the record has none yet. A deleted Machine reads them too.
+	ReadsHooks
 )
 
 // Has reports whether the set includes another.
@@ -94,7 +99,7 @@ type Consequence struct {
 }
 
 // FirstSteps are the steps with which an operation can start.
-var FirstSteps = []Step{StepPull, StepPrepare, StepApply, StepTry, StepRevert}
+var FirstSteps = []Step{StepPull, StepBeforeHook, StepPrepare, StepApply, StepTry, StepRevert}
 
 // Steps is the state machine of an operation. docs/node-operations.md is generated from it.
 var Steps = []Rules{{
@@ -102,14 +107,21 @@ var Steps = []Rules{{
 	Purpose:    "Pull the installer or the new Kubernetes images. If a pull fails or takes more than 25 minutes, the work is postponed.",
 	Cancelable: true,
 	Deadline:   pullTimeout, Overdue: postponed("the pull did not finish; check the node's access to the registry"),
-	Next: []Step{StepPrepare, StepApply, StepEnd},
+	Next: []Step{StepBeforeHook, StepPrepare, StepApply, StepEnd},
+}, {
+	Step: StepBeforeHook, run: (*Operation).beforeDrainHook,
+	Purpose:    "With [hooks](how-to/hooks.md), check their CronJobs, and wait until the Job of `hooks.beforeDrain` has succeeded.",
+	Reads:      ReadsHooks,
+	Cancelable: true,
+	Deadline:   hookDeadline, Overdue: hookStuck,
+	Next: []Step{StepPrepare, StepAfterHook, StepEnd},
 }, {
 	Step: StepPrepare, run: (*Operation).prepare,
 	Purpose:    "Check etcd, the other API servers and Longhorn again, and record the state to return to.",
 	Reads:      ReadsControlPlane | ReadsStorage | ReadsHealth,
 	Cancelable: true,
 	Deadline:   noWait, Overdue: postponedBriefly,
-	Next: []Step{StepEvict, StepDrain, StepEnd},
+	Next: []Step{StepEvict, StepDrain, StepAfterHook, StepEnd},
 }, {
 	Step: StepEvict, run: (*Operation).evict,
 	Purpose:    "With TalosStorage `reboot.strategy: Evict`, move the node's replicas.",
@@ -207,6 +219,12 @@ var Steps = []Rules{{
 	Step: StepRestore, run: (*Operation).restore,
 	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas.",
 	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
+	Next: []Step{StepAfterHook, StepHeal, StepRevert, StepEnd},
+}, {
+	Step: StepAfterHook, run: (*Operation).afterRebootHook,
+	Purpose:  "Stop the Job of `hooks.beforeDrain` if it still runs, and wait until the Job of `hooks.afterReboot` has succeeded.",
+	Reads:    ReadsHooks,
+	Deadline: hookDeadline, Overdue: hookStuck,
 	Next: []Step{StepHeal, StepRevert, StepEnd},
 }, {
 	Step: StepHeal, run: (*Operation).heal,

@@ -102,7 +102,7 @@ func (w *watcher) observe(before Symptoms) {
 // busy reports whether the Machine's own operation judges its health.
 func (m *Machine) busy() bool {
 	record := &m.State.Record
-	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepHeal
+	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step == StepHeal
 
 	return m.State.Running() && !passed && !record.Stuck
 }

@@ -143,12 +143,21 @@ func (s State) abandon(now time.Time) State {
 }
 
 func (s State) restore(now time.Time) State {
-	untouched := s.Record.Step == StepPull || s.Record.Step == StepPrepare
+	untouched := s.Record.Step == StepPull || s.Record.Step == StepBeforeHook || s.Record.Step == StepPrepare
 	if untouched || !s.Record.cordons() {
-		return s.end()
+		return s.finish(now)
 	}
 
 	return s.At(StepRestore, now)
+}
+
+// finish ends the operation, by way of the second hook if the first may have started.
+func (s State) finish(now time.Time) State {
+	if s.Record.Hooks.Open() {
+		return s.At(StepAfterHook, now)
+	}
+
+	return s.end()
 }
 
 // end removes the record, after which the scheduler releases the lease entry.

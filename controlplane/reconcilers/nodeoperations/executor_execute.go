@@ -50,7 +50,7 @@ func (o *operation) execute(ctx context.Context, decision nodeops.Decision) erro
 
 		return nil
 	case nodeops.Rollback, nodeops.MoveVIP, nodeops.Try, nodeops.Confirm, nodeops.Undo, nodeops.Revert,
-		nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore:
+		nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook:
 	}
 
 	return o.act(ctx, decision)
@@ -138,6 +138,8 @@ func (o *operation) perform(ctx context.Context, decision nodeops.Decision) erro
 		return o.inWorkload(ctx, o.syncManifests)
 	case nodeops.Restore:
 		return o.inWorkload(ctx, o.restore)
+	case nodeops.StartHook, nodeops.StopHook:
+		return o.changeJob(ctx, action)
 	}
 
 	return nil

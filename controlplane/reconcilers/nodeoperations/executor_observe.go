@@ -43,6 +43,10 @@ func (o *operation) observe(ctx context.Context) error {
 
 	reads := o.Reads()
 
+	if reads.Has(nodeops.ReadsHooks) {
+		o.observeHooks(ctx)
+	}
+
 	if o.NeedsOnlyProbe(o.State.Record.Work) {
 		reads &= nodeops.ReadsHealth
 	} else if err := o.observeDisruption(ctx, reads); err != nil {

@@ -65,7 +65,7 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 	}
 
 	if s.deleting() {
-		return poll, nil
+		return poll, s.dropAfterRebootHooks(ctx, v.all)
 	}
 
 	s.snapshotOnSchedule(ctx)

@@ -18,8 +18,8 @@ const introduction = `<!-- Generated from internal/nodeops/steps.go by make gene
 
 An upgrade, a config change and a requested reboot all run through these steps. A cancelable step ends the operation when you change the
 target, lock the Machine or switch to PlanOnly. A stuck operation keeps its lease and stops the rollout, and continues once its step succeeds.
-[Aborting](how-to/upgrade.md#abort-an-operation) or deleting the Machine ends an operation at any step. The deadlines refer to
-spec.nodeOperations and to the manager's [timing flags](flags.md#control-plane-manager).
+[Aborting](how-to/upgrade.md#abort-an-operation) or deleting the Machine ends an operation at any step, after its cleanup.
+The deadlines refer to spec.nodeOperations and to the manager's [timing flags](flags.md#control-plane-manager).
 
 `
 
