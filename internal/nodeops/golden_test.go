@@ -311,6 +311,12 @@ var stories = map[string]func(*cluster){
 }
 
 func TestOperationTranscriptsMatchGoldenFiles(t *testing.T) {
+	checkTranscripts(t, stories)
+}
+
+func checkTranscripts(t *testing.T, stories map[string]func(*cluster)) {
+	t.Helper()
+
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster()

@@ -42,6 +42,9 @@ type audit struct {
 
 	// waited is how long a running manager has seen the current step make no progress.
 	waited time.Duration
+
+	// jobs holds the last Job of each hook in the current operation.
+	jobs map[nodeops.Hook]*job
 }
 
 // isNew reports whether an action differs from the previous one of the step.
@@ -73,6 +76,8 @@ func (n *node) checkCall(action nodeops.Action) {
 
 		return
 	}
+
+	n.checkFirstHookSucceeded(name)
 
 	switch name {
 	case "MoveVIP":

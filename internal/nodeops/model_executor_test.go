@@ -96,6 +96,8 @@ func (n *node) observe() nodeops.Operation {
 		}
 	}
 
+	n.observeHooks(&o)
+
 	reads := o.Reads()
 	if o.NeedsOnlyProbe(record.Work) {
 		reads &= nodeops.ReadsHealth
@@ -150,6 +152,7 @@ func (n *node) save(next nodeops.State) {
 	must(0, next.Store(n.annotations))
 	n.load()
 	n.checkTransition(previous)
+	n.checkHookTransition(previous)
 	n.logTransition(previous)
 }
 
@@ -202,7 +205,7 @@ func (n *node) call(action nodeops.Action, o *nodeops.Operation) (result nodeops
 func rejected(why string) nodeops.Result { return nodeops.Result{Error: why, Rejected: true} }
 
 func (n *node) perform(action nodeops.Action, o *nodeops.Operation) nodeops.Result {
-	if slices.Contains([]string{"EvictReplicas", "Drain", "SyncManifests", "Restore"}, nameOf(action)) {
+	if slices.Contains([]string{"EvictReplicas", "Drain", "SyncManifests", "Restore", "StartHook", "StopHook"}, nameOf(action)) {
 		return nodeops.Result{Error: n.performInKubernetes(action)}
 	}
 
@@ -236,7 +239,7 @@ func (n *node) perform(action nodeops.Action, o *nodeops.Operation) nodeops.Resu
 		n.apply(parseConfig(o.Node.Persistent))
 	case nodeops.Revert:
 		n.apply(parseConfig(o.Assessment.Config))
-	case nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore:
+	case nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook:
 	}
 
 	return nodeops.Result{}
@@ -287,6 +290,8 @@ func (n *node) performInKubernetes(action nodeops.Action) string {
 		if n.cluster.has(manifestsDenied) {
 			return "an admission webhook denied the request"
 		}
+	case "StartHook", "StopHook":
+		return n.changeJob(action)
 	case "Restore":
 		n.cordoned = false
 		n.evicting = n.evicting && !n.state.Record.Evicting

@@ -48,6 +48,10 @@ type cluster struct {
 	// harmful change.
 	probesSkipped bool
 
+	// hooks is spec.nodeOperations.hooks, and jobs are the Jobs in the workload cluster by name.
+	hooks controlplanev1.RebootHooks
+	jobs  map[string]*job
+
 	// insist is the value of the annotation with which a user forces a change that was reverted.
 	insist string
 
@@ -67,7 +71,7 @@ type cluster struct {
 
 func newCluster() *cluster {
 	c := &cluster{
-		now: now, faults: faults{}, lease: map[string]string{},
+		now: now, faults: faults{}, lease: map[string]string{}, jobs: map[string]*job{},
 		maxUnavailable: 1, maxStorageDisruptions: 1, rebootStrategy: bootstrapv1.StorageStrategyWaitHealthy,
 		mishap: func(string) mishap { return noMishap },
 	}
@@ -140,6 +144,7 @@ func (c *cluster) step() {
 	}
 
 	c.advanceLonghorn()
+	c.advanceJobs()
 
 	for _, n := range c.nodes {
 		if !c.has(managerDown) {
@@ -227,7 +232,7 @@ func (n *node) hasWork() bool { return n.assess().Work.Pending() }
 func (n *node) leased() bool { return n.cluster.lease[n.name] != "" || n.state.Running() }
 
 func (n *node) settings() nodeops.Settings {
-	settings := nodeops.Settings{DrainTimeout: drainTimeout, ReadyTimeout: readyTimeout}
+	settings := nodeops.Settings{DrainTimeout: drainTimeout, ReadyTimeout: readyTimeout, Hooks: n.cluster.hooks}
 	if n.locked {
 		settings.Hold = nodeops.Blocked(controlplanev1.MachineLockedReason, "the Machine is locked")
 	}

@@ -29,6 +29,8 @@ var (
 	only           = flag.String("steps", "", "names of the steps to run after create, separated by commas; empty runs all")
 	restartCommand = flag.String("restart-command", "", "command that restarts the machine whose address is appended to it; containers need one")
 
+	hookImage = flag.String("hook-image", "docker.io/library/busybox:1.37", "image with sh for the Jobs of the step hooks")
+
 	machineFlag     = flag.String("machine", "", "a further machine with two disks, as ADDRESS=INSTALL_DISK; its other disk has a partition in an MBR")
 	checksumCommand = flag.String("checksum-command", "", "command that prints a checksum of that other disk")
 	readyTimeout    = flag.Duration("ready-timeout", 5*time.Minute, "how long that machine may take to reboot before a change is undone")
@@ -109,6 +111,7 @@ var steps = []step{
 	{"patch", briefOutage, (*run).patch},
 	{"crash", briefOutage, (*run).harmfulPatch},
 	{"try-mode", briefOutage, (*run).tryMode},
+	{"hooks", briefOutage, (*run).hooks},
 	{"dead-mirror", takeBackOutage, (*run).deadMirror},
 	{"kubelet-eviction", takeBackOutage, (*run).kubeletEviction},
 	{"node-ip", takeBackOutage, (*run).nodeIP},
