@@ -15,8 +15,11 @@ import (
 // changeOfControlPlane rejects only version changes that Kubernetes does not support. The rollout reports changes that
 // cannot be applied in place.
 func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.TalosControlPlane) (field.ErrorList, []string) {
+	stepwise := after.Spec.NodeOperations.UpgradePath.Enabled()
+	leavesPath := before.Spec.NodeOperations.UpgradePath.Enabled() && !stepwise
+
 	wanted, err := version.ParseKubernetes(after.Spec.Version)
-	if err != nil || before.Spec.Version == after.Spec.Version {
+	if err != nil || before.Spec.Version == after.Spec.Version && !leavesPath {
 		return nil, nil // spec validation rejects an invalid version
 	}
 
@@ -25,7 +28,9 @@ func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.Tal
 		return nil, nil
 	}
 
-	switch warning, err := (rollout.RunningVersions{Oldest: oldest, Newest: newest, Served: served(before)}).CheckChange(wanted); {
+	versions := rollout.RunningVersions{Oldest: oldest, Newest: newest, Served: served(before), Stepwise: stepwise}
+
+	switch warning, err := versions.CheckChange(wanted); {
 	case err != nil:
 		return field.ErrorList{field.Forbidden(field.NewPath("spec", "version"), err.Error())}, nil
 	case warning != "":

@@ -14,6 +14,9 @@ type RunningVersions struct {
 
 	// Served is true once an API server has responded.
 	Served bool
+
+	// Stepwise is true if the control plane follows an upgrade path, and so skips no minor version whatever the target.
+	Stepwise bool
 }
 
 // CheckChange returns an error for a version change that Kubernetes does not support, and a warning for any other downgrade.
@@ -25,9 +28,9 @@ func (r RunningVersions) CheckChange(wanted version.Kubernetes) (warning string,
 	case wanted.Minor() < r.Oldest.Minor() && r.Served:
 		return "", fmt.Errorf("all machines run Kubernetes %s or newer, and minor downgrades are not supported "+
 			"because the older version may not read the stored data; set %[1]s or newer", r.Oldest)
-	case wanted.Minor() > r.Oldest.Minor()+1:
+	case wanted.Minor() > r.Oldest.Minor()+1 && !r.Stepwise:
 		return "", fmt.Errorf("machines run Kubernetes %s, and upgrades cannot skip a minor version: set a "+
-			"v1.%d version first, and wait until all machines run it", r.Oldest, r.Oldest.Minor()+1)
+			"v1.%d version first, and wait until all machines run it, or set spec.nodeOperations.upgradePath", r.Oldest, r.Oldest.Minor()+1)
 	case wanted.Compare(r.Newest) < 0:
 		return fmt.Sprintf("machines already run or are upgrading to Kubernetes %s: this is a downgrade to %s", r.Newest, wanted), nil
 	default:

@@ -23,6 +23,7 @@ const gateVariable = "object"
 
 func (r *Report) nodeOperations(path *field.Path, spec *controlplanev1.NodeOperationsSpec) {
 	r.windows(path.Child("windows"), spec.Windows)
+	r.upgradePath(path.Child("upgradePath"), &spec.UpgradePath)
 	r.skipSelectors(path.Child("drain", "skipSelectors"), spec.Drain.SkipSelectors)
 	r.hook(path.Child("hooks", "beforeDrain"), spec.Hooks.BeforeDrain)
 	r.hook(path.Child("hooks", "afterReboot"), spec.Hooks.AfterReboot)

@@ -36,6 +36,10 @@ type NodeOperationsSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Windows []MaintenanceWindow `json:"windows,omitempty"`
 
+	// upgradePath lets one edit cross several minor versions of Talos and Kubernetes. Disabled by default.
+	// +optional
+	UpgradePath UpgradePathSpec `json:"upgradePath,omitempty,omitzero"`
+
 	// order specifies which nodes come first.
 	// +optional
 	Order NodeOrder `json:"order,omitempty,omitzero"`
