@@ -3,8 +3,11 @@
 package configchange
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // Component is a Kubernetes component. Components are upgraded in the order of their values.
@@ -65,6 +68,11 @@ func (c Config) runs(component Component) bool {
 	enabled := c.fields(components[component].kind, "")["enabled"]
 
 	return disabled != true && enabled != false
+}
+
+// KubeletVersion returns the version in the tag of the kubelet's image, or the zero value.
+func (c Config) KubeletVersion() version.Kubernetes {
+	return versionOf(cmp.Or(c.text("KubeletConfig", "image"), c.text(legacyKind, "machine", "kubelet", "image")))
 }
 
 // upgradedWith returns the component that a change configures, if that component's image changes too. The setting may be valid only

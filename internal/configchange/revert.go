@@ -39,17 +39,17 @@ func Revert(running, previous Config, talos version.Talos, node Node) (Config, C
 }
 
 // minorOf returns the Kubernetes minor version in an image's tag, or 0.
-func minorOf(image any) uint64 {
+func minorOf(image any) uint64 { return versionOf(image).Minor() }
+
+// versionOf returns the Kubernetes version in an image's tag, or the zero value.
+func versionOf(image any) version.Kubernetes {
 	reference, _ := image.(string)
 	reference, _, _ = strings.Cut(reference, "@")
 	tag, _, _ := strings.Cut(reference[strings.LastIndex(reference, ":")+1:], "-")
 
-	parsed, err := version.ParseKubernetes(tag)
-	if err != nil {
-		return 0
-	}
+	parsed, _ := version.ParseKubernetes(tag)
 
-	return parsed.Minor()
+	return parsed
 }
 
 // Restore reports whether the changes to a desired config only put back values of a previous one. The installer image does not count,

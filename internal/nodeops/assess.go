@@ -73,6 +73,10 @@ type Subject struct {
 	// KubeletVersion is the version that the Node reports.
 	KubeletVersion string
 
+	// Path limits the Talos version that the node may get now. Stops replaces it in a forecast, which covers all hops.
+	Path  Path
+	Stops []Versions
+
 	// ReportConfig is true under configChanges: Report.
 	ReportConfig bool
 

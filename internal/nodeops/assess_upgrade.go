@@ -21,8 +21,14 @@ func (a *assessor) upgrade() (Work, Blocker) {
 		return Work{}, Blocked(controlplanev1.ConfigInvalidReason, "%v", err)
 	}
 
-	a.Target = System{Version: cmp.Or(settings.Version, a.Node.Version), Schematic: cmp.Or(settings.SchematicID, a.Node.Schematic)}
-	goal := Digest(settings.Version, settings.SchematicID)
+	// A node that waits has no goal, so that waiting neither cancels its operation nor clears its failure.
+	desired, waits := a.Path.TalosFor(a.running, settings.Version)
+	if waits {
+		return Work{}, Blocker{}
+	}
+
+	a.Target = System{Version: cmp.Or(desired, a.Node.Version), Schematic: cmp.Or(settings.SchematicID, a.Node.Schematic)}
+	goal := upgradeGoal(desired, settings.SchematicID)
 
 	if a.InputErr == nil {
 		a.Goals[KindUpgrade] = goal
@@ -74,6 +80,11 @@ func (a *assessor) checkPath() (version.Talos, error) {
 	target, err := version.ParseTalos(a.Target.Version)
 	if err != nil {
 		return target, err
+	}
+
+	// The upgrade path has checked each of its hops.
+	if len(a.Stops) > 0 && target.Compare(a.running) > 0 {
+		return target, nil
 	}
 
 	if err := version.CheckTalosUpgrade(a.running, target); err != nil {

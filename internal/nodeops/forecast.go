@@ -3,6 +3,7 @@
 package nodeops
 
 import (
+	"cmp"
 	"slices"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -47,7 +48,7 @@ func ForecastOf(subject Subject) Forecast {
 
 	f := Forecast{Target: a.Current, Changes: a.changes, Effect: a.changes.Effect()}
 	f.Reboot = upgrade.Pending() || config.Pending() && f.Effect >= configchange.Reboot
-	f.Problems = slices.DeleteFunc([]Blocker{upgradeProblem, configProblem}, func(b Blocker) bool { return !b.Blocks() })
+	f.Problems = slices.DeleteFunc([]Blocker{upgradeProblem, configProblem, a.checkStops()}, func(b Blocker) bool { return !b.Blocks() })
 
 	if a.Outdated() {
 		f.Target = a.Target
@@ -59,4 +60,27 @@ func ForecastOf(subject Subject) Forecast {
 	}
 
 	return f
+}
+
+// checkStops returns the first problem that the node would have before the end of its upgrade path.
+func (a *assessor) checkStops() Blocker {
+	if a.InputErr != nil || len(a.Stops) == 0 {
+		return Blocker{}
+	}
+
+	for _, stop := range a.Stops[:len(a.Stops)-1] {
+		at := *a
+		at.Input.Machine.KubernetesVersion = cmp.Or(stop.Kubernetes.String(), a.Input.Machine.KubernetesVersion)
+
+		rendered, err := at.render(stop.Talos)
+		if err == nil && a.Outdated() {
+			_, err = at.installer(rendered.Bytes, &System{Version: cmp.Or(stop.Talos.String(), a.Node.Version), Schematic: a.Target.Schematic})
+		}
+
+		if err != nil {
+			return Blocked(controlplanev1.ConfigInvalidReason, "the upgrade path stops before Talos %s with Kubernetes %s: %v", stop.Talos, stop.Kubernetes, err)
+		}
+	}
+
+	return Blocker{}
 }

@@ -31,6 +31,9 @@ type Summary struct {
 	UpToDate int `json:"upToDate"`
 	Total    int `json:"total"`
 
+	// Path is what remains of the upgrade path.
+	Path Route `json:"path,omitzero"`
+
 	// Unapplied names the control-plane Machines with a config change that is impossible in place.
 	Unapplied []string `json:"unapplied,omitempty"`
 
