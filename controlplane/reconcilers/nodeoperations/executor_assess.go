@@ -57,7 +57,7 @@ func (o *operation) probe(ctx context.Context) {
 	o.result.problem = cmp.Or(o.Unreachable, o.Node.NotReady)
 	o.result.ready = o.result.problem == ""
 	o.result.finalProbe = nil
-	o.result.revision = o.revision
+	o.result.revision = o.basis()
 	o.result.last = o.State.History.Last
 
 	if o.shared.remember(o.machine.Name, o.result) {
@@ -96,7 +96,7 @@ func (o *operation) assess(ctx context.Context) error {
 
 	reboot, rebootRequested := o.machine.Annotations[controlplanev1.RebootAnnotation]
 	node := o.assessedNode()
-	key := nodeops.Digest(o.revision, string(node.Active), string(node.Persistent), fmt.Sprint(
+	key := nodeops.Digest(o.basis(), string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
 		o.State.History.Booted, o.Node.Facts(), o.TakesBack()))
@@ -108,7 +108,7 @@ func (o *operation) assess(ctx context.Context) error {
 
 	o.result = result{key: key}
 	subject := nodeops.Subject{
-		Node: node, History: o.State.History, Revision: o.revision, Annotations: o.machine.Annotations,
+		Node: node, History: o.State.History, Revision: o.revision, Annotations: o.machine.Annotations, Path: o.path,
 		KubeletVersion: nodeInfo(o.machine).KubeletVersion, ReportConfig: o.Settings.ReportConfig, TakeBack: o.TakesBack(),
 	}
 
@@ -166,11 +166,13 @@ func unknownResult(why string) result {
 func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error {
 	config := o.config
 	machine := machineconfig.NewMachine(o.machine)
+	machine.KubernetesVersion = o.ownKubernetesVersion()
+	stopsOnTheWay := machine.KubernetesVersion != o.machine.Spec.Version
 
 	if o.updatesInPlace() {
 		config = o.config.DeepCopy()
 		config.Spec = o.tcp.Spec.TalosConfigSpec
-		machine.KubernetesVersion = o.tcp.Spec.Version
+		machine.KubernetesVersion = o.controlPlaneSpec().Version
 	}
 
 	seen, err := o.inputs.Observe(ctx, inputs.Subject{TalosConfig: config, Cluster: o.cluster, Owner: o.machine, Machine: machine})
@@ -190,6 +192,11 @@ func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error
 	subject.Input = input
 	o.result.generations = seen.Generations
 
+	// The runtime extension would take the Machine's generation to mean that the update is complete.
+	if stopsOnTheWay {
+		delete(o.result.generations, machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: o.machine.Name})
+	}
+
 	subject.InputErr = errors.Join(seen.Err(), resolveErr, err)
 	if subject.InputErr == nil {
 		subject.Fingerprint, subject.InputErr = machineconfig.Fingerprint(input)
@@ -200,5 +207,5 @@ func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error
 
 // updatesInPlace reports whether the desired config follows the TalosControlPlane's spec instead of the Machine's own.
 func (o *operation) updatesInPlace() bool {
-	return metav1.IsControlledBy(o.machine, o.tcp) && rollout.UpdatesInPlace(&o.tcp.Spec, o.machine, o.config, o.Clock.Now())
+	return metav1.IsControlledBy(o.machine, o.tcp) && rollout.UpdatesInPlace(o.controlPlaneSpec(), o.machine, o.config, o.Clock.Now())
 }

@@ -214,7 +214,7 @@ func (o *operation) pull(ctx context.Context) error {
 }
 
 func (o *operation) reportRemovedAPIs(ctx context.Context) error {
-	target, versionErr := version.ParseKubernetes(o.tcp.Spec.Version)
+	target, versionErr := version.ParseKubernetes(o.controlPlaneVersion())
 	clientset, err := o.clientset(ctx)
 
 	if err := errors.Join(versionErr, err); err != nil {

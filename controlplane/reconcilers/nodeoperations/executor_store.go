@@ -33,6 +33,7 @@ func (o *operation) save(ctx context.Context, next nodeops.State) error {
 		changed := o.machine.DeepCopy()
 		changed.Annotations = map[string]string{}
 		maps.Copy(changed.Annotations, o.machine.Annotations)
+		o.recordHop(changed.Annotations, next)
 
 		if err := errors.Join(next.Store(changed.Annotations), o.describeConfig(changed.Annotations, next)); err != nil {
 			return err
@@ -120,7 +121,7 @@ func (o *operation) completeUpdate(ctx context.Context) error {
 	}
 
 	config, machine := o.config.DeepCopy(), o.machine.DeepCopy()
-	config.Spec, machine.Spec.Version = o.tcp.Spec.TalosConfigSpec, o.tcp.Spec.Version
+	config.Spec, machine.Spec.Version = o.tcp.Spec.TalosConfigSpec, o.controlPlaneSpec().Version
 
 	if err := o.Client.Patch(ctx, config, client.MergeFrom(o.config)); err != nil {
 		return err

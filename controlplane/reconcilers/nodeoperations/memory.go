@@ -73,7 +73,7 @@ type decodedState struct {
 type result struct {
 	nodeops.Assessment
 
-	// revision is that of the connection, and last the Machine's last operation, when the node was assessed.
+	// revision is the basis of the connection, and last the Machine's last operation, when the node was assessed.
 	revision, last string
 
 	// key covers everything that the assessment depends on. fingerprint is that of the config's inputs.

@@ -167,12 +167,14 @@ func (s *scope) machineOf(v *clusterView, object *clusterv1.Machine, last result
 	}
 
 	hasNode := object.Status.NodeRef.IsDefined()
-	newInputs := last.revision != s.revision
+	newInputs := last.revision != s.basis()
 	newOperation := last.last != state.History.Last && !m.Leased
 
 	if !hasNode {
 		m.Assessment = assessmentWithoutNode(last, !newInputs && !newOperation)
 	}
+
+	m.Assessment.Problem = cmp.Or(m.Assessment.Problem, s.path.Waiting(m.Name))
 
 	// A Machine that is still being provisioned can take long to probe, so nothing waits for its result.
 	switch {
@@ -193,7 +195,10 @@ func (s *scope) controlPlaneChanging(machines []clusterv1.Machine) bool {
 
 	for i := range machines {
 		if m := &machines[i]; util.IsControlPlaneMachine(m) {
-			if !m.DeletionTimestamp.IsZero() || replaces && conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) {
+			waitsForHop := conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == controlplanev1.MachineWaitingForUpgradePathReason
+			outdated := conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) && !waitsForHop
+
+			if !m.DeletionTimestamp.IsZero() || replaces && outdated {
 				return true
 			}
 
@@ -206,11 +211,11 @@ func (s *scope) controlPlaneChanging(machines []clusterv1.Machine) bool {
 
 // checkSkew compares a control plane's new API server with all kubelets, and a worker's new kubelet with the oldest API server.
 func (s *scope) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) nodeops.Blocker {
-	apiServer := s.tcp.Spec.Version
+	apiServer := s.controlPlaneVersion()
 	versions := slices.Sorted(maps.Keys(kubelets))
 	if !util.IsControlPlaneMachine(machine) {
-		apiServer = s.tcp.Status.Version
-		versions = []string{machine.Spec.Version}
+		apiServer = cmp.Or(s.path.OldestAPIServer(), s.tcp.Status.Version)
+		versions = []string{s.path.KubeletFor(nodeops.ReportedVersions(machine), machine.Spec.Version)}
 	}
 
 	for _, each := range versions {

@@ -45,6 +45,8 @@ func (s *scope) report(ctx context.Context, v *clusterView, plan nodeops.Plan) e
 		}
 	}
 
+	plan.Path = s.path.Route
+
 	if v.heldDeletion.Blocks() {
 		plan.Reason, plan.Message = v.heldDeletion.Reason, v.heldDeletion.Message
 	}

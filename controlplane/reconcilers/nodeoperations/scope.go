@@ -42,6 +42,9 @@ type connection struct {
 	revision   string
 	referenced []machineconfig.ObjectKey
 
+	// path limits the versions that nodes may get now.
+	path nodeops.Path
+
 	// verified holds the signatures of the changes that some node is healthy with.
 	verified map[string]bool
 
@@ -132,6 +135,13 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 	}
 
 	c.revision = nodeops.Digest(c.revision, fmt.Sprint(s.cluster.Generation, s.cluster.Labels, s.tcp.Generation, inputs.ContentVersion(state.Bundle)))
+
+	c.path, err = s.readPath(ctx, machines)
+	if err != nil {
+		return nil, err
+	}
+
+	c.revision = c.path.Revise(c.revision)
 
 	if s.connection != nil && s.revision == c.revision {
 		c.bundle = s.bundle

@@ -30,7 +30,7 @@ const (
 func (s *scope) checkSnapshot(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	record := nodeops.SnapshotRecordOf(s.tcp)
 
-	upgrade := s.tcp.Spec.Version
+	upgrade := s.controlPlaneVersion()
 	if m.Work().Kind == nodeops.KindUpgrade {
 		upgrade = m.Work().Goal
 	}

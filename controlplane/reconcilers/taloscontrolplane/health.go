@@ -62,7 +62,7 @@ func (r *Reconciler) evaluateHealth(seen *observation) {
 			continue
 		}
 
-		say(m.object, upToDate(m.object, out.Differences), maxMachineMessage)
+		say(m.object, seen.withPath(m.object, upToDate(m.object, out.Differences)), maxMachineMessage)
 
 		last, asked := seen.plane.views[m.object.UID]
 		asked = asked && seen.nodes != nil

@@ -74,6 +74,7 @@ func (r *Reconciler) createNamed(ctx context.Context, seen *observation, action 
 	}
 
 	machine := newMachine(tcp, seen.clusterName, name, action)
+	machine.Spec.Version = seen.path.ControlPlaneSpec(&tcp.Spec, "").Version
 	machine.Spec.InfrastructureRef = infrastructureRef
 	machine.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{
 		APIGroup: bootstrapv1.GroupVersion.Group, Kind: talosConfigKind, Name: name,

@@ -88,6 +88,9 @@ type observation struct {
 	// operations is the summary of the node operations plan.
 	operations nodeops.Summary
 
+	// path limits the Kubernetes version that Machines may get now.
+	path nodeops.Path
+
 	plane    *plane
 	snapshot rollout.Snapshot
 }
@@ -159,6 +162,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 	}
 
 	seen.snapshot = rollout.Snapshot{Now: r.Clock.Now(), Cluster: clusterOf(cluster), ControlPlane: seen.controlPlaneOf(), Workers: workers}
+	r.observePath(ctx, seen)
 	seen.readMachines()
 	seen.snapshot.LoseEtcd(tcp.Annotations[controlplanev1.EtcdLostAnnotation])
 
@@ -380,7 +384,7 @@ func (o *observation) readMachines() {
 			stored.InfrastructureAnnotations = m.infrastructure.Annotations
 		}
 
-		out, err := rollout.MachineOf(&o.controlPlane.Spec, o.controlPlane.UID, stored, o.snapshot.Now)
+		out, err := rollout.MachineOf(o.path.ControlPlaneSpec(&o.controlPlane.Spec, m.object.Spec.Version), o.controlPlane.UID, stored, o.snapshot.Now)
 		if err != nil {
 			o.invalid = errors.Join(o.invalid, err)
 		}
