@@ -12,9 +12,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/images"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/schematic"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -35,6 +37,7 @@ type imagesOptions struct {
 	renderOptions
 
 	check bool
+	from  []string
 }
 
 func newImagesCommand(streams genericiooptions.IOStreams) *cobra.Command {
@@ -45,6 +48,8 @@ func newImagesCommand(streams genericiooptions.IOStreams) *cobra.Command {
 		Short: "List the container images that the machines need, for an air-gapped mirror",
 		Long: `List the container images that the machines need: the Talos installer, Kubernetes, etcd, CoreDNS, the pause image, Flannel,
 and the images of static pods and inline manifests. Warnings name what cannot be listed.
+
+The list covers every hop of an upgrade path. With files, --from specifies the versions at which the path begins.
 
 With --check, it lists only the images that the machines' mirrors do not serve, and exits with 1 if there are any. It queries the mirrors
 from this computer, with the credentials and TLS settings of the machine configs.
@@ -66,6 +71,7 @@ from this computer, with the credentials and TLS settings of the machine configs
 	o.addTo(command)
 	o.output.addTo(command)
 	command.Flags().BoolVar(&o.check, "check", false, "report the images that the configured mirrors lack")
+	command.Flags().StringArrayVar(&o.from, "from", nil, "manifest or directory before an upgrade across several minor versions; may be repeated")
 
 	return command
 }
@@ -76,13 +82,18 @@ func (o *imagesOptions) run(ctx context.Context) error {
 		return err
 	}
 
+	paths, err := o.paths(ctx, found)
+	if err != nil {
+		return err
+	}
+
 	list, checker, renderer := images.NewList(), &images.Checker{}, inventory.NewRenderer(found.Set())
 	renderer.StandIns = true
 
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, false)
 		if err == nil {
-			err = o.add(list, checker, subject, rendered)
+			err = o.add(list, checker, subject, rendered, paths.Stops(subject))
 		}
 
 		if err != nil {
@@ -107,11 +118,38 @@ func (o *imagesOptions) run(ctx context.Context) error {
 	return o.print(ImagesResult{Images: sets.List(list.Images), Warnings: sets.List(list.Warnings), Unavailable: checker.Run(ctx)})
 }
 
+// paths returns the upgrade paths from the files of --from, or else from what the Machines report.
+func (o *imagesOptions) paths(ctx context.Context, found *analysis.Findings) (analysis.Paths, error) {
+	if len(o.from) == 0 {
+		return analysis.PathsOfMachines(found.Set()), nil
+	}
+
+	base := o.renderOptions
+	base.files = o.from
+
+	earlier, _, err := base.selectMachines(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("--from: %w", err)
+	}
+
+	return analysis.PathsBetween(earlier.Set(), found.Set()), o.tellAll(earlier)
+}
+
 // add adds the images of one machine to the list and, with --check, to the checker.
-func (o *imagesOptions) add(list images.List, checker *images.Checker, subject *inventory.Subject, rendered inventory.Result) error {
+func (o *imagesOptions) add(list images.List, checker *images.Checker, subject *inventory.Subject, rendered inventory.Result, stops []nodeops.Versions) error {
 	own := images.List{Images: sets.New[string](), Warnings: list.Warnings}
 	if err := own.Add(rendered.Bytes, rendered.ClusterConfig, subject.Machine.Labels); err != nil {
 		return err
+	}
+
+	for _, stop := range stops {
+		if err := own.AddStop(rendered.Input, stop); err != nil {
+			return err
+		}
+	}
+
+	if analysis.HasUpgradePath(subject) && len(o.files) > 0 && len(o.from) == 0 {
+		list.Warnings.Insert("the intermediate versions of the upgrade path are not listed: add --from with the files before the change")
 	}
 
 	if config := rendered.ClusterConfig; config != nil {

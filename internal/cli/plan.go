@@ -117,6 +117,10 @@ func writePlan(out io.Writer, p *analysis.ClusterPlan) error {
 		text += prose.InLine(remark) + "\n"
 	}
 
+	if path := p.Path.String(); path != "" {
+		text += "Upgrade path: " + prose.InLine(path) + "\n"
+	}
+
 	lines := []string{text, "MACHINE\tNODE\tCURRENT\tTARGET\tOPERATION\tSTEP\tBLOCKER"}
 
 	for _, row := range p.Nodes {

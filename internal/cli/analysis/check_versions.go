@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -87,11 +86,11 @@ func checkTalosStep(set *manifest.Set, subject *inventory.Subject, settings mach
 		return nil
 	}
 
-	// The OS image has the form "Talos (v1.14.1)".
-	running, _ := version.ParseTalos(strings.Trim(strings.TrimPrefix(machine.Status.NodeInfo.OSImage, "Talos "), "()"))
+	running := nodeops.ReportedVersions(machine).Talos
 	target, _ := version.ParseTalos(settings.Version)
 
-	if running.IsZero() || target.IsZero() {
+	followsPath := HasUpgradePath(subject) && target.Compare(running) > 0
+	if running.IsZero() || target.IsZero() || followsPath {
 		return nil
 	}
 

@@ -26,6 +26,9 @@ type MachineDiff struct {
 	Current nodeops.System `json:"current,omitzero"`
 	Target  nodeops.System `json:"target,omitzero"`
 
+	// Path is the Cluster's upgrade path, if the machine takes part in it.
+	Path nodeops.Route `json:"path,omitzero"`
+
 	Changes []FieldDiff `json:"changes,omitempty"`
 	Notes   []string    `json:"notes,omitempty"`
 }
@@ -72,6 +75,10 @@ func (m MachineDiff) ChangeLines() []string {
 
 	if m.Current != m.Target {
 		lines = append(lines, fmt.Sprintf("Talos %s -> %s", m.Current, m.Target))
+	}
+
+	if path := m.Path.String(); path != "" {
+		lines = append(lines, "Upgrade path: "+path)
 	}
 
 	for _, change := range m.Changes {

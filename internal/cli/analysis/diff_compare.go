@@ -29,6 +29,9 @@ type diffSide struct {
 	config []byte
 	masked configchange.Config
 
+	// stops are the machine's versions after each hop of its upgrade path.
+	stops []nodeops.Versions
+
 	result inventory.Result
 	notes  []string
 }
@@ -59,6 +62,7 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 // diffFrom reports what the controller would do to bring a node to this state. previous supplies the old values to print.
 func (s diffSide) diffFrom(object manifest.Ref, running nodeops.Subject, previous configchange.Config) MachineDiff {
 	running.Input, running.InputErr, running.Fingerprint = s.input, s.renderErr, s.fingerprint
+	running.Stops = s.stops
 
 	forecast := nodeops.ForecastOf(running)
 	diff := MachineDiff{

@@ -21,6 +21,7 @@ import (
 // fileComparison compares two sets of manifests.
 type fileComparison struct {
 	before, after fileSide
+	paths         Paths
 }
 
 // fileSide is one set of manifests.
@@ -62,6 +63,7 @@ type Side struct {
 // of their machines.
 func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	c := &fileComparison{before: newFileSide(before.Findings, before.Subjects, complete), after: newFileSide(after.Findings, after.Subjects, complete)}
+	c.paths = PathsBetween(before.Findings.set, after.Findings.set)
 	c.before.renderer.Stored = true
 	c.after.renderer.Pair(c.before.renderer)
 
@@ -117,6 +119,11 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 
 	// A config that does not render is still compared, because the cause may be a Talos downgrade.
 	after, err := c.after.render(subject)
+	after.stops = c.paths.Stops(subject)
+
+	if warning := c.paths.earlyRollout(subject); warning != "" {
+		after.notes = append(after.notes, warning)
+	}
 
 	newTemplate := subject.Ref.Kind != machineconfig.KindMachine && templateChanged(old, subject)
 	if newTemplate {
@@ -127,6 +134,7 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 	diff.NewTemplate = newTemplate
 	diff.addKubernetesStep(old, subject, all)
 	c.noteReplacement(&diff, old, subject)
+	c.paths.describe(&diff, subject)
 
 	if err == nil && !slices.Equal(before.result.Unread, after.result.Unread) {
 		diff.Notes = append(diff.Notes, "the change touches an absent or encrypted Secret or ConfigMap, or a document that needs one, "+

@@ -28,9 +28,13 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 	pool, clusters := talos.NewPool(talos.Options{}), map[string]*talos.Nodes{}
 	defer pool.Close()
 
-	diffs := []MachineDiff{}
+	diffs, paths := []MachineDiff{}, PathsOfMachines(found.set)
 
 	for _, subject := range subjects {
+		if warning := paths.earlyRollout(subject); warning != "" {
+			found.warn(subject.Owner(), "spec.template.spec.version", "", "%s", warning)
+		}
+
 		machine := machineOf(found.set, subject)
 		if machine == nil {
 			continue
@@ -62,8 +66,12 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 			running.KubeletVersion = info.KubeletVersion
 		}
 
+		desired.stops = paths.Stops(subject)
+
 		// Any value of a running node may be a secret, so none is printed.
-		diffs = append(diffs, desired.diffFrom(subject.Ref, running, configchange.Config{}))
+		diff := desired.diffFrom(subject.Ref, running, configchange.Config{})
+		paths.describe(&diff, subject)
+		diffs = append(diffs, diff)
 	}
 
 	return diffs, nil

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"fmt"
+	"slices"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// Paths are the upgrade paths of the Clusters that have opted in.
+type Paths map[*clusterv1.Cluster]*nodeops.Path
+
+// HasUpgradePath reports whether a machine's Cluster has opted in.
+func HasUpgradePath(subject *inventory.Subject) bool {
+	return subject.ControlPlane != nil && subject.ControlPlane.Spec.NodeOperations.UpgradePath.Enabled()
+}
+
+// PathsOfMachines derives the paths from the status of a set's Machines, as the controllers do.
+func PathsOfMachines(set *manifest.Set) Paths {
+	paths := Paths{}
+
+	for _, tcp := range set.TalosControlPlanes {
+		cluster := inventory.ClusterOf(set, tcp)
+		if cluster == nil {
+			continue
+		}
+
+		var machines []clusterv1.Machine
+
+		for _, machine := range set.Machines {
+			if machine.Namespace == cluster.Namespace && machine.Spec.ClusterName == cluster.Name {
+				machines = append(machines, *machine)
+			}
+		}
+
+		paths[cluster] = new(nodeops.PathOf(tcp, clusterConfigOf(set, cluster), machines))
+	}
+
+	return paths
+}
+
+// PathsBetween computes the paths for nodes that run what the earlier set specifies. It uses all machines, whichever are selected.
+func PathsBetween(before, after *manifest.Set) Paths {
+	paths := Paths{}
+
+	for _, tcp := range after.TalosControlPlanes {
+		if cluster := inventory.ClusterOf(after, tcp); cluster != nil && tcp.Spec.NodeOperations.UpgradePath.Enabled() {
+			paths[cluster] = new(nodeops.NewPath(&tcp.Spec, pathNodes(before, after, cluster)))
+		}
+	}
+
+	return paths
+}
+
+func pathNodes(before, after *manifest.Set, cluster *clusterv1.Cluster) []nodeops.PathNode {
+	// Unresolved references are reported when the machines are selected.
+	earlier, _, _ := inventory.Subjects(before)
+	later, _, _ := inventory.Subjects(after)
+
+	runs := map[manifest.Ref]nodeops.Versions{}
+	for _, subject := range earlier {
+		runs[subject.Ref] = specifiedVersions(before, subject)
+	}
+
+	var nodes []nodeops.PathNode
+
+	for _, subject := range later {
+		if versions, exists := runs[subject.Ref]; exists && subject.Cluster == cluster {
+			nodes = append(nodes, nodeops.PathNode{
+				Name: pathName(subject), ControlPlane: subject.Machine.ControlPlane, Runs: versions, Wants: specifiedVersions(after, subject),
+			})
+		}
+	}
+
+	return nodes
+}
+
+// specifiedVersions leaves out what is invalid, which rendering reports.
+func specifiedVersions(set *manifest.Set, subject *inventory.Subject) nodeops.Versions {
+	settings, _ := machineconfig.TalosFor(clusterConfigOf(set, subject.Cluster), subject.Machine.Labels)
+	talos, _ := version.ParseTalos(settings.Version)
+	kubernetes, _ := version.ParseKubernetes(subject.Machine.KubernetesVersion)
+
+	if subject.Machine.ControlPlane && subject.ControlPlane != nil {
+		kubernetes, _ = version.ParseKubernetes(subject.ControlPlane.Spec.Version)
+	}
+
+	return nodeops.Versions{Talos: talos, Kubernetes: kubernetes}
+}
+
+func clusterConfigOf(set *manifest.Set, cluster *clusterv1.Cluster) *bootstrapv1.TalosClusterConfig {
+	var configs []bootstrapv1.TalosClusterConfig
+
+	for _, config := range set.TalosClusterConfigs {
+		if config.Namespace == cluster.Namespace {
+			configs = append(configs, *config)
+		}
+	}
+
+	config, _ := machineconfig.SelectClusterConfig(cluster, configs) // rendering reports the error
+
+	return config
+}
+
+func pathName(subject *inventory.Subject) string {
+	if subject.Ref.Kind == machineconfig.KindMachine {
+		return subject.Ref.Name
+	}
+
+	return subject.Ref.Kind + " " + subject.Ref.Name
+}
+
+func (p Paths) of(subject *inventory.Subject) *nodeops.Path {
+	if path := p[subject.Cluster]; path != nil {
+		return path
+	}
+
+	return &nodeops.Path{}
+}
+
+// Stops returns a machine's versions after each hop that changes them.
+func (p Paths) Stops(subject *inventory.Subject) []nodeops.Versions {
+	return p.of(subject).Stops(pathName(subject))
+}
+
+// describe adds the whole path to the diff of a machine that takes part in it.
+func (p Paths) describe(diff *MachineDiff, subject *inventory.Subject) {
+	path := p.of(subject)
+	endsShort := path.EndsShort(pathName(subject))
+
+	if endsShort {
+		diff.Effect = EffectImpossible
+	}
+
+	if endsShort || len(p.Stops(subject)) > 0 {
+		diff.Path = path.Route
+	}
+}
+
+// earlyRollout returns a warning if Cluster API would give the machines of a template a Kubernetes version before the path gets there.
+func (p Paths) earlyRollout(subject *inventory.Subject) string {
+	path := p.of(subject)
+
+	if subject.Machine.ControlPlane || subject.Owner().Kind == machineconfig.KindMachine {
+		return ""
+	}
+
+	wanted, _ := version.ParseKubernetes(subject.Machine.KubernetesVersion)
+	reached, _ := version.ParseKubernetes(path.OldestAPIServer())
+
+	arrival := slices.IndexFunc(path.Hops, func(hop nodeops.Hop) bool {
+		kubernetes, _ := version.ParseKubernetes(hop.Kubernetes)
+
+		return kubernetes.Minor() >= wanted.Minor()
+	})
+	if wanted.Minor() <= reached.Minor() || arrival <= 0 {
+		return ""
+	}
+
+	return fmt.Sprintf("Cluster API does not follow the upgrade path, which reaches Kubernetes %s only in hop %d of %d: without in-place updates, "+
+		"it may delete Machines before it can create their replacements; change this version after the control plane has reached it",
+		wanted, arrival+1, len(path.Hops))
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"github.com/maesh-dev/ichor/internal/cli"
+)
+
+const (
+	stepwise  = "  nodeOperations: {upgradePath: {mode: Stepwise}}\n"
+	wholePath = "Upgrade path: Talos v1.13.9 -> Talos v1.14.1 -> Kubernetes v1.36.3 -> Kubernetes v1.37.0\n"
+)
+
+// acrossMinors runs a command on a change from Talos 1.12 and Kubernetes 1.35 to Talos 1.14 and a control plane on 1.37.
+func acrossMinors(t *testing.T, command, settings, workers string) string {
+	t.Helper()
+
+	g := NewWithT(t)
+	base, err := os.ReadFile("testdata/diff/add-module/before.yaml")
+	g.Expect(err).NotTo(HaveOccurred())
+
+	write := func(replacements ...string) string {
+		name := filepath.Join(t.TempDir(), "cluster.yaml")
+		g.Expect(os.WriteFile(name, []byte(strings.NewReplacer(replacements...).Replace(string(base))), 0o600)).To(Succeed())
+
+		return name
+	}
+
+	before := write("v1.13.9", "v1.12.11")
+	after := write("v1.13.9", "v1.14.1", "      version: v1.35.2", "      version: "+workers, "\n  version: v1.35.2\n", "\n  version: v1.37.0\n"+settings)
+
+	var out bytes.Buffer
+
+	cli.Main([]string{"clusterctl-ichor", command, "--from", before, "-f", after}, "test", genericiooptions.IOStreams{Out: &out, ErrOut: &out})
+
+	return out.String()
+}
+
+func TestDiffShowsTheWholeUpgradePathOnlyWithTheOptIn(t *testing.T) {
+	g := NewWithT(t)
+
+	g.Expect(acrossMinors(t, "diff", stepwise, "v1.35.2")).To(And(
+		ContainSubstring(wholePath), ContainSubstring("2 with a reboot"), Not(ContainSubstring("Impossible")), Not(ContainSubstring("does not follow"))))
+	g.Expect(acrossMinors(t, "diff", "", "v1.35.2")).To(And(
+		ContainSubstring("Impossible"), ContainSubstring("set spec.nodeOperations.upgradePath"), Not(ContainSubstring("Upgrade path:"))))
+}
+
+func TestDiffWarnsAboutAMachineDeploymentThatIsAheadOfTheUpgradePath(t *testing.T) {
+	NewWithT(t).Expect(acrossMinors(t, "diff", stepwise, "v1.37.0")).To(And(
+		ContainSubstring(wholePath), ContainSubstring("reaches Kubernetes v1.37.0 only in hop 4 of 4"), Not(ContainSubstring("Impossible"))))
+}
+
+func TestInvalidIntermediateVersionsAreRejected(t *testing.T) {
+	const settings = "  nodeOperations: {upgradePath: {mode: Stepwise, talosVersions: [v1.13], kubernetesVersions: [v1.36.1, v1.36.2]}}\n"
+
+	NewWithT(t).Expect(acrossMinors(t, "diff", settings, "v1.35.2")).To(And(
+		MatchRegexp(`talosVersions\[0\].*must be a full version`), MatchRegexp(`kubernetesVersions\[1\].*same minor version as v1.36.1`)))
+}
+
+func TestImagesListsEveryHopOfTheUpgradePath(t *testing.T) {
+	NewWithT(t).Expect(acrossMinors(t, "images", stepwise, "v1.37.0")).To(And(
+		MatchRegexp(`metal-installer/\w+:v1.13.9\n`), MatchRegexp(`metal-installer/\w+:v1.14.1\n`), ContainSubstring("etcd:v3.6.12\n"),
+		ContainSubstring("kube-apiserver:v1.36.3\n"), ContainSubstring("kubelet:v1.36.3\n"), ContainSubstring("kubelet:v1.37.0\n")))
+}
