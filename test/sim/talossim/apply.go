@@ -182,6 +182,9 @@ func (b *boot) use(config *nodeConfig) {
 	b.active = config
 	b.mu.Unlock()
 	b.settle()
+	if !slices.EqualFunc(before.acceptedCAs(), config.acceptedCAs(), bytes.Equal) {
+		b.renewCertificate()
+	}
 	b.configureKernel(config)
 	b.node.configureEncryption(config)
 	if kubeletPrint(before, b.node) != kubeletPrint(config, b.node) {

@@ -4,7 +4,6 @@ package talossim
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"sync"
@@ -72,7 +71,9 @@ type boot struct {
 	// installed afterwards must be confirmed by the next boot.
 	confirmed bool
 
-	certificate atomic.Pointer[tls.Certificate]
+	// api is nil until the node has a certificate. issuing orders the changes to it.
+	api     atomic.Pointer[apiSecrets]
+	issuing sync.Mutex
 
 	mu     sync.Mutex
 	stage  runtimeres.MachineStage

@@ -257,6 +257,7 @@ var conformance = map[string][]claim{
 		},
 	},
 	"ApplyConfiguration": applyClaims,
+	"certificates":       certificateCases,
 	"Upgrade":            upgradeClaims,
 	"etcd":               etcdClaims,
 	"etcd's health":      healthClaims,

@@ -158,6 +158,9 @@ func (b *boot) secretResources(c *nodeConfig) []resource.Resource {
 		root.TypedSpec().Token = security.Token()
 		all = append(all, root)
 	}
+	if api := b.api.Load(); api != nil {
+		all = append(all, api.resource())
+	}
 	if ca := c.etcdCA(); c.controlPlane() && ca != nil {
 		root := secrets.NewEtcdRoot(secrets.EtcdRootID)
 		root.TypedSpec().EtcdCA = ca

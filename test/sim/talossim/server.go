@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	stdx509 "crypto/x509"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"time"
@@ -62,7 +61,7 @@ func (b *boot) serveMaintenance() error {
 	if err != nil {
 		return err
 	}
-	if err := b.issue(ca); err != nil {
+	if err := b.issue(apiSecrets{ca: ca}); err != nil {
 		return err
 	}
 	b.serve()
@@ -72,20 +71,16 @@ func (b *boot) serveMaintenance() error {
 // serveConfigured opens the API once it has a certificate from the cluster's CA. A control-plane node signs its own; a worker requests one
 // from a control-plane node.
 func (b *boot) serveConfigured() error {
-	config := b.config()
-	if issuing := config.Machine().Security().IssuingCA(); config.controlPlane() && issuing != nil {
-		ca, err := x509.NewCertificateAuthorityFromCertificateAndKey(issuing)
-		if err != nil {
-			return fmt.Errorf("machine.ca: %w", err)
-		}
-		b.node.world.announce(ca)
-		if err := b.issue(ca); err != nil {
-			return err
-		}
+	obtained, err := b.obtainCertificate()
+	if err != nil {
+		return err
+	}
+	if obtained {
 		b.serve()
 		return nil
 	}
-	known := config.acceptedCAs()
+	// A control-plane node that has run before stands in for one that runs, so that tests can start nodes in any order.
+	known := b.config().acceptedCAs()
 	if len(known) == 0 {
 		return errors.New("machine.ca: not set")
 	}
@@ -94,7 +89,11 @@ func (b *boot) serveConfigured() error {
 		if err != nil {
 			return err
 		}
-		if err := b.issue(ca); err != nil {
+		from := apiSecrets{ca: ca, accepted: known}
+		if signer := b.node.world.trustd(known); signer != nil {
+			from.ca, from.accepted = signer.ca, signer.accepted
+		}
+		if err := b.issue(from); err != nil {
 			return err
 		}
 		b.serve()
@@ -107,7 +106,7 @@ func (b *boot) serveConfigured() error {
 	return nil
 }
 
-// acceptedCAs returns the CAs whose client certificates the node accepts, starting with its own cluster's.
+// acceptedCAs returns the CAs that the config trusts, starting with its own cluster's.
 func (c *nodeConfig) acceptedCAs() [][]byte {
 	var all [][]byte
 	if ca := c.Machine().Security().IssuingCA(); ca != nil && len(ca.Crt) > 0 {
@@ -121,16 +120,7 @@ func (c *nodeConfig) acceptedCAs() [][]byte {
 	return all
 }
 
-func (b *boot) issue(ca *x509.CertificateAuthority) error {
-	pair, err := b.sign(ca)
-	if err != nil {
-		return fmt.Errorf("server certificate: %w", err)
-	}
-	b.certificate.Store(pair)
-	return nil
-}
-
-func (b *boot) sign(ca *x509.CertificateAuthority) (*tls.Certificate, error) {
+func (b *boot) sign(ca *x509.CertificateAuthority) (*x509.KeyPair, error) {
 	now := b.now()
 	names, ips := []string{b.node.Name()}, []net.IP{net.ParseIP(b.node.address)}
 	if c := b.config(); c != nil {
@@ -145,24 +135,21 @@ func (b *boot) sign(ca *x509.CertificateAuthority) (*tls.Certificate, error) {
 	} else {
 		names = append(names, constants.MaintenanceServiceCommonName)
 	}
-	pair, err := x509.NewKeyPair(ca,
+	return x509.NewKeyPair(ca,
 		x509.CommonName(names[len(names)-1]), x509.DNSNames(names), x509.IPAddresses(ips),
 		x509.NotBefore(now), x509.NotAfter(now.Add(x509.DefaultCertificateValidityDuration)),
 		x509.KeyUsage(stdx509.KeyUsageDigitalSignature),
 		x509.ExtKeyUsage([]stdx509.ExtKeyUsage{stdx509.ExtKeyUsageServerAuth}),
 	)
-	if err != nil {
-		return nil, err
-	}
-	return pair.Certificate, nil
 }
 
 // handshake selects the serving certificate and client authentication for each connection.
 func (b *boot) handshake(*tls.ClientHelloInfo) (*tls.Config, error) {
+	api := b.api.Load()
 	result := &tls.Config{
 		MinVersion:   tls.VersionTLS13,
 		NextProtos:   []string{"h2"},
-		Certificates: []tls.Certificate{*b.certificate.Load()},
+		Certificates: []tls.Certificate{*api.server.Certificate},
 		Time:         b.now,
 	}
 	faults := b.node.Faults()
@@ -172,19 +159,18 @@ func (b *boot) handshake(*tls.ClientHelloInfo) (*tls.Config, error) {
 		if err != nil {
 			return nil, err
 		}
-		result.Certificates = []tls.Certificate{*pair}
+		result.Certificates = []tls.Certificate{*pair.Certificate}
 	case faults.ClockSkew != 0:
 		if err := b.reissue(result); err != nil {
 			return nil, err
 		}
 	}
-	config := b.config()
-	if config == nil {
+	if b.config() == nil {
 		return result, nil
 	}
 	result.ClientAuth = tls.RequireAndVerifyClientCert
 	result.ClientCAs = stdx509.NewCertPool()
-	for _, ca := range config.acceptedCAs() {
+	for _, ca := range api.accepted {
 		result.ClientCAs.AppendCertsFromPEM(ca)
 	}
 	result.VerifyConnection = func(connection tls.ConnectionState) error {
@@ -198,18 +184,13 @@ func (b *boot) handshake(*tls.ClientHelloInfo) (*tls.Config, error) {
 
 // reissue signs the certificate using the node's current clock.
 func (b *boot) reissue(to *tls.Config) error {
-	config := b.config()
-	if config == nil {
+	if b.config() == nil {
 		return nil
 	}
-	ca, err := b.node.world.authority(b.ctx, config.acceptedCAs()[0])
+	pair, err := b.sign(b.api.Load().ca)
 	if err != nil {
 		return err
 	}
-	pair, err := b.sign(ca)
-	if err != nil {
-		return err
-	}
-	to.Certificates = []tls.Certificate{*pair}
+	to.Certificates = []tls.Certificate{*pair.Certificate}
 	return nil
 }

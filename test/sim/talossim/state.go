@@ -77,6 +77,7 @@ var resourceKinds = []struct {
 	{kind: block.NewVolumeStatus("", "")},
 	{kind: block.NewMountStatus("", "")},
 	{kind: cri.NewImageCacheConfig()},
+	{kind: secrets.NewAPI()},
 	{kind: secrets.NewOSRoot("")},
 	{kind: secrets.NewEtcdRoot("")},
 	{kind: time.NewStatus()},
