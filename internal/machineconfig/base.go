@@ -80,6 +80,10 @@ func acceptCAs(in *Input, provider machineryconfig.Provider) error {
 		config.MachineConfig.MachineAcceptedCAs = append(config.MachineConfig.MachineAcceptedCAs, &x509.PEMEncodedCertificate{Crt: []byte(certificate)})
 	}
 
+	if certificate := in.CARotation.Accepted; len(certificate) > 0 {
+		config.MachineConfig.MachineAcceptedCAs = append(config.MachineConfig.MachineAcceptedCAs, &x509.PEMEncodedCertificate{Crt: certificate})
+	}
+
 	if document, ok := merge.Find[*k8s.KubeAPIServerCAConfigV1Alpha1](provider.Documents()); ok {
 		document.APIAcceptedCAs = append(document.APIAcceptedCAs, accepted.kubernetes...)
 	} else {

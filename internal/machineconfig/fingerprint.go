@@ -67,6 +67,7 @@ type inputFacts struct {
 	Patches        []patchFacts                        `json:"patches,omitempty"`
 	Registries     map[string][]string                 `json:"registries,omitempty"`
 	AcceptedCAs    [][]string                          `json:"acceptedCAs,omitempty"`
+	RotationCA     []byte                              `json:"rotationCA,omitempty"`
 	Bundle         bundleFacts                         `json:"bundle"`
 	ReferencedKeys []keyFacts                          `json:"referencedKeys,omitempty"`
 }
@@ -113,6 +114,7 @@ func inputFactsOf(in *Input) (inputFacts, error) {
 		TalosConfig: in.TalosConfig.Spec,
 		Registries:  in.Credentials.registryFacts(),
 		AcceptedCAs: in.Credentials.acceptedCAs.facts(),
+		RotationCA:  in.CARotation.Accepted,
 		Bundle:      bundleFactsOf(in.Bundle),
 	}
 

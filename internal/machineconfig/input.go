@@ -7,6 +7,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -20,6 +21,9 @@ type Input struct {
 
 	// Bundle is the cluster's secrets. It is never printed.
 	Bundle *machinerysecrets.Bundle
+
+	// CARotation is the state of the rotation of the bundle's Talos CA. It is never printed.
+	CARotation secrets.CARotation
 
 	// Contract is the config format to render; see SelectContract.
 	Contract version.Contract

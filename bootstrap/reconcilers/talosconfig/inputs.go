@@ -9,6 +9,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
 // renderInputs is what a config is rendered from.
@@ -42,9 +43,14 @@ func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inp
 		return in, err
 	}
 
+	rotation, err := secrets.CARotationOf(opened)
+	if err != nil {
+		return in, err
+	}
+
 	in.bundle = opened
 	in.render, err = r.Inputs.Live(seen.config.Namespace).Resolve(ctx, observed)
-	in.render.Contract, in.render.Bundle = contract, bundle
+	in.render.Contract, in.render.Bundle, in.render.CARotation = contract, bundle, rotation
 
 	if err != nil || seen.owner.machine.Kind != machineconfig.KindMachinePool {
 		return in, err

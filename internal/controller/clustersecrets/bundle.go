@@ -64,7 +64,9 @@ func (k *Keeper) Stands(ctx context.Context, opened *corev1.Secret) error {
 		return err
 	}
 
-	if current == nil || current.UID != opened.UID || !bytes.Equal(current.Data[secrets.BundleKey], opened.Data[secrets.BundleKey]) {
+	same := func(key string) bool { return bytes.Equal(current.Data[key], opened.Data[key]) }
+
+	if current == nil || current.UID != opened.UID || !same(secrets.BundleKey) || !same(secrets.CARotationKey) {
 		return fmt.Errorf("secret %s: was deleted or replaced during the render; retrying", opened.Name)
 	}
 
@@ -84,6 +86,10 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 
 	if err != nil {
 		return nil, invalid(fmt.Errorf("secret %s: %w; fix the bundle or restore it from a backup", secret.Name, err))
+	}
+
+	if _, err := secrets.CARotationOf(secret); err != nil {
+		return nil, invalid(err)
 	}
 
 	return bundle, nil
@@ -302,7 +308,12 @@ func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *cl
 			return err
 		}
 
-		if err := secrets.CheckSameBundle(bundle, ref, theirs); err != nil {
+		rotation, err := secrets.CARotationOf(made)
+		if err != nil {
+			return invalid(err)
+		}
+
+		if err := rotation.CheckSameBundle(bundle, ref, theirs); err != nil {
 			return mismatch(fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: %w; Secret %s was copied from it once", config.Name, err, made.Name))
 		}
 

@@ -49,7 +49,8 @@ func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier s
 	return true, err
 }
 
-// Read decodes a Secret returned by Find. Unlike Look, it does not verify the derived Secrets.
+// Read decodes a Secret returned by Find. Unlike Look, it does not verify the derived Secrets. A Talos client also needs
+// secrets.CARotationOf, whose error Read reports as a *FaultError.
 func (k *Keeper) Read(secret *corev1.Secret) (*secrets.Bundle, error) {
 	return k.decode(secret, version.Newest())
 }

@@ -49,13 +49,19 @@ func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next tim
 		return time.Time{}, err
 	}
 
-	return k.renew(ctx, cluster, bundle, talosconfig)
+	rotation, err := secrets.CARotationOf(secret)
+	if err != nil {
+		return time.Time{}, invalid(err)
+	}
+
+	return k.renew(ctx, cluster, bundle, rotation, talosconfig)
 }
 
 // renew reissues the talosconfig if needed and updates its endpoints.
-func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, secret *corev1.Secret) (time.Time, error) {
+func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation, secret *corev1.Secret,
+) (time.Time, error) {
 	now := k.clock.Now()
-	review := secrets.ReviewTalosconfig(secret, cluster.Name, bundle, now)
+	review := rotation.ReviewTalosconfig(secret, cluster.Name, bundle, now)
 	wanted := secret.DeepCopy()
 
 	changed := review.Renew
@@ -66,7 +72,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 			"secret %s: key %q: %s; it is user-managed and was not renewed: delete the Secret to regenerate it, or set the annotation %s on it",
 			secret.Name, secrets.TalosconfigKey, review.Reason, secrets.RotateAnnotation))
 	case review.Renew:
-		if err := k.reissue(cluster, bundle, wanted, review.Reason); err != nil {
+		if err := k.reissue(cluster, bundle, rotation, wanted, review.Reason); err != nil {
 			return time.Time{}, err
 		}
 	default:
@@ -97,13 +103,18 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 }
 
 // reissue puts a new client certificate into the talosconfig.
-func (k *Keeper) reissue(cluster *clusterv1.Cluster, bundle *secrets.Bundle, secret *corev1.Secret, because string) error {
+func (k *Keeper) reissue(cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation, secret *corev1.Secret, because string,
+) error {
 	if ptr.Deref(secret.Immutable, false) {
 		return mismatch(fmt.Errorf("secret %s: key %q: %s, but the Secret is immutable: delete it to regenerate it",
 			secret.Name, secrets.TalosconfigKey, because))
 	}
 
 	data, err := secrets.RenewTalosconfig(secret.Data[secrets.TalosconfigKey], bundle, cluster.Name, talosconfigLife, k.clock.Now())
+	if err == nil {
+		data, err = rotation.Trusting(data, cluster.Name)
+	}
+
 	if err == nil {
 		err = secrets.SetTalosconfig(secret, cluster.Name, data)
 	}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clustersecrets
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/secrets"
+)
+
+// AdvanceCARotation stores the next phase of a rotation of the Talos CA, or starts one for the request. It returns a conflict error if
+// the bundle Secret has changed, so that a phase ends only for the state that the nodes were checked against.
+func (k *Keeper) AdvanceCARotation(ctx context.Context, secret *corev1.Secret, request string) (secrets.CARotation, error) {
+	next, err := secrets.AdvanceCARotation(secret, request, k.clock)
+	if err != nil {
+		return secrets.CARotation{}, err
+	}
+
+	err = k.client.Patch(ctx, next, client.MergeFromWithOptions(secret, client.MergeFromWithOptimisticLock{}))
+
+	switch {
+	case apierrors.IsConflict(err):
+		return secrets.CARotation{}, err
+	case err != nil:
+		return secrets.CARotation{}, refusal(secret, "store the phase of the CA rotation", err)
+	default:
+		return secrets.CARotationOf(next)
+	}
+}
+
+// TalosconfigIsDue reports whether the talosconfig Secret has yet to be renewed. A user-managed one never is.
+func (k *Keeper) TalosconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation,
+) (bool, error) {
+	secret, err := k.cached(ctx, keyOf(cluster, secrets.TalosconfigName(cluster.Name)))
+	if secret == nil || err != nil {
+		return false, err
+	}
+
+	return rotation.ReviewTalosconfig(secret, cluster.Name, bundle, k.clock.Now()).Renew, nil
+}
+
+// BundleObstacle returns why Ichor must not write a new CA into the bundle Secret, with the remedy, or "". A tool that puts the old
+// bundle back would destroy the only copy of the new CA's key outside the nodes. It reads live, because caches drop managed fields.
+func (k *Keeper) BundleObstacle(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
+	secret, err := k.read(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
+	if secret == nil || err != nil {
+		return "", err
+	}
+
+	const remedy = "have that tool write the bundle to a Secret of another name, and refer to it in spec.secretsRef of the TalosClusterConfig"
+
+	owner := metav1.GetControllerOf(secret)
+	applier := applierOf(secret)
+
+	switch {
+	case ptr.Deref(secret.Immutable, false):
+		return fmt.Sprintf("Secret %s is immutable; pause the Cluster, and recreate the Secret without that field", secret.Name), nil
+	case owner != nil && owner.Kind != clusterv1.ClusterKind:
+		return fmt.Sprintf("Secret %s is controlled by %s %s, which would restore the old CA; remove that owner reference, %s",
+			secret.Name, owner.Kind, owner.Name, remedy), nil
+	case applier != "":
+		return fmt.Sprintf("Secret %s is applied by %s, which would restore the old CA; %s. Then remove its managed fields and the annotation %s",
+			secret.Name, applier, remedy, corev1.LastAppliedConfigAnnotation), nil
+	default:
+		return "", nil
+	}
+}
+
+// applierOf names the tool that has written the bundle from a manifest, or returns "".
+func applierOf(secret *corev1.Secret) string {
+	for _, entry := range secret.ManagedFields {
+		ownsBundle := entry.FieldsV1 != nil && strings.Contains(entry.FieldsV1.GetRawString(), `"f:`+secrets.BundleKey+`"`)
+		if ownsBundle && entry.Operation == metav1.ManagedFieldsOperationApply {
+			return entry.Manager
+		}
+	}
+
+	if metav1.HasAnnotation(secret.ObjectMeta, corev1.LastAppliedConfigAnnotation) {
+		return "kubectl apply"
+	}
+
+	return ""
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package clustersecrets
+
+import (
+	"encoding/base64"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/secrets"
+)
+
+func TestTalosconfigFollowsEachPhaseOfACARotation(t *testing.T) {
+	d := newKeeperFixture(t, nil)
+	d.bundle()
+	d.Expect(d.keep()).Error().NotTo(HaveOccurred())
+
+	for _, trusted := range []int{2, 2, 1, 1} {
+		_, err := d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), "1")
+		d.Expect(err).NotTo(HaveOccurred())
+		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
+
+		bundle, err := d.keeper.Read(d.secret("c-talos"))
+		d.Expect(err).NotTo(HaveOccurred())
+
+		config, err := clientconfig.FromBytes(d.secret("c-talosconfig").Data[secrets.TalosconfigKey])
+		d.Expect(err).NotTo(HaveOccurred())
+
+		cas, _ := base64.StdEncoding.DecodeString(config.Contexts["c"].CA)
+		certificate, _ := base64.StdEncoding.DecodeString(config.Contexts["c"].Crt)
+
+		d.Expect(secrets.Fingerprints(cas)).To(HaveLen(trusted))
+		d.Expect(secrets.IssuerOf(certificate, cas)).To(Equal(secrets.Fingerprints(bundle.Certs.OS.Crt)[0]))
+	}
+}
+
+func TestSourceBundleWithAReplacedCAIsNoMismatch(t *testing.T) {
+	d := newKeeperFixture(t, nil)
+
+	source, err := d.keeper.Read(d.bundle())
+	d.Expect(err).NotTo(HaveOccurred())
+
+	var rotation secrets.CARotation
+
+	for range 4 {
+		rotation, err = d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), "1")
+		d.Expect(err).NotTo(HaveOccurred())
+	}
+
+	rotated, err := d.keeper.Read(d.secret("c-talos"))
+	d.Expect(err).NotTo(HaveOccurred())
+	d.Expect(rotation.CheckSameBundle(rotated, "source", source)).To(Succeed())
+	d.Expect(secrets.CARotation{}.CheckSameBundle(rotated, "source", source)).NotTo(Succeed())
+}
+
+func TestCARotationDoesNotAdvanceFromAStaleSecret(t *testing.T) {
+	d := newKeeperFixture(t, nil)
+	d.bundle()
+
+	stale := d.secret("c-talos")
+
+	_, err := d.keeper.AdvanceCARotation(t.Context(), stale, "1")
+	d.Expect(err).NotTo(HaveOccurred())
+
+	_, err = d.keeper.AdvanceCARotation(t.Context(), stale, "1")
+	d.Expect(err).To(Satisfy(apierrors.IsConflict))
+}
+
+func TestDamagedCARotationStateIsAFault(t *testing.T) {
+	d := newKeeperFixture(t, nil)
+	d.bundle(func(secret *corev1.Secret) { secret.Data[secrets.CARotationKey] = []byte(`{"phase":"Accept"}`) })
+
+	_, err := d.keep()
+	d.fault(err, bootstrapv1.SecretsBundleInvalidReason, "c-talos", secrets.CARotationKey)
+}
+
+func TestCARotationRejectsABundleThatAnotherToolWouldRestore(t *testing.T) {
+	for want, change := range map[string]func(*corev1.Secret){
+		"is immutable": func(secret *corev1.Secret) { secret.Immutable = new(true) },
+		"controlled by ExternalSecret vault": func(secret *corev1.Secret) {
+			secret.OwnerReferences = []metav1.OwnerReference{
+				{APIVersion: "external-secrets.io/v1", Kind: "ExternalSecret", Name: "vault", UID: "other", Controller: new(true)},
+			}
+		},
+		"applied by kubectl apply": func(secret *corev1.Secret) {
+			metav1.SetMetaDataAnnotation(&secret.ObjectMeta, corev1.LastAppliedConfigAnnotation, "{}")
+		},
+	} {
+		d := newKeeperFixture(t, nil)
+		d.bundle(change)
+		d.Expect(d.keeper.BundleObstacle(t.Context(), clusterC())).To(ContainSubstring(want))
+	}
+}
+
+func TestOnlyServerSideApplyOfTheBundleKeyCountsAsAnApplier(t *testing.T) {
+	entry := func(manager string, operation metav1.ManagedFieldsOperationType, fields string) metav1.ManagedFieldsEntry {
+		return metav1.ManagedFieldsEntry{Manager: manager, Operation: operation, FieldsV1: metav1.NewFieldsV1(fields)}
+	}
+
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{ManagedFields: []metav1.ManagedFieldsEntry{
+		entry("manager", metav1.ManagedFieldsOperationUpdate, `{"f:data":{"f:bundle":{}}}`),
+		entry("labeler", metav1.ManagedFieldsOperationApply, `{"f:metadata":{"f:labels":{}}}`),
+		entry("kustomize-controller", metav1.ManagedFieldsOperationApply, `{"f:data":{"f:bundle":{}}}`),
+	}}}
+
+	NewWithT(t).Expect(applierOf(secret)).To(Equal("kustomize-controller"))
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package secrets
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// ReviewTalosconfig is like the function of that name, and also renews a talosconfig that does not trust the CAs of the current phase.
+func (r CARotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, now time.Time) Review {
+	review := ReviewTalosconfig(object, cluster, bundle, now)
+	if review.Renew || review.Foreign || !r.Started() {
+		return review
+	}
+
+	parsed, name, err := readTalosconfig(object.Data[TalosconfigKey], cluster)
+	if err != nil {
+		return review
+	}
+
+	cas, _ := base64.StdEncoding.DecodeString(parsed.Contexts[name].CA) // the review has decoded it
+	trusted, accepted := Fingerprints(cas), Fingerprints(r.Accepted)
+
+	switch {
+	case len(accepted) > 0 && !slices.Contains(trusted, accepted[0]):
+		return Review{Renew: true, Reason: "it must trust both CAs while the Talos CA is rotated"}
+	case len(accepted) == 0 && len(trusted) > 1 && r.HasReplaced(trusted[1:]):
+		return Review{Renew: true, Reason: "it trusts a Talos CA that has been replaced"}
+	default:
+		return review
+	}
+}
+
+// Trusting adds the accepted CA to a newly issued talosconfig.
+func (r CARotation) Trusting(talosconfig []byte, cluster string) ([]byte, error) {
+	if len(r.Accepted) == 0 {
+		return talosconfig, nil
+	}
+
+	parsed, name, err := readTalosconfig(talosconfig, cluster)
+	if err != nil {
+		return nil, fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
+	}
+
+	own := parsed.Contexts[name]
+
+	issuing, _, err := clientOf(own)
+	if err != nil {
+		return nil, fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
+	}
+
+	own.CA = base64.StdEncoding.EncodeToString(slices.Concat(issuing, []byte("\n"), r.Accepted))
+
+	return encodeTalosconfig(parsed, cluster)
+}
