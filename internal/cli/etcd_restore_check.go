@@ -26,7 +26,7 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 		return fmt.Errorf("unpause Cluster %s and TalosControlPlane %s first", r.cluster.Name, r.tcp.Name)
 	}
 
-	bundle, err := analysis.ReadBundle(ctx, r.client, r.cluster)
+	bundle, _, err := analysis.ReadBundle(ctx, r.client, r.cluster)
 	if err != nil {
 		return err
 	}

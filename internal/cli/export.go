@@ -144,7 +144,7 @@ func (o *exportOptions) exportTalos(ctx context.Context, c client.Client, cluste
 }
 
 func talosCredentials(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, nodes *talos.Nodes) ([]adopt.File, error) {
-	bundle, err := analysis.ReadBundle(ctx, c, cluster)
+	bundle, rotation, err := analysis.ReadBundle(ctx, c, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +160,11 @@ func talosCredentials(ctx context.Context, c client.Client, cluster *clusterv1.C
 	slices.Sort(endpoints)
 
 	encoded, bundleErr := secrets.Encode(bundle)
+
 	talosconfig, err := secrets.Talosconfig(bundle, cluster.Name, endpoints, exportedTalosconfigTTL, time.Now())
+	if err == nil {
+		talosconfig, err = rotation.Trusting(talosconfig, cluster.Name)
+	}
 
 	return []adopt.File{{Name: "secrets.yaml", Content: encoded}, {Name: "talosconfig", Content: talosconfig}}, errors.Join(bundleErr, err)
 }

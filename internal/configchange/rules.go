@@ -59,6 +59,7 @@ func inVolumes(pointers ...string) []string {
 var rules = slices.Concat(identityRules, installRules, volumeRules, hostRules, networkRules, kubernetesRules)
 
 var identityRules = []rule{
+	{effect: Try, at: []string{"/machine/ca"}, when: (*comparison).swapsTalosCAs},
 	{effect: Impossible, obstacle: clusterIdentity, at: []string{
 		"/machine/token", "/cluster/token", "/cluster/id", "/cluster/secret", "DiscoveryIdentityConfig",
 		"/machine/ca", "/cluster/ca", "/cluster/aggregatorCA", "/cluster/etcd/ca", "KubeAPIServerCAConfig/issuingCA", "KubeAggregatorCAConfig/issuingCA",

@@ -66,6 +66,9 @@ type Machine struct {
 	// Unhealthy is why the node is unreachable, not ready or under pressure, or empty.
 	Unhealthy string
 
+	// OtherCA is true if the node's certificate is not from a CA of the cluster.
+	OtherCA bool
+
 	// IsEndpoint is true if the control-plane endpoint is the node's own address. HoldsVIP is true if its work would move a virtual IP.
 	IsEndpoint, HoldsVIP bool
 
@@ -200,6 +203,9 @@ type scheduler struct {
 	// Names of Machines that block others.
 	controlPlaneHolder, controlPlaneDown, configHolder string
 
+	// controlPlaneOutdated names a control-plane Machine that may run another config than the desired one.
+	controlPlaneOutdated string
+
 	// Names of Machines that block urgent work: a control-plane node that may be restarting, and one that has to go back.
 	controlPlaneRestarting, controlPlaneReverting string
 
@@ -237,6 +243,10 @@ func newScheduler(cluster *Cluster) *scheduler {
 
 	for _, m := range s.queue {
 		s.count(m)
+
+		if m.ControlPlane && (m.Deleting || !m.Assessment.InSync) {
+			s.controlPlaneOutdated = m.Name
+		}
 
 		if !m.Deleting {
 			s.indexOrder(m)

@@ -101,7 +101,7 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 }
 
 func (a *assessor) stage(desired configchange.Config) (Work, error) {
-	now, config, err := configchange.NextStage(a.active, desired, a.changes)
+	now, config, err := a.nextStage(desired)
 	if err != nil {
 		return Work{}, err
 	}
@@ -113,6 +113,10 @@ func (a *assessor) stage(desired configchange.Config) (Work, error) {
 	}
 
 	a.Config = config
+	if a.rotatesCA(now) {
+		return a.rotationWork(now, config), nil
+	}
+
 	effect := now.Effect()
 
 	work := a.configWork(now, config)

@@ -35,7 +35,7 @@ func (a *assessor) takeBack() {
 		return
 	}
 
-	target, staying := configchange.Revert(a.active, previous, a.running, a.Node.Facts())
+	target, staying := configchange.Revert(a.active, a.withCurrentCAs(previous), a.running, a.Node.Facts())
 	a.Irreversible = prose.Names(staying.Paths())
 
 	changes := configchange.Diff(a.active, target, a.running, a.Node.Facts())

@@ -36,6 +36,7 @@ var gates = []gate{
 	{"The Image Factory serves an installer only for a schematic that it knows.", (*scheduler).schematicRegistered},
 	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
 	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
+	{"A worker gets new Talos CAs only once every control-plane node has them.", (*scheduler).trustdUpdated},
 	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
 	{"One control-plane node at a time, and no disruption while the control plane is degraded.", (*scheduler).controlPlaneStable},
 	{"Workers that are unavailable for any reason count against maxUnavailableWorkers.", (*scheduler).withinBudget},

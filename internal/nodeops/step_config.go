@@ -191,7 +191,8 @@ func (o *Operation) unconfirmed(string) State {
 
 	s := o.State.retried(o.State.Record.Work)
 
-	mayHaveStoppedManager := o.Disruption.ControlPlane && !s.Record.Work.Returns && !o.ExternalManager
+	harmless := s.Record.Work.Returns || s.Record.Work.RotatesCA
+	mayHaveStoppedManager := o.Disruption.ControlPlane && !harmless && !o.ExternalManager
 
 	if mayHaveStoppedManager || s.History.Retries.Count >= maxUnconfirmed {
 		s.History.Retries = Retries{}

@@ -87,6 +87,10 @@ type Work struct {
 	// Urgent is true if work that goes back needs only the node's Talos API: it skips the ordinary gates, the drain and the handover.
 	Urgent bool `json:"urgent,omitempty"`
 
+	// RotatesCA is true if the work only brings the Talos CAs to the phase of a rotation. It has no Trial, so Watch never blames it or takes
+	// it back.
+	RotatesCA bool `json:"rotatesCA,omitempty"`
+
 	// Probes name the checks that test what the change may break while every process stays healthy.
 	Probes []string `json:"probes,omitempty"`
 

@@ -116,7 +116,7 @@ func (f failure) untrusted(where candidate) *nodeError {
 	}
 
 	if f.foreign() {
-		return &nodeError{ErrForeign, fmt.Sprintf("the server at %s has a certificate from a different Talos CA than the one in the cluster's "+
+		return &nodeError{ErrOtherCA, fmt.Sprintf("the server at %s has a certificate from a different Talos CA than the one in the cluster's "+
 			"secrets bundle, so it is not a node of this cluster. If the address is correct, the node was configured for another cluster: "+
 			"delete the Machine to replace it. If all Machines report this, do not delete any: restore the correct secrets bundle", where)}
 	}

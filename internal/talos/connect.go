@@ -5,6 +5,7 @@ package talos
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -31,8 +32,10 @@ type Readers struct {
 }
 
 // Connect returns a client for the nodes of a Cluster's Machines, with the routes and accepted CAs of its TalosClusterConfig. It dials
-// nothing yet.
-func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Cluster, bundle *secrets.Bundle, machines []Machine) (*Nodes, error) {
+// nothing yet. The bundle and the rotation must come from the same version of their Secret.
+func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation,
+	machines []Machine,
+) (*Nodes, error) {
 	config, err := ClusterConfig(ctx, from.Objects, cluster)
 	if err != nil {
 		return nil, err
@@ -47,6 +50,10 @@ func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Clu
 		if credentials.AcceptedCAs, err = p.acceptedCAs(ctx, from, config); err != nil {
 			return nil, err
 		}
+	}
+
+	if len(rotation.Accepted) > 0 {
+		credentials.AcceptedCAs = slices.Concat(rotation.Accepted, []byte("\n"), credentials.AcceptedCAs)
 	}
 
 	opened, err := p.open(client.ObjectKeyFromObject(cluster), credentials)

@@ -2,7 +2,10 @@
 
 package talos
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Error classes. Each error from this package matches one with errors.Is.
 //
@@ -19,6 +22,9 @@ var (
 
 	// ErrForeign means that the node's certificate is not from the cluster's CA or does not cover the address.
 	ErrForeign = errors.New("not a node of the cluster")
+
+	// ErrOtherCA is the ErrForeign of a certificate that is not from the cluster's CA.
+	ErrOtherCA = fmt.Errorf("%w: another CA", ErrForeign)
 
 	// ErrAnotherNode means that a different node of the cluster responded.
 	ErrAnotherNode = errors.New("another node")
@@ -62,6 +68,7 @@ var reasons = map[error]string{
 	ErrNoAddress: "NoAddress", ErrUnreachable: "Unreachable", ErrSlow: "Slow", ErrForeign: "Foreign", ErrAnotherNode: "AnotherNode",
 	ErrMaintenance: "Maintenance", ErrRefused: "Refused", ErrClock: "Clock", ErrNotReady: "NotReady", ErrAlreadyExists: "AlreadyExists",
 	ErrNotFound: "NotFound", ErrPrecondition: "Precondition", ErrTooSoon: "TooSoon", ErrUnsupported: "Unsupported", ErrFailed: "Failed", ErrStopped: "Stopped",
+	ErrOtherCA: "Foreign",
 }
 
 // Error is a failure on a machine's node. Its message is stable and free of secrets, so it can be used in a condition.

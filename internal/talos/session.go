@@ -77,7 +77,7 @@ func leftOut(err error, why string) error {
 }
 
 // elsewhere lists the error classes after which another route may succeed.
-var elsewhere = []error{ErrUnreachable, ErrSlow, ErrForeign, ErrAnotherNode, ErrNoAddress}
+var elsewhere = []error{ErrUnreachable, ErrSlow, ErrForeign, ErrOtherCA, ErrAnotherNode, ErrNoAddress}
 
 func index(first bool) int {
 	if first {

@@ -56,6 +56,7 @@ func (o *operation) probe(ctx context.Context) {
 	o.Assessment = o.result.Assessment
 	o.result.problem = cmp.Or(o.Unreachable, o.Node.NotReady)
 	o.result.ready = o.result.problem == ""
+	o.result.otherCA = errors.Is(err, talos.ErrOtherCA)
 	o.result.finalProbe = nil
 	o.result.revision = o.basis()
 	o.result.last = o.State.History.Last
@@ -188,6 +189,7 @@ func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error
 	o.nodes.Conceal(input.References.SecretValues()...)
 
 	input.Bundle = o.bundle
+	input.CARotation = o.caRotation
 	input.Contract, err = machineconfig.SelectContract(config, seen.ClusterConfig, machineconfig.Pins{Machine: config.Status.ConfigContract})
 	subject.Input = input
 	o.result.generations = seen.Generations

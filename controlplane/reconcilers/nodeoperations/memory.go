@@ -88,6 +88,9 @@ type result struct {
 	// problem is why the node is unreachable or not ready.
 	problem string
 
+	// otherCA is true if the node's certificate is not from a CA of the cluster.
+	otherCA bool
+
 	// serviceError describes a failing service of a Machine without a Node.
 	serviceError string
 

@@ -96,7 +96,7 @@ func (s *scope) schedule(ctx context.Context) (ctrl.Result, error) {
 	case v.stale:
 		return poll, nil
 	default:
-		return poll, s.report(ctx, v, nodeops.NewPlan(admissions).WithHealth(&v.Cluster))
+		return poll, s.rotateAndReport(ctx, v, nodeops.NewPlan(admissions).WithHealth(&v.Cluster))
 	}
 }
 

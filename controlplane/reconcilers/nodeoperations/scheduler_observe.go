@@ -137,6 +137,7 @@ func (v *clusterView) addHealth(m *nodeops.Machine, probed result, node *corev1.
 
 	m.Unavailable = unavailableInTalos || unavailableInKubernetes
 	m.Unhealthy = probed.problem
+	m.OtherCA = probed.otherCA
 
 	if node != nil {
 		m.NodeDown = !workload.NodeReady(node)

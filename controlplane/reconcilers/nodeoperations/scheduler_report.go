@@ -26,11 +26,11 @@ const (
 	maxEventNote = 1024
 )
 
-// report adds what concerns the whole cluster to the plan, and publishes it.
-func (s *scope) report(ctx context.Context, v *clusterView, plan nodeops.Plan) error {
+// uncovered names the MachinePools and Machines that node operations do not cover.
+func (s *scope) uncovered(ctx context.Context, v *clusterView) ([]string, error) {
 	pools := &clusterv1.MachinePoolList{}
 	if err := s.Client.List(ctx, pools, client.InNamespace(s.key.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: s.key.Name}); err != nil {
-		return err
+		return nil, err
 	}
 
 	var uncovered []string
@@ -43,6 +43,16 @@ func (s *scope) report(ctx context.Context, v *clusterView, plan nodeops.Plan) e
 		if m := &v.all[i]; !covered(m) && m.Labels[clusterv1.MachinePoolNameLabel] == "" {
 			uncovered = append(uncovered, "Machine "+m.Name)
 		}
+	}
+
+	return uncovered, nil
+}
+
+// report adds what concerns the whole cluster to the plan, and publishes it.
+func (s *scope) report(ctx context.Context, v *clusterView, plan nodeops.Plan) error {
+	uncovered, err := s.uncovered(ctx, v)
+	if err != nil {
+		return err
 	}
 
 	plan.Path = s.path.Route
@@ -118,7 +128,8 @@ func (s *scope) isPublished(ctx context.Context, plan nodeops.Plan) bool {
 // eventTypeOf returns no type for states that pass by themselves. The executor reports progress on the Machines.
 func eventTypeOf(reason string) string {
 	switch reason {
-	case controlplanev1.PlanUpToDateReason, controlplanev1.PlanOperationRunningReason, controlplanev1.OperationQueuedReason, controlplanev1.NodesUnknownReason:
+	case controlplanev1.PlanUpToDateReason, controlplanev1.PlanOperationRunningReason, controlplanev1.OperationQueuedReason, controlplanev1.NodesUnknownReason,
+		controlplanev1.CARotationInProgressReason:
 		return ""
 	case controlplanev1.NodeOperationsDisabledReason, controlplanev1.PlanOnlyReason, controlplanev1.WaitingForSnapshotReason,
 		controlplanev1.MachineLockedReason, controlplanev1.OutsideWindowReason:

@@ -38,6 +38,10 @@ type connection struct {
 	nodes  *talos.Nodes
 	bundle *secrets.Bundle
 
+	// bundleSecret is what bundle and caRotation were read from.
+	bundleSecret *corev1.Secret
+	caRotation   secrets.CARotation
+
 	// revision identifies the inputs that Machines share. referenced are the Secrets and ConfigMaps among them.
 	revision   string
 	referenced []machineconfig.ObjectKey
@@ -127,7 +131,12 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 		return nil, errors.New("the secrets bundle does not exist yet")
 	}
 
-	c := &connection{verified: map[string]bool{}}
+	c := &connection{verified: map[string]bool{}, bundleSecret: state.Bundle}
+
+	c.caRotation, err = secrets.CARotationOf(state.Bundle)
+	if err != nil {
+		return nil, err
+	}
 
 	c.revision, c.referenced, err = s.inputs.Revision(ctx, s.key.Namespace)
 	if err != nil {
@@ -164,7 +173,9 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 		}
 	}
 
-	c.nodes, err = s.Talos.Connect(ctx, talos.Readers{Objects: s.Client, Metadata: s.Metadata, Live: s.APIReader}, s.cluster, c.bundle, known)
+	readers := talos.Readers{Objects: s.Client, Metadata: s.Metadata, Live: s.APIReader}
+
+	c.nodes, err = s.Talos.Connect(ctx, readers, s.cluster, c.bundle, c.caRotation, known)
 	if err != nil {
 		return nil, err
 	}

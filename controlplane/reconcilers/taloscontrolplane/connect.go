@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
@@ -57,6 +58,11 @@ func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 		return nil //nolint:nilerr // observeSecrets already put this error in the snapshot.
 	}
 
+	rotation, err := secrets.CARotationOf(seen.bundle)
+	if err != nil {
+		return err
+	}
+
 	machines := make([]talos.Machine, len(seen.all))
 	for i := range seen.all {
 		machines[i] = talos.MachineOf(&seen.all[i])
@@ -70,7 +76,9 @@ func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
 		}
 	}
 
-	nodes, err := r.Talos.Connect(ctx, talos.Readers{Objects: r.Client, Metadata: r.Metadata, Live: r.APIReader}, seen.cluster, bundle, machines)
+	readers := talos.Readers{Objects: r.Client, Metadata: r.Metadata, Live: r.APIReader}
+
+	nodes, err := r.Talos.Connect(ctx, readers, seen.cluster, bundle, rotation, machines)
 	if err != nil {
 		return err
 	}

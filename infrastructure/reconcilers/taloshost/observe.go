@@ -178,25 +178,33 @@ func (s *scope) probeMember(ctx context.Context) hosts.Node {
 	machine := talos.MachineOf(s.machine)
 	machine.Addresses = []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: s.Spec.Address}}
 
-	bundle, err := s.bundle(ctx)
-	if err == nil {
-		readers := talos.Readers{Objects: s.Client, Metadata: s.APIReader, Live: s.APIReader}
-		s.nodes, err = s.Talos.Connect(ctx, readers, s.cluster, bundle, []talos.Machine{machine})
-	}
-
-	if err != nil {
+	if err := s.connect(ctx, machine); err != nil {
 		return hosts.Node{Problem: "failed to read its cluster's credentials: " + err.Error()}
 	}
 
 	return s.nodes.InspectHost(ctx, machine.Name)
 }
 
-func (s *scope) bundle(ctx context.Context) (*secrets.Bundle, error) {
+func (s *scope) connect(ctx context.Context, machine talos.Machine) error {
 	secret := &corev1.Secret{}
 	if err := s.Client.Get(ctx, s.key(secrets.BundleName(s.cluster.Name)), secret); err != nil {
-		return nil, err
+		return err
 	}
 
+	bundle, bundleErr := s.bundle(secret)
+	rotation, err := secrets.CARotationOf(secret)
+
+	if err := cmp.Or(bundleErr, err); err != nil {
+		return err
+	}
+
+	readers := talos.Readers{Objects: s.Client, Metadata: s.APIReader, Live: s.APIReader}
+	s.nodes, err = s.Talos.Connect(ctx, readers, s.cluster, bundle, rotation, []talos.Machine{machine})
+
+	return err
+}
+
+func (s *scope) bundle(secret *corev1.Secret) (*secrets.Bundle, error) {
 	version := string(secret.UID) + "/" + secret.ResourceVersion
 
 	cached, _ := s.bundles.Get(version)

@@ -19,7 +19,7 @@ import (
 
 // ConnectNodes reaches a Cluster's nodes as the manager does, with short-lived certificates from the secrets bundle.
 func ConnectNodes(ctx context.Context, c client.Reader, pool *talos.Pool, cluster *clusterv1.Cluster) (*talos.Nodes, error) {
-	bundle, err := ReadBundle(ctx, c, cluster)
+	bundle, rotation, err := ReadBundle(ctx, c, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -37,19 +37,24 @@ func ConnectNodes(ctx context.Context, c client.Reader, pool *talos.Pool, cluste
 		}
 	}
 
-	return pool.Connect(ctx, talos.Readers{Objects: c, Metadata: c, Live: c}, cluster, bundle, known)
+	return pool.Connect(ctx, talos.Readers{Objects: c, Metadata: c, Live: c}, cluster, bundle, rotation, known)
 }
 
-// ReadBundle reads the secrets bundle of a Cluster.
-func ReadBundle(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*secrets.Bundle, error) {
+// ReadBundle reads the secrets bundle of a Cluster, and the state of the rotation of its Talos CA.
+func ReadBundle(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*secrets.Bundle, secrets.CARotation, error) {
 	secret := &corev1.Secret{}
 	if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.BundleName(cluster.Name)}, secret); err != nil {
-		return nil, fmt.Errorf("read the secrets bundle of Cluster %s: %w", cluster.Name, err)
+		return nil, secrets.CARotation{}, fmt.Errorf("read the secrets bundle of Cluster %s: %w", cluster.Name, err)
 	}
 
 	bundle, _, err := secrets.FromSecret(secret, clock.RealClock{})
+	if err != nil {
+		return nil, secrets.CARotation{}, err
+	}
 
-	return bundle, err
+	rotation, err := secrets.CARotationOf(secret)
+
+	return bundle, rotation, err
 }
 
 // infrastructureAddresses is for providers such as Metal3, whose Machines get addresses only once the API server runs. If they cannot

@@ -22,6 +22,9 @@ type bundle struct {
 	// content is nil for a throwaway bundle until make is called.
 	content *secrets.Bundle
 
+	// rotation is the state of the rotation of its Talos CA.
+	rotation secrets.CARotation
+
 	// contract is the config contract that was pinned for the cluster, or unset.
 	contract version.Contract
 
@@ -56,9 +59,18 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 		return nil, err
 	}
 
+	if known != nil && known.rotatedFrom(found) {
+		found = known
+	}
+
 	r.bundles[cluster], r.ownBundles[cluster] = found, found
 
 	return found, nil
+}
+
+// rotatedFrom reports whether another bundle is the source of this one, from before a rotation of the Talos CA.
+func (b *bundle) rotatedFrom(other *bundle) bool {
+	return b.rotation.Started() && !other.rotation.Started() && b.rotation.CheckSameBundle(b.content, "", other.content) == nil
 }
 
 func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error {
@@ -89,6 +101,10 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error
 		return err
 	}
 
+	if b.rotation, err = secrets.CARotationOf(own); err != nil {
+		return bundleFault(own.Name, err)
+	}
+
 	if err = secrets.CheckSupplied(b.content, b.cluster.Name, b.supplied...); err != nil || users == nil {
 		return bundleFault(own.Name, err)
 	}
@@ -98,7 +114,7 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error
 		return err
 	}
 
-	return bundleFault(users.Name, secrets.CheckSameBundle(b.content, users.Name, other))
+	return bundleFault(users.Name, b.rotation.CheckSameBundle(b.content, users.Name, other))
 }
 
 // userSecret returns the Secret named by the TalosClusterConfig's secretsRef, or nil.

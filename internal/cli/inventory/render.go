@@ -131,6 +131,7 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 		Cluster:       cluster,
 		Machine:       subject.Machine,
 		Bundle:        bundle.content,
+		CARotation:    bundle.rotation,
 		Contract:      contract,
 		TalosConfig:   subject.TalosConfig,
 		ClusterConfig: clusterConfig,

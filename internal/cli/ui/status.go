@@ -46,7 +46,7 @@ func planStatus(reason string) status {
 		return status{toneUnknown, "No plan"}
 	case controlplanev1.PlanUpToDateReason:
 		return status{toneOK, "Up to date"}
-	case controlplanev1.PlanOperationRunningReason:
+	case controlplanev1.PlanOperationRunningReason, controlplanev1.CARotationInProgressReason:
 		return status{toneBusy, "In progress"}
 	case controlplanev1.OperationQueuedReason:
 		return status{toneIdle, "Queued"}

@@ -91,7 +91,7 @@ var blockingReasons = []string{
 var waitingReasons = []string{
 	controlplanev1.OperationQueuedReason, controlplanev1.NodesUnavailableReason, controlplanev1.NodesUnknownReason,
 	controlplanev1.EndpointDownReason, controlplanev1.PlanInPlaceReason, controlplanev1.PlanMachineUnhealthyReason,
-	controlplanev1.PlanWaitingForMachineReason, controlplanev1.PlanEtcdUnknownReason,
+	controlplanev1.PlanWaitingForMachineReason, controlplanev1.PlanEtcdUnknownReason, controlplanev1.CARotationInProgressReason,
 	infrastructurev1.UnreachableReason, infrastructurev1.WaitingForBootstrapDataReason,
 }
 

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations
+
+import (
+	"context"
+	"errors"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	ctrl "sigs.k8s.io/controller-runtime"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// eventCARotation reports that a rotation of the Talos CA has entered a phase or finished.
+const eventCARotation = "TalosCARotation"
+
+// rotateAndReport advances a rotation of the Talos CA if it is due, and publishes the plan.
+func (s *scope) rotateAndReport(ctx context.Context, v *clusterView, plan nodeops.Plan) error {
+	decision, err := s.rotateCA(ctx, v)
+
+	switch {
+	case apierrors.IsConflict(err):
+		return err
+	case err != nil:
+		decision.Blocker = nodeops.Blocked(controlplanev1.CARotationBlockedReason, "Failed to rotate the Talos CA; retrying: %v", err)
+	}
+
+	return errors.Join(err, s.report(ctx, v, plan.WithRotation(&v.Cluster, decision)))
+}
+
+func (s *scope) rotateCA(ctx context.Context, v *clusterView) (nodeops.RotationDecision, error) {
+	rotation := &nodeops.Rotation{State: s.caRotation, Request: s.tcp.Annotations[controlplanev1.RotateTalosCAAnnotation]}
+	if !rotation.Pending() {
+		return nodeops.RotationDecision{}, nil
+	}
+
+	if err := s.observeRotation(ctx, v, rotation); err != nil {
+		return nodeops.RotationDecision{}, err
+	}
+
+	decision := nodeops.PlanRotation(&v.Cluster, rotation)
+	if !decision.Advance {
+		return decision, nil
+	}
+
+	stored, err := s.Secrets.AdvanceCARotation(ctx, s.bundleSecret, rotation.Request)
+	if err != nil {
+		return decision, err
+	}
+
+	ctrl.LoggerFrom(ctx).Info("Advanced the rotation of the Talos CA", "phase", stored.Phase, "finished", !stored.Running())
+	s.Recorder.Eventf(s.tcp, nil, corev1.EventTypeNormal, eventCARotation, "RotateCA", "%s", nodeops.DescribeRotation(stored))
+
+	// The scheduler does not watch the bundle Secret.
+	s.scheduler.add(s.key, shortestInterval)
+
+	return decision, nil
+}
+
+func (s *scope) observeRotation(ctx context.Context, v *clusterView, rotation *nodeops.Rotation) (err error) {
+	rotation.Trust = func() map[string]nodeops.Trust { return s.nodes.Trust(ctx) }
+	rotation.OnDelete = s.tcp.Spec.Rollout.Strategy.Type == controlplanev1.OnDeleteRollout
+
+	rotation.Uncovered, err = s.uncovered(ctx, v)
+	if err != nil {
+		return err
+	}
+
+	rotation.TalosconfigDue, err = s.Secrets.TalosconfigIsDue(ctx, s.cluster, s.bundle, s.caRotation)
+	if err != nil || rotation.State.Running() {
+		return err
+	}
+
+	rotation.BundleObstacle, err = s.Secrets.BundleObstacle(ctx, s.cluster)
+
+	return err
+}
