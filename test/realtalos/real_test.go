@@ -123,6 +123,7 @@ var steps = []step{
 	{"insisted-firewall", takeBackOutage, (*run).insistedFirewall},
 	{"lost-quorum", anyOutage, (*run).lostQuorum},
 	{"kubernetes-upgrade", briefOutage, (*run).upgradeKubernetes},
+	{"ca-rotation", briefOutage, (*run).rotateCA},
 	{"replacement", anyOutage, (*run).replaceControlPlane},
 	{"scale-down", briefOutage, (*run).scaleDown},
 	{"restore", anyOutage, (*run).restore},
