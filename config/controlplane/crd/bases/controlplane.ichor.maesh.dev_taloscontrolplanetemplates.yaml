@@ -529,6 +529,61 @@ spec:
                             x-kubernetes-list-map-keys:
                             - name
                             x-kubernetes-list-type: map
+                          hooks:
+                            description: hooks are Jobs that run in the workload cluster
+                              around each reboot.
+                            minProperties: 1
+                            properties:
+                              afterReboot:
+                                description: afterReboot names the CronJob whose Job
+                                  runs once the node is back in service, and also
+                                  if the operation ends early.
+                                properties:
+                                  name:
+                                    description: name of the CronJob.
+                                    maxLength: 52
+                                    minLength: 1
+                                    type: string
+                                  namespace:
+                                    description: namespace of the CronJob and of its
+                                      Jobs.
+                                    maxLength: 63
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - name
+                                - namespace
+                                type: object
+                              beforeDrain:
+                                description: beforeDrain names the CronJob whose Job
+                                  must succeed before the node is drained.
+                                properties:
+                                  name:
+                                    description: name of the CronJob.
+                                    maxLength: 52
+                                    minLength: 1
+                                    type: string
+                                  namespace:
+                                    description: namespace of the CronJob and of its
+                                      Jobs.
+                                    maxLength: 63
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - name
+                                - namespace
+                                type: object
+                              timeoutSeconds:
+                                description: timeoutSeconds is how long each Job may
+                                  take before the operation is reported as stuck.
+                                  It never skips a hook. Defaults to 600.
+                                format: int32
+                                minimum: 1
+                                type: integer
+                            type: object
+                            x-kubernetes-validations:
+                            - message: set beforeDrain, afterReboot or both
+                              rule: has(self.beforeDrain) || has(self.afterReboot)
                           maxUnavailableWorkers:
                             anyOf:
                             - type: integer
@@ -829,6 +884,42 @@ spec:
                             - Auto
                             - "Off"
                             type: string
+                          upgradePath:
+                            description: upgradePath lets one edit cross several minor
+                              versions of Talos and Kubernetes. Disabled by default.
+                            properties:
+                              kubernetesVersions:
+                                description: kubernetesVersions replace the built-in
+                                  intermediate releases, at most one for each minor
+                                  version.
+                                items:
+                                  maxLength: 64
+                                  minLength: 1
+                                  type: string
+                                maxItems: 16
+                                minItems: 1
+                                type: array
+                                x-kubernetes-list-type: set
+                              mode:
+                                description: mode Stepwise upgrades the cluster one
+                                  minor version at a time.
+                                enum:
+                                - Stepwise
+                                type: string
+                              talosVersions:
+                                description: talosVersions replace the built-in intermediate
+                                  releases, at most one for each minor version.
+                                items:
+                                  maxLength: 64
+                                  minLength: 1
+                                  type: string
+                                maxItems: 16
+                                minItems: 1
+                                type: array
+                                x-kubernetes-list-type: set
+                            required:
+                            - mode
+                            type: object
                           windows:
                             description: |-
                               windows restrict when an operation may start. Running operations are never interrupted. By default there is no
