@@ -234,14 +234,14 @@ test-race: ## Run the tests of RACE_PACKAGES with the race detector
 # The scenarios of the long tier in which something fails or the manager restarts. Each name matches as a prefix.
 FAILURE_SCENARIOS = LiveChange ManagerKilled ManagerEvicted TwoManagers MoveDuring NodeNeverReturns RebootHangs CanaryNever AbortEnds UnreadableMachine \
 	RevertedSchematic NoRollback DrainAndStorageObstacles StorageNeverRecovers EvictionWithoutProgress ObstaclesAndQueue Remediation \
-	ReplacementWithoutSpareHost Harmful
+	ReplacementWithoutSpareHost Harmful HooksSurround UpgradePath CARotation
 # The scenarios in which the scheduler, the executors and their background tasks run at once.
 RACE_SCENARIOS = TwoManagers MachineDeletedMidway ChangeThatCutsTheNodeOff
 tests-named = '^Test($(subst $() ,|,$(strip $(1))))'
 
 .PHONY: test-failures
 test-failures: export ICHOR_TEST_LONG = 1
-test-failures: test-tools ## Run the failure and restart scenarios of upgrades, config changes and evacuation
+test-failures: test-tools ## Run the failure and restart scenarios of upgrades, hooks, config changes, CA rotation and evacuation
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m ./test/integration/nodeoperations ./test/integration/evacuation -run $(call tests-named,$(FAILURE_SCENARIOS)) $(TESTFLAGS)
 
 .PHONY: test-hosts
