@@ -128,10 +128,10 @@ var hookStories = map[string]func(*cluster){
 	},
 }
 
-func TestHookTranscripts(t *testing.T) { checkTranscripts(t, hookStories) }
+func TestHookTranscriptsMatchGoldenFiles(t *testing.T) { checkTranscripts(t, hookStories) }
 
-// TestRandomSequencesWithHooks adds hooks that fail, hang, lose their CronJobs and are deleted to the events of TestRandomSequences.
-func TestRandomSequencesWithHooks(t *testing.T) { runSeeds(t, runHookSequence) }
+// TestRandomSequencesAlwaysRunTheSecondHookAfterTheFirst adds hooks that fail, hang, lose their CronJobs and are deleted to the events of TestRandomSequences.
+func TestRandomSequencesAlwaysRunTheSecondHookAfterTheFirst(t *testing.T) { runSeeds(t, runHookSequence) }
 
 func runHookSequence(seed uint64) *cluster {
 	s := newSequence(seed)

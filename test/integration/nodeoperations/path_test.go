@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
@@ -27,6 +28,9 @@ import (
 )
 
 const kubernetes136, kubernetes137 = "v1.36.3", "v1.37.0"
+
+// hopTimeout is longer than the suite's timeout, because a Kubernetes hop takes 17 operations in sequence.
+const hopTimeout = 10 * time.Minute
 
 // hopOf returns the version that a call gives a node, or the empty string. Only Talos 1.12 gets the legacy upgrade call, which reboots.
 func hopOf(request any) string {
@@ -70,6 +74,12 @@ func (c *cluster) recordHops() func() []string {
 
 		return slices.Clone(hops)
 	}
+}
+
+// afterHop waits for a state that the cluster reaches only once its current hop has finished.
+func (c *cluster) afterHop(assert func(Gomega)) {
+	c.t.Helper()
+	c.Eventually(assert).WithTimeout(hopTimeout).Should(Succeed(), func() string { return c.run("plan") })
 }
 
 // awaitExtension registers the runtime extension and waits until Cluster API has discovered its handlers.
@@ -142,18 +152,18 @@ func TestUpgradePathCrossesTwoMinorVersionsOfTalosAndKubernetes(t *testing.T) {
 
 	for _, version := range []string{talos113, talos114, kubernetes136} {
 		c.Step("reach the hop to "+version, func() {
-			c.eventually(func(g Gomega) { g.Expect(hops()).To(ContainElement(version)) })
+			c.afterHop(func(g Gomega) { g.Expect(hops()).To(ContainElement(version)) })
 		})
 	}
 
 	c.Step("restart the manager during a Kubernetes hop", func() {
 		c.restartManager(nil)
 		c.registerExtension()
-		c.eventually(func(g Gomega) { g.Expect(hops()).To(ContainElement(kubernetes137)) })
+		c.afterHop(func(g Gomega) { g.Expect(hops()).To(ContainElement(kubernetes137)) })
 		c.Expect(metav1.HasAnnotation(c.machine(pooled).ObjectMeta, clusterv1.UpdateInProgressAnnotation)).To(BeTrue(), "the update ended early")
 	})
 	c.Step("arrive with the same Machines", func() {
-		c.eventually(func(g Gomega) { g.Expect(c.runKubernetes(kubernetes137, c.all()...)).To(BeTrue()) })
+		c.afterHop(func(g Gomega) { g.Expect(c.runKubernetes(kubernetes137, c.all()...)).To(BeTrue()) })
 		c.upgraded(talos114, c.all()...)
 		c.Settled(3)
 		c.Machines(5)
