@@ -131,7 +131,9 @@ var hookStories = map[string]func(*cluster){
 func TestHookTranscriptsMatchGoldenFiles(t *testing.T) { checkTranscripts(t, hookStories) }
 
 // TestRandomSequencesAlwaysRunTheSecondHookAfterTheFirst adds hooks that fail, hang, lose their CronJobs and are deleted to the events of TestRandomSequences.
-func TestRandomSequencesAlwaysRunTheSecondHookAfterTheFirst(t *testing.T) { runSeeds(t, runHookSequence) }
+func TestRandomSequencesAlwaysRunTheSecondHookAfterTheFirst(t *testing.T) {
+	runSeeds(t, runHookSequence)
+}
 
 func runHookSequence(seed uint64) *cluster {
 	s := newSequence(seed)

@@ -100,7 +100,8 @@ func (l *liveChange) decide(t *testing.T) {
 		l.Node.Active, l.undoAt = l.Node.Persistent, time.Time{}
 	case nodeops.MoveVIP:
 		l.HoldsVIP = false
-	case nodeops.Pull, nodeops.EvictReplicas, nodeops.Drain, nodeops.Install, nodeops.Reboot, nodeops.Rollback, nodeops.Revert, nodeops.SyncManifests, nodeops.Restore:
+	case nodeops.Pull, nodeops.EvictReplicas, nodeops.Drain, nodeops.Install, nodeops.Reboot, nodeops.Rollback, nodeops.Revert,
+		nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook:
 		t.Errorf("a live change leads to %T", action)
 	}
 

@@ -61,9 +61,9 @@ type Route struct {
 
 // String lists all hops, and the problem. It is empty if there is neither.
 func (r Route) String() string {
-	parts := make([]string, len(r.Hops))
-	for i, hop := range r.Hops {
-		parts[i] = hop.String()
+	var parts []string
+	for _, hop := range r.Hops {
+		parts = append(parts, hop.String())
 	}
 
 	if r.Problem != "" {

@@ -64,8 +64,10 @@ func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 		"workers catch up": {versions("v1.14.1", "v1.36.3"), newest, func(j *journey) {
 			j.worker.Runs.Kubernetes = recent.Kubernetes
 		}, `^Kubernetes v1.36.3 -> Kubernetes v1.37.0$`},
-		"Talos does not support the target": {recent, versions("v1.13.9", "v1.37.0"), nil,
-			`^Talos v1.13.9 -> Kubernetes v1.36.3 -> blocked: cp: .*only supports Kubernetes 1.31 to 1.36`},
+		"Talos does not support the target": {
+			recent, versions("v1.13.9", "v1.37.0"), nil,
+			`^Talos v1.13.9 -> Kubernetes v1.36.3 -> blocked: cp: .*only supports Kubernetes 1.31 to 1.36`,
+		},
 		"a worker lags too far": {versions("v1.14.1", "v1.33.1"), newest, func(j *journey) {
 			j.worker.Wants = j.worker.Runs
 		}, `Kubernetes v1.36.3 -> blocked: w: kubelet v1.33.1 is too old`},

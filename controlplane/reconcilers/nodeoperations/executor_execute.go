@@ -100,9 +100,6 @@ func (o *operation) act(ctx context.Context, decision nodeops.Decision) error {
 }
 
 func (o *operation) perform(ctx context.Context, decision nodeops.Decision) error {
-	name := o.machine.Name
-	next := decision.State
-
 	if o.Keeps(decision) {
 		if err := o.keep(ctx); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to start a config change; retrying")
@@ -110,6 +107,14 @@ func (o *operation) perform(ctx context.Context, decision nodeops.Decision) erro
 			return err
 		}
 	}
+
+	return o.dispatch(ctx, decision)
+}
+
+// dispatch calls the adapter for the decision's action.
+func (o *operation) dispatch(ctx context.Context, decision nodeops.Decision) error {
+	name := o.machine.Name
+	next := decision.State
 
 	switch action := decision.Action.(type) {
 	case nodeops.Pull:
