@@ -3,8 +3,10 @@
 package ui
 
 import (
+	"html/template"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,4 +91,24 @@ func TestClusterPageReportsAFailedNodeThatIsNeitherRunningNorNext(t *testing.T) 
 	g.Expect(overshadows(failed, queued, failed)).To(BeTrue())
 	g.Expect(overshadows(failed, failed, queued)).To(BeFalse())
 	g.Expect(overshadows(running, running, queued)).To(BeFalse())
+}
+
+func TestClusterPageShowsTheRemainingHopsOfAnUpgradePath(t *testing.T) {
+	templates := template.Must(template.New("").Funcs(templateFuncs).ParseFS(templateFiles, "templates/*.html"))
+	g := NewWithT(t)
+
+	render := func(hops ...nodeops.Hop) string {
+		var (
+			view clusterView
+			body strings.Builder
+		)
+
+		view.Summary.Plan.Path.Hops = hops
+		g.Expect(templates.ExecuteTemplate(&body, "cluster", page{View: view})).To(Succeed())
+
+		return body.String()
+	}
+
+	g.Expect(render(nodeops.Hop{Talos: "v1.13.9"}, nodeops.Hop{Kubernetes: "v1.36.3"})).To(ContainSubstring("Talos v1.13.9 -&gt; Kubernetes v1.36.3"))
+	g.Expect(render()).NotTo(ContainSubstring("Upgrade path"))
 }

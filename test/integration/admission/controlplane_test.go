@@ -72,6 +72,8 @@ func TestInvalidControlPlanesAreRejectedOnCreate(t *testing.T) {
 		"a gate that is a number":                  {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "1 + 1"), "spec.nodeOperations.gates[g].expression"},
 		"a gate with an invalid version":           {"", gate("{apiVersion: a/b/c, kind: ConfigMap, namespace: a, name: b}", "true"), "spec.nodeOperations.gates[g].object.apiVersion: Invalid value: must be a version"},
 		"a gate with an invalid name":              {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: My_Map}", "true"), "spec.nodeOperations.gates[g].object.name: Invalid value: not a valid ConfigMap name"},
+		"a hook with an invalid name":              {"", operations("hooks: {beforeDrain: {namespace: a, name: My_Job}}"), "spec.nodeOperations.hooks.beforeDrain.name: Invalid value: not a valid CronJob name"},
+		"hooks without a CronJob":                  {"", operations("hooks: {timeoutSeconds: 60}"), "set beforeDrain, afterReboot or both"},
 		"an operator that does not exist":          {"", operations("pools: [{name: gpu, machineSelector: {matchExpressions: [{key: a, operator: Is}]}}]"), "spec.nodeOperations.pools[gpu].machineSelector.matchExpressions[0].operator"},
 		"a pool with an invalid window":            {"", operations("pools: [{name: gpu, machineSelector: {}, windows: [{name: night, cron: '0 25 * * 6', durationMinutes: 60}]}]"), "spec.nodeOperations.pools[gpu].windows[night].cron"},
 		"a pool's drain skips all pods":            {"", operations("pools: [{name: gpu, machineSelector: {}, drain: {skipSelectors: [{}]}}]"), "spec.nodeOperations.pools[gpu].drain.skipSelectors[0]"},
