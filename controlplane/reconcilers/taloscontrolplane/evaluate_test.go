@@ -49,7 +49,7 @@ func TestNotReadyNodeIsUnhealthyOnlyIfAnotherNodeIsReady(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			r := &Reconciler{GracePeriod: time.Minute}
-			seen := &observation{plane: newMemory().of(types.NamespacedName{Name: "cp"}, "plane"), nodes: answers{}}
+			seen := &observation{controlPlane: planeWith(nil), plane: newMemory().of(types.NamespacedName{Name: "cp"}, "plane"), nodes: answers{}}
 
 			for i, change := range test.nodes {
 				object := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("cp-%d", i), UID: types.UID(fmt.Sprint(i))}}

@@ -301,7 +301,7 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 	evaluated := func(after time.Duration, way nodes, disconnected string) string {
 		m := &machine{object: stored.DeepCopy(), stored: stored.DeepCopy()}
 		r.evaluateHealth(&observation{
-			machines: []*machine{m}, plane: p, nodes: way, disconnected: disconnected,
+			controlPlane: planeWith(nil), machines: []*machine{m}, plane: p, nodes: way, disconnected: disconnected,
 			snapshot: rollout.Snapshot{Now: begin.Add(after), Machines: []rollout.Machine{{Name: "cp-1", Ours: true}}},
 		})
 
