@@ -171,6 +171,7 @@ func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) 
 
 	l.Step("delete the Cluster", func() {
 		l.Expect(l.nodes["dead"].PowerOn(l.Ctx)).To(Succeed())
+		l.keepHostsPoweredOn()
 		l.Delete(&clusterv1.Cluster{}, cluster)
 		l.HostIs("always", available, infrastructurev1.AvailableReason)
 		l.HostIs("plain", retained, infrastructurev1.RetainedReason, "Cluster c or its control plane was deleted")

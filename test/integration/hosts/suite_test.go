@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -127,6 +128,13 @@ func bareCluster() *builder.ClusterBuilder {
 		spec.Talos.Version = site.BootTalos
 		spec.Talos.Installer.Platform = "metal"
 	})
+}
+
+// keepHostsPoweredOn lets the hosts outlive a bareCluster, as real hosts do. Deleting a SimCluster powers off all machines on its network,
+// unless it is marked as moved.
+func (l *lab) keepHostsPoweredOn() {
+	network := &infrav1.SimCluster{}
+	l.Patch(network, cluster, func() { metav1.SetMetaDataAnnotation(&network.ObjectMeta, clusterctlv1.DeleteForMoveAnnotation, "") })
 }
 
 func machineOn(hosts builder.Hosts, name string) *builder.MachineBuilder {
