@@ -29,7 +29,7 @@ import (
 
 const kubernetes136, kubernetes137 = "v1.36.3", "v1.37.0"
 
-// hopTimeout is longer than the suite's timeout, because a Kubernetes hop takes 17 operations in sequence.
+// hopTimeout is longer than the suite's timeout, because a Kubernetes hop takes up to 17 operations in sequence.
 const hopTimeout = 10 * time.Minute
 
 // hopOf returns the version that a call gives a node, or the empty string. Only Talos 1.12 gets the legacy upgrade call, which reboots.
@@ -96,13 +96,13 @@ func (c *cluster) awaitExtension() {
 	})
 }
 
-// newPathCluster creates three control-plane Machines, the worker w1, and the MachineDeployment pool with one Machine and no surge.
-// Longhorn needs full fidelity.
-func newPathCluster(t *testing.T) *cluster {
+// newPathCluster creates a control plane, the worker w1, and the MachineDeployment pool with one Machine and no surge. The manifests of a
+// Kubernetes upgrade need full fidelity.
+func newPathCluster(t *testing.T, controlPlanes int) *cluster {
 	t.Helper()
 
 	created := suite.New(t)
-	s := create(created, shape{controlPlanes: 3, workers: 1, talos: talos112, full: true})
+	s := create(created, shape{controlPlanes: controlPlanes, workers: 1, talos: talos112, full: true})
 	sim := builder.Sim{Fidelity: infrav1.FidelityFull, MachineSpec: infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + talos112}}
 
 	created.Create(builder.Workers(scenario.Cluster, "pool", 1).On(sim).With(func(d *clusterv1.MachineDeployment) {
@@ -132,12 +132,28 @@ func (c *cluster) editAllVersions() {
 func TestUpgradePathCrossesTwoMinorVersionsOfTalosAndKubernetes(t *testing.T) {
 	tier.OnlyLong(t)
 
-	c := newPathCluster(t)
-	sim, hops := c.installLonghorn(), c.recordHops()
-	pooled := c.workers[slices.IndexFunc(c.workers, func(name string) bool { return name != "w1" })]
+	c := newPathCluster(t, 1)
+	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
+	c.followPath()
+}
+
+func TestQuorumAndLonghornVolumesSurviveAnUpgradePath(t *testing.T) {
+	tier.OnlyLong(t)
+
+	c := newPathCluster(t, 3)
+	sim := c.installLonghorn()
 
 	c.addVolume(sim, "on-workers", "w1", c.workers...)
 	c.addVolume(sim, "on-control-planes", "", c.controlPlanes...)
+	c.followPath()
+	c.intact(sim)
+}
+
+// followPath upgrades Talos and Kubernetes by two minor versions with one edit, and restarts the manager on the way.
+func (c *cluster) followPath() {
+	hops := c.recordHops()
+	pooled := c.workers[slices.IndexFunc(c.workers, func(name string) bool { return name != "w1" })]
+
 	c.awaitExtension()
 
 	c.Step("one edit shows the whole path", func() {
@@ -165,9 +181,8 @@ func TestUpgradePathCrossesTwoMinorVersionsOfTalosAndKubernetes(t *testing.T) {
 	c.Step("arrive with the same Machines", func() {
 		c.afterHop(func(g Gomega) { g.Expect(c.runKubernetes(kubernetes137, c.all()...)).To(BeTrue()) })
 		c.upgraded(talos114, c.all()...)
-		c.Settled(3)
-		c.Machines(5)
-		c.intact(sim)
+		c.Settled(len(c.controlPlanes))
+		c.Machines(len(c.all()))
 
 		c.Expect(hops()).To(Equal([]string{talos113, talos114, kubernetes136, kubernetes137}))
 		c.Expect(c.plan().Path).To(BeZero())
