@@ -109,8 +109,9 @@ func create(created *scenario.Scenario, s shape) shape {
 			tcp.Spec.Version, tcp.Spec.NodeOperations.ReadyTimeoutSeconds = kubernetesVersion, 60
 		})))
 
-	for i := range s.workers {
-		created.Create(worker(fmt.Sprintf("w%d", i+1)).On(sim))
+	// Ichor changes the newest Machine first, and breaks ties by name. Both rules must give the same order.
+	for i := s.workers; i > 0; i-- {
+		created.Create(worker(fmt.Sprintf("w%d", i)).On(sim))
 	}
 
 	return s

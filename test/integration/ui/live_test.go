@@ -128,7 +128,8 @@ func (w *world) create(snapshots string, controlPlanes int) {
 		})),
 	)
 
-	for _, name := range workers {
+	// Ichor upgrades the newest Machine first, and breaks ties by name. Both rules must give the same order.
+	for _, name := range slices.Backward(workers) {
 		w.Create(builder.Machine(scenario.Cluster, name).On(sim).Label("pool", strings.Split(name, "-")[0]))
 	}
 }
