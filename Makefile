@@ -192,7 +192,7 @@ NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|sta
 # Slow suites that test the test environment, packaging, load or chaos. make test-long runs them all.
 LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/(reports|hosts|up)|realtalos|stress|release/packaging)$$
 # Suites that make test leaves to make test-slow, to stay within its time budget.
-SLOW_PACKAGES = /test/(e2e|sim/talossim|integration/(longhorn|nodeoperations|operations|ui))$$
+SLOW_PACKAGES = /test/(e2e|sim/talossim|framework/.*|integration/(admission|evacuation|longhorn|nodeoperations|operations|ui))$$
 SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(LONG_PACKAGES)'
 # The TalosHosts scenario of make test. make test-hosts runs the others.
 HOSTS_SCENARIO = ^TestHostIsProvisionedAndReleased$$
@@ -222,7 +222,7 @@ test-integration: test-tools ## Run the suites that start servers, one at a time
 	$(GO_TEST) -timeout 15m ./test/integration/hosts -run '$(HOSTS_SCENARIO)' $(TESTFLAGS)
 
 .PHONY: test-slow
-test-slow: test-tools ## Test node operations, the installed managers, the web view, CAPD, the Longhorn adapter and the Talos simulator
+test-slow: test-tools ## Test node operations, evacuation, admission, the installed managers, the web view and the test environment
 	@go list -export -test ./... >/dev/null
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
