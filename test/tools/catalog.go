@@ -12,8 +12,9 @@ const (
 	// CAPICore is the Cluster API core manager.
 	CAPICore = "capi-core-manager"
 
-	// CAPICoreFastRetry is the core manager, retrying connections to workload clusters every second instead of every 30.
-	CAPICoreFastRetry = "capi-core-manager-fast-retry"
+	// CAPICoreFastRetry is the core manager for tests. It retries connections to workload clusters every second instead of every 30, and
+	// its MachineSet controller lists Machines live.
+	CAPICoreFastRetry = "capi-core-manager-for-tests"
 
 	// CAPICoreLoopback is the core manager that is installed for the up command. Its webhooks accept only local, authenticated clients.
 	CAPICoreLoopback = "capi-core-manager-loopback"
