@@ -27,17 +27,6 @@ func eachDisk(spec *lh.NodeSpec, change func(*lh.DiskSpec)) {
 
 var admissionClaims = []claim{
 	{
-		behavior: "a node is evicted only if scheduling is disabled", source: sourceNodeHook,
-		check: func(s *subject) {
-			err := s.PatchNode(s.ctx, s.a, func(spec *lh.NodeSpec) { spec.EvictionRequested = true })
-			s.invalid(err, "need to disable scheduling on node")
-			s.Expect(s.EvictNode(s.ctx, s.a)).To(Succeed())
-			err = s.PatchNode(s.ctx, s.a, func(spec *lh.NodeSpec) { spec.AllowScheduling = true })
-			s.invalid(err, "cancel eviction to enable scheduling")
-			s.Expect(s.PatchNode(s.ctx, s.a, func(spec *lh.NodeSpec) { spec.AllowScheduling, spec.EvictionRequested = true, false })).To(Succeed())
-		},
-	},
-	{
 		behavior: "a disk is evicted only if scheduling is disabled", source: sourceNodeHook,
 		check: func(s *subject) {
 			err := s.PatchNode(s.ctx, s.a, func(spec *lh.NodeSpec) { eachDisk(spec, func(d *lh.DiskSpec) { d.EvictionRequested = true }) })
@@ -136,15 +125,6 @@ var admissionClaims = []claim{
 
 			err := s.Client().Get(s.ctx, key(s, s.a), &lh.Node{})
 			s.Expect(apierrors.IsNotFound(err)).To(BeTrue(), "%v", err)
-		},
-	},
-	{
-		behavior: "the last healthy replica cannot be deleted, and one of two can", source: sourceReplicaHook,
-		check: func(s *subject) {
-			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
-			s.Expect(s.Client().Delete(s.ctx, s.replica("data", s.a))).To(Succeed())
-			s.settle()
-			s.invalid(s.Client().Delete(s.ctx, s.replica("data", s.b)), "no other healthy replica available")
 		},
 	},
 	{

@@ -186,13 +186,24 @@ var nodeClaims = []claim{
 		},
 	},
 	{
-		behavior: "the disk status of a node that is down is frozen", source: sourceNode + ", syncNode: only the node's own manager looks at its disks",
+		behavior: "the disks of a node that is down are not ready, and keep their replicas", source: sourceNode + ", markAllDisksNotReadyWhenNodeNotReady",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
 			s.Expect(s.SetReady(s.ctx, s.a, corev1.ConditionUnknown)).To(Succeed())
 			_, status := s.disk(s.a)
 			s.Expect(status.ScheduledReplica).To(HaveLen(1))
-			s.Expect(lh.FindCondition(status.Conditions, lh.ConditionReady).Status).To(Equal(lh.ConditionTrue))
+			s.Expect(lh.FindCondition(status.Conditions, lh.ConditionReady).Reason).To(Equal(lh.ReasonNodeNotReady))
+		},
+	},
+	{
+		behavior: "a manager that is down keeps its volumes, and a missing one does not", source: "Longhorn controller/utils.go, isControllerResponsibleFor",
+		check: func(s *subject) {
+			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
+			owner := s.volume("data").Status.OwnerID
+			s.faults(func(f *model.Faults) { f.ManagerDown[owner] = true })
+			s.Expect(s.volume("data").Status.OwnerID).To(Equal(owner))
+			s.faults(func(f *model.Faults) { f.ManagerMissing[owner] = true })
+			s.Expect(s.volume("data").Status.OwnerID).NotTo(Equal(owner))
 		},
 	},
 	{

@@ -58,10 +58,10 @@ type claim struct {
 	check func(s *subject)
 }
 
-// subject is the simulated Longhorn under test.
+// subject is the Longhorn under test.
 type subject struct {
 	*WithT
-	*longhornsim.Sim
+	installation
 
 	ctx        context.Context
 	clock      *testclock.FakeClock

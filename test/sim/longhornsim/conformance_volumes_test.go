@@ -17,34 +17,6 @@ import (
 
 var volumeClaims = []claim{
 	{
-		behavior: "a new volume has one engine and its replicas on as many nodes, and no data", source: sourceVolume + ", reconcileVolumeCreation; longhorn#2673",
-		check: func(s *subject) {
-			s.create(longhornsim.NewVolume("data"))
-			s.Expect(s.volume("data").Status).To(And(HaveField("State", lh.VolumeDetached), HaveField("Robustness", lh.RobustnessUnknown)))
-			s.Expect(s.engine("data").Spec).To(HaveField("Active", true))
-			s.Expect(s.replicas("data")).To(HaveLen(3))
-			for _, r := range s.replicas("data") {
-				s.Expect(r.Spec).To(And(HaveField("HealthyAt", ""), HaveField("FailedAt", ""), HaveField("NodeID", Not(BeEmpty()))))
-			}
-		},
-	},
-	{
-		behavior: "an attached volume is healthy, its engine runs on the node and reads all replicas", source: sourceVolume + ", ReconcileEngineReplicaState",
-		check: func(s *subject) {
-			s.create(longhornsim.NewVolume("data").AttachedTo(s.a))
-			s.Expect(s.volume("data").Status).To(And(
-				HaveField("State", lh.VolumeAttached), HaveField("Robustness", lh.RobustnessHealthy), HaveField("CurrentNodeID", s.a)))
-			s.Expect(s.engine("data").Spec.NodeID).To(Equal(s.a))
-			for _, r := range s.replicas("data") {
-				s.Expect(s.engine("data").Status.ReplicaModeMap).To(HaveKeyWithValue(r.Name, lh.ModeRW))
-				s.Expect(r.Spec.HealthyAt).NotTo(BeEmpty())
-				s.Expect(r.Status.CurrentState).To(Equal(lh.InstanceRunning))
-				s.Expect(s.manager(r.Spec.NodeID).Status.InstanceReplicas).To(HaveKey(r.Name))
-			}
-			s.Expect(s.manager(s.a).Status.InstanceEngines).To(HaveKey("data-e-0"))
-		},
-	},
-	{
 		behavior: "the robustness of a detached volume is unknown", source: "facts 1.1",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b).FailedOn(s.b))

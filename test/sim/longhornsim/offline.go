@@ -48,7 +48,7 @@ func Offline(nodes []string, volumes ...*VolumeBuilder) (*model.State, error) {
 	return state, nil
 }
 
-// Dump returns the Nodes and Longhorn objects of a model in the format of kubectl get -o json.
+// Dump returns the Nodes, Longhorn objects and pods of a model in the format of kubectl get -o json.
 func Dump(state *model.State) ([]byte, error) {
 	state = state.Clone()
 
@@ -59,7 +59,7 @@ func Dump(state *model.State) ([]byte, error) {
 
 	items := slices.Concat(byName(state.KubeNodes), byName(state.Nodes), byName(state.Volumes), byName(state.Replicas), byName(state.Engines),
 		byName(state.InstanceManagers), byName(state.BackingImages), byName(state.Shards), byName(state.ShardGroups),
-		byName(state.ShareManagers), byName(settings))
+		byName(state.ShareManagers), byName(settings), byName(state.Pods))
 
 	for _, item := range items {
 		gvk, err := apiutil.GVKForObject(item, scheme())

@@ -108,7 +108,7 @@ func (s *Sim) state(o *objects) *model.State {
 
 	for i := range o.pods.Items {
 		pod := &o.pods.Items[i]
-		if _, own := pod.Labels[model.LabelComponent]; own && pod.Namespace == s.options.Namespace {
+		if own := pod.Labels[model.LabelComponent] != "" || model.IsManagerPod(pod); own && pod.Namespace == s.options.Namespace {
 			state.Pods[pod.Name] = pod.DeepCopy() // the simulated kubelet reads and modifies the originals
 		}
 	}

@@ -50,8 +50,8 @@ type Options struct {
 	// Clock defaults to real time. A clock from k8s.io/utils/clock/testing moves only in Advance.
 	Clock clock.PassiveClock
 
-	// Pace sets how long rebuilds, attachments and longhorn-manager starts take. Default: rebuilds copy 100 MiB a second, a reused replica
-	// needs a tenth of the data, and attaching is instant.
+	// Pace sets how long Longhorn's work takes. Default: rebuilds copy 100 MiB a second, a reused replica needs a tenth of the data, and
+	// everything else is instant.
 	Pace model.Pace
 
 	// DiskSize is the size of disks that have no explicit size. Default: 100 GiB.

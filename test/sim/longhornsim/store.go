@@ -70,7 +70,7 @@ func (s *Sim) own(state *model.State) {
 	}
 
 	for name, pod := range state.Pods {
-		if metav1.GetControllerOf(pod) != nil {
+		if metav1.GetControllerOf(pod) != nil || model.IsManagerPod(pod) {
 			continue
 		}
 

@@ -152,40 +152,27 @@ func (s *State) open(v *lh.Volume, e *lh.Engine) {
 		return
 	}
 
-	if done := s.Reality.attaching[v.Name].Add(s.Reality.Pace.Attach); s.Now.Before(done) {
-		s.wakeAt(done)
-
+	if !s.due(s.Reality.attaching[v.Name].Add(s.Reality.Pace.Attach)) {
 		return
 	}
 
 	replicas := s.replicasOf(v.Name)
-	first := !slices.ContainsFunc(replicas, func(r *lh.Replica) bool { return r.Spec.HealthyAt != "" || r.Spec.LastHealthyAt != "" })
 	s.startReplicas(v, replicas)
 
-	modes := map[string]lh.ReplicaMode{}
+	starting := slices.ContainsFunc(replicas, func(r *lh.Replica) bool {
+		return r.Spec.FailedAt == "" && r.Spec.DesireState == lh.InstanceRunning && !s.runs(r.Name)
+	})
 
-	for _, r := range replicas {
-		if r.Spec.FailedAt != "" || r.Spec.DesireState != lh.InstanceRunning {
-			continue
-		}
-
-		if !s.runs(r.Name) {
-			return // still starting
-		}
-
-		if r.Spec.HealthyAt != "" || first {
-			modes[r.Name] = lh.ModeRW
-		}
-	}
-
-	if len(modes) == 0 {
-		return // salvage decides next
+	// Without a usable replica, salvage decides next.
+	if starting || len(s.initialModes(replicas)) == 0 {
+		return
 	}
 
 	e.Spec.NodeID, e.Spec.DesireState = v.Spec.NodeID, lh.InstanceRunning
 	e.Status.InstanceManagerName, e.Status.OwnerID = InstanceManagerName(v.Spec.NodeID, v.Spec.DataEngine), v.Spec.NodeID
 	e.Status.CurrentState, e.Status.Started, e.Status.CurrentSize = lh.InstanceRunning, true, v.Spec.Size
-	e.Status.CurrentImage, e.Status.ReplicaModeMap = v.Spec.Image, modes
+	e.Status.CurrentImage = v.Spec.Image
+	s.Reality.unpolled[e.Name] = s.Now.Add(s.Reality.Pace.EnginePoll)
 	s.Reality.processes[e.Name] = process{node: v.Spec.NodeID, engine: v.Spec.DataEngine}
 	delete(s.Reality.attaching, v.Name)
 
@@ -195,7 +182,21 @@ func (s *State) open(v *lh.Volume, e *lh.Engine) {
 	}
 }
 
-// startReplicas starts the replicas that can run. One whose node or disk is missing fails. Source: openVolumeDependentResources.
+// initialModes returns the replicas that a new engine reads from.
+func (s *State) initialModes(replicas []*lh.Replica) map[string]lh.ReplicaMode {
+	first := !slices.ContainsFunc(replicas, func(r *lh.Replica) bool { return r.Spec.HealthyAt != "" || r.Spec.LastHealthyAt != "" })
+	modes := map[string]lh.ReplicaMode{}
+
+	for _, r := range replicas {
+		if r.Spec.FailedAt == "" && r.Spec.DesireState == lh.InstanceRunning && (r.Spec.HealthyAt != "" || first) {
+			modes[r.Name] = lh.ModeRW
+		}
+	}
+
+	return modes
+}
+
+// startReplicas starts the replicas that can run, and fails those whose node or disk is not ready. Source: openVolumeDependentResources.
 func (s *State) startReplicas(v *lh.Volume, replicas []*lh.Replica) {
 	for _, r := range replicas {
 		if r.Spec.NodeID == "" || r.Spec.FailedAt != "" || s.runs(r.Name) {
@@ -203,7 +204,7 @@ func (s *State) startReplicas(v *lh.Volume, replicas []*lh.Replica) {
 		}
 
 		switch {
-		case s.launchable(r):
+		case s.launchable(r), s.hangs(r):
 			if r.Spec.DesireState != lh.InstanceRunning || r.Status.CurrentState != lh.InstanceError {
 				r.Spec.DesireState = lh.InstanceRunning
 			}
@@ -214,8 +215,19 @@ func (s *State) startReplicas(v *lh.Volume, replicas []*lh.Replica) {
 }
 
 func (s *State) launchable(r *lh.Replica) bool {
-	return s.alive(r.Spec.NodeID) && !s.downOrDeleted(r.Spec.NodeID) && s.diskReady(r.Spec.DiskID) &&
-		s.instanceManagerReady(r.Spec.NodeID, r.Spec.DataEngine)
+	return s.nodeLaunches(r) && s.diskReady(r.Spec.DiskID)
+}
+
+func (s *State) nodeLaunches(r *lh.Replica) bool {
+	return s.alive(r.Spec.NodeID) && !s.downOrDeleted(r.Spec.NodeID) && s.instanceManagerReady(r.Spec.NodeID, r.Spec.DataEngine)
+}
+
+// hangs reports whether a replica neither starts nor fails, because its node has no disk with its UUID. Source:
+// controller/replica_controller.go, getDiskNameFromUUID.
+func (s *State) hangs(r *lh.Replica) bool {
+	n, _ := s.disk(r.Spec.DiskID)
+
+	return n == nil && s.nodeLaunches(r)
 }
 
 // close stops a volume's engine, and then its replicas.
@@ -241,6 +253,7 @@ func (s *State) close(v *lh.Volume, e *lh.Engine) {
 	}
 
 	delete(s.Reality.attaching, v.Name)
+	delete(s.Reality.unpolled, e.Name)
 	v.Status.State, v.Status.CurrentNodeID = lh.VolumeDetached, ""
 
 	if v.Status.Robustness != lh.RobustnessFaulted {
@@ -343,8 +356,8 @@ func (s *State) syncRebuildingTickets() {
 }
 
 func (s *State) wantsOfflineRebuild(v *lh.Volume, attachedForIt bool) bool {
-	if !s.override(SettingOfflineRebuilding, v.Spec.OfflineRebuilding) || v.Status.OwnerID == "" ||
-		(v.Status.State != lh.VolumeDetached && !attachedForIt) || v.Status.Robustness == lh.RobustnessFaulted {
+	e := s.engineOf(v.Name)
+	if !s.override(SettingOfflineRebuilding, v.Spec.OfflineRebuilding) || v.Status.OwnerID == "" || v.Status.Robustness == lh.RobustnessFaulted || e == nil {
 		return false
 	}
 
@@ -352,10 +365,16 @@ func (s *State) wantsOfflineRebuild(v *lh.Volume, attachedForIt bool) bool {
 	healthy := 0
 
 	for _, r := range replicas {
-		if availableHealthy(r) && s.launchable(r) {
+		if (availableHealthy(r) || !s.Used(v.Name)) && s.nodeLaunches(r) {
 			healthy++
 		}
 	}
 
-	return healthy > 0 && healthy < v.Spec.NumberOfReplicas && isTrue(v.Status.Conditions, lh.VolumeConditionScheduled)
+	degraded := healthy > 0 && healthy < v.Spec.NumberOfReplicas
+
+	if v.Status.State == lh.VolumeDetached {
+		return degraded && (s.reuse(v, "") != nil || len(s.candidates(newReplica(v, e, ""), replicas, v)) > 0)
+	}
+
+	return attachedForIt && degraded && isTrue(v.Status.Conditions, lh.VolumeConditionScheduled)
 }

@@ -12,7 +12,7 @@ import (
 // Longhorn rounds a disk's available space down to a multiple of this many bytes.
 const roundAvailable = 100 << 20
 
-// syncDisks updates the status of a node's disks. Only the node's own manager does that, so the status is frozen while the node is down.
+// syncDisks updates the status of a node's disks. Only the node's own manager does that.
 // Source: controller/node_controller.go, syncDiskStatus.
 func (s *State) syncDisks(n *lh.Node) {
 	if s.Reality.Faults.DisksUnsynced[n.Name] {
@@ -32,6 +32,17 @@ func (s *State) syncDisks(n *lh.Node) {
 	for _, name := range sortedKeys(n.Spec.Disks) {
 		status := n.Status.DiskStatus[name]
 		s.syncDisk(n, name, &status)
+		n.Status.DiskStatus[name] = status
+	}
+}
+
+// markDisksNotReady is all that other managers do to the disks of a node. Source: markAllDisksNotReadyWhenNodeNotReady.
+func (s *State) markDisksNotReady(n *lh.Node) {
+	for name, status := range n.Status.DiskStatus {
+		for _, condition := range []string{lh.ConditionReady, lh.ConditionSchedulable} {
+			s.setDisk(&status, condition, lh.ConditionFalse, lh.ReasonNodeNotReady, fmt.Sprintf("Waiting for disk %s on node %s", name, n.Name))
+		}
+
 		n.Status.DiskStatus[name] = status
 	}
 }

@@ -16,10 +16,11 @@ func (s *State) syncEvictionRequests() {
 		}
 
 		n.Status.AutoEvicting = false
+		nodeEvicts := s.evictionStarted(n)
 
 		for _, name := range sortedKeys(n.Status.DiskStatus) {
 			spec, status := n.Spec.Disks[name], n.Status.DiskStatus[name]
-			requested := n.Spec.EvictionRequested || spec.EvictionRequested
+			requested := nodeEvicts || spec.EvictionRequested
 
 			for replica := range status.ScheduledReplica {
 				r := s.Replicas[replica]
@@ -36,6 +37,22 @@ func (s *State) syncEvictionRequests() {
 			s.requestFileEviction(status.DiskUUID, requested)
 		}
 	}
+}
+
+// evictionStarted reports whether a node's manager has noticed that its eviction is requested.
+func (s *State) evictionStarted(n *lh.Node) bool {
+	starts := s.Reality.evictions
+	if !n.Spec.EvictionRequested {
+		delete(starts, n.Name)
+
+		return false
+	}
+
+	if starts[n.Name].IsZero() {
+		starts[n.Name] = s.Now.Add(s.Reality.Pace.EvictionStart)
+	}
+
+	return s.due(starts[n.Name])
 }
 
 // shouldEvict reports whether a replica must leave its disk. Source: controller/node_controller.go, shouldEvictReplica.

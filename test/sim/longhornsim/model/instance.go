@@ -3,6 +3,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -132,7 +133,7 @@ func (s *State) newPod(name, node, image string, labels map[string]string) *core
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: labels},
 		Spec: corev1.PodSpec{
 			NodeName: node, RestartPolicy: corev1.RestartPolicyNever, ServiceAccountName: ServiceAccount, Volumes: volumes,
-			Containers:  []corev1.Container{{Name: labels[LabelComponent], Image: image}},
+			Containers:  []corev1.Container{{Name: cmp.Or(labels[LabelComponent], labels["app"]), Image: image}},
 			Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 		},
 		Status: corev1.PodStatus{
@@ -198,7 +199,7 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 		}
 
 		return
-	case r.Spec.DesireState != lh.InstanceRunning:
+	case r.Spec.DesireState != lh.InstanceRunning, s.hangs(r):
 		s.Reality.Kill(r.Name)
 		r.Status.CurrentState = lh.InstanceStopped
 	case !s.diskReady(r.Spec.DiskID):

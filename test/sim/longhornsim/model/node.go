@@ -60,6 +60,8 @@ func (s *State) syncNodes() {
 		if s.managerUp(n.Name) {
 			s.syncDefaults(n, kube)
 			s.syncDisks(n)
+		} else if !isTrue(n.Status.Conditions, lh.ConditionReady) {
+			s.markDisksNotReady(n)
 		}
 	}
 }

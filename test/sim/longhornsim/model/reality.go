@@ -14,7 +14,7 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// Pace sets how long simulated Longhorn takes to rebuild a replica, attach a volume and start longhorn-manager.
+// Pace sets how long simulated Longhorn takes for its work.
 type Pace struct {
 	// RebuildBytes is the bytes per second that each rebuild copies.
 	RebuildBytes int64
@@ -22,6 +22,10 @@ type Pace struct {
 	DeltaPercent int64
 	// Attach is how long attaching takes.
 	Attach time.Duration
+	// EnginePoll is how long an engine runs before its status lists its replicas. Longhorn takes at least 5 seconds.
+	EnginePoll time.Duration
+	// EvictionStart is how long it takes to mark the replicas of a node for eviction. Longhorn takes up to 20 seconds.
+	EvictionStart time.Duration
 	// ManagerStart is how long longhorn-manager takes to start after its node has joined or booted.
 	ManagerStart time.Duration
 }
@@ -46,6 +50,8 @@ type Reality struct {
 	processes map[string]process
 	rebuilds  map[string]rebuild
 	attaching map[string]time.Time
+	unpolled  map[string]time.Time
+	evictions map[string]time.Time
 	moves     map[string]time.Time
 	backoffs  map[string]backoff
 	names     int
@@ -103,7 +109,7 @@ func NewReality(pace Pace, mounted func(node, path string) (string, int64, bool)
 		Pace: pace, Mounted: mounted, Faults: NewFaults(),
 		machines: map[string]machine{}, disks: map[diskKey]disk{}, processes: map[string]process{},
 		rebuilds: map[string]rebuild{}, attaching: map[string]time.Time{}, moves: map[string]time.Time{},
-		backoffs: map[string]backoff{},
+		backoffs: map[string]backoff{}, unpolled: map[string]time.Time{}, evictions: map[string]time.Time{},
 	}
 }
 
@@ -112,7 +118,7 @@ func (r *Reality) clone() *Reality {
 	c.Faults = r.Faults.clone()
 	c.machines, c.disks, c.processes = maps.Clone(r.machines), maps.Clone(r.disks), maps.Clone(r.processes)
 	c.rebuilds, c.attaching, c.moves = maps.Clone(r.rebuilds), maps.Clone(r.attaching), maps.Clone(r.moves)
-	c.backoffs = maps.Clone(r.backoffs)
+	c.backoffs, c.unpolled, c.evictions = maps.Clone(r.backoffs), maps.Clone(r.unpolled), maps.Clone(r.evictions)
 
 	return &c
 }
@@ -122,7 +128,7 @@ func (r *Reality) clone() *Reality {
 func (r *Reality) changing() map[string]any {
 	return map[string]any{
 		"machines": len(r.machines), "processes": keys(r.processes), "rebuilds": keys(r.rebuilds),
-		"attaching": keys(r.attaching), "moves": keys(r.moves), "names": r.names,
+		"attaching": keys(r.attaching), "unpolled": keys(r.unpolled), "moves": keys(r.moves), "names": r.names,
 	}
 }
 
@@ -357,13 +363,6 @@ func (s *State) alive(node string) bool {
 
 // Alive reports whether the node's machine is running.
 func (s *State) Alive(node string) bool { return s.alive(node) }
-
-// managerUp reports whether a node's longhorn-manager is working. Otherwise its node-local work is not done.
-func (s *State) managerUp(node string) bool {
-	r := s.Reality
-
-	return s.alive(node) && r.machines[node].managerStarted && !r.Faults.ManagerDown[node] && !r.Faults.ManagerMissing[node]
-}
 
 // downOrDeleted is Longhorn's own view of a node, based on the Ready condition (datastore, IsNodeDownOrDeleted).
 func (s *State) downOrDeleted(node string) bool {

@@ -96,6 +96,12 @@ func (s *State) step() {
 	}
 
 	s.syncReality()
+	s.syncManagerPods()
+
+	if !s.anyManagerUp() {
+		return
+	}
+
 	s.syncNodes()
 	s.syncInstanceManagers()
 	s.syncEngineImages()
@@ -114,6 +120,13 @@ func (s *State) step() {
 	s.syncShards()
 	s.syncSidecars()
 	s.syncBudgets()
+}
+
+// due reports whether a time has come, and otherwise schedules an event for it.
+func (s *State) due(t time.Time) bool {
+	s.wakeAt(t)
+
+	return !s.Now.Before(t)
 }
 
 // wakeAt schedules a future event.

@@ -27,8 +27,7 @@ func (s *State) UsableCopies(volume string) []string {
 			continue
 		}
 
-		if e := s.engineOf(volume); e != nil && s.runs(e.Name) &&
-			(e.Status.ReplicaModeMap[r.Name] != lh.ModeRW || !same) {
+		if e := s.engineOf(volume); e != nil && s.runs(e.Name) && (!s.receivesWrites(e, r) || !same) {
 			continue
 		}
 
@@ -38,6 +37,13 @@ func (s *State) UsableCopies(volume string) []string {
 	}
 
 	return nodes
+}
+
+// receivesWrites reports whether a running engine writes to the replica, even if no manager has recorded that it has stopped.
+func (s *State) receivesWrites(e *lh.Engine, r *lh.Replica) bool {
+	_, unpolled := s.Reality.unpolled[e.Name]
+
+	return s.runs(r.Name) && (unpolled || e.Status.ReplicaModeMap[r.Name] == lh.ModeRW)
 }
 
 // Used reports whether a volume has ever had data.

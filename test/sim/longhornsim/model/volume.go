@@ -17,6 +17,10 @@ const DefaultImage = "longhornio/longhorn-engine:v1.12.1"
 
 // syncVolume advances a volume by one step. Source: controller/volume_controller.go, syncVolume.
 func (s *State) syncVolume(v *lh.Volume) {
+	if s.managerCrashLoops(v.Status.OwnerID) {
+		return
+	}
+
 	v.Status.OwnerID = s.owner(v)
 	v.Status.KubernetesStatus = s.Claims[v.Name]
 
@@ -183,6 +187,16 @@ func (s *State) syncAttached(v *lh.Volume, e *lh.Engine) {
 	}
 
 	replicas := s.replicasOf(v.Name)
+
+	if firstPoll, unpolled := s.Reality.unpolled[e.Name]; unpolled {
+		if !s.due(firstPoll) {
+			return
+		}
+
+		e.Status.ReplicaModeMap = s.initialModes(replicas)
+		delete(s.Reality.unpolled, e.Name)
+	}
+
 	s.startReplicas(v, replicas)
 	s.syncModes(e, replicas)
 	s.syncRebuilds(v, e, replicas)

@@ -26,6 +26,7 @@ const (
 	ReasonDiskFilesystemChanged = "DiskFilesystemChanged"
 	ReasonNoDiskInfo            = "NoDiskInfo"
 	ReasonDiskNotReady          = "DiskNotReady"
+	ReasonNodeNotReady          = "NodeNotReady"
 )
 
 // DiskSpec is the desired state of a disk.
