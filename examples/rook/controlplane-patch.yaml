@@ -13,3 +13,9 @@ spec:
       expression: object.status.ceph.health == "HEALTH_OK"
       message: Ceph is not healthy
       deletions: Hold
+    # Only the operator updates the status of the CephCluster.
+    - name: rook-operator
+      object: {apiVersion: apps/v1, kind: Deployment, namespace: rook-ceph, name: rook-ceph-operator}
+      expression: has(object.status.availableReplicas)
+      message: the Rook operator is not running
+      deletions: Hold

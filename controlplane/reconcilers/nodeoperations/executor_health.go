@@ -91,10 +91,8 @@ func (o *operation) readKubernetes(ctx context.Context, node talos.Node) nodeops
 		return found
 	}
 
-	// A control-plane node is watched for longer, and its mirror pods show that its kubelet reaches the API.
-	if !o.Disruption.ControlPlane {
-		found.Heartbeat = workload.Heartbeat(ctx, live, o.nodeName(o.machine))
-	}
+	// A Node and its mirror pods stay ready for a while after their kubelet has lost the API.
+	found.Heartbeat = workload.Heartbeat(ctx, live, o.nodeName(o.machine))
 
 	return found
 }
