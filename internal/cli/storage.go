@@ -66,6 +66,7 @@ Exit status: 0 ok, 1 blocked, 2 wrong usage or unreadable input, 3 unknown.`,
 		Example: `  clusterctl ichor storage check --node worker-1 --for reboot --kubeconfig workload.kubeconfig
 
   kubectl get -A -o yaml "nodes,$(kubectl api-resources --api-group longhorn.io -o name | paste -sd, -)" > dump.yaml
+  kubectl get -n longhorn-system -o yaml pods >> dump.yaml
   clusterctl ichor storage check --node worker-1 --for delete -f dump.yaml
 
   clusterctl ichor storage check --node worker-1 --for reboot -f supportbundle.zip`,

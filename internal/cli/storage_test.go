@@ -4,6 +4,8 @@ package cli_test
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -236,5 +238,31 @@ func TestStorageCheckAcceptsOrExplainsEachInputFormat(t *testing.T) {
 		code, stdout, stderr := storageCheck(test.input, "--for delete "+test.arguments)
 		g.Expect(stdout+stderr).To(ContainSubstring(test.want), name)
 		g.Expect(code).To(Equal(test.code), name)
+	}
+}
+
+// The files are dumps of Longhorn 1.12.1, without its settings and without most fields of Kubernetes' own kinds.
+func TestStorageCheckJudgesDumpsOfRealLonghorn(t *testing.T) {
+	const staleReplicas = "delete replicas.longhorn.io -l longhorndiskuuid=da99b4"
+
+	for _, test := range []struct {
+		dump, arguments string
+		code            int
+		want            string
+	}{
+		{"managers-down", "lab-worker-1 --for reboot", cli.ExitUnknown, "be: .* longhorn-manager is not running on node lab-worker-1"},
+		{"managers-down", "lab-worker-1 --for delete --strategy WaitHealthy", cli.ExitUnknown, "LonghornManagerDown"},
+		{"managers-down", "lab-cp-1 --for reboot", cli.ExitFine, "reboot: ok\n$"},
+		{"same-name-new-disk", "lab-worker-1 --for reboot", cli.ExitFindings, "d3: .*" + staleReplicas + ".* patch nodes.longhorn.io lab-worker-2"},
+		{"disk-added-again", "lab-worker-1 --for reboot", cli.ExitFindings, "d3: .*" + staleReplicas + "[^ ]*\n"},
+		{"attaching", "lab-worker-4 --for delete", cli.ExitFindings, "VolumeBusy: d1: waiting for its attachment(?s:.*)none of Longhorn's pods"},
+	} {
+		g := NewWithT(t)
+		dump, err := os.ReadFile(filepath.Join("testdata", "longhorn", test.dump+".json"))
+		g.Expect(err).NotTo(HaveOccurred())
+
+		code, stdout, stderr := storageCheck(string(dump), "--node "+test.arguments)
+		g.Expect(stdout+stderr).To(MatchRegexp(test.want), test.dump)
+		g.Expect(code).To(Equal(test.code), test.dump)
 	}
 }

@@ -51,12 +51,12 @@ func newAPI(config *rest.Config, namespace string) (api, error) {
 }
 
 func (a api) request(client rest.Interface, k kind) *rest.Request {
-	return client.Get().AbsPath(k.path(a.namespace)).SetHeader("Accept", runtime.ContentTypeJSON).Param("labelSelector", k.selector)
+	return client.Get().AbsPath(k.path(a.namespace)).SetHeader("Accept", runtime.ContentTypeJSON).Param("labelSelector", k.labels.String())
 }
 
 // listAll fills objects, and calls listed with the resource version of each list. That is empty for a kind that is not served.
 func (a api) listAll(ctx context.Context, objects *storage.Objects, listed func(k kind, resourceVersion string)) error {
-	for _, k := range liveKinds(objects) {
+	for _, k := range kinds(objects) {
 		resourceVersion, err := a.list(ctx, k)
 		if absent := k.optional && apierrors.IsNotFound(err); err != nil && !absent {
 			return fmt.Errorf("list %s: %w", k.GroupKind(), err)

@@ -26,7 +26,7 @@ func UsesResource(resource string) bool {
 // Add adds an object. It ignores kinds that verdicts do not use.
 func (d *Dump) Add(object *unstructured.Unstructured) error {
 	gvk, all := object.GroupVersionKind(), kinds(&d.objects)
-	i := slices.IndexFunc(all, func(k kind) bool { return k.GroupKind() == gvk.GroupKind() })
+	i := slices.IndexFunc(all, func(k kind) bool { return k.GroupKind() == gvk.GroupKind() && k.selects(object) })
 	id := gvk.GroupKind().String() + " " + object.GetName()
 
 	switch {
@@ -43,6 +43,10 @@ func (d *Dump) Add(object *unstructured.Unstructured) error {
 	}
 
 	d.seen[id] = true
+
+	if gvk == nodeKind {
+		d.objects.Namespace = object.GetNamespace()
+	}
 
 	return all[i].items.add(fromUnstructured(object))
 }

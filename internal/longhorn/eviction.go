@@ -49,29 +49,6 @@ func Restore(ctx context.Context, c client.Client, namespace, node string) error
 	return update(ctx, c, namespace, node, restored)
 }
 
-// RestoreReplaced restores each Longhorn node that was changed for an earlier Kubernetes Node of the same name. Otherwise the new node
-// would never receive replicas.
-func RestoreReplaced(ctx context.Context, c client.Client) error {
-	return forEach(ctx, c, nodeKind, func(object *unstructured.Unstructured) error {
-		if _, changed := object.GetAnnotations()[RecordAnnotation]; !changed {
-			return nil
-		}
-
-		node := &corev1.Node{}
-		if err := c.Get(ctx, client.ObjectKey{Name: object.GetName()}, node); err != nil {
-			return client.IgnoreNotFound(err)
-		}
-
-		return update(ctx, c, object.GetNamespace(), node.Name, func(spec Scheduling, record *Record) (Scheduling, *Record) {
-			if record != nil && record.NodeUID == node.UID {
-				return spec, record
-			}
-
-			return restored(spec, record)
-		})
-	})
-}
-
 func restrict(ctx context.Context, c client.Client, namespace, name string, evict bool) error {
 	node := &corev1.Node{}
 	if err := c.Get(ctx, client.ObjectKey{Name: name}, node); client.IgnoreNotFound(err) != nil {
@@ -80,7 +57,9 @@ func restrict(ctx context.Context, c client.Client, namespace, name string, evic
 
 	return update(ctx, c, namespace, name, func(spec Scheduling, record *Record) (Scheduling, *Record) {
 		applied := Scheduling{EvictionRequested: evict || spec.EvictionRequested}
-		if applied == spec {
+
+		// A deletion is always recorded, because RestoreReplaced learns from the record that the node's disks were given up.
+		if applied == spec && (evict || record != nil) {
 			return spec, record
 		}
 
@@ -120,19 +99,15 @@ func update(ctx context.Context, c client.Client, namespace, name string, change
 			return err
 		}
 
-		var (
-			spec   Scheduling
-			record *Record
-		)
+		record, err := recordOf(node)
+		if err != nil {
+			return err
+		}
+
+		var spec Scheduling
 
 		spec.AllowScheduling, _, _ = unstructured.NestedBool(node.Object, "spec", "allowScheduling")
 		spec.EvictionRequested, _, _ = unstructured.NestedBool(node.Object, "spec", "evictionRequested")
-
-		if value, found := node.GetAnnotations()[RecordAnnotation]; found {
-			if err := json.Unmarshal([]byte(value), &record); err != nil {
-				return fmt.Errorf("annotation %s is invalid; remove it: %w", RecordAnnotation, err)
-			}
-		}
 
 		newSpec, newRecord := change(spec, record)
 		if newSpec == spec && newRecord == record {
@@ -148,6 +123,17 @@ func update(ctx context.Context, c client.Client, namespace, name string, change
 	return nil
 }
 
+// recordOf returns nil if Ichor has not changed the Longhorn node.
+func recordOf(node client.Object) (record *Record, _ error) {
+	if value, found := node.GetAnnotations()[RecordAnnotation]; found {
+		if err := json.Unmarshal([]byte(value), &record); err != nil {
+			return nil, fmt.Errorf("annotation %s is invalid; remove it: %w", RecordAnnotation, err)
+		}
+	}
+
+	return record, nil
+}
+
 func patch(ctx context.Context, c client.Client, node client.Object, spec Scheduling, record *Record) error {
 	annotations := map[string]any{RecordAnnotation: nil}
 
@@ -160,13 +146,17 @@ func patch(ctx context.Context, c client.Client, node client.Object, spec Schedu
 		annotations[RecordAnnotation] = string(value)
 	}
 
-	body, err := json.Marshal(map[string]any{
+	return merge(ctx, c, node, map[string]any{
 		"metadata": map[string]any{"resourceVersion": node.GetResourceVersion(), "annotations": annotations},
 		"spec":     spec,
 	})
+}
+
+func merge(ctx context.Context, c client.Client, object client.Object, fields map[string]any) error {
+	body, err := json.Marshal(fields)
 	if err != nil {
 		return err
 	}
 
-	return c.Patch(ctx, node, client.RawPatch(types.MergePatchType, body))
+	return c.Patch(ctx, object, client.RawPatch(types.MergePatchType, body))
 }

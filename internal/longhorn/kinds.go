@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/maesh-dev/ichor/internal/storage"
@@ -25,7 +26,10 @@ const (
 var (
 	groupVersion       = schema.GroupVersion{Group: "longhorn.io", Version: "v1beta2"}
 	nodeKind           = groupVersion.WithKind("Node")
+	volumeKind         = groupVersion.WithKind("Volume")
+	replicaKind        = groupVersion.WithKind("Replica")
 	kubernetesNodeKind = corev1.SchemeGroupVersion.WithKind("Node")
+	podKind            = corev1.SchemeGroupVersion.WithKind("Pod")
 )
 
 // kind is a kind of object that verdicts read, with the field of a storage.Objects that holds it.
@@ -34,38 +38,37 @@ type kind struct {
 
 	items collection
 
-	// selector is a label selector.
-	selector string
+	// labels select the objects. Empty selects all.
+	labels labels.Set
 
 	// optional kinds do not exist in all supported versions of Longhorn.
 	optional bool
 }
 
-// kinds returns the kinds that a dump may contain. Replicas come before volumes, so that a volume created between two lists leaves no
-// replica without its volume.
+// kinds returns the kinds in the order in which they are listed:
+//   - Instance manager pods come first. A new pod then implies that the other objects were read after its creation.
+//   - Replicas come before volumes, so that a volume created between two lists leaves no replica without its volume.
+//   - Manager pods come last. A pod that has long been ready then implies that it ran while the other objects were read.
 func kinds(o *storage.Objects) []kind {
 	return []kind{
+		{GroupVersionKind: podKind, items: collect(&o.InstanceManagerPods), labels: labels.Set{ComponentLabel: instanceManager}},
 		{GroupVersionKind: groupVersion.WithKind("Setting"), items: collect(&o.Settings)},
 		{GroupVersionKind: groupVersion.WithKind("BackingImage"), items: collect(&o.BackingImages)},
 		{GroupVersionKind: groupVersion.WithKind("InstanceManager"), items: collect(&o.InstanceManagers)},
 		{GroupVersionKind: groupVersion.WithKind("Shard"), items: collect(&o.Shards), optional: true},
 		{GroupVersionKind: groupVersion.WithKind("ShardGroup"), items: collect(&o.ShardGroups), optional: true},
-		{GroupVersionKind: groupVersion.WithKind("Replica"), items: collect(&o.Replicas)},
-		{GroupVersionKind: groupVersion.WithKind("Volume"), items: collect(&o.Volumes)},
+		{GroupVersionKind: replicaKind, items: collect(&o.Replicas)},
+		{GroupVersionKind: volumeKind, items: collect(&o.Volumes)},
 		{GroupVersionKind: groupVersion.WithKind("Engine"), items: collect(&o.Engines)},
 		{GroupVersionKind: nodeKind, items: collect(&o.Nodes)},
 		{GroupVersionKind: kubernetesNodeKind, items: collect(&o.KubernetesNodes)},
+		{GroupVersionKind: podKind, items: collect(&o.ManagerPods), labels: labels.Set{"app": "longhorn-manager"}},
 	}
 }
 
-// liveKinds adds the instance manager pods. They come first: a new pod then implies that the other objects were read after its creation.
-func liveKinds(o *storage.Objects) []kind {
-	pods := kind{
-		GroupVersionKind: corev1.SchemeGroupVersion.WithKind("Pod"), items: collect(&o.InstanceManagerPods),
-		selector: ComponentLabel + "=" + instanceManager,
-	}
-
-	return append([]kind{pods}, kinds(o)...)
+// selects reports whether an object of the kind has its labels.
+func (k kind) selects(object *unstructured.Unstructured) bool {
+	return len(k.labels) == 0 || k.labels.AsSelector().Matches(labels.Set(object.GetLabels()))
 }
 
 func (k kind) resource() string { return strings.ToLower(k.Kind) + "s" }

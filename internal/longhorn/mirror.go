@@ -137,7 +137,7 @@ func (m *mirror) state(ctx context.Context) *storage.State {
 
 	if m.indexed == nil {
 		snapshot := m.objects
-		for _, k := range liveKinds(&snapshot) {
+		for _, k := range kinds(&snapshot) {
 			k.items.detach()
 		}
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -40,7 +41,7 @@ func (s Source) Read(ctx context.Context, namespace string) *storage.State {
 		return unavailable
 	}
 
-	objects := &storage.Objects{Namespace: a.namespace}
+	objects := &storage.Objects{Namespace: a.namespace, ReadAt: time.Now()}
 	if err := a.listAll(ctx, objects, func(kind, string) {}); err != nil {
 		return storage.Unreadable(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
@@ -24,6 +25,7 @@ func liveState(g Gomega, s *model.State) *storage.State {
 		"KubernetesNodes": slices.Collect(maps.Values(s.KubeNodes)), "Nodes": slices.Collect(maps.Values(s.Nodes)),
 		"Volumes": slices.Collect(maps.Values(s.Volumes)), "Replicas": slices.Collect(maps.Values(s.Replicas)),
 		"Engines": slices.Collect(maps.Values(s.Engines)), "InstanceManagers": slices.Collect(maps.Values(s.InstanceManagers)),
+		"ManagerPods": slices.DeleteFunc(slices.Collect(maps.Values(s.Pods)), func(pod *corev1.Pod) bool { return !model.IsManagerPod(pod) }),
 	})
 	g.Expect(err).NotTo(HaveOccurred())
 

@@ -158,6 +158,13 @@ func (n *node) addLonghornObjects(objects *storage.Objects) {
 	}
 	objects.Nodes = append(objects.Nodes, longhorn)
 
+	if n.longhornReady() {
+		var pod storage.ManagerPod
+
+		pod.Spec.NodeName, pod.Status.Conditions = n.name, []storage.PodCondition{{Type: "Ready", Status: "True"}}
+		objects.ManagerPods = append(objects.ManagerPods, pod)
+	}
+
 	if n.instanceManager == "" {
 		return
 	}

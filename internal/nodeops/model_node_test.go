@@ -360,9 +360,9 @@ func (n *node) kubernetes() nodeops.Kubernetes {
 		found.Node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 	}
 
-	if !n.controlPlane {
-		found.Heartbeat = fmt.Sprint(n.cluster.now.Unix())
+	found.Heartbeat = fmt.Sprint(n.cluster.now.Unix())
 
+	if !n.controlPlane {
 		return found
 	}
 

@@ -136,6 +136,10 @@ func addNodes(names string) change {
 			c.Nodes, c.InstanceManagers = append(c.Nodes, node), append(c.InstanceManagers, manager)
 			c.InstanceManagerPods = append(c.InstanceManagerPods, pod)
 			addDisk(name, "disk")(c)
+
+			running := storage.ManagerPod{}
+			running.Spec.NodeName, running.Status.Conditions = name, []storage.PodCondition{{Type: "Ready", Status: "True"}}
+			c.ManagerPods = append(c.ManagerPods, running)
 		}
 	}
 }
@@ -216,6 +220,13 @@ func diskless(name string) change { return node(name, func(n *storage.Node) { n.
 
 func inZone(name, region, zone string) change {
 	return node(name, func(n *storage.Node) { n.Status.Region, n.Status.Zone = region, zone })
+}
+
+// managerDown removes longhorn-manager pods. The Longhorn nodes stay ready, as they do when no other manager runs.
+func managerDown(names string) change {
+	return func(c *cluster) {
+		c.ManagerPods = slices.DeleteFunc(c.ManagerPods, func(p storage.ManagerPod) bool { return slices.Contains(strings.Fields(names), p.Spec.NodeName) })
+	}
 }
 
 func noInstanceManager(name string) change {

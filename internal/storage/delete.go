@@ -47,7 +47,8 @@ func (s *State) removal(request *Request, evict bool, operation string) Verdict 
 		r.scheduler = newScheduler(s, request)
 	}
 
-	verdict := s.evaluateAll(request.Node, func(v *volumeState) VolumeVerdict { return r.acceptLoss(v.Name, r.volume(v)) })
+	check := s.ifCurrent(r.volume)
+	verdict := s.evaluateAll(request.Node, func(v *volumeState) VolumeVerdict { return r.acceptLoss(v.Name, check(v)) })
 
 	if verdict.Result != ResultUnknown {
 		r.addBackingImages(&verdict)
@@ -107,7 +108,7 @@ func (r *removal) evictsEmpty(v *volumeState) bool {
 		}
 	}
 
-	return v.activity().Result == ResultOK
+	return v.operation().Result == ResultOK
 }
 
 // canStart reports whether the replica is scheduled to a ready disk, on a ready node that runs the volume's data engine.
@@ -185,9 +186,15 @@ func (r *removal) reachable(v *volumeState) VolumeVerdict {
 func (r *removal) evict(v *volumeState, c copies) VolumeVerdict {
 	alternative := "set TalosStorage spec." + r.operation + ".strategy: WaitHealthy"
 
+	lost := r.state.lostReplicaOn(r.host.name, v)
+
 	switch reason := r.host.longhorn.Status.Conditions.get("Ready").Reason; {
 	case reason == "ManagerPodDown" || reason == "ManagerPodMissing":
 		return deny(ReasonStorageNotReady, "cannot be moved while longhorn-manager is down on this node, so repair its pod or %s", alternative)
+	case r.host.manager != managerCurrent:
+		return r.host.checkManager().because("must move to another node")
+	case lost != nil:
+		return r.state.denyLost(lost).because("has a replica on a disk that this node no longer has")
 	case c.here > 0 && c.elsewhere == 0 && !r.host.runs(v.Spec.DataEngine):
 		return deny(ReasonReplicaStranded, "has its only usable replica on this node, where no instance manager runs, so uncordon node %s and check that one starts", r.host.name)
 	case r.state.settings.of(v).number(settingRebuildLimit) == 0:
@@ -216,7 +223,11 @@ func (r *removal) evict(v *volumeState, c copies) VolumeVerdict {
 // evictionStarts denies the states in which Longhorn accepts an eviction request but never creates the new replica.
 func (r *removal) evictionStarts(v *volumeState, c copies) VolumeVerdict {
 	// Longhorn attaches a detached volume to its owner. Ownership leaves a node that is down, but not one that is cordoned.
-	if owner := r.state.host(v.Status.OwnerID); !v.attached() && owner.reachable() && !owner.runs(v.Spec.DataEngine) {
+	switch owner := r.state.host(v.Status.OwnerID); {
+	case v.attached() || !owner.reachable():
+	case owner.manager == managerDown:
+		return owner.checkManager().because("can be moved only by the manager of its owner node")
+	case !owner.runs(v.Spec.DataEngine):
 		return deny(ReasonReplicaStranded, "can be moved only by attaching it to its owner node, where no instance manager runs, so uncordon node %s and check that one starts", owner.name)
 	}
 

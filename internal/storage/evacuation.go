@@ -12,6 +12,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
+// addWorkerAdvice is needed because Cluster API counts a Machine as a replica until its deletion has finished.
+const addWorkerAdvice = "A free host does not count as a node, and nothing replaces this Machine while it is being deleted: " +
+	"to use the host, raise the replicas of a MachineDeployment above its current number of Machines"
+
 // Deletion is a deleted Machine that still has a storage hook.
 type Deletion struct {
 	Machine string
@@ -196,7 +200,12 @@ func (q *deletionQueue) blocked(d Deletion) Step {
 	case alone.Eviction != EvictionInfeasible, q.awaitsEvacuation(d, alone):
 		return q.enqueue(d)
 	case alone.NeedsNode():
-		return Step{Action: StepWait, Reason: controlplanev1.StorageWaitingForCapacityReason, Message: alone.Message()}
+		message := alone.Message()
+		if !d.ControlPlane {
+			message += ". " + addWorkerAdvice
+		}
+
+		return Step{Action: StepWait, Reason: controlplanev1.StorageWaitingForCapacityReason, Message: message}
 	default:
 		return Step{Action: StepWait, Reason: controlplanev1.StorageEvacuationBlockedReason, Message: alone.Message()}
 	}

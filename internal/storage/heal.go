@@ -72,8 +72,13 @@ func (s *State) Healed(node string, before Baseline) Verdict {
 	h := s.host(node)
 
 	if d := h.changedDisk(before); d != nil {
-		return nodeVerdict(node, ResultBlocked, ReasonDiskChanged, fmt.Sprintf("Longhorn disk %s of node %s (%s) was wiped or replaced during the reboot; "+
-			"mount the original disk, or remove this one from the Longhorn node to continue without its replicas", d.name, node, d.Path))
+		remedy := "check that the node has the right disk"
+		if lost := s.lostDisks[before.Disks[d.name]]; lost != nil {
+			remedy = s.denyLost(lost).Detail
+		}
+
+		return nodeVerdict(node, ResultBlocked, ReasonDiskChanged,
+			fmt.Sprintf("Longhorn disk %s of node %s (%s) was wiped or replaced during the reboot; %s", d.name, node, d.Path, remedy))
 	}
 
 	if !before.Ready || (before.Cordoned && h.cordoned()) {
@@ -87,7 +92,7 @@ func (s *State) Healed(node string, before Baseline) Verdict {
 		return nodeVerdict(node, ResultBlocked, ReasonStorageNotReady, "Waiting for Longhorn on node "+node+": "+problem)
 	}
 
-	return s.evaluate(node, func(v *volumeState) VolumeVerdict { return s.healedVolume(v, h, before) })
+	return s.evaluate(node, s.ifCurrent(func(v *volumeState) VolumeVerdict { return s.healedVolume(v, h, before) }))
 }
 
 func (h *host) changedDisk(before Baseline) *disk {
@@ -97,11 +102,7 @@ func (h *host) changedDisk(before Baseline) *disk {
 			continue
 		}
 
-		// Longhorn keeps the old UUID in status and reports the mismatch as a condition.
-		reportsMismatch := d.Conditions.get("Ready").Reason == "DiskFilesystemChanged"
-		hasNewUUID := d.UUID != "" && d.UUID != uuid
-
-		if reportsMismatch || hasNewUUID {
+		if hasNewUUID := d.UUID != "" && d.UUID != uuid; d.changed() || hasNewUUID {
 			return d
 		}
 	}

@@ -3,7 +3,10 @@
 package storage
 
 import (
+	"time"
+
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // Objects are the inputs of a State. The types hold only the fields that Ichor reads, under their names in longhorn.io/v1beta2.
@@ -17,7 +20,11 @@ type Objects struct {
 	// Cached is true if the objects come from watches, which may lag.
 	Cached bool
 
+	// ReadAt is when a live read began. It is zero for a dump and for cached objects.
+	ReadAt time.Time
+
 	KubernetesNodes     []KubernetesNode
+	ManagerPods         []ManagerPod
 	InstanceManagerPods []Pod
 
 	Nodes            []Node
@@ -36,6 +43,12 @@ type Metadata struct {
 	Name              string `json:"name"`
 	UID               string `json:"uid"`
 	DeletionTimestamp string `json:"deletionTimestamp"`
+
+	Annotations struct {
+		// PreviousDisks is the value of PreviousDisksAnnotation, and Rebuild that of RebuildAnnotation.
+		PreviousDisks string `json:"controlplane.ichor.maesh.dev/previous-disks"`
+		Rebuild       string `json:"controlplane.ichor.maesh.dev/offline-rebuilding"`
+	} `json:"annotations"`
 }
 
 // GetName returns the name.
@@ -102,6 +115,25 @@ type Pod struct {
 	} `json:"status"`
 }
 
+// ManagerPod is a core/v1 Pod of longhorn-manager.
+type ManagerPod struct {
+	Metadata `json:"metadata"`
+
+	Spec struct {
+		NodeName string `json:"nodeName"`
+	} `json:"spec"`
+	Status struct {
+		Conditions []PodCondition `json:"conditions"`
+	} `json:"status"`
+}
+
+// PodCondition is a status condition of a Pod.
+type PodCondition struct {
+	Type               string      `json:"type"`
+	Status             string      `json:"status"`
+	LastTransitionTime metav1.Time `json:"lastTransitionTime"`
+}
+
 // Node is a Longhorn node. It has the name of its Kubernetes Node.
 type Node struct {
 	Metadata `json:"metadata"`
@@ -151,6 +183,7 @@ type Volume struct {
 		DataLocality                string            `json:"dataLocality"`
 		DataEngine                  string            `json:"dataEngine"`
 		MigrationNodeID             string            `json:"migrationNodeID"`
+		OfflineRebuilding           string            `json:"offlineRebuilding"`
 		Standby                     bool              `json:"Standby"`
 		NodeSelector                []string          `json:"nodeSelector"`
 		DiskSelector                []string          `json:"diskSelector"`
@@ -203,6 +236,9 @@ type Replica struct {
 		RebuildRetryCount int    `json:"rebuildRetryCount"`
 		LinkedCloneSource string `json:"linkedCloneSrcReplicaName"`
 	} `json:"spec"`
+	Status struct {
+		CurrentState string `json:"currentState"`
+	} `json:"status"`
 }
 
 // empty reports whether the replica was never started or is being rebuilt.

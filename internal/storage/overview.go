@@ -11,7 +11,7 @@ import (
 // Health is the state of a volume or of one of its replicas, by the rules that verdicts use.
 type Health string
 
-// Volumes are healthy, degraded, faulted or empty. Replicas are healthy, rebuilding, failed, unavailable or empty.
+// Volumes are healthy, degraded, faulted, empty or unknown. Replicas are healthy, rebuilding, failed, unavailable or empty.
 const (
 	HealthHealthy    Health = "Healthy"
 	HealthDegraded   Health = "Degraded"
@@ -21,6 +21,9 @@ const (
 
 	// HealthUnavailable is a replica that has all data, on a node that is not ready.
 	HealthUnavailable Health = "Unavailable"
+
+	// HealthUnknown is a volume whose status no longhorn-manager keeps current.
+	HealthUnknown Health = "Unknown"
 
 	// HealthEmpty means that no data was ever written.
 	HealthEmpty Health = "Empty"
@@ -104,6 +107,8 @@ func (s *State) volumeOverview(v *volumeState) VolumeOverview {
 	}
 
 	switch {
+	case s.checkStatus(v).Result != ResultOK:
+		result.Health = HealthUnknown
 	case v.faulted():
 		result.Health = HealthFaulted
 	case !v.used():

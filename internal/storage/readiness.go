@@ -82,13 +82,20 @@ func (s *State) DiskProblem(spec *bootstrapv1.TalosStorageSpec, node *corev1.Nod
 	want := diskPath(spec)
 	i := slices.IndexFunc(h.disks, func(d *disk) bool { return path.Clean(d.Path) == want })
 	dedicated := spec.Volume.Type == bootstrapv1.StorageVolumePartition || spec.Volume.Type == bootstrapv1.StorageVolumeDisk
+	lost := slices.IndexFunc(h.lostDisks, (*lostDisk).harmful)
 
 	switch {
+	case lost >= 0:
+		return s.denyLost(h.lostDisks[lost]).because("a Longhorn disk was wiped or replaced").Detail
 	case spec.Volume.Type == bootstrapv1.StorageVolumeExisting:
 	case h.longhorn == nil:
 		return "Longhorn has not registered the node, so check that longhorn-manager runs on it"
+	case h.manager == managerDown:
+		return "longhorn-manager is not running on the node, so check the node and that pod"
 	case i < 0:
 		return "Longhorn has no disk at " + want + ", so check that the Talos volume is ready, or add the disk to the Longhorn node"
+	case len(h.disks[i].Conditions) == 0:
+		return "Longhorn has yet to check the new disk at " + want + ", which takes up to 30 seconds"
 	case !h.disks[i].Conditions.ready():
 		return fmt.Sprintf("the Longhorn disk at %s is not ready (%s), so check the Talos volume", want, h.disks[i].Conditions.get("Ready").Reason)
 	case dedicated && h.disks[i].StorageMaximum == node.Status.Capacity.StorageEphemeral().Value():

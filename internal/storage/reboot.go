@@ -22,11 +22,14 @@ func (s *State) Reboot(request Request) Verdict {
 		}
 	}
 
-	return s.evaluate(request.Node, func(v *volumeState) VolumeVerdict { return s.rebootVolume(v, &request) })
+	return s.evaluate(request.Node, s.ifCurrent(func(v *volumeState) VolumeVerdict { return s.rebootVolume(v, &request) }))
 }
 
 // Repair checks that an unhealthy node may reboot to be repaired. Unlike Reboot it accepts degraded volumes, because the node may be why
 // they are degraded. It blocks only if an attached volume would lose the last replica that serves it.
+//
+// It uses the last known status even if no longhorn-manager runs: the change to be reverted may be what stopped them, and a reboot
+// erases no replica.
 func (s *State) Repair(request Request) Verdict {
 	onlyNode := s.kubernetesNodes == 1 && request.AllowDowntime
 	if onlyNode || request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
@@ -89,9 +92,11 @@ func (s *State) rebootVolume(v *volumeState, request *Request) VolumeVerdict {
 
 	c := s.copies(v, request)
 
-	switch {
+	switch lost := s.lostReplicaOn(request.Node, v); {
 	case !stored:
 		return s.require(v, c, min(s.required(v, request), v.Spec.NumberOfReplicas))
+	case lost != nil && c.elsewhere == 0:
+		return s.denyLost(lost).because("has a replica on a disk that this node no longer has")
 	case c.elsewhere == 0 && v.Spec.NumberOfReplicas <= 1:
 		return v.rebootOnlyReplica(request)
 	}

@@ -82,7 +82,7 @@ func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 		"Longhorn not ready":  {given{two, longhornNotReady("b", "")}, "blocked ReplicaNodeNotReady", "repair node b"},
 		"node cordoned":       {given{two, cordoned("b")}, "blocked ReplicaNodeUnschedulable", "uncordon node b"},
 		"disk not ready":      {given{two, diskConditions("b", notReady(""))}, "blocked ReplicaNodeNotReady", "disk of node b"},
-		"disk removed":        {given{two, diskless("b")}, "blocked ReplicaNodeNotReady", "disk of node b"},
+		"disk removed":        {given{two, diskless("b")}, "blocked DiskChanged", "disk of node b"},
 		"no instance manager": {given{two, noInstanceManager("b")}, "blocked ReplicaNodeNotReady", "instance manager of node b"},
 		"node evicting":       {given{two, evicting("b")}, "blocked ReplicaEvicting", "eviction from node b"},
 
@@ -98,7 +98,7 @@ func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 		"replica deleted":  {given{two, replica("b", func(r *storage.Replica) { r.DeletionTimestamp = later })}, lost, ""},
 
 		"the engine reports an error":     {given{two, mode("b", "ERR")}, lost, ""},
-		"a running engine has no modes":   {given{two, noModes}, lost, ""},
+		"a running engine has no modes":   {given{two, noModes}, "blocked VolumeBusy", "attachment"},
 		"a stopped engine has no modes":   {given{two, stopped, noModes}, "ok", ""},
 		"a stopped engine saw an error":   {given{two, stopped, mode("b", "ERR")}, lost, ""},
 		"a detached volume ignores modes": {given{two, mode("b", "ERR"), inState("detached")}, "ok", ""},

@@ -13,6 +13,7 @@ import (
 
 const (
 	stateRunning = "running"
+	stateError   = "error"
 	dataEngineV2 = "v2"
 
 	// maxAutoRequired caps minHealthyElsewhere: Auto. Two copies survive one more failure during the disruption.
@@ -72,8 +73,19 @@ func (v *volumeState) storedOn(node string) bool {
 		slices.ContainsFunc(v.shards, func(shard *Shard) bool { return shard.Spec.NodeID == node })
 }
 
-// healthy reports whether the replica has all data. A running engine is authoritative; without one, only the timestamps are
-// known.
+// attaching reports whether the engine has started, but Longhorn has yet to poll it for its replicas. That takes 5 seconds or more.
+func (v *volumeState) attaching() bool {
+	if v.sharded() || v.detached() || len(v.engines) == 0 {
+		return false
+	}
+
+	status := &v.engines[0].Status
+
+	return status.CurrentState == stateRunning && len(status.ReplicaModeMap) == 0
+}
+
+// healthy reports whether the replica has all data. An engine that lists its replicas is authoritative; without one, only the timestamps
+// are known.
 func (v *volumeState) healthy(r *Replica) bool {
 	if !r.Spec.Active || r.Spec.HealthyAt == "" || r.Spec.FailedAt != "" {
 		return false
@@ -83,9 +95,9 @@ func (v *volumeState) healthy(r *Replica) bool {
 		return true
 	}
 
-	status := &v.engines[0].Status
+	modes := v.engines[0].Status.ReplicaModeMap
 
-	return status.ReplicaModeMap[r.Name] == "RW" || (status.CurrentState != stateRunning && len(status.ReplicaModeMap) == 0)
+	return modes[r.Name] == "RW" || len(modes) == 0
 }
 
 // rebuildProgress returns the percentage of the running rebuild, or -1.
@@ -111,8 +123,17 @@ func (v *volumeState) progressSuffix() string {
 	return ""
 }
 
-// activity blocks a volume while it runs an operation that a disruption would break.
+// activity blocks a volume until a transition has finished.
 func (v *volumeState) activity() VolumeVerdict {
+	if v.attaching() {
+		return pending(ReasonVolumeBusy, "waiting for its attachment to finish")
+	}
+
+	return v.operation()
+}
+
+// operation blocks a volume while it runs an operation that a disruption would break.
+func (v *volumeState) operation() VolumeVerdict {
 	// A standby volume always requires a restore, so only its engine knows whether one is running.
 	restoring := v.Status.RestoreRequired && !v.Spec.Standby
 
@@ -144,6 +165,9 @@ type copies struct {
 	// unusable explains why a healthy replica on another node does not count.
 	unusable VolumeVerdict
 
+	// changedDisk keeps Longhorn from rebuilding a failed replica on another node.
+	changedDisk *lostDisk
+
 	// deletedNode is a Node that no longer exists, but whose replica Longhorn has not marked as failed.
 	deletedNode string
 
@@ -165,6 +189,9 @@ func (s *State) copies(v *volumeState, request *Request) copies {
 				c.rebuildingElsewhere = true
 			}
 		case !v.healthy(r):
+			if lost := s.lostDisks[r.Spec.DiskID]; lost != nil && lost.record != nil && node != request.Node {
+				c.changedDisk = lost
+			}
 		case node == request.Node:
 			c.here++
 		case s.host(node).kubernetes == nil:
@@ -174,7 +201,7 @@ func (s *State) copies(v *volumeState, request *Request) copies {
 		default:
 			if result := s.usable(v, r, request); result.Result == ResultOK {
 				nodes = append(nodes, node)
-			} else {
+			} else if c.unusable.Result != ResultUnknown {
 				c.unusable = result
 			}
 		}
@@ -194,14 +221,21 @@ func (s *State) usable(v *volumeState, r *Replica, request *Request) VolumeVerdi
 	switch {
 	case slices.Contains(request.Disrupted, h.name):
 		return deny(ReasonReplicaNodeDisrupted, "wait for the operation on node %s to finish", h.name)
-	case !h.ready():
+	case !h.reportedReady():
 		return deny(ReasonReplicaNodeNotReady, "repair node %s, which is not ready", h.name)
+	case h.manager != managerCurrent:
+		return h.checkManager()
+	case s.lostDisks[r.Spec.DiskID] != nil:
+		return s.denyLost(s.lostDisks[r.Spec.DiskID])
 	case h.cordoned():
 		return deny(ReasonReplicaNodeUnschedulable, "uncordon node %s", h.name)
 	case d == nil || !d.Conditions.ready():
 		return deny(ReasonReplicaNodeNotReady, "repair the Longhorn disk of node %s, which is not ready", h.name)
 	case !h.runs(v.Spec.DataEngine):
 		return deny(ReasonReplicaNodeNotReady, "check the instance manager of node %s, which is not running", h.name)
+	case v.attached() && r.Status.CurrentState == stateError:
+		// The engine's list of replicas is frozen while the engine's node is down.
+		return deny(ReasonVolumeDegraded, "wait for Longhorn to rebuild its crashed replica on node %s", h.name)
 	case r.Spec.EvictionRequested || d.evicting():
 		return deny(ReasonReplicaEvicting, "finish or cancel the eviction from node %s", h.name)
 	}
@@ -245,9 +279,11 @@ func (s *State) require(v *volumeState, c copies, required int) VolumeVerdict {
 
 	switch {
 	case c.unusable.Reason != "":
-		return deny(c.unusable.Reason, "%s, so %s", c.count(required), c.unusable.Detail)
+		return c.unusable.because(c.count(required))
 	case c.rebuildingElsewhere:
 		reason, remedy = ReasonRebuildInProgress, "wait for its rebuild to finish"+v.progressSuffix()
+	case c.changedDisk != nil:
+		return s.denyLost(c.changedDisk).because(c.count(required))
 	case c.colocated:
 		reason, remedy = ReasonColocatedReplicas, "spread the replicas that share a node"
 	case c.here+c.elsewhere >= v.Spec.NumberOfReplicas:

@@ -10,11 +10,12 @@ import (
 // LostByRestore names the volumes that lose their data if etcd is rolled back to s, and only the remaining nodes keep their disks.
 // Longhorn then uses only the replicas and shards of s. Source: Longhorn, controller/monitor/disk_monitor.go.
 //
-// If current could be read, it shows which of them still exist, and which volumes Longhorn would forget.
+// If current could be read, it shows which of them still exist, which nodes are down, and which volumes Longhorn would forget.
 func (s *State) LostByRestore(remaining []string, current *State) []string {
 	evaluated := s
 	if current.Installed() {
 		evaluated = current
+		remaining = slices.DeleteFunc(slices.Clone(remaining), func(node string) bool { return !current.Reachable(node) })
 	}
 
 	var lost []string

@@ -26,6 +26,7 @@ func TestVolumesThatAnEtcdRestoreWouldLoseAreListed(t *testing.T) {
 		"unchanged":                     {snapshot: given{data("a c")}, current: given{data("a c")}},
 		"moved to a worker since":       {snapshot: given{data("a b")}, current: given{data("c")}, lost: "data"},
 		"moved between workers since":   {snapshot: given{data("c")}, current: given{addNodes("d"), data("d")}, lost: "data"},
+		"the worker is down":            {snapshot: given{data("a c")}, current: given{data("a c"), down("c")}, lost: "data"},
 		"being rebuilt":                 {snapshot: given{data("a c")}, current: given{data("a c"), empty("c")}, lost: "data"},
 		"shard moved since":             {snapshot: given{sharded("a b c", 2)}, current: given{addNodes("d"), sharded("a b d", 2)}, lost: "data"},
 		"deleted since":                 {snapshot: given{data("a b")}, current: given{}},

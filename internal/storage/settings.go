@@ -17,6 +17,7 @@ const (
 	settingDiskSoftAffinity  = "replica-disk-soft-anti-affinity"
 	settingEmptyNodeSelector = "allow-empty-node-selector-volume"
 	settingEmptyDiskSelector = "allow-empty-disk-selector-volume"
+	settingOfflineRebuilding = "offline-replica-rebuilding"
 )
 
 // settingDefaults are from longhorn-manager, types/setting.go.

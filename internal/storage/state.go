@@ -21,8 +21,12 @@ type State struct {
 	volumes   []volumeState
 	disks     []*disk
 	diskByID  map[string]*disk
+	lostDisks map[string]*lostDisk
 	images    map[string]*BackingImage
 	settings  settings
+
+	// lacksPods is true for a dump that cannot show whether longhorn-manager runs.
+	lacksPods bool
 
 	// cloneSources are the names of replicas that linked clones read from.
 	cloneSources map[string]bool
@@ -39,6 +43,8 @@ type host struct {
 	kubernetes *KubernetesNode
 	longhorn   *Node
 	disks      []*disk
+	lostDisks  []*lostDisk
+	manager    managerState
 	managers   []*InstanceManager
 	pods       []*Pod
 
@@ -82,11 +88,14 @@ func UnknownVersion(found string) *State {
 func NewState(objects *Objects) *State {
 	s := &State{
 		namespace: objects.Namespace, cached: objects.Cached, settings: newSettings(objects.Settings), kubernetesNodes: len(objects.KubernetesNodes),
-		hosts: map[string]*host{}, diskByID: map[string]*disk{}, images: map[string]*BackingImage{}, cloneSources: map[string]bool{},
+		hosts: map[string]*host{}, diskByID: map[string]*disk{}, lostDisks: map[string]*lostDisk{},
+		images: map[string]*BackingImage{}, cloneSources: map[string]bool{},
 	}
 
 	s.indexHosts(objects)
 	s.indexVolumes(objects)
+	s.indexManagers(objects)
+	s.indexLostDisks()
 
 	for i := range objects.BackingImages {
 		s.images[objects.BackingImages[i].Name] = &objects.BackingImages[i]
@@ -315,6 +324,9 @@ func (s *State) evaluateAll(node string, check func(*volumeState) VolumeVerdict)
 	}
 
 	verdict := permit(node)
+	if s.lacksPods {
+		verdict.Warnings = []string{noPodsWarning}
+	}
 
 	for _, v := range h.volumes {
 		result := pass()
@@ -339,7 +351,10 @@ func (s *State) evaluateAll(node string, check func(*volumeState) VolumeVerdict)
 
 func (h *host) reachable() bool { return h.kubernetes != nil && h.kubernetes.Status.Conditions.ready() }
 
-func (h *host) ready() bool {
+func (h *host) ready() bool { return h.reportedReady() && h.manager != managerDown }
+
+// reportedReady stays true when all managers are down, because only they update a Longhorn node.
+func (h *host) reportedReady() bool {
 	if !h.reachable() || h.longhorn == nil {
 		return false
 	}

@@ -39,6 +39,7 @@ const (
 	ReasonUnreadable      Reason = "LonghornUnreadable"
 	ReasonUnknownVersion  Reason = "LonghornVersionUnknown"
 	ReasonDataIncomplete  Reason = "DataIncomplete"
+	ReasonManagerDown     Reason = "LonghornManagerDown"
 	ReasonDiskChanged     Reason = "DiskChanged"
 	ReasonStorageNotReady Reason = "StorageNotReady"
 )
@@ -124,6 +125,15 @@ func (v VolumeVerdict) String() string {
 	}
 
 	return fmt.Sprintf("claim %s/%s (volume %s): %s", v.Namespace, v.PVC, v.Name, v.Detail)
+}
+
+// because puts a problem before the remedy that the Detail holds. It leaves an ok result unchanged.
+func (v VolumeVerdict) because(problem string) VolumeVerdict {
+	if v.Result != ResultOK {
+		v.Detail = problem + ", so " + v.Detail
+	}
+
+	return v
 }
 
 // OK reports whether the disruption is safe.

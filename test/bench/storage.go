@@ -65,6 +65,7 @@ func storageObjects(nodes int) *storage.Objects {
 	o := &storage.Objects{
 		KubernetesNodes: make([]storage.KubernetesNode, nodes), Nodes: make([]storage.Node, nodes), InstanceManagers: make([]storage.InstanceManager, nodes),
 		Volumes: make([]storage.Volume, storageVolumes), Engines: make([]storage.Engine, storageVolumes), Replicas: make([]storage.Replica, storageVolumes*storageReplicas),
+		ManagerPods: make([]storage.ManagerPod, nodes),
 	}
 	healthy := storage.Conditions{{Type: "Ready", Status: "True"}, {Type: "Schedulable", Status: "True"}}
 
@@ -72,6 +73,7 @@ func storageObjects(nodes int) *storage.Objects {
 		name, node := storageNode(i), &o.Nodes[i]
 		o.KubernetesNodes[i].Name, o.KubernetesNodes[i].Status.Conditions = name, healthy
 		o.InstanceManagers[i].Spec.NodeID, o.InstanceManagers[i].Status.CurrentState = name, "running"
+		o.ManagerPods[i].Spec.NodeName, o.ManagerPods[i].Status.Conditions = name, []storage.PodCondition{{Type: "Ready", Status: "True"}}
 		node.Name, node.Spec.AllowScheduling, node.Status.Conditions = name, true, healthy
 		node.Spec.Disks = map[string]storage.DiskSpec{"disk": {AllowScheduling: true}}
 		node.Status.DiskStatus = map[string]storage.DiskStatus{"disk": {UUID: name, Conditions: healthy, StorageMaximum: 1 << 46, StorageAvailable: 1 << 46}}

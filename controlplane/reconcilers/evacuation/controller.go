@@ -40,7 +40,7 @@ type Reconciler struct {
 	// HealthInterval is how often a cluster without a TalosStorage is checked for Longhorn.
 	HealthInterval time.Duration
 
-	// PollInterval is the longest delay between two checks of a pending deletion.
+	// PollInterval is the longest delay between two checks of a pending deletion or recovery.
 	PollInterval time.Duration
 
 	// memos holds a *memo for each Cluster, and evacuating the keys of the Clusters that have pending deletions.
@@ -56,6 +56,9 @@ type memo struct {
 
 	// checked are the joined Machines at the last search for same-name replacements.
 	checked []types.UID
+
+	// recovering is true until such a replacement is back in service.
+	recovering bool
 
 	// progress is keyed by Machine name.
 	progress map[string]progress
@@ -89,7 +92,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	err = r.syncHooks(ctx, seen)
 	if cluster.DeletionTimestamp.IsZero() {
-		err = errors.Join(err, r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.restoreReplaced(ctx, seen))
+		err = errors.Join(err, r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.recoverReplaced(ctx, seen))
 	}
 
 	switch {
@@ -97,7 +100,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{RequeueAfter: conflictDelay}, nil
 	case err != nil:
 		return ctrl.Result{}, err
-	case len(seen.deleted) > 0:
+	case len(seen.deleted) > 0, seen.memo.recovering:
 		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
 	case seen.awaitsLonghorn:
 		return ctrl.Result{RequeueAfter: r.HealthInterval}, nil

@@ -197,9 +197,12 @@ func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, step
 		return nil
 	}
 
-	// Longhorn can reject every update of a node that is down (longhorn#13494). No replica is scheduled to such a node anyway.
-	mustSucceed := p.state.Reachable(request.Node) && request.Policy.Delete.Strategy != bootstrapv1.StorageStrategyNone
-	if mustSucceed {
+	// Longhorn can reject every update of a node that is down (longhorn#13494). No replica is scheduled to such a node anyway. Any other
+	// error suggests that the managers, on whose status the verdict relied, do not respond.
+	rejected := apierrors.IsForbidden(err) || apierrors.IsInvalid(err)
+	harmless := !p.state.Reachable(request.Node) && (rejected || !p.state.Managed())
+
+	if !harmless && request.Policy.Delete.Strategy != bootstrapv1.StorageStrategyNone {
 		return err
 	}
 

@@ -19,7 +19,6 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/longhorn"
-	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 const (
@@ -119,39 +118,4 @@ func drainRule(cluster *clusterv1.Cluster) *clusterv1.MachineDrainRule {
 			},
 		},
 	}
-}
-
-// restoreReplaced re-enables Longhorn nodes that a new Machine has inherited by name. It runs when the set of joined Machines changes.
-func (r *Reconciler) restoreReplaced(ctx context.Context, seen *observation) error {
-	var joined []types.UID
-
-	for _, machine := range seen.protected {
-		if machine.Status.NodeRef.IsDefined() {
-			joined = append(joined, machine.UID)
-		}
-	}
-
-	slices.Sort(joined)
-
-	if len(joined) == 0 || slices.Equal(joined, seen.memo.checked) {
-		return nil
-	}
-
-	remote, err := workload.Connect(ctx, r.Client, r.ClusterCache, seen.key)
-	if err != nil {
-		return err
-	}
-
-	installed, err := longhorn.HasCRDs(ctx, remote)
-	if installed {
-		err = longhorn.RestoreReplaced(ctx, remote)
-	}
-
-	if err != nil {
-		return fmt.Errorf("restore the Longhorn nodes of replaced Machines: %w", err)
-	}
-
-	seen.memo.checked = joined
-
-	return nil
 }

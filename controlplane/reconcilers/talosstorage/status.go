@@ -159,7 +159,12 @@ func (s *survey) checkVolumes(c cluster) {
 
 		verdict := evaluate(storage.Request{Node: m.Status.NodeRef.Name, Policy: storage.PolicyOf(s.object)}.WithAnnotations(m.Annotations))
 		if verdict.Result == storage.ResultUnknown {
-			s.safety.recordUnknown(c.name, string(storage.ReasonDataIncomplete), verdict.Message())
+			reason := storage.ReasonDataIncomplete
+			if verdict.Has(storage.ReasonManagerDown) {
+				reason = storage.ReasonManagerDown
+			}
+
+			s.safety.recordUnknown(c.name, string(reason), verdict.Message())
 
 			continue
 		}

@@ -32,12 +32,19 @@ func TestMisconfiguredNodeIsReported(t *testing.T) {
 	longhornNode.Spec.Disks = map[string]storage.DiskSpec{"disk": {Path: "/var/mnt/longhorn/"}}
 	longhornNode.Status.DiskStatus = map[string]storage.DiskStatus{"disk": {StorageMaximum: 20 << 30, Conditions: storage.Conditions{{Type: "Ready", Status: "True"}}}}
 
+	objects := &storage.Objects{
+		Namespace: "storage", Nodes: []storage.Node{longhornNode},
+		KubernetesNodes: make([]storage.KubernetesNode, 1), ManagerPods: make([]storage.ManagerPod, 1),
+	}
+	objects.KubernetesNodes[0].Name, objects.KubernetesNodes[0].Status.Conditions = "w1", storage.Conditions{{Type: "Ready", Status: "True"}}
+	objects.ManagerPods[0].Spec.NodeName, objects.ManagerPods[0].Status.Conditions = "w1", []storage.PodCondition{{Type: "Ready", Status: "True"}}
+
 	object := &bootstrapv1.TalosStorage{}
 	object.Spec.Volume.Type = bootstrapv1.StorageVolumePartition
 
 	setStatus(object, []cluster{{
 		name: "c", machines: []machine{{Machine: &clusterv1.Machine{ObjectMeta: node.ObjectMeta}, node: node}},
-		state: storage.NewState(&storage.Objects{Namespace: "storage", Nodes: []storage.Node{longhornNode}}),
+		state: storage.NewState(objects),
 	}})
 
 	for condition, pattern := range map[string]string{

@@ -25,6 +25,7 @@ import (
 const (
 	bundleErrorLog = "bundleGenerationError.log"
 	bundleObjects  = "yamls"
+	bundlePods     = "pods.yaml"
 )
 
 var (
@@ -56,7 +57,7 @@ func usedResource(s string) string {
 }
 
 func isUnusedResource(name string) bool {
-	return resourceFile.MatchString(name) && usedResource(name) == ""
+	return resourceFile.MatchString(name) && usedResource(name) == "" && path.Base(name) != bundlePods
 }
 
 // readErrorLog finds resources that the bundle failed to collect. They have no file, just like resources without objects.

@@ -121,7 +121,7 @@ func (v *storageView) fill(r *request, state fleet.Storage) {
 }
 
 // volumeHealths are in order of urgency.
-var volumeHealths = []storage.Health{storage.HealthFaulted, storage.HealthDegraded, storage.HealthHealthy, storage.HealthEmpty}
+var volumeHealths = []storage.Health{storage.HealthFaulted, storage.HealthUnknown, storage.HealthDegraded, storage.HealthHealthy, storage.HealthEmpty}
 
 func countHealth(volumes []storage.VolumeOverview) []phaseCount {
 	counts := make([]phaseCount, len(volumeHealths))
@@ -146,7 +146,7 @@ func (v *storageView) filter(overview storage.Overview) (nodes []storage.NodeOve
 
 	for i := range overview.Volumes {
 		volume := &overview.Volumes[i]
-		if hasProblem := volume.Health == storage.HealthFaulted || volume.Health == storage.HealthDegraded; v.OnlyProblems && !hasProblem {
+		if fine := volume.Health == storage.HealthHealthy || volume.Health == storage.HealthEmpty; v.OnlyProblems && fine {
 			continue
 		}
 

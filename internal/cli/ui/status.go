@@ -144,6 +144,8 @@ func healthStatus(health storage.Health) status {
 		return status{toneBusy, string(health)}
 	case storage.HealthDegraded, storage.HealthUnavailable:
 		return status{toneWarn, string(health)}
+	case storage.HealthUnknown:
+		return statusUnknown
 	case storage.HealthEmpty:
 		return status{toneIdle, string(health)}
 	default:

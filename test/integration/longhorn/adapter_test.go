@@ -180,12 +180,13 @@ func (f fixture) testRestore() {
 	f.must(set(closed), evict(), set(open), restore())
 	f.Expect(f.scheduling("c")).To(Equal(open), "the user enabled scheduling meanwhile")
 
-	f.must(evict(), longhorn.RestoreReplaced(f.ctx, f.c))
+	f.must(evict())
+	f.Expect(longhorn.RestoreReplaced(f.ctx, f.c)).To(BeFalse())
 	f.Expect(f.scheduling("c")).To(Equal(evicting), "the Node was not replaced")
 
 	f.must(f.c.Delete(f.ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "c"}}), f.AddNodes(f.ctx, longhornsim.NewNode("c")))
 	f.Expect(f.scheduling("c")).To(Equal(evicting), "the new Node inherits the Longhorn node")
-	f.must(longhorn.RestoreReplaced(f.ctx, f.c))
+	f.Expect(longhorn.RestoreReplaced(f.ctx, f.c)).To(BeTrue())
 	f.Expect(f.scheduling("c")).To(Equal(open))
 }
 

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/maesh-dev/ichor/internal/text/prose"
+)
+
+// lostDisk is a disk that Longhorn still has records of, but that its node no longer has. It may only be unmounted.
+//
+// Longhorn never marks the replicas of detached volumes on such a disk as failed. Once it has accepted a new disk in its place, those
+// volumes cannot attach (longhorn-manager, controller/replica_controller.go, getDiskNameFromUUID).
+type lostDisk struct {
+	host *host
+	uuid string
+
+	// record is nil once the Longhorn node no longer lists the disk.
+	record *disk
+
+	// unfailed is true if Longhorn takes a replica on the disk for intact.
+	unfailed bool
+
+	// lastReplicas are the volumes that have no replica to fall back on.
+	lastReplicas []string
+}
+
+// changed reports whether Longhorn found another file system than the recorded one. It keeps the old UUID in the status.
+func (d *disk) changed() bool {
+	return d.UUID != "" && d.Conditions.get("Ready").Reason == "DiskFilesystemChanged"
+}
+
+func (s *State) indexLostDisks() {
+	for _, d := range s.disks {
+		if d.changed() {
+			s.addLostDisk(d.host, d.UUID).record = d
+		}
+	}
+
+	for i := range s.volumes {
+		v := &s.volumes[i]
+
+		for _, r := range v.replicas {
+			if !s.onLostDisk(r) {
+				continue
+			}
+
+			lost := s.addLostDisk(s.host(r.Spec.NodeID), r.Spec.DiskID)
+			lost.unfailed = lost.unfailed || r.Spec.FailedAt == ""
+
+			if !slices.ContainsFunc(v.replicas, func(other *Replica) bool { return v.complete(other) && !s.onLostDisk(other) }) {
+				lost.lastReplicas = append(lost.lastReplicas, v.Name)
+			}
+		}
+	}
+}
+
+func (s *State) addLostDisk(h *host, uuid string) *lostDisk {
+	if s.lostDisks[uuid] == nil {
+		s.lostDisks[uuid] = &lostDisk{host: h, uuid: uuid}
+		h.lostDisks = append(h.lostDisks, s.lostDisks[uuid])
+	}
+
+	return s.lostDisks[uuid]
+}
+
+func (s *State) onLostDisk(r *Replica) bool {
+	if r.Spec.NodeID == "" || r.Spec.DiskID == "" {
+		return false
+	}
+
+	if d := s.diskByID[r.Spec.DiskID]; d != nil {
+		return d.changed()
+	}
+
+	return s.host(r.Spec.NodeID).knowsItsDisks()
+}
+
+// knowsItsDisks is false while a disk that Longhorn has yet to identify may turn out to be a missing one.
+func (h *host) knowsItsDisks() bool {
+	return h.ready() && !slices.ContainsFunc(h.disks, func(d *disk) bool { return d.UUID == "" })
+}
+
+// complete reports whether a scheduled replica has all data of the volume, which is none if it was never attached.
+func (v *volumeState) complete(r *Replica) bool {
+	hasData := slices.ContainsFunc(v.replicas, func(other *Replica) bool { return other.Spec.HealthyAt != "" })
+
+	return r.Spec.NodeID != "" && (v.healthy(r) || !hasData && r.empty())
+}
+
+// harmful is false if only failed replicas remain of the disk. Longhorn ignores those.
+func (l *lostDisk) harmful() bool { return l.record != nil || l.unfailed || len(l.lastReplicas) > 0 }
+
+// denyLost blocks because of a lost disk. The Detail is the remedy.
+func (s *State) denyLost(l *lostDisk) VolumeVerdict {
+	mount := "mount the original disk of node " + l.host.name
+
+	switch {
+	case len(l.lastReplicas) > 0:
+		return deny(ReasonDiskChanged, "%s, or delete the volumes that have their last replica on it: %s", mount, prose.Names(l.lastReplicas))
+	case slices.Contains(l.host.previousDisks(), l.uuid):
+		return deny(ReasonDiskChanged, "wait for Ichor to remove Longhorn's records of the previous disk of node %s", l.host.name)
+	}
+
+	commands := []string{fmt.Sprintf("kubectl -n %s delete replicas.longhorn.io -l longhorndiskuuid=%s", s.namespace, l.uuid)}
+	if l.record != nil {
+		commands = append(commands, fmt.Sprintf(`kubectl -n %s patch nodes.longhorn.io %s --subresource=status --type=merge -p '%s'`,
+			s.namespace, l.host.name, ForgetDiskPatch(l.record.name)))
+	}
+
+	return deny(ReasonDiskChanged, "%s, or give up its replicas with: %s", mount, strings.Join(commands, " && "))
+}
+
+// ForgetDiskPatch returns a merge patch for the status of a Longhorn node. It makes Longhorn accept the file system that it finds at the
+// path of the disk, and keeps the disk's settings (longhorn-manager, controller/node_controller.go, findNotReadyAndReadyDiskMaps).
+func ForgetDiskPatch(disk string) string {
+	return fmt.Sprintf(`{"status":{"diskStatus":{%q:{"diskUUID":""}}}}`, disk)
+}
+
+// lostReplicaOn returns the lost disk that holds an unfailed replica of the volume on the node, or nil.
+func (s *State) lostReplicaOn(node string, v *volumeState) *lostDisk {
+	for _, r := range v.replicas {
+		if lost := s.lostDisks[r.Spec.DiskID]; lost != nil && r.Spec.NodeID == node && r.Spec.FailedAt == "" {
+			return lost
+		}
+	}
+
+	return nil
+}
