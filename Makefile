@@ -245,8 +245,9 @@ test-failures: test-tools ## Run the failure and restart scenarios of upgrades, 
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m ./test/integration/nodeoperations ./test/integration/evacuation -run $(call tests-named,$(FAILURE_SCENARIOS)) $(TESTFLAGS)
 
 .PHONY: test-hosts
-test-hosts: test-tools ## Create, upgrade, move and release clusters on simulated TalosHosts
+test-hosts: test-tools ## Create, upgrade, move and release clusters on simulated TalosHosts, also with Longhorn
 	$(GO_TEST) -timeout 30m ./test/integration/hosts -skip '$(HOSTS_SCENARIO)' $(TESTFLAGS)
+	$(GO_TEST) -timeout 30m ./test/realtalos -run '^TestLonghorn' $(TESTFLAGS)
 
 .PHONY: test-up
 test-up: test-tools ## Install Ichor, and create, upgrade, adopt and move clusters on simulated hosts with the up command

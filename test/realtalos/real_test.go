@@ -10,12 +10,18 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/schematic"
+	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -29,7 +35,10 @@ var (
 	only           = flag.String("steps", "", "names of the steps to run after create, separated by commas; empty runs all")
 	restartCommand = flag.String("restart-command", "", "command that restarts the machine whose address is appended to it; containers need one")
 
-	hookImage = flag.String("hook-image", "docker.io/library/busybox:1.37", "image with sh for the Jobs of the step hooks")
+	hookImage = flag.String("hook-image", "docker.io/library/busybox:1.37", "image with sh for the Jobs of the step hooks, and for the writers of the Longhorn steps")
+
+	installLonghorn = flag.String("longhorn", "", "command that installs Longhorn in the cluster of $KUBECONFIG; selects the Longhorn steps")
+	powerOffCommand = flag.String("power-off-command", "", "command that cuts the power of the machine whose address is appended to it")
 
 	machineFlag     = flag.String("machine", "", "a further machine with two disks, as ADDRESS=INSTALL_DISK; its other disk has a partition in an MBR")
 	checksumCommand = flag.String("checksum-command", "", "command that prints a checksum of that other disk")
@@ -45,7 +54,9 @@ var suite *scenario.Suite
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	scenario.Main(m, &suite, stage.Options{Hosts: true, DefaultTiming: *hostsFlag != ""})
+
+	schematics := map[string][]string{schematic.ID(&bootstrapv1.Schematic{Extensions: storage.Extensions()}): storage.Extensions()}
+	scenario.Main(m, &suite, stage.Options{Hosts: true, DefaultTiming: *hostsFlag != "", Machines: machines.Options{Schematics: schematics}})
 }
 
 func TestRealTalos(t *testing.T) {
@@ -56,11 +67,18 @@ func TestRealTalos(t *testing.T) {
 		t.Skip("this test needs Talos machines: make test-real HOSTS=A,B,C,D VIP=E ERASE=true")
 	case len(addresses) < 4 || *vip == "":
 		t.Fatal("set HOSTS to at least four addresses, separated by commas, and VIP to a free address in their subnet")
+	case *installLonghorn != "" && len(addresses) < 5:
+		t.Fatal("the Longhorn steps need five addresses in HOSTS: a control-plane node and four workers")
 	case !*erase:
 		t.Fatalf("this test ERASES the machines at %s: set ERASE=true to confirm", *hostsFlag)
 	}
 
-	selected(t)
+	table := steps
+	if *installLonghorn != "" {
+		table = longhornSteps
+	}
+
+	selected(t, table)
 	t.Logf("Erasing the machines at %s", *hostsFlag)
 
 	s := site.New(t, suite)
@@ -69,7 +87,12 @@ func TestRealTalos(t *testing.T) {
 
 	r := &run{Site: s, addresses: addresses, vip: *vip, toTalos: *toTalos, timeout: *stepTimeout, observation: 20 * time.Second, watch: 90 * time.Second}
 	r.machine, r.readyTimeout = r.machineFromFlags(), *readyTimeout
-	r.all()
+
+	if *installLonghorn != "" {
+		r.storage = &realLonghorn{run: r, whole: t, acknowledged: map[string]sets.Set[string]{}}
+	}
+
+	r.all(table)
 }
 
 // Running the steps on the simulator keeps them working between runs on real machines.
@@ -87,7 +110,7 @@ func TestRealMachineStepsAlsoPassOnTheSimulator(t *testing.T) {
 		r.addresses = append(r.addresses, r.Boot(talossim.NodeOptions{Name: name}).Address())
 	}
 
-	r.all()
+	r.all(steps)
 }
 
 type step struct {
@@ -133,7 +156,7 @@ var steps = []step{
 }
 
 // selected returns the steps that -steps names, in its order.
-func selected(t *testing.T) []step {
+func selected(t *testing.T, steps []step) []step {
 	if *only == "" {
 		return steps
 	}
@@ -142,7 +165,7 @@ func selected(t *testing.T) []step {
 
 	for name := range strings.SplitSeq(*only, ",") {
 		switch i := slices.IndexFunc(steps, func(s step) bool { return s.name == name }); {
-		case name == adoptStep && len(chosen) == 1:
+		case name == adoptStep && len(chosen) == 1 && *installLonghorn == "":
 			chosen[0].do = (*run).adopt
 		case i < 0:
 			t.Fatalf("-steps: there is no step %q; test/README.md lists them", name)
@@ -154,20 +177,24 @@ func selected(t *testing.T) []step {
 	return chosen
 }
 
-// all runs the steps in order. After a failure, it continues only if the cluster recovers.
-func (r *run) all() {
+// all runs the steps in order. After a failure, it continues only if the cluster has no Longhorn and recovers.
+func (r *run) all(steps []step) {
 	r.inContainers = talos.InspectMaintenance(r.Ctx, r.addresses[0]).InContainer()
 	r.spares = len(r.addresses) - 4
 
-	for _, s := range selected(r.T) {
+	for _, s := range selected(r.T, steps) {
 		if r.T.Run(s.name, func(t *testing.T) { r.step(t, s) }) {
 			continue
 		}
 
-		if s.name == createStep {
+		if s.name == createStep || r.storage != nil {
 			r.T.FailNow()
 		}
 
 		r.settle()
+	}
+
+	if r.storage != nil {
+		r.verifyData()
 	}
 }

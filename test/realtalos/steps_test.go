@@ -5,6 +5,8 @@ package realtalos_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -64,6 +66,13 @@ type run struct {
 	// machine is an additional host with two disks, or nil. readyTimeout must cover its reboot.
 	machine      *machine
 	readyTimeout time.Duration
+
+	// storage is nil unless the Longhorn steps run. longhornInit holds more flags for their init.
+	storage        storageSystem
+	longhornInit   []string
+	longhornClient client.Client
+	workers        int
+	spareManifest  []byte
 }
 
 // step runs one step as a subtest while it probes the endpoint.
@@ -136,7 +145,7 @@ func (r *run) init(controlPlanes []string, flags ...string) string {
 		_, choice, _ := strings.Cut(each, "=")
 		address, _, isChoice := strings.Cut(choice, "=")
 
-		if !isChoice || slices.Contains(controlPlanes, address) || slices.Contains(flags, address) {
+		if !isChoice || slices.Contains(strings.Split(strings.Join(flags, ","), ","), address) {
 			flags = append(flags, each)
 		}
 	}
@@ -341,4 +350,14 @@ func (r *run) reset() {
 	for _, host := range r.Hosts() {
 		r.HostIs(host.Name, infrastructurev1.HostAvailable, infrastructurev1.AvailableReason)
 	}
+}
+
+// runCommand runs the command of a flag with more arguments and environment variables.
+func (r *run) runCommand(command string, environment []string, arguments ...string) {
+	words := append(strings.Fields(command), arguments...)
+	process := exec.CommandContext(r.Ctx, words[0], words[1:]...)
+	process.Env = append(os.Environ(), environment...)
+
+	output, err := process.CombinedOutput()
+	r.Expect(err).NotTo(HaveOccurred(), "%s: %s", command, output)
 }

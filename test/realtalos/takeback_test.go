@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"os/exec"
 	"regexp"
 	"strings"
 	"time"
@@ -392,9 +391,8 @@ func (r *run) configsOf(address string) (active, saved *configres.MachineConfig,
 
 // restart reboots a node to break its established connections.
 func (r *run) restart(address string) {
-	if words := strings.Fields(*restartCommand); len(words) > 0 {
-		output, err := exec.CommandContext(r.Ctx, words[0], append(words[1:], address)...).CombinedOutput()
-		r.Expect(err).NotTo(HaveOccurred(), "-restart-command: %s", output)
+	if *restartCommand != "" {
+		r.runCommand(*restartCommand, nil, address)
 
 		return
 	}
