@@ -5,9 +5,12 @@ package configchange
 import (
 	"reflect"
 	"slices"
+	"sync"
 
+	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
 
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -22,15 +25,38 @@ type comparison struct {
 	before, after config.Config
 
 	beforeValues, afterValues values
+
+	// respelled returns the running and the desired config in Talos' own encoding.
+	respelled func() (Config, Config)
 }
+
+const clusterName = "/K8sClusterConfig/ClusterName"
 
 func newComparison(running, desired Config, talos version.Talos, node Node) *comparison {
 	c := &comparison{running: running, desired: desired, talos: talos, node: node, before: running.load(), after: desired.load()}
+	c.respelled = sync.OnceValues(func() (Config, Config) { return running.respelled(), desired.respelled() })
+
 	if c.loaded() {
-		c.beforeValues, c.afterValues = valuesOf(c.before, talos), valuesOf(c.after, talos)
+		c.beforeValues, c.afterValues = c.valuesOf(c.before), c.valuesOf(c.after)
+
+		// A worker only displays the cluster's name, which configs from before Talos 1.8 lack.
+		if running.isWorker() && c.beforeValues[clusterName] == "" {
+			c.afterValues[clusterName] = ""
+		}
 	}
 
 	return c
+}
+
+// valuesOf leaves out the control plane's keys on a worker, which never reads them. A template for both roles often puts them there.
+func (c *comparison) valuesOf(loaded config.Config) values {
+	v := valuesOf(loaded, c.talos)
+
+	if c.running.isWorker() && c.desired.isWorker() {
+		v.drop("/K8sAggregatorCAConfig", "/K8sServiceAccountConfig", encryptionDocument)
+	}
+
+	return v
 }
 
 func (c *comparison) loaded() bool { return c.before != nil && c.after != nil }
@@ -48,6 +74,39 @@ func (c Config) load() config.Config {
 	}
 
 	return loaded
+}
+
+// matters reports whether a change has the effect of its rule. An Immediate change is applied unless it is only another spelling, because
+// the accessors do not show all of these settings.
+func (c *comparison) matters(change Change, effect Effect) bool {
+	if effect != Immediate {
+		return c.alters(change)
+	}
+
+	running, desired := c.respelled()
+
+	return len(compare(nil, change, running.Value(change), desired.Value(change))) > 0
+}
+
+// respelled returns the config in Talos' own encoding, which has one spelling for each value and omits empty lists. It returns the config
+// itself if machinery cannot load it.
+func (c Config) respelled() Config {
+	provider, ok := c.load().(machineryconfig.Provider)
+	if !ok {
+		return c
+	}
+
+	encoded, err := provider.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
+	if err != nil {
+		return c
+	}
+
+	respelled, err := Parse(encoded)
+	if err != nil {
+		return c
+	}
+
+	return respelled
 }
 
 // alters reports whether a change contributes to a difference in what Talos reads. It makes the change alone in the running config, and
@@ -72,7 +131,7 @@ func (c *comparison) affectsDifference(original values, variant Config) bool {
 		return true
 	}
 
-	return slices.ContainsFunc(original.differences(valuesOf(loaded, c.talos)), func(path string) bool {
+	return slices.ContainsFunc(original.differences(c.valuesOf(loaded)), func(path string) bool {
 		return !reflect.DeepEqual(c.beforeValues[path], c.afterValues[path])
 	})
 }

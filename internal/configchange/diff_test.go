@@ -115,6 +115,13 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 
 	for want, edits := range map[configchange.Effect]map[string]edit{
 		configchange.None: {
+			"empty lists":             {from: "cluster: {extraManifests: [], inlineManifests: []}", to: "cluster: {}"},
+			"empty list of a link":    vary("---{kind: LinkConfig, name: eth0, mtu: 9000%s}", ", routes: []", ""),
+			"number without quotes":   vary("machine: {sysctls: {a: %s}}", "1", `"1"`),
+			"duration in short form":  vary("---{kind: WatchdogTimerConfig, device: /dev/watchdog0, timeout: %s}", "5m", "5m0s"),
+			"order of variables":      vary("---{kind: ExtensionServiceConfig, name: e, environment: [%s]}", "A=1, B=2", "B=2, A=1"),
+			"stray field of a pod":    vary("machine: {pods: [{kind: Pod, spec: {hostNetwork: true%s}}]}", ", stray: 1", ""),
+			"key on a worker":         vary("machine: {type: worker}\ncluster: {%s}", "secretboxEncryptionSecret: a", ""),
 			"size in another unit":    vary(volume, "maxSize: 1024GiB", "maxSize: 1TiB"),
 			"volume defaults":         vary(volume, "maxSize: 1GiB", "maxSize: 1GiB, minSize: 100MiB, grow: false"),
 			"volume type":             vary("---{kind: UserVolumeConfig, name: v, %s}", "", "volumeType: partition, filesystem: {type: xfs}"),

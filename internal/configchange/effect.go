@@ -44,8 +44,7 @@ func (c *comparison) classify(change Change) Change {
 	change.Effect, change.nominal = None, c.ruleFor(change).effect
 
 	for _, part := range c.partsOf(change) {
-		// An Immediate change is applied whatever its value, which costs less than comparing it.
-		if r := c.ruleFor(part); r.effect > change.Effect && (r.effect == Immediate || c.alters(part)) {
+		if r := c.ruleFor(part); r.effect > change.Effect && c.matters(part, r.effect) {
 			change.Effect, change.nominal, change.obstacle = r.effect, r.effect, r.obstacle
 		}
 	}

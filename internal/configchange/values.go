@@ -23,12 +23,6 @@ var readElsewhere = []string{
 	"/UserVolumeConfigs", "/RawVolumeConfigs", "/SwapVolumeConfigs",
 }
 
-// partialInterfaces expose only a part of a document, and Talos gets the rest by type assertion. Such documents are compared as a whole.
-var partialInterfaces = []reflect.Type{
-	reflect.TypeFor[config.NetworkCommonLinkConfig](), reflect.TypeFor[config.NetworkDHCPConfig](),
-	reflect.TypeFor[config.NetworkVirtualIPConfig](), reflect.TypeFor[config.NetworkCommonProbeConfig](),
-}
-
 func valuesOf(c config.Config, talos version.Talos) values {
 	v := values{}
 	v.read("", reflect.ValueOf(&c).Elem())
@@ -36,6 +30,7 @@ func valuesOf(c config.Config, talos version.Talos) values {
 	v.read("/Env", reflect.ValueOf(c.Machine().Env()))
 	v.read("/Env", reflect.ValueOf(c.Environment().Variables()))
 	v.readInstall(c)
+	v.readEncryption(c)
 
 	// The legacy kubelet section always yields this config, but Talos ignores an empty one.
 	delete(v, "/K8sCredentialProviderConfig")
@@ -67,8 +62,9 @@ func (v values) readInstall(c config.Config) {
 
 func (v values) read(path string, value reflect.Value) {
 	switch kind, of := value.Kind(), value.Type(); {
-	case kind == reflect.Interface && value.IsNil(), slices.Contains(readElsewhere, path):
-	case kind == reflect.Interface && of.NumMethod() > 0 && !slices.Contains(partialInterfaces, of):
+	case kind == reflect.Interface && value.IsNil(), kind == reflect.Slice && value.Len() == 0, slices.Contains(readElsewhere, path):
+	case v.readMeaning(path, value):
+	case kind == reflect.Interface && of.NumMethod() > 0:
 		v[path] = true
 
 		for method := range of.Methods() {
