@@ -68,7 +68,11 @@ func Base(in *Input) (machineryconfig.Provider, error) {
 		return nil, err
 	}
 
-	return provider, repairEncryption(in, provider)
+	if err = repairEncryption(in, provider); err != nil {
+		return nil, err
+	}
+
+	return replaceKeyDocuments(in, provider)
 }
 
 // acceptCAs adds trust roots. They belong to the base, because no layer above it may touch them.

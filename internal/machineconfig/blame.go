@@ -79,7 +79,7 @@ func (r *render) culprits(findings []rules.Finding, check func(*merge.Config) []
 // Talos' own errors.
 func (r *render) settledFindings(partial *merge.Config) []rules.Finding {
 	scratch := *r
-	scratch.warnings = nil
+	scratch.warnings, scratch.warned = nil, nil
 
 	settled, err := partial.Clone()
 	if err != nil || scratch.settle(settled) != nil {

@@ -175,6 +175,7 @@ func (r *render) describe(findings []rules.Finding) []string {
 		}
 
 		warnings = append(warnings, newError(ReasonValidationFailed, source, found).Error())
+		r.warned = append(r.warned, Warned{found.Rule, source})
 	}
 
 	return warnings

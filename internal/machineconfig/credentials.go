@@ -20,9 +20,10 @@ import (
 // Credentials holds the values of the Secrets that a TalosClusterConfig references. The values are kept in memory only and
 // are hidden when formatted.
 type Credentials struct {
-	registries  map[string]registryCredentials
-	acceptedCAs acceptedCAs
-	resolved    bool
+	registries   map[string]registryCredentials
+	acceptedCAs  acceptedCAs
+	keyDocuments keyDocuments
+	resolved     bool
 }
 
 // acceptedCAs holds additional trust roots, one PEM certificate per entry.
@@ -73,6 +74,7 @@ func secretUses(config *bootstrapv1.TalosClusterConfig) []secretUse {
 	}
 
 	add(LayerBase, "spec.acceptedCAsSecretRef", "", config.Spec.AcceptedCAsSecretRef)
+	add(LayerBase, keyDocumentsPath, "", config.Spec.KeyDocumentsSecretRef)
 
 	return uses
 }
@@ -156,6 +158,8 @@ func ResolveCredentials(config *bootstrapv1.TalosClusterConfig, secrets map[stri
 			faults = append(faults, &Error{Reason: ReasonInvalidReference, Source: source, Err: err})
 		}
 	}
+
+	faults = append(faults, credentials.keyDocuments.resolve(config, secrets))
 
 	return credentials, errors.Join(faults...)
 }

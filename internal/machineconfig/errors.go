@@ -48,6 +48,9 @@ type Error struct {
 	// Field is a JSON Pointer within Document, or a field of Source if Document is empty. It is optional.
 	Field string
 
+	// Rule is the validation rule that found the error, if any.
+	Rule rules.ID
+
 	// Err describes the problem and the remedy.
 	Err error
 }
@@ -111,7 +114,7 @@ func ReasonOf(err error) Reason {
 }
 
 func newError(reason Reason, source Source, found rules.Finding) *Error {
-	err := &Error{Reason: reason, Source: source, Field: found.Field, Err: found.Detail()}
+	err := &Error{Reason: reason, Source: source, Field: found.Field, Rule: found.Rule, Err: found.Detail()}
 	if found.Document != (merge.ID{}) {
 		err.Document = found.Document.String()
 	}

@@ -67,6 +67,7 @@ type inputFacts struct {
 	Patches        []patchFacts                        `json:"patches,omitempty"`
 	Registries     map[string][]string                 `json:"registries,omitempty"`
 	AcceptedCAs    [][]string                          `json:"acceptedCAs,omitempty"`
+	KeyDocuments   string                              `json:"keyDocuments,omitempty"`
 	RotationCA     []byte                              `json:"rotationCA,omitempty"`
 	Bundle         bundleFacts                         `json:"bundle"`
 	ReferencedKeys []keyFacts                          `json:"referencedKeys,omitempty"`
@@ -106,16 +107,17 @@ type bundleFacts struct {
 
 func inputFactsOf(in *Input) (inputFacts, error) {
 	facts := inputFacts{
-		Contract:    in.Contract.String(),
-		ClusterName: in.Cluster.Name,
-		Endpoint:    in.Cluster.Spec.ControlPlaneEndpoint,
-		Network:     in.Cluster.Spec.ClusterNetwork,
-		Machine:     machineFacts(in.Machine),
-		TalosConfig: in.TalosConfig.Spec,
-		Registries:  in.Credentials.registryFacts(),
-		AcceptedCAs: in.Credentials.acceptedCAs.facts(),
-		RotationCA:  in.CARotation.Accepted,
-		Bundle:      bundleFactsOf(in.Bundle),
+		Contract:     in.Contract.String(),
+		ClusterName:  in.Cluster.Name,
+		Endpoint:     in.Cluster.Spec.ControlPlaneEndpoint,
+		Network:      in.Cluster.Spec.ClusterNetwork,
+		Machine:      machineFacts(in.Machine),
+		TalosConfig:  in.TalosConfig.Spec,
+		Registries:   in.Credentials.registryFacts(),
+		AcceptedCAs:  in.Credentials.acceptedCAs.facts(),
+		KeyDocuments: in.Credentials.keyDocuments.text,
+		RotationCA:   in.CARotation.Accepted,
+		Bundle:       bundleFactsOf(in.Bundle),
 	}
 
 	if in.ClusterConfig != nil {

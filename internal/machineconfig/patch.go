@@ -29,6 +29,7 @@ type Patch struct {
 	variables bool             // whether any document contains "${"
 	emptied   map[int][]string // pointers of the empty strings in each document
 	warnings  []string
+	warned    []Warned
 	err       error
 }
 
@@ -94,7 +95,7 @@ func (p *Patch) record(source Source, findings []rules.Finding) []error {
 
 	for _, found := range findings {
 		if err := newError(ReasonRenderFailed, source, found); !p.policy.Blocks(found) {
-			p.warnings = append(p.warnings, err.Error())
+			p.warnings, p.warned = append(p.warnings, err.Error()), append(p.warned, Warned{found.Rule, source})
 		} else if !failed[found.Field] {
 			errs, failed[found.Field] = append(errs, err), true
 		}
@@ -112,7 +113,7 @@ func (p *Patch) resolve(references References) *Patch {
 	resolved := *p
 	resolved.documents, resolved.warnings, resolved.waiting = slices.Clone(p.documents), slices.Clone(p.warnings), nil
 
-	resolved.emptied = maps.Clone(p.emptied)
+	resolved.emptied, resolved.warned = maps.Clone(p.emptied), slices.Clone(p.warned)
 	errs := []error{p.err}
 	for _, i := range p.waiting {
 		errs = append(errs, resolved.read(i, references)...)

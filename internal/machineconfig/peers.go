@@ -3,6 +3,7 @@
 package machineconfig
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -94,6 +95,9 @@ func (r *render) configOf(peer Peer) []config.Document {
 func (r *render) inputOf(peer Peer) Input {
 	in := *r.in
 	in.Machine, in.TalosConfig, in.Provenance = peer.Machine, peer.TalosConfig, false
+
+	// A peer without a version follows its control plane. No rule compares the versions of peers.
+	in.Machine.KubernetesVersion = cmp.Or(peer.Machine.KubernetesVersion, r.in.Machine.KubernetesVersion)
 
 	return in
 }

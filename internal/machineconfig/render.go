@@ -33,10 +33,19 @@ type Config struct {
 	// Warnings describe what is allowed but probably unintended. They name the object and field, and contain no secrets.
 	Warnings []string
 
+	// Warned lists the warnings that come from validation rules.
+	Warned []Warned
+
 	// Provenance records what set each value. It is nil unless Input.Provenance is set.
 	Provenance *Provenance
 
 	merged *merge.Config
+}
+
+// Warned is a rule that warns about an object. The source is zero if no single object is responsible.
+type Warned struct {
+	Rule   rules.ID
+	Source Source
 }
 
 // step is one change that an object makes to the config.
@@ -72,7 +81,7 @@ func renderConfig(in *Input) (Config, error) {
 		return Config{}, err
 	}
 
-	merged, provenance, err := r.merge()
+	merged, provenance, err := r.mergeForDiscovery()
 	if err != nil {
 		return Config{}, err
 	}
@@ -100,6 +109,7 @@ func renderConfig(in *Input) (Config, error) {
 		Contract:   in.Contract,
 		Inputs:     r.inputs(),
 		Warnings:   append(r.warnings, warnings...),
+		Warned:     r.warned,
 		Provenance: provenance,
 		merged:     merged,
 	}, nil
@@ -116,6 +126,7 @@ type render struct {
 	steps    []step
 	patches  []*Patch
 	warnings []string
+	warned   []Warned
 
 	// machine is the context for the validation rules.
 	machine rules.Machine
@@ -218,7 +229,7 @@ func (r *render) addPatches(patches []*Patch) error {
 			continue
 		}
 
-		r.warnings = append(r.warnings, patch.warnings...)
+		r.warnings, r.warned = append(r.warnings, patch.warnings...), append(r.warned, patch.warned...)
 
 		for _, object := range patch.objects {
 			r.referenced = append(r.referenced, Source{Layer: patch.layer, Kind: object.Kind, Name: object.Name})
@@ -291,7 +302,7 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 
 // settle makes the changes that follow the last step.
 func (r *render) settle(merged *merge.Config) error {
-	return errors.Join(r.completeLegacy(merged), r.settleHostname(merged))
+	return errors.Join(r.completeLegacy(merged), r.settleHostname(merged), r.settleInstall(merged))
 }
 
 // stepError attributes a merge error, which names the document and field, to the step's source.

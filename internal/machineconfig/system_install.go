@@ -6,14 +6,18 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
+	"k8s.io/utils/ptr"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/expression"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -68,6 +72,58 @@ func (s *system) installerOfHost(settings talosSettings) error {
 	}
 
 	return nil
+}
+
+// settleInstall moves the image from installerOfHost to the form in which a patch specifies the disk. Talos rejects both forms together.
+func (r *render) settleInstall(merged *merge.Config) error {
+	machine, _ := merge.Legacy(merged.Documents())
+	section := machine.MachineInstall
+
+	document, found := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](merged.Documents())
+	if !found || section == nil {
+		return nil
+	}
+
+	generatesDocument := r.in.Contract.Machinery().UnattendedInstallConfig()
+
+	var (
+		generated target
+		image     config.Document
+	)
+
+	switch {
+	case generatesDocument && reflect.DeepEqual(document, unattendedInstall(document.Installer.Image, false)):
+		generated = target{id: merge.IDOf(document)}
+		image = &v1alpha1.Config{MachineConfig: &v1alpha1.MachineConfig{
+			MachineInstall: &v1alpha1.InstallConfig{InstallImage: cmp.Or(section.InstallImage, document.Installer.Image)},
+		}}
+	case !generatesDocument && r.hasOnlyImage(section):
+		generated = target{merge.ID{Kind: merge.LegacyKind}, "/machine/install"}
+		image = unattendedInstall(cmp.Or(document.Installer.Image, section.InstallImage), ptr.Deref(document.ProvisioningSpec.Wipe, false))
+	default:
+		return nil
+	}
+
+	patch, err := merge.Build(image)
+	if err != nil {
+		return err
+	}
+
+	if _, err = merged.Delete(generated.id, generated.pointer, nil); err != nil {
+		return err
+	}
+
+	return merged.Apply(patch, nil)
+}
+
+// hasOnlyImage reports whether the image is all that the layers have set in the legacy install section.
+func (r *render) hasOnlyImage(section *v1alpha1.InstallConfig) bool {
+	base, _ := merge.Legacy(r.provider.Documents())
+
+	withoutImage := *section
+	withoutImage.InstallImage = ""
+
+	return reflect.DeepEqual(&withoutImage, base.MachineInstall)
 }
 
 func unattendedInstall(image string, wipe bool) *runtime.UnattendedInstallConfigV1Alpha1 {

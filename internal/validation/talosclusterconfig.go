@@ -39,6 +39,7 @@ func TalosClusterConfig(object *bootstrapv1.TalosClusterConfig) Report {
 	path := field.NewPath("spec")
 	report.registryHosts(path.Child("registries"), spec.Registries)
 	report.secretReference(path.Child("acceptedCAsSecretRef"), spec.AcceptedCAsSecretRef)
+	report.secretReference(path.Child("keyDocumentsSecretRef"), spec.KeyDocumentsSecretRef)
 	report.secretReference(path.Child("secretsRef"), spec.SecretsRef)
 
 	for i, name := range spec.CertSANs {

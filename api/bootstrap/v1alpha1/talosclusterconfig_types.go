@@ -28,6 +28,9 @@ const (
 	KubernetesCAKey = "kubernetes.crt"
 	AggregatorCAKey = "aggregator.crt"
 
+	// KeyDocumentsKey holds the Talos documents KubeEtcdEncryptionConfig and KubeServiceAccountConfig, or one of them, in YAML.
+	KeyDocumentsKey = "documents"
+
 	// SecretsBundleKey holds a Talos secrets bundle in the YAML form of `talosctl gen secrets`.
 	SecretsBundleKey = "bundle"
 )
@@ -80,6 +83,13 @@ type TalosClusterConfigSpec struct {
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	AcceptedCAsSecretRef *corev1.LocalObjectReference `json:"acceptedCAsSecretRef,omitempty"`
+
+	// keyDocumentsSecretRef names a Secret in this namespace whose key "documents" holds a KubeEtcdEncryptionConfig, a
+	// KubeServiceAccountConfig or both. They replace what control-plane machines get from the secrets bundle, and must contain its keys.
+	// It keeps the further encryption keys and token issuers of a cluster that was created with another tool.
+	// +optional
+	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
+	KeyDocumentsSecretRef *corev1.LocalObjectReference `json:"keyDocumentsSecretRef,omitempty"`
 
 	// secretsRef names a Secret in this namespace with a Talos secrets bundle (key "bundle") to use instead of a generated
 	// one. It is copied once into <cluster>-talos; a later difference is an error. It requires clusterName and must not be

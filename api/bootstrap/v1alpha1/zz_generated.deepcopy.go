@@ -607,6 +607,11 @@ func (in *TalosClusterConfigSpec) DeepCopyInto(out *TalosClusterConfigSpec) {
 		*out = new(v1.LocalObjectReference)
 		**out = **in
 	}
+	if in.KeyDocumentsSecretRef != nil {
+		in, out := &in.KeyDocumentsSecretRef, &out.KeyDocumentsSecretRef
+		*out = new(v1.LocalObjectReference)
+		**out = **in
+	}
 	if in.SecretsRef != nil {
 		in, out := &in.SecretsRef, &out.SecretsRef
 		*out = new(v1.LocalObjectReference)

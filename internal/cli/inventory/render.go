@@ -3,6 +3,7 @@
 package inventory
 
 import (
+	"cmp"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -230,6 +231,10 @@ func (r *Renderer) credentials(config *bootstrapv1.TalosClusterConfig, bundle *b
 	return machineconfig.ResolveCredentials(config, values)
 }
 
+const standInEncryption = `apiVersion: v1alpha1
+kind: KubeEtcdEncryptionConfig
+config: {resources: [{resources: [secrets], providers: [{secretbox: {keys: [{name: key2, secret: %q}]}}]}]}`
+
 // standIn returns placeholder data that satisfies the config's references to a Secret.
 func (b *bundle) standIn(config *bootstrapv1.TalosClusterConfig, name string) map[string][]byte {
 	values := map[string][]byte{}
@@ -237,6 +242,11 @@ func (b *bundle) standIn(config *bootstrapv1.TalosClusterConfig, name string) ma
 
 	if named(config.Spec.AcceptedCAsSecretRef) {
 		values[bootstrapv1.KubernetesCAKey] = b.content.Certs.K8s.Crt
+	}
+
+	if named(config.Spec.KeyDocumentsSecretRef) {
+		key := cmp.Or(b.content.Secrets.SecretboxEncryptionSecret, b.content.Secrets.AESCBCEncryptionSecret)
+		values[bootstrapv1.KeyDocumentsKey] = fmt.Appendf(nil, standInEncryption, key)
 	}
 
 	for i := range config.Spec.Registries {

@@ -43,6 +43,10 @@ func (m *Machine) fromCluster(documents []config.Document) []Finding {
 	}
 
 	for _, each := range imagesIn(documents) {
+		if !m.ControlPlane && merge.WithinAny(each.pointer, controlPlaneSections) {
+			continue // a worker does not run it
+		}
+
 		if err := m.otherVersion(each); err != nil {
 			findings = append(findings, Finding{Document: each.id, Field: each.pointer, Err: err})
 		}

@@ -84,7 +84,7 @@ func (s *valueChecker) hostValues(document config.Document) {
 func (s *valueChecker) kubernetesHosts(document config.Document) {
 	switch typed := document.(type) {
 	case *k8s.KubeAPIServerConfigV1Alpha1:
-		s.each("/certExtraSANs", typed.PodCertExtraSANs, isSAN, errSAN)
+		s.each("/certExtraSANs", typed.PodCertExtraSANs, isSANOrEmpty, errSAN)
 
 		if port := typed.PodAPIPort; port != nil {
 			s.port("/apiPort", *port)
@@ -105,7 +105,7 @@ var errNamespace = as(IneffectiveValue, errors.New("is not a valid namespace nam
 func (s *valueChecker) legacyHosts(document *v1alpha1.Config) {
 	machine, cluster := merge.Legacy([]config.Document{document})
 
-	s.each("/machine/certSANs", machine.MachineCertSANs, isSAN, errSAN)
+	s.each("/machine/certSANs", machine.MachineCertSANs, isSANOrEmpty, errSAN)
 	s.legacyServices(machine)
 
 	if settings := machine.MachineNetwork; settings != nil {
@@ -136,7 +136,7 @@ func (s *valueChecker) legacyHosts(document *v1alpha1.Config) {
 	}
 
 	if cluster.APIServerConfig != nil {
-		s.each("/cluster/apiServer/certSANs", cluster.APIServerConfig.ExtraCertSANs, isSAN, errSAN)
+		s.each("/cluster/apiServer/certSANs", cluster.APIServerConfig.ExtraCertSANs, isSANOrEmpty, errSAN)
 	}
 
 	if cluster.ControlPlane != nil && cluster.ControlPlane.LocalAPIServerPort != 0 {
@@ -166,6 +166,9 @@ func isDomain(text string) bool { return text == "." || hostName.MatchString(tex
 func isTimeSource(text string) bool { return strings.HasPrefix(text, "/dev/") || isHost(text) }
 
 func isSAN(text string) bool { return isHost(strings.TrimPrefix(text, "*.")) }
+
+// isSANOrEmpty accepts an empty entry, which Talos skips.
+func isSANOrEmpty(text string) bool { return text == "" || isSAN(text) }
 
 func isNamespace(text string) bool { return len(validation.IsDNS1123Label(text)) == 0 }
 

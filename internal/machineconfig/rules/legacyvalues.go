@@ -15,6 +15,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
@@ -143,6 +144,8 @@ func (s *valueChecker) disk(at string, disk *v1alpha1.MachineDisk) {
 
 		switch owned, own := overOwnPath(partition.DiskMountPoint); {
 		case partition.DiskMountPoint == "":
+		case path.Clean(partition.DiskMountPoint) == constants.EtcdDataPath:
+			s.add(pointer, as(DataLoss, fmt.Errorf("%q would hide the data that etcd already has there: set it only on new machines", partition.DiskMountPoint)))
 		case own:
 			s.add(pointer, as(ClusterSecret, fmt.Errorf("%q would hide %s, which is reserved for Talos: use a dedicated directory, such as /var/mnt/data", partition.DiskMountPoint, owned)))
 		case !strings.HasPrefix(path.Clean(partition.DiskMountPoint), "/var/"):

@@ -14,6 +14,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"github.com/siderolabs/talos/pkg/machinery/config/validation"
 
@@ -118,7 +119,9 @@ func topFields(merged *merge.Config, id merge.ID) []string {
 
 // nowhereToInstall finds a missing install disk if the platform needs one and the contract sets it in the legacy document.
 func (m *Machine) nowhereToInstall(merged *merge.Config) []Finding {
-	if !mode(m.Platform).RequiresInstall() || m.Contract.Machinery().UnattendedInstallConfig() {
+	_, hasDocument := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](merged.Documents())
+
+	if !mode(m.Platform).RequiresInstall() || m.Contract.Machinery().UnattendedInstallConfig() || hasDocument {
 		return nil
 	}
 

@@ -173,6 +173,26 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+              keyDocumentsSecretRef:
+                description: |-
+                  keyDocumentsSecretRef names a Secret in this namespace whose key "documents" holds a KubeEtcdEncryptionConfig, a
+                  KubeServiceAccountConfig or both. They replace what control-plane machines get from the secrets bundle, and must contain its keys.
+                  It keeps the further encryption keys and token issuers of a cluster that was created with another tool.
+                properties:
+                  name:
+                    default: ""
+                    description: |-
+                      Name of the referent.
+                      This field is effectively required, but due to backwards compatibility is
+                      allowed to be empty. Instances of this type with an empty value here are
+                      almost certainly wrong.
+                      More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names
+                    type: string
+                type: object
+                x-kubernetes-map-type: atomic
+                x-kubernetes-validations:
+                - message: name must be set
+                  rule: has(self.name) && self.name != ''
               network:
                 description: network configures the cluster's networking.
                 minProperties: 1

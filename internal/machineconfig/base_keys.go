@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	"github.com/siderolabs/talos/pkg/machinery/config/container"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+)
+
+const keyDocumentsPath = "spec.keyDocumentsSecretRef"
+
+// keyDocuments are the documents that replace those from the secrets bundle.
+type keyDocuments struct {
+	source       Source
+	secret, text string
+}
+
+func (k *keyDocuments) resolve(clusterConfig *bootstrapv1.TalosClusterConfig, secrets map[string]Object) error {
+	ref := clusterConfig.Spec.KeyDocumentsSecretRef
+	if ref == nil {
+		return nil
+	}
+
+	k.source, k.secret = Source{Layer: LayerBase, Kind: KindTalosClusterConfig, Name: clusterConfig.Name, Path: keyDocumentsPath}, ref.Name
+
+	values, err := secretValues(secrets, ref.Name, machineconfigv1alpha1.MaxCredential, bootstrapv1.KeyDocumentsKey)
+	if err != nil {
+		return &Error{Reason: ReasonInvalidReference, Source: k.source, Err: err}
+	}
+
+	// A block scalar at the end of the text needs the line break that secretValues trims.
+	k.text = values[bootstrapv1.KeyDocumentsKey] + "\n"
+
+	return nil
+}
+
+// fault never includes an error of machinery, which may quote a key.
+func (k *keyDocuments) fault(problem string) error {
+	return &Error{Reason: ReasonInvalidReference, Source: k.source, Err: fmt.Errorf("secret %q: the key %q %s", k.secret, bootstrapv1.KeyDocumentsKey, problem)}
+}
+
+// replaceKeyDocuments puts the key documents in place of the generated documents or legacy fields.
+//
+//nolint:staticcheck // Older contracts generate the legacy fields.
+func replaceKeyDocuments(in *Input, base machineryconfig.Provider) (machineryconfig.Provider, error) {
+	const wrongKinds = "must hold a valid KubeEtcdEncryptionConfig, KubeServiceAccountConfig or both, and nothing else: correct it"
+
+	kept := &in.Credentials.keyDocuments
+	if kept.text == "" || !in.Machine.ControlPlane {
+		return base, nil
+	}
+
+	loaded, err := configloader.NewFromBytes([]byte(kept.text))
+	if err != nil {
+		return nil, kept.fault(wrongKinds)
+	}
+
+	documents, legacy := base.Documents(), base.RawV1Alpha1().ClusterConfig
+
+	for _, document := range loaded.Documents() {
+		var hasBundleKey bool
+
+		switch typed := document.(type) {
+		case *k8s.KubeEtcdEncryptionConfigV1Alpha1:
+			hasBundleKey = strings.Contains(kept.text, cmp.Or(in.Bundle.Secrets.SecretboxEncryptionSecret, in.Bundle.Secrets.AESCBCEncryptionSecret))
+			legacy.ClusterSecretboxEncryptionSecret, legacy.ClusterAESCBCEncryptionSecret = "", ""
+		case *k8s.KubeServiceAccountConfigV1Alpha1:
+			hasBundleKey = bytes.Equal(bytes.TrimSpace(typed.IssuingKey().Key), bytes.TrimSpace(in.Bundle.Certs.K8sServiceAccount.Key))
+			legacy.ClusterServiceAccount = nil
+		default:
+			return nil, kept.fault(wrongKinds)
+		}
+
+		if !hasBundleKey {
+			return nil, kept.fault(fmt.Sprintf("has a %s without the key from the secrets bundle: restore the cluster's own document", document.Kind()))
+		}
+
+		documents = append(slices.DeleteFunc(documents, func(each config.Document) bool { return each.Kind() == document.Kind() }), document)
+	}
+
+	return container.New(documents...)
+}
