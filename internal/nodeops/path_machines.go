@@ -36,6 +36,16 @@ func PathOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClus
 	return NewPath(&tcp.Spec, nodes)
 }
 
+// KubernetesOf returns the Kubernetes version that a Machine specifies. One without a version, such as an adopted worker, follows its
+// control plane. The control plane may be nil.
+func KubernetesOf(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) string {
+	if tcp == nil {
+		return machine.Spec.Version
+	}
+
+	return cmp.Or(machine.Spec.Version, tcp.Spec.Version)
+}
+
 // ReportedVersions returns the versions in a Machine's status.
 func ReportedVersions(machine *clusterv1.Machine) Versions {
 	var reported Versions
@@ -62,7 +72,7 @@ func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.Talos
 	state, _ := StateOf(machine)
 
 	n.Wants.Talos, _ = version.ParseTalos(settings.Version)
-	n.Wants.Kubernetes, _ = version.ParseKubernetes(machine.Spec.Version)
+	n.Wants.Kubernetes, _ = version.ParseKubernetes(KubernetesOf(tcp, machine))
 
 	work, runs := &state.Record.Work, n.Runs.Talos.String()
 	verifying := work.Kind == KindUpgrade && work.Target.Version == runs

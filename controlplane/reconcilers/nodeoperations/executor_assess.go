@@ -168,7 +168,7 @@ func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error
 	config := o.config
 	machine := machineconfig.NewMachine(o.machine)
 	machine.KubernetesVersion = o.ownKubernetesVersion()
-	stopsOnTheWay := machine.KubernetesVersion != o.machine.Spec.Version
+	stopsOnTheWay := machine.KubernetesVersion != nodeops.KubernetesOf(o.tcp, o.machine)
 
 	if o.updatesInPlace() {
 		config = o.config.DeepCopy()

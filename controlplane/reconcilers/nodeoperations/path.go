@@ -44,15 +44,16 @@ func (o *operation) controlPlaneSpec() *controlplanev1.TalosControlPlaneSpec {
 // ownKubernetesVersion returns the Machine's version, or the one that a worker is to get on its way there. It reads the node instead of the
 // Machine's status, which a move drops.
 func (o *operation) ownKubernetesVersion() string {
+	specified := nodeops.KubernetesOf(o.tcp, o.machine)
 	if o.path.OldestAPIServer() == "" || util.IsControlPlaneMachine(o.machine) {
-		return o.machine.Spec.Version
+		return specified
 	}
 
 	// The assessment reports a version or a config that cannot be parsed.
 	running, _ := version.ParseTalos(o.Node.Version)
 	active, _ := configchange.Parse(o.Node.Active)
 
-	return o.path.KubeletFor(nodeops.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, o.machine.Spec.Version)
+	return o.path.KubeletFor(nodeops.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, specified)
 }
 
 // recordHop marks a Kubernetes hop as begun, in the same write as the record of its operation. Nothing else on the Machine shows that

@@ -216,7 +216,7 @@ func (s *scope) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) 
 	versions := slices.Sorted(maps.Keys(kubelets))
 	if !util.IsControlPlaneMachine(machine) {
 		apiServer = cmp.Or(s.path.OldestAPIServer(), s.tcp.Status.Version)
-		versions = []string{s.path.KubeletFor(nodeops.ReportedVersions(machine), machine.Spec.Version)}
+		versions = []string{s.path.KubeletFor(nodeops.ReportedVersions(machine), nodeops.KubernetesOf(s.tcp, machine))}
 	}
 
 	for _, each := range versions {

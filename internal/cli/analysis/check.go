@@ -102,9 +102,7 @@ func (fs *Findings) checkUse(subjects []*inventory.Subject) {
 	}
 
 	for _, template := range fs.set.TalosConfigTemplates {
-		if !slices.ContainsFunc(subjects, func(s *inventory.Subject) bool {
-			return s.Template == template.Name && s.Ref.Namespace == template.Namespace
-		}) {
+		if !inventory.UsesTemplate(fs.set, template) {
 			fs.warn(manifest.Ref{Kind: inventory.KindTalosConfigTemplate, Namespace: template.Namespace, Name: template.Name}, "", "",
 				"no MachineDeployment or MachineSet in the input refers to it")
 		}

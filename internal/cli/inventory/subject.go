@@ -137,6 +137,7 @@ func origins(set *manifest.Set) []origin {
 
 	for _, machine := range set.Machines {
 		withDefaults := machine.DeepCopy()
+		withDefaults.Spec.Version = versionOf(set, machine)
 		complete(&withDefaults.ObjectMeta.Labels, &withDefaults.Spec, machine.Spec.ClusterName, nil)
 
 		all = append(all, origin{
@@ -177,6 +178,16 @@ func origins(set *manifest.Set) []origin {
 	}
 
 	return all
+}
+
+// UsesTemplate reports whether an object refers to a TalosConfigTemplate, even if it has no host to create a machine on.
+func UsesTemplate(set *manifest.Set, template *bootstrapv1.TalosConfigTemplate) bool {
+	return slices.ContainsFunc(origins(set), func(o origin) bool {
+		ref := o.bootstrap.ConfigRef
+
+		return o.ref.Namespace == template.Namespace && ref.APIGroup == bootstrapv1.GroupVersion.Group &&
+			ref.Kind == KindTalosConfigTemplate && ref.Name == template.Name
+	})
 }
 
 // ClusterOf returns the Cluster that references the TalosControlPlane, or nil if the set has none.

@@ -129,7 +129,7 @@ func nodeRows(r *request, plan nodeops.Plan) []nodeRow {
 			})
 		}
 
-		rows[i].Kubernetes, rows[i].pool = machine.Spec.Version, poolOf(tcp, machine)
+		rows[i].Kubernetes, rows[i].pool = nodeops.KubernetesOf(tcp, machine), poolOf(tcp, machine)
 
 		if !machine.DeletionTimestamp.IsZero() {
 			rows[i].Status, rows[i].Message = status{toneBusy, "Deleting"}, conditions.GetMessage(machine, clusterv1.MachineDeletingCondition)

@@ -132,7 +132,7 @@ func (m machine) facts(r *request, explained explanation) []fact {
 		}
 
 		facts = append(facts, fact{Label: "Node", Value: m.object.Status.NodeRef.Name}, fact{Label: "Address", Value: address},
-			fact{Label: "Phase", Value: m.object.Status.Phase}, fact{Label: "Kubernetes", Value: m.object.Spec.Version})
+			fact{Label: "Phase", Value: m.object.Status.Phase}, fact{Label: "Kubernetes", Value: nodeops.KubernetesOf(r.ControlPlane(r.cluster), m.object)})
 	} else {
 		facts = append(facts, fact{Label: "Template of", Value: m.subject.Owner().String()}, fact{Label: "Kubernetes", Value: m.subject.Machine.KubernetesVersion})
 	}
