@@ -59,9 +59,10 @@ func newAdoptCommand(streams genericiooptions.IOStreams) *cobra.Command {
 		Use:   "adopt --name NAME --output-dir DIR --secrets-file FILE",
 		Short: "Write the manifests that take over a running Talos cluster",
 		Long: `Read the configs of a running cluster from its nodes, or from files with -f, and write manifests that render the same configs.
-It changes no node, and neither does applying the manifests. Credentials and the content of files go to the secrets file.
+It changes no node, and neither does applying the manifests. Credentials, and files that may hold one, go to the secrets file.
 
-The manifests are rendered and compared with each config before anything is written. A difference needs --accept-change.`,
+The manifests are rendered and compared with each config before anything is written. A difference needs --accept-change.
+What a validation rule finds in a config is a note, and is recorded as allowed, unless it would put a secret into the folder.`,
 		Example: `  clusterctl ichor adopt --name lab --output-dir lab --secrets-file lab-secrets.yaml --nodes 192.0.2.11,192.0.2.12,192.0.2.13
   clusterctl ichor adopt --name lab --output-dir lab --secrets-file lab-secrets.yaml -f controlplane.yaml --address controlplane.yaml=192.0.2.11`,
 		Args: cobra.NoArgs,
@@ -139,12 +140,8 @@ func (o *adoptOptions) run(ctx context.Context) error {
 		return &findingError{err}
 	}
 
-	folder, err := model.Folder()
+	folder, err := model.ProvenFolder(o.accepted, schemas)
 	if err != nil {
-		return err
-	}
-
-	if err := model.Prove(folder.Manifests(), o.accepted, schemas); err != nil {
 		return &findingError{err}
 	}
 

@@ -194,17 +194,18 @@ func TestAdoptWritesAPossibleSecretToAManifestOnlyWithTheAllowFlag(t *testing.T)
 	a := newAdoption(t, 13)
 	a.add("cp", "{apiVersion: v1alpha1, kind: ExtensionServiceConfig, name: nut-client, "+
 		"configFiles: [{mountPath: /usr/local/etc/nut/upsmon.conf, content: MONITOR ups@host 1 user hunter2 secondary}]}")
-	a.add("worker", "machine: {kubelet: {credentialProviderConfig: {apiVersion: kubelet.config.k8s.io/v1, kind: CredentialProviderConfig, providers: [{"+
-		"name: ecr, apiVersion: credentialprovider.kubelet.k8s.io/v1, defaultCacheDuration: 12h, matchImages: [registry.example.com], "+
-		"env: [{name: AWS_SECRET_ACCESS_KEY, value: hunter3}]}]}}}")
+	a.add("worker", "machine: {logging: {destinations: [{endpoint: 'tcp://192.0.2.5:5140/', format: json_lines, extraTags: {token: hunter4}}]}}",
+		"machine: {kubelet: {credentialProviderConfig: {apiVersion: kubelet.config.k8s.io/v1, kind: CredentialProviderConfig, providers: [{"+
+			"name: ecr, apiVersion: credentialprovider.kubelet.k8s.io/v1, defaultCacheDuration: 12h, matchImages: [registry.example.com], "+
+			"env: [{name: AWS_SECRET_ACCESS_KEY, value: hunter3}]}]}}}")
 
 	code, output := a.adopt()
 	a.Expect(code).To(Equal(ExitFindings))
-	a.Expect(output).To(And(MatchRegexp("env/0/value.*--allow possible-secret"), Not(ContainSubstring("hunter"))))
+	a.Expect(output).To(And(MatchRegexp("extraTags/token.*--allow possible-secret"), Not(ContainSubstring("hunter"))))
 
 	a.succeeds("--allow", "possible-secret")
-	a.Expect(a.file("cluster.yaml") + a.file("host-lab-cp.yaml")).NotTo(ContainSubstring("hunter2"))
-	a.Expect(os.ReadFile(a.secrets)).To(ContainSubstring("hunter2"))
+	a.Expect(a.allFiles()).To(And(ContainSubstring("hunter4"), Not(MatchRegexp("hunter[23]"))))
+	a.Expect(os.ReadFile(a.secrets)).To(And(ContainSubstring("hunter2"), ContainSubstring("hunter3")))
 }
 
 func TestAdoptCreatesAHostPerAddressAndMarksConfigsWithoutOneIncomplete(t *testing.T) {
@@ -260,6 +261,11 @@ func TestAdoptRejectsBadInputBeforeItWritesAnything(t *testing.T) {
 		"an old Talos": {want: "worker.yaml: the installer image names no supported Talos version", prepare: func(a *adoption) {
 			a.Installer = "ghcr.io/siderolabs/installer:v1.9.5"
 			a.add("worker")
+		}},
+		"an outdated installer": {want: "only supports Kubernetes.*set --talos-version", prepare: func(a *adoption) {
+			a.Installer = "ghcr.io/siderolabs/installer:v1.12.4"
+			a.add("cp")
+			a.edit("cp", "v1.34.3", "v1.36.3")
 		}},
 		"two control-plane nodes": {want: "needs an odd number", prepare: func(a *adoption) { a.add("cp2") }},
 		"type init":               {want: "cp.yaml: machine.type is init", prepare: func(a *adoption) { a.add("cp", "machine: {type: init}") }},

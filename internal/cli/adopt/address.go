@@ -8,6 +8,9 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+
+	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
@@ -24,6 +27,24 @@ func (model *Model) findAddresses() {
 	// Ichor does not dial the control-plane endpoint unless it is listed.
 	if slices.Contains(controlPlanes, model.Endpoint.Host) {
 		model.ClusterConfig.Spec.TalosAPI.Endpoints = controlPlanes
+	}
+}
+
+// explainEndpoint notes an endpoint that has a meaning only on the nodes.
+func (model *Model) explainEndpoint() {
+	host := model.Endpoint.Host
+	address, _ := netip.ParseAddr(host)
+
+	inHostsFile := slices.ContainsFunc(model.Members[0].provider.NetworkStaticHostConfig(), func(entry config.NetworkStaticHostConfig) bool {
+		return slices.Contains(entry.Aliases(), host)
+	})
+
+	switch endpoint := machineconfig.EndpointURL(model.Endpoint); {
+	case address.IsLoopback() || host == "localhost":
+		model.note("only the nodes can reach the endpoint %s, but Ichor's managers and its kubeconfig use it too: before you take the cluster over, "+
+			"give the nodes a reachable endpoint with talosctl, keep the old one as an accepted token issuer, and run adopt again", endpoint)
+	case inHostsFile:
+		model.note("the nodes resolve the endpoint %s from their own host entries: make sure that it also resolves where Ichor's managers run", endpoint)
 	}
 }
 

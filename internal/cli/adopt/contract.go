@@ -6,72 +6,87 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
-	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// chooseContracts gives all configs of one layout the same contract, so that they can share patches.
-func (model *Model) chooseContracts() error {
-	for _, multidoc := range []bool{false, true} {
-		group := slices.DeleteFunc(slices.Clone(model.Members), func(m *Member) bool { return m.hasKubernetesDocuments() != multidoc })
-		if len(group) == 0 {
-			continue
+// componentKinds hold an image or a network that only a contract with these documents derives from the Machine or the Cluster.
+var componentKinds = []string{
+	k8s.KubeletConfig, k8s.KubeAPIServerConfig, k8s.KubeControllerManagerConfig, k8s.KubeSchedulerConfig, k8s.KubeProxyConfig, k8s.KubeNetworkConfig,
+}
+
+// chooseContracts gives as many configs as possible the same contract, so that they can share patches.
+func (model *Model) chooseContracts() {
+	for remaining := slices.Clone(model.Members); len(remaining) > 0; {
+		first := remaining[0]
+		first.Contract = first.closestContract(model.Options, first.widestContracts(remaining))
+
+		for _, m := range remaining {
+			if m.fits(first.Contract) {
+				m.Contract = first.Contract
+			}
 		}
 
-		oldest := slices.MinFunc(group, func(a, b *Member) int { return a.talos.Compare(b.talos) })
+		remaining = slices.DeleteFunc(remaining, func(m *Member) bool { return !m.Contract.IsZero() })
+	}
+}
 
-		contract, err := group[0].closestContract(model.Options, oldest.talos)
-		if err != nil {
-			return err
-		}
+// fits reports whether the node can read a contract, and patches can turn its base config into the node's config.
+func (m *Member) fits(contract version.Contract) bool {
+	hasComponents := slices.ContainsFunc(m.provider.Documents(), func(d config.Document) bool { return slices.Contains(componentKinds, d.Kind()) })
 
-		for _, m := range group {
-			m.Contract = contract
+	if m.talos.Contract().Less(contract) || contract.Machinery().MultidocKubernetesConfigSupported() != hasComponents {
+		return false
+	}
+
+	// No patch can add or remove the cluster's name.
+	cluster := m.provider.K8sClusterConfig()
+	hasName := cluster != nil && cluster.ClusterName() != ""
+
+	return m.ControlPlane || hasComponents || contract.Machinery().ClusterNameForWorkers() == hasName
+}
+
+// widestContracts returns the contracts that fit the node and the most of the others.
+func (m *Member) widestContracts(others []*Member) []version.Contract {
+	var (
+		widest []version.Contract
+		most   int
+	)
+
+	for _, contract := range contractsUpTo(m.talos.Contract()) {
+		fitting := len(slices.DeleteFunc(slices.Clone(others), func(other *Member) bool { return !other.fits(contract) }))
+
+		switch {
+		case !m.fits(contract) || fitting < most:
+		case fitting > most:
+			widest, most = []version.Contract{contract}, fitting
+		default:
+			widest = append(widest, contract)
 		}
 	}
 
-	return nil
+	return widest
 }
 
-func (m *Member) hasKubernetesDocuments() bool {
-	_, found := merge.Find[*k8s.KubeClusterConfigV1Alpha1](m.provider.Documents())
+// closestContract returns the candidate that the config was most likely generated with: the one whose defaults need the fewest changes.
+// If none converts, it returns the newest that the node can read, with which the conversion and the proof report the causes.
+func (m *Member) closestContract(options Options, candidates []version.Contract) version.Contract {
+	best, fewest := m.talos.Contract(), -1
 
-	return found
-}
-
-// closestContract returns the contract that the config was most likely generated with: the one whose defaults need the fewest changes.
-func (m *Member) closestContract(options Options, talos version.Talos) (version.Contract, error) {
-	var (
-		best   version.Contract
-		fewest int
-	)
-
-	problem := m.errorf("the config has a layout that Talos %s cannot read: correct --talos-version", talos)
-
-	for _, contract := range contractsUpTo(talos.Contract()) {
-		if contract.Machinery().MultidocKubernetesConfigSupported() != m.hasKubernetesDocuments() {
-			continue
-		}
-
+	for _, contract := range candidates {
 		result, err := m.convert(options, contract)
 		if err != nil {
-			problem = err
-
 			continue
 		}
 
-		if settings, err := settingsOf(result); err == nil && (best.IsZero() || len(settings) <= fewest) {
+		if settings, err := settingsOf(result); err == nil && (fewest < 0 || len(settings) <= fewest) {
 			best, fewest = contract, len(settings)
 		}
 	}
 
-	if best.IsZero() {
-		return best, problem
-	}
-
-	return best, nil
+	return best
 }
 
 func contractsUpTo(newest version.Contract) []version.Contract {

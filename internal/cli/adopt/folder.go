@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/google/uuid"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -46,8 +47,8 @@ type Folder struct {
 	Incomplete []string
 }
 
-// Manifests returns all objects as one stream.
-func (f *Folder) Manifests() []byte {
+// manifests returns all objects as one stream.
+func (f *Folder) manifests() []byte {
 	stream := slices.Clone(f.Secrets)
 
 	for _, file := range f.Files {
@@ -57,15 +58,33 @@ func (f *Folder) Manifests() []byte {
 	return stream
 }
 
+// add adds a file. Each ConfigMap gets a file of its own, because it holds what is too long to read among the other objects.
 func (f *Folder) add(name, comment string, objects ...any) error {
+	var (
+		others []any
+		errs   []error
+	)
+
+	for _, object := range objects {
+		if configMap, ok := object.(*corev1.ConfigMap); ok {
+			errs = append(errs, f.encode("configmap-"+configMap.Name+".yaml", "", configMap))
+		} else {
+			others = append(others, object)
+		}
+	}
+
+	return errors.Join(append(errs, f.encode(name, comment, others...))...)
+}
+
+func (f *Folder) encode(name, comment string, objects ...any) error {
 	content, err := Encode(objects...)
 	f.Files = append(f.Files, File{name, append([]byte(comment), content...)})
 
 	return err
 }
 
-// Folder returns the manifests that adopt the nodes as TalosHosts.
-func (model *Model) Folder() (*Folder, error) {
+// folder returns the manifests that adopt the nodes as TalosHosts.
+func (model *Model) folder() (*Folder, error) {
 	folder := &Folder{}
 	controlPlanes, workers := withRole(model.Members, true), withRole(model.Members, false)
 
@@ -215,6 +234,11 @@ func (model *Model) machine(m *Member, platform bootstrapv1.Platform) []any {
 
 		// The Secret does not exist. Its name tells Cluster API and Ichor that the node needs no bootstrap data.
 		Bootstrap: clusterv1.Bootstrap{ConfigRef: ReferenceTo(bootstrapv1.GroupVersion, machineconfig.KindTalosConfig, m.Name), DataSecretName: new("adopted")},
+	}
+
+	// Without a version, a worker follows the TalosControlPlane.
+	if !m.ControlPlane && m.Kubernetes.Equal(model.Members[0].Kubernetes) {
+		machine.Spec.Version = ""
 	}
 
 	if m.ControlPlane {

@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
@@ -24,6 +22,9 @@ const (
 	clusterSuffix      = "-cluster"
 	controlPlaneSuffix = "-control-plane"
 	workersSuffix      = "-workers"
+
+	// poolInfix has a dot, which the name of a node's patch never has.
+	poolInfix = ".pool-"
 )
 
 var sharedNames = []string{clusterSuffix, controlPlaneSuffix, workersSuffix}
@@ -62,9 +63,9 @@ func (model *Model) factor() error {
 	everywhere := take(model.Members, func(s setting) bool { return len(workers) > 0 || s.under(forEveryRole...) })
 
 	errs := []error{
-		model.share(model.Name+clusterSuffix, everywhere, bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerCluster}),
-		model.share(model.Name+controlPlaneSuffix, model.takeOfGroup(controlPlanes), roleLayer(bootstrapv1.MachineRoleControlPlane)),
-		model.share(model.Name+workersSuffix, model.takeOfGroup(workers), roleLayer(bootstrapv1.MachineRoleWorker)),
+		model.share(model.Name+clusterSuffix, model.Members, everywhere, bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerCluster}),
+		model.share(model.Name+controlPlaneSuffix, controlPlanes, model.takeOfGroup(controlPlanes), roleLayer(bootstrapv1.MachineRoleControlPlane)),
+		model.share(model.Name+workersSuffix, workers, model.takeOfGroup(workers), roleLayer(bootstrapv1.MachineRoleWorker)),
 	}
 
 	pools := map[string][]*Member{}
@@ -76,7 +77,12 @@ func (model *Model) factor() error {
 
 	for _, pool := range slices.Sorted(maps.Keys(pools)) {
 		spec := selecting(bootstrapv1.PatchLayerPool, clusterv1.MachineDeploymentNameLabel, pool)
-		errs = append(errs, model.share(pool+"-pool", model.takeOfGroup(pools[pool]), spec))
+		errs = append(errs, model.share(pool+"-pool", pools[pool], model.takeOfGroup(pools[pool]), spec))
+	}
+
+	// A Machine from a template gets another name, which a selector of names would miss.
+	if !model.FromTemplates {
+		errs = append(errs, model.shareAmongSome())
 	}
 
 	for _, m := range model.Members {
@@ -84,8 +90,38 @@ func (model *Model) factor() error {
 
 		var err error
 
-		m.Objects, err = model.patch(m.Name, m.settings, selecting(bootstrapv1.PatchLayerMachine, model.NodeLabel, m.Name))
+		m.Objects, err = model.patch(m.Name, []*Member{m}, m.settings, selecting(bootstrapv1.PatchLayerMachine, model.NodeLabel, m.Name))
 		errs = append(errs, err)
+	}
+
+	return errors.Join(errs...)
+}
+
+// shareAmongSome adds a Pool patch for each set of nodes that still have settings in common.
+func (model *Model) shareAmongSome() error {
+	var errs []error
+
+	owners := map[setting][]*Member{}
+
+	for _, m := range model.Members {
+		for _, each := range m.settings {
+			owners[each] = append(owners[each], m)
+		}
+	}
+
+	for _, m := range model.Members {
+		for _, each := range slices.Clone(m.settings) {
+			group := owners[each]
+			if len(group) == 1 || !slices.Contains(m.settings, each) {
+				continue
+			}
+
+			spec := bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerPool}
+			spec.MachineSelector = model.selectorOfNames(group)
+
+			settings := take(group, func(s setting) bool { return len(owners[s]) == len(group) })
+			errs = append(errs, model.share(fmt.Sprintf("%s%s%d", model.Name, poolInfix, len(errs)+1), group, settings, spec))
+		}
 	}
 
 	return errors.Join(errs...)
@@ -123,7 +159,7 @@ func (model *Model) takeOfGroup(group []*Member) []setting {
 		case len(group) > 1:
 			return true
 		case model.FromTemplates:
-			return !group[0].NamedByTemplate || !s.under(legacyHostnameLocation)
+			return !s.identifiesNode()
 		default:
 			return !s.under(hostSpecific...)
 		}
@@ -154,21 +190,20 @@ func take(group []*Member, eligible func(setting) bool) []setting {
 	return taken
 }
 
-func (model *Model) share(name string, settings []setting, spec bootstrapv1.TalosConfigPatchSpec) error {
-	objects, err := model.patch(name, settings, spec)
+func (model *Model) share(name string, nodes []*Member, settings []setting, spec bootstrapv1.TalosConfigPatchSpec) error {
+	objects, err := model.patch(name, nodes, settings, spec)
 	model.Shared = append(model.Shared, objects...)
 
 	return err
 }
 
 // patch returns a TalosConfigPatch with its ConfigMap, and adds its Secret to the model.
-func (model *Model) patch(name string, settings []setting, spec bootstrapv1.TalosConfigPatchSpec) ([]any, error) {
+func (model *Model) patch(name string, nodes []*Member, settings []setting, spec bootstrapv1.TalosConfigPatchSpec) ([]any, error) {
 	if len(settings) == 0 {
 		return nil, nil
 	}
 
-	values := model.Meta(name + "-values")
-	values.Labels = map[string]string{clusterctlv1.ClusterctlMoveLabel: ""}
+	values := model.movable(name + "-values")
 
 	content, err := join(settings, values.Name)
 	if err == nil {
@@ -182,8 +217,12 @@ func (model *Model) patch(name string, settings []setting, spec bootstrapv1.Talo
 	spec.ClusterName, spec.Deletions = model.Name, content.deletions
 	patch := &bootstrapv1.TalosConfigPatch{TypeMeta: TypeOf(bootstrapv1.GroupVersion, "TalosConfigPatch"), ObjectMeta: model.Meta(name), Spec: spec}
 
-	if allowed := strings.Trim(fmt.Sprint(model.Allow), "[]"); allowed != "" {
-		patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: strings.ReplaceAll(allowed, " ", ",")}
+	for _, rule := range model.Allow {
+		allow(patch, rule)
+	}
+
+	for _, m := range nodes {
+		m.patches = append(m.patches, patch)
 	}
 
 	if len(content.secrets) > 0 {
@@ -196,34 +235,4 @@ func (model *Model) patch(name string, settings []setting, spec bootstrapv1.Talo
 	}
 
 	return []any{patch, &corev1.ConfigMap{TypeMeta: TypeOf(corev1.SchemeGroupVersion, "ConfigMap"), ObjectMeta: values, Data: content.public}}, nil
-}
-
-// selector returns one for exactly the nodes, by role or pool if it can, so that it also covers their successors. It is nil for all nodes.
-func (model *Model) selector(nodes []*Member) *metav1.LabelSelector {
-	matching := func(key string, operator metav1.LabelSelectorOperator, values ...string) *metav1.LabelSelector {
-		return &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: key, Operator: operator, Values: values}}}
-	}
-
-	var names, pools []string
-
-	for _, m := range nodes {
-		names, pools = append(names, m.Name), append(pools, m.Pool)
-	}
-
-	slices.Sort(pools)
-
-	inPools := slices.DeleteFunc(slices.Clone(model.Members), func(m *Member) bool { return m.Pool == "" || !slices.Contains(pools, m.Pool) })
-
-	switch {
-	case len(nodes) == len(model.Members):
-		return nil
-	case slices.Equal(nodes, withRole(model.Members, true)):
-		return matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpExists)
-	case slices.Equal(nodes, withRole(model.Members, false)):
-		return matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpDoesNotExist)
-	case slices.Equal(nodes, inPools):
-		return matching(clusterv1.MachineDeploymentNameLabel, metav1.LabelSelectorOpIn, slices.Compact(pools)...)
-	default:
-		return matching(model.NodeLabel, metav1.LabelSelectorOpIn, names...)
-	}
 }

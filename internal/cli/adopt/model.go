@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/convert"
@@ -55,7 +56,7 @@ type Model struct {
 	// Shared are the patches for several nodes, their ConfigMaps, and any TalosStorage.
 	Shared []any
 
-	// Bundle is the secrets bundle, and Secrets are what the patches refer to.
+	// Bundle is the secrets bundle, and Secrets are what the patches and the TalosClusterConfig refer to.
 	Bundle  *corev1.Secret
 	Secrets []any
 
@@ -84,11 +85,16 @@ func Analyze(nodes []Node, options Options) (*Model, error) {
 	model.Members = slices.Concat(withRole(model.Members, true), withRole(model.Members, false))
 	model.nameMembers()
 
-	if err := model.reduce(); err != nil {
+	if err := errors.Join(checkMembers(model.Members), model.reduce()); err != nil {
+		return nil, err
+	}
+
+	if err := model.keepIdentity(); err != nil {
 		return nil, err
 	}
 
 	model.findAddresses()
+	model.explainEndpoint()
 	model.findLonghorn()
 	model.ClusterConfig.Spec.Talos = model.talosSpec()
 
@@ -124,9 +130,7 @@ func (model *Model) nameMembers() {
 
 // reduce converts each config, and takes the cluster's own values from the first control-plane node. The proof finds nodes that disagree.
 func (model *Model) reduce() error {
-	if err := model.chooseContracts(); err != nil {
-		return err
-	}
+	model.chooseContracts()
 
 	var errs []error
 
@@ -135,6 +139,10 @@ func (model *Model) reduce() error {
 		if err == nil {
 			m.Kubernetes = result.Whole.Kubernetes
 			m.settings, err = settingsOf(result)
+		}
+
+		if err == nil && m.ControlPlane && result.Whole.Bundle == nil {
+			err = m.errorf("has placeholders instead of the cluster's secrets: pass the rendered config, or read the nodes with --talosconfig")
 		}
 
 		if errs = append(errs, err); err == nil && i == 0 {
@@ -185,11 +193,21 @@ func (model *Model) Meta(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Name: name, Namespace: model.Namespace}
 }
 
+// movable returns the metadata of an object that has no owner, and that clusterctl move is to include.
+func (model *Model) movable(name string) metav1.ObjectMeta {
+	meta := model.Meta(name)
+	meta.Labels = map[string]string{clusterctlv1.ClusterctlMoveLabel: ""}
+
+	return meta
+}
+
 // TypeOf returns the type of an object.
 func TypeOf(version schema.GroupVersion, kind string) metav1.TypeMeta {
 	return metav1.TypeMeta{APIVersion: version.String(), Kind: kind}
 }
 
 func (model *Model) note(format string, args ...any) {
-	model.Notes = append(model.Notes, fmt.Sprintf(format, args...))
+	if note := fmt.Sprintf(format, args...); !slices.Contains(model.Notes, note) {
+		model.Notes = append(model.Notes, note)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/siderolink"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/convert"
@@ -19,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -64,6 +66,12 @@ type Member struct {
 	talos     version.Talos
 	installer bootstrapv1.TalosSpec
 
+	// stockInstaller is true if Ichor can derive the config's installer image, which no patch then pins.
+	stockInstaller bool
+
+	// patches are the TalosConfigPatches that select the node, the widest first.
+	patches []*bootstrapv1.TalosConfigPatch
+
 	// settings are those that no shared patch has taken yet.
 	settings []setting
 }
@@ -81,26 +89,37 @@ func load(node Node, options Options) (*Member, error) {
 		return nil, m.explainInvalid(options)
 	}
 
-	if provider.Machine().Type() == machine.TypeInit {
-		return nil, m.errorf("machine.type is init, with which Talos bootstraps a second etcd if the node loses its data: " +
-			"change it to controlplane with talosctl patch machineconfig first")
-	}
-
 	m.provider, m.ControlPlane = provider, provider.Machine().Type().IsControlPlane()
 
-	// Talos' own encoding makes the comparison independent of how a file is written.
-	encoded, err := provider.EncodeBytes()
-	if err == nil {
-		m.running, err = configchange.Parse(encoded)
+	// Node operations compare the text that the node has, too.
+	if m.running, err = configchange.Parse(node.Config); err != nil {
+		return nil, m.errorf("%w", err)
 	}
 
-	if err != nil {
-		return nil, m.errorf("the config cannot be encoded")
-	}
-
-	m.installer, _ = convert.StockInstaller(m.running.InstallerImage())
+	m.installer, m.stockInstaller = convert.StockInstaller(m.running.InstallerImage())
 
 	return m, m.findTalos(options.TalosVersion)
+}
+
+// checkManageable returns what keeps Ichor from managing the node, although its config can be read.
+func (m *Member) checkManageable() error {
+	var errs []error
+
+	if m.provider.Machine().Type() == machine.TypeInit {
+		errs = append(errs, m.errorf("machine.type is init, with which Talos bootstraps a second etcd if the node loses its data: "+
+			"change it to controlplane with talosctl patch machineconfig first"))
+	}
+
+	if !slices.ContainsFunc(contractsUpTo(m.talos.Contract()), m.fits) {
+		errs = append(errs, m.errorf("the config has a layout that Talos %s cannot read: correct --talos-version", m.talos))
+	}
+
+	if _, linked := merge.Find[*siderolink.ConfigV1Alpha1](m.provider.Documents()); linked {
+		errs = append(errs, m.errorf("SideroLinkConfig connects the node to Omni or Sidero Metal, and Ichor does not share a node with another manager: "+
+			"take the cluster out of that manager first, as its documentation describes"))
+	}
+
+	return errors.Join(errs...)
 }
 
 // explainInvalid uses the messages of convert, which never quote a secret.
@@ -137,8 +156,11 @@ func (m *Member) convert(options Options, contract version.Contract) (*convert.R
 		documents = append(documents, convert.Document{File: each.File, Index: each.Document, Data: each.Data})
 	}
 
+	// Braces that a node runs are meant for one of its programs.
+	allow := append(slices.Clone(options.Allow), rules.TemplateSyntax)
+
 	return convert.Convert(documents, convert.Options{
-		Name: unnamedValues, Layer: bootstrapv1.PatchLayerMachine, Secrets: true, SecretFiles: true, Allow: options.Allow, Contract: contract,
+		Name: unnamedValues, Layer: bootstrapv1.PatchLayerMachine, Secrets: true, Running: true, Allow: allow, Contract: contract,
 	})
 }
 
@@ -146,7 +168,7 @@ func (m *Member) hostname() string {
 	return cmp.Or(m.Reported.NodeName, rules.NodeName(m.provider.Documents()))
 }
 
-// checkCluster rejects nodes that are not one whole, settled control plane with its workers.
+// checkCluster rejects nodes that are not a control plane with its workers.
 func checkCluster(members []*Member) error {
 	controlPlanes := withRole(members, true)
 	if len(controlPlanes) == 0 {
@@ -163,11 +185,18 @@ func checkCluster(members []*Member) error {
 		}
 	}
 
-	if len(errs) > 0 {
-		return errors.Join(errs...)
+	return errors.Join(errs...)
+}
+
+// checkMembers returns every cause for which Ichor cannot manage the nodes of one cluster.
+func checkMembers(members []*Member) error {
+	errs := []error{checkDistinct(members), checkEtcd(withRole(members, true))}
+
+	for _, m := range members {
+		errs = append(errs, m.checkManageable())
 	}
 
-	return cmp.Or(checkDistinct(members), checkEtcd(controlPlanes))
+	return errors.Join(errs...)
 }
 
 func checkDistinct(members []*Member) error {

@@ -5,6 +5,7 @@ package adopt
 import (
 	"encoding/json"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -154,6 +155,15 @@ func eachReference(value any, field string, visit func(reference map[string]any,
 // under reports whether the setting is at or below one of the locations.
 func (s setting) under(locations ...string) bool {
 	return slices.ContainsFunc(locations, func(location string) bool { return strings.HasPrefix(s.location+"/", location+"/") })
+}
+
+// staticAddressField matches the fields of a link that hold its own addresses.
+var staticAddressField = regexp.MustCompile(`"(addresses|cidr)":`)
+
+// identifiesNode reports whether the setting has a hostname or a static address, which two nodes cannot share.
+func (s setting) identifiesNode() bool {
+	return s.under(legacyHostnameLocation) || s.under(hostnameKind) && strings.Contains(s.documents, `"hostname":`) ||
+		s.under(hostSpecific...) && staticAddressField.MatchString(s.documents)
 }
 
 // joined is the content of a patch.

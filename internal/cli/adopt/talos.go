@@ -13,6 +13,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/schematic"
 )
 
@@ -44,6 +45,8 @@ func (m *Member) system() system {
 	return s
 }
 
+func (m *Member) customInstaller() bool { return m.running.InstallerImage() != "" && !m.stockInstaller }
+
 // talosSpec specifies the most common system for the cluster, and a pool for each other one.
 func (model *Model) talosSpec() bootstrapv1.TalosSpec {
 	var systems []system
@@ -51,6 +54,10 @@ func (model *Model) talosSpec() bootstrapv1.TalosSpec {
 	groups := map[system][]*Member{}
 
 	for _, m := range model.Members {
+		if m.customInstaller() {
+			model.note("a patch keeps the custom installer image of the nodes: to upgrade Talos, change its tag together with spec.talos.version")
+		}
+
 		each := m.system()
 		if groups[each] = append(groups[each], m); len(groups[each]) == 1 {
 			systems = append(systems, each)
@@ -61,7 +68,7 @@ func (model *Model) talosSpec() bootstrapv1.TalosSpec {
 
 	common := systems[0]
 	spec := bootstrapv1.TalosSpec{Version: common.version, Installer: common.installer, ConfigContract: model.Members[0].Contract.String()}
-	spec.SchematicID, spec.Schematic = groups[common][0].schematic(common.schematicID)
+	spec.SchematicID, spec.Schematic = model.schematic(groups[common][0], common.schematicID)
 
 	for i, each := range systems[1:] {
 		pool := bootstrapv1.TalosPool{Name: fmt.Sprint("pool-", i+1), MachineSelector: model.selector(groups[each])}
@@ -73,7 +80,7 @@ func (model *Model) talosSpec() bootstrapv1.TalosSpec {
 		}
 
 		if each.schematicID != common.schematicID {
-			pool.SchematicID, pool.Schematic = groups[each][0].schematic(cmp.Or(each.schematicID, machineconfig.VanillaSchematic))
+			pool.SchematicID, pool.Schematic = model.schematic(groups[each][0], cmp.Or(each.schematicID, machineconfig.VanillaSchematic))
 		}
 
 		if each.installer != common.installer {
@@ -87,9 +94,18 @@ func (model *Model) talosSpec() bootstrapv1.TalosSpec {
 	return spec
 }
 
-// schematic returns the content of the node's schematic if it has reported all of it, and otherwise the ID.
-func (m *Member) schematic(id string) (string, bootstrapv1.Schematic) {
-	if content, complete := schematic.Parse(id, m.Reported.SchematicYAML); complete && !content.IsZero() {
+// schematic returns the content of a node's schematic if it has reported all of it, and otherwise the ID. Content goes to Git, and
+// Ichor registers it with the public Image Factory, so a private schematic keeps its ID too.
+func (model *Model) schematic(m *Member, id string) (string, bootstrapv1.Schematic) {
+	content, complete := schematic.Parse(id, m.Reported.SchematicYAML)
+
+	switch {
+	case !complete || content.IsZero():
+	case slices.ContainsFunc(content.ExtraKernelArgs, rules.MayHoldCredential):
+		model.note("a kernel argument in schematic %s appears to hold a credential, so the TalosClusterConfig has only its ID", id)
+	case m.customInstaller() || m.installer.Installer.Registry != "":
+		model.note("schematic %s does not come from the public Image Factory, so the TalosClusterConfig has only its ID", id)
+	default:
 		return "", content
 	}
 
@@ -147,7 +163,7 @@ func Install(nodes []*Member) bootstrapv1.InstallSpec {
 	differs := func(m *Member) bool {
 		own := m.install()
 
-		return m.installer.Version == "" || own.Disk != first.Disk || own.DiskSelector != first.DiskSelector
+		return !m.stockInstaller || own.Disk != first.Disk || own.DiskSelector != first.DiskSelector
 	}
 
 	if Platform(nodes) != bootstrapv1.PlatformMetal || slices.ContainsFunc(nodes, differs) {

@@ -33,41 +33,121 @@ func Encode(objects ...any) ([]byte, error) {
 	return bytes.Join(documents, []byte("---\n")), nil
 }
 
+// proof holds manifests that are loaded as validate would load them.
+type proof struct {
+	model *Model
+	set   *manifest.Set
+
+	// machines are the nodes by name, and templates are the machines that would be created later.
+	machines  map[string]*inventory.Subject
+	templates []*inventory.Subject
+}
+
+func (model *Model) newProof(manifests []byte, schemas *admission.Rules) (*proof, error) {
+	set, err := manifest.Load(manifest.Files{Names: []string{manifest.Stdin}, Stdin: bytes.NewReader(manifests)}, model.Namespace, schemas)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &proof{model: model, set: set, machines: map[string]*inventory.Subject{}}
+	subjects, _, err := inventory.Subjects(set)
+
+	for _, subject := range subjects {
+		if subject.Ref.Kind == machineconfig.KindMachine {
+			p.machines[subject.Ref.Name] = subject
+		} else {
+			p.templates = append(p.templates, subject)
+		}
+	}
+
+	return p, errors.Join(err, problemsOf(set))
+}
+
+func (p *proof) renderer() *inventory.Renderer {
+	renderer := inventory.NewRenderer(p.set)
+	renderer.Proposed = true
+
+	return renderer
+}
+
 // Prove renders manifests as validate would, and compares the result with each node's config. It fails on a difference that is not
 // accepted, and on one that no running node can take.
 func (model *Model) Prove(manifests []byte, accepted []string, schemas *admission.Rules) error {
-	set, err := manifest.Load(manifest.Files{Names: []string{manifest.Stdin}, Stdin: bytes.NewReader(manifests)}, model.Namespace, schemas)
+	p, err := model.newProof(manifests, schemas)
 	if err != nil {
 		return err
 	}
 
-	subjects, _, err := inventory.Subjects(set)
-	if err := errors.Join(err, problemsOf(set), model.checkCredentials(set)); err != nil {
-		return err
+	return p.check(accepted)
+}
+
+// ProvenFolder returns a Folder that passes Prove. What a validation rule finds in the nodes' configs is recorded as allowed.
+func (model *Model) ProvenFolder(accepted []string, schemas *admission.Rules) (*Folder, error) {
+	draft, err := model.folder()
+	if err != nil {
+		return nil, err
 	}
 
-	renderer := inventory.NewRenderer(set)
-	renderer.Proposed = true
+	p, err := model.newProof(draft.manifests(), schemas)
+	if err != nil {
+		return nil, err
+	}
 
-	machines := map[string]*inventory.Subject{}
+	p.record()
 
-	for _, subject := range subjects {
-		if subject.Ref.Kind == machineconfig.KindMachine {
-			machines[subject.Ref.Name] = subject
-		} else if _, err := renderer.Render(subject, false); err != nil {
-			model.note("a new Machine of %s gets no config until this is corrected: %v", subject.Ref, err)
+	if err := p.check(accepted); err != nil {
+		return nil, err
+	}
+
+	return model.folder()
+}
+
+func (p *proof) check(accepted []string) error {
+	renderer := p.renderer()
+
+	for _, subject := range p.templates {
+		if _, err := renderer.Render(subject, false); err != nil {
+			p.model.note("a new Machine of %s gets no config until this is corrected: %v", subject.Ref, err)
 		}
 	}
+
+	var errs []error
 
 	found := &differences{nodes: map[difference][]string{}}
 
-	for _, m := range model.Members {
-		if err := found.compare(m, renderer, machines[m.Name]); err != nil {
-			return err
+	for _, m := range p.model.Members {
+		rendered, err := renderer.Render(p.machines[m.Name], false)
+		if err != nil {
+			errs = append(errs, m.errorf("%w%s", err, m.remedyFor(err)))
+
+			continue
 		}
+
+		for _, warning := range rendered.Warnings {
+			p.model.note("%s", warning)
+		}
+
+		errs = append(errs, found.compare(m, rendered.Bytes))
 	}
 
-	return model.judge(found, accepted)
+	return errors.Join(append(errs, p.model.judge(found, accepted))...)
+}
+
+// remedyFor completes the message of a failed render.
+func (m *Member) remedyFor(err error) string {
+	faults := machineconfig.Errors(err)
+
+	overridable := func(fault *machineconfig.Error) bool { return fault.Rule.Severity() != rules.SeverityProtected }
+	aboutVersion := func(fault *machineconfig.Error) bool { return fault.Source.Path == "spec.version" }
+
+	switch {
+	case m.Reported.Version == "" && slices.ContainsFunc(faults, aboutVersion):
+		return "; the installer image in a file is often outdated, so set --talos-version to the one that the nodes run"
+	case slices.ContainsFunc(faults, overridable):
+		return "; to keep a setting that a rule other than " + string(rules.ClusterSecret) + " rejects, pass --allow with the rule's ID"
+	default:
+		return "; no flag overrides this, so change the node with talosctl first"
+	}
 }
 
 func problemsOf(set *manifest.Set) error {
@@ -76,24 +156,6 @@ func problemsOf(set *manifest.Set) error {
 	for _, problem := range set.Problems {
 		if !problem.Warning {
 			errs = append(errs, fmt.Errorf("the generated %s is invalid: %s: %s", problem.Object.Ref, problem.Field, problem.Message))
-		}
-	}
-
-	return errors.Join(errs...)
-}
-
-// checkCredentials keeps what looks like a secret, but cannot move to a Secret, out of Git.
-func (model *Model) checkCredentials(set *manifest.Set) error {
-	if slices.Contains(model.Allow, rules.PossibleSecret) {
-		return nil
-	}
-
-	var errs []error
-
-	for _, patch := range set.TalosConfigPatches {
-		for _, found := range machineconfig.ParsePatch(patch).Credentials() {
-			errs = append(errs, fmt.Errorf("TalosConfigPatch %s: %s %s appears to be a credential, and cannot move to a Secret: "+
-				"to write it to the manifests as it is, pass --allow %s", patch.Name, found.Document, found.Field, rules.PossibleSecret))
 		}
 	}
 
@@ -112,13 +174,8 @@ type differences struct {
 	nodes map[difference][]string
 }
 
-func (d *differences) compare(m *Member, renderer *inventory.Renderer, subject *inventory.Subject) error {
-	rendered, err := renderer.Render(subject, false)
-	if err != nil {
-		return m.errorf("%w; to keep a setting that a rule rejects, pass --allow with the rule's ID", err)
-	}
-
-	desired, err := configchange.Parse(rendered.Bytes)
+func (d *differences) compare(m *Member, rendered []byte) error {
+	desired, err := configchange.Parse(rendered)
 	if err != nil {
 		return m.errorf("%w", err)
 	}

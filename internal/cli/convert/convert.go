@@ -64,8 +64,9 @@ type Options struct {
 
 	// Secrets allows creating a Secret. Otherwise, documents with credentials are rejected.
 	Secrets bool
-	// SecretFiles moves the content of every file to the Secret, and not only content that looks like a credential.
-	SecretFiles bool
+	// Running is set for the complete config of a node that is to be adopted. The patch then leaves out the cluster's identity in any
+	// layout, and the caller must compare the result with the config. Whatever may be a credential moves to the Secret, or is an error.
+	Running bool
 	// Allow lists the rules whose errors become warnings. It is stored in the patch's allow annotation.
 	Allow []rules.ID
 	// Contract is the config contract that a complete machine config is compared with. If it is zero, it is derived from the config.
@@ -84,7 +85,7 @@ type Result struct {
 
 	// Comments is true if the input had comments, which are not preserved.
 	Comments bool
-	// ConfigMap holds the admission plugin configurations that have no typed form. It is nil if there are none.
+	// ConfigMap holds the extracted values that are no secret. It is nil if there are none.
 	ConfigMap *corev1.ConfigMap
 	// Cluster holds the values that belong on the Cluster and were left out of the patch.
 	Cluster clusterv1.Cluster

@@ -45,7 +45,7 @@ func (d *differ) reduce(s *source) error {
 
 	if row, owned := machineconfigv1alpha1.Denied(d.id.Kind); owned && !s.done && d.id.Kind != k8s.KubeClusterConfig {
 		s.fault("", 0, "differs from the document that Ichor generates from the secrets bundle and the endpoint (https://host:port): "+
-			"remove your additions but keep the document; instead: "+row.Instead)
+			"a patch cannot hold the additions; for a running cluster, keep them with clusterctl ichor adopt; otherwise use "+row.Instead)
 
 		s.done = true
 	}
@@ -85,6 +85,7 @@ func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) 
 		switch _, value := child(base, pair[0].Value); {
 		case slices.Contains(keep, pair[0].Value):
 			kept = append(kept, pair...)
+		case value == nil && pair[1].Kind == yaml.SequenceNode && len(pair[1].Content) == 0:
 		case value == nil || d.node(value, pair[1], below(tokens, pair[0].Value)):
 			kept, needed = append(kept, pair...), true
 		}
@@ -95,12 +96,13 @@ func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) 
 	return needed
 }
 
-// remove deletes a base value that the config does not have. Secrets stay, and so do component images, which follow the Machine's version.
+// remove deletes a base value that the config does not have. Secrets stay, and so do the images of running components, which follow the Machine's version.
 func (d *differ) remove(at, value *yaml.Node, tokens []string) {
 	_, pointers := clone(value)
+	runs := textOf(at, "disabled") != "true" && textOf(at, "enabled") != "false"
 
 	for _, pointer := range pointers {
-		if pointer = (removal{tokens: tokens}).pointer() + pointer; rules.Protected(d.id, pointer) != nil || path.Base(pointer) == "image" {
+		if pointer = (removal{tokens: tokens}).pointer() + pointer; rules.Protected(d.id, pointer) != nil || runs && path.Base(pointer) == "image" {
 			if value.Kind == yaml.MappingNode {
 				d.fields(value, &yaml.Node{Kind: yaml.MappingNode, Line: at.Line}, tokens)
 			}

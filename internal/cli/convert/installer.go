@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 
@@ -27,6 +28,9 @@ const (
 var (
 	releasedInstaller = regexp.MustCompile(`^ghcr\.io/siderolabs/installer` + releaseTag)
 
+	// customInstaller matches any image whose tag starts with a release.
+	customInstaller = regexp.MustCompile(strings.TrimSuffix(releaseTag, "$") + `(?:[-_@][^/]*)?$`)
+
 	// factoryInstaller matches <registry>/[<platform>-]installer[-secureboot]/<schematic>:<version>.
 	factoryInstaller = regexp.MustCompile(`^([\w.:/-]+)/(?:([a-z0-9-]+)-)?installer(-secureboot)?/([0-9a-f]{64})` + releaseTag)
 )
@@ -37,7 +41,8 @@ var installerPointers = map[string]string{
 	runtime.UnattendedInstallConfigKind: "/installer/image",
 }
 
-// StockInstaller returns the settings from which Ichor derives an equivalent image. It returns false for a custom image.
+// StockInstaller returns the settings from which Ichor derives an equivalent image. For a custom image, it returns false and at most
+// the version.
 func StockInstaller(image string) (bootstrapv1.TalosSpec, bool) {
 	talos := bootstrapv1.TalosSpec{Installer: bootstrapv1.InstallerSpec{Platform: defaultPlatform}}
 
@@ -49,6 +54,10 @@ func StockInstaller(image string) (bootstrapv1.TalosSpec, bool) {
 
 	match := factoryInstaller.FindStringSubmatch(image)
 	if match == nil {
+		if tag := customInstaller.FindStringSubmatch(image); tag != nil {
+			talos.Version = tag[1]
+		}
+
 		return talos, false
 	}
 

@@ -35,21 +35,15 @@ func (w *walker) refer(out map[string]any, reference, plain reflect.StructField,
 
 		for i, item := range node.Content {
 			if moved, ok := w.move(item, reference, pointer+"/"+strconv.Itoa(i)); ok {
-				items = append(items, map[string]any{"secretKeyRef": moved})
+				items = append(items, moved)
 			}
 		}
 
 		out[name] = items
-	case !refused && w.plain[pointer] == nil && !w.named[pointer]:
+	case !refused && w.plain[pointer] == nil && !w.named[pointer] && !w.isLarge(node):
 		return false
 	default:
-		moved, ok := w.move(node, reference, pointer)
-
-		switch {
-		case !ok:
-		case isValueSource(t):
-			out[name] = map[string]any{"secretKeyRef": moved}
-		default:
+		if moved, ok := w.move(node, reference, pointer); ok {
 			out[name] = moved
 		}
 	}
@@ -76,8 +70,7 @@ func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, p
 	credentials := len(w.plain)
 
 	if w.forget(pointer); len(w.plain) == credentials {
-		key := store(w.secret.public, w.s.id, pointer, string(data))
-		out[name] = map[string]any{"configMapKeyRef": map[string]any{"name": w.secret.name, "key": key}}
+		out[name] = w.publish(string(data), pointer)
 	} else if moved, ok := w.put(string(data), node.Line, pointer); ok {
 		out[name] = map[string]any{"secretKeyRef": moved}
 	}
@@ -123,7 +116,7 @@ func (w *walker) referEntries(out map[string]any, name string, plain reflect.Str
 			moved[key] = map[string]any{"secretKeyRef": ref}
 		}
 
-		delete(w.plain, at)
+		w.forget(at)
 	}
 
 	if len(rest.Content) == len(node.Content) {
@@ -139,7 +132,7 @@ func (w *walker) referEntries(out map[string]any, name string, plain reflect.Str
 	return true
 }
 
-// move puts the value of a node into the Secret.
+// move puts the value of a node into the Secret or the ConfigMap, and returns the value of the field that refers to it.
 func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer string) (any, bool) {
 	text := node.Value
 
@@ -166,23 +159,42 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 	}
 
 	if !isValueSource(reference.Type) && reference.Type.Kind() == reflect.Pointer {
-		text = machineconfigv1alpha1.Credential(text)
-		if text != node.Value && path.Base(pointer) == "passphrase" {
-			w.s.fault(pointer, node.Line, "ends with a line break, which a Secret reference drops, so existing volumes would not unlock: use a passphrase without one")
+		return w.putCredential(text, node, pointer)
+	}
 
-			return nil, false
-		}
+	if w.isPublic(pointer) {
+		return w.publish(text, pointer), true
+	}
 
-		w.credentials = append(w.credentials, pointer)
+	moved, ok := w.put(text, node.Line, pointer)
 
-		if text == "" {
-			w.s.fault(pointer, node.Line, "is an empty credential: remove the field")
+	return map[string]any{"secretKeyRef": moved}, ok
+}
 
-			return nil, false
-		}
+func (w *walker) putCredential(text string, node *yaml.Node, pointer string) (any, bool) {
+	text = machineconfigv1alpha1.Credential(text)
+	if text != node.Value && path.Base(pointer) == "passphrase" {
+		w.s.fault(pointer, node.Line, "ends with a line break, which a Secret reference drops, so existing volumes would not unlock: use a passphrase without one")
+
+		return nil, false
+	}
+
+	w.credentials = append(w.credentials, pointer)
+
+	if text == "" {
+		w.s.fault(pointer, node.Line, "is an empty credential: remove the field")
+
+		return nil, false
 	}
 
 	return w.put(text, node.Line, pointer)
+}
+
+// publish puts a text into the ConfigMap, and returns the source that refers to it.
+func (w *walker) publish(text, pointer string) any {
+	key := store(w.secret.public, w.s.id, pointer, text)
+
+	return map[string]any{"configMapKeyRef": map[string]any{"name": w.secret.name, "key": key}}
 }
 
 func (w *walker) put(text string, line int, pointer string) (any, bool) {

@@ -186,7 +186,10 @@ func (s *source) decode() (*merge.Patch, error) {
 		return merge.Load(s.data)
 	}
 
-	data, err := yaml.Marshal(s.root)
+	// The encoder drops the tags of the nodes that it is given, which tell a null from a string.
+	tree, _ := clone(s.root)
+
+	data, err := yaml.Marshal(tree)
 	if err != nil {
 		return nil, err
 	}

@@ -22,13 +22,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// takesFile reports whether a leaf is the content of a file that moves to the Secret.
-func (v *vault) takesFile(leaf merge.Leaf) bool {
-	anyFile := v.allFiles && rules.IsFileContent(leaf) && leaf.Value.Reveal() != ""
-
-	return v.allowed && (anyFile || rules.HasCredentialLine(leaf))
-}
-
 // typed converts a decoded Talos document to its API type. It sets exactly the fields present in the file, including
 // explicit zeros.
 func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
@@ -49,9 +42,13 @@ func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
 	for _, leaf := range merge.LeavesOf(s.document) {
 		w.canonical[leaf.Pointer] = leaf.Value.Reveal()
 
-		if secret.takesFile(leaf) {
+		if secret.allowed && rules.HasCredentialLine(leaf) {
 			w.named[leaf.Pointer] = true
 		}
+	}
+
+	if secret.running {
+		w.findSuspects()
 	}
 
 	allowPlain := slices.Contains(s.policy.Allowed, rules.PlaintextSecret)
@@ -68,6 +65,8 @@ func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
 			s.report(rules.Finding{Rule: rules.PlaintextSecret, Field: pointer, Err: w.plain[pointer]})
 		}
 	}
+
+	w.reportSuspects()
 
 	if len(s.faults) > 0 {
 		return made, false
@@ -104,6 +103,9 @@ type walker struct {
 
 	// named holds the variables with secret-like names, by pointer. They are moved if the field supports references.
 	named map[string]bool
+
+	// suspects holds the possible credentials of a running config that have not been moved yet, by pointer.
+	suspects map[string]bool
 
 	// canonical holds the values as Talos encodes them, by pointer. Talos reads some enums case-insensitively, but the API
 	// server does not.
@@ -292,11 +294,8 @@ func (w *walker) structure(node *yaml.Node, t reflect.Type, pointer string) any 
 
 // forget drops the pending secrets at or below a pointer that was already handled.
 func (w *walker) forget(pointer string) {
-	for each := range w.plain {
-		if each == pointer || strings.HasPrefix(each, pointer+"/") {
-			delete(w.plain, each)
-		}
-	}
+	maps.DeleteFunc(w.plain, func(each string, _ error) bool { return merge.Within(each, pointer) })
+	maps.DeleteFunc(w.suspects, func(each string, _ bool) bool { return merge.Within(each, pointer) })
 }
 
 func (w *walker) entries(node *yaml.Node, t reflect.Type, pointer string) any {

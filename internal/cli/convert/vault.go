@@ -21,16 +21,16 @@ const maxKey = 240
 
 // vault collects the Secret's data.
 type vault struct {
-	allowed, allFiles bool
-	name, namespace   string
-	values            map[string]string
+	allowed, running bool
+	name, namespace  string
+	values           map[string]string
 	// public holds the ConfigMap's data.
 	public map[string]string
 }
 
 func newVault(options Options) *vault {
 	return &vault{
-		allowed: options.Secrets, allFiles: options.SecretFiles, name: options.Name, namespace: options.Namespace,
+		allowed: options.Secrets, running: options.Running, name: options.Name, namespace: options.Namespace,
 		values: map[string]string{}, public: map[string]string{},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/siderolabs/crypto/x509"
@@ -14,6 +15,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	corev1 "k8s.io/api/core/v1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -177,10 +179,15 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 		return c.locate(err)
 	}
 
+	if c.options.Running {
+		respell(file, provider, base)
+	}
+
 	for _, document := range base.Documents() {
 		d := differ{document: document, taker: taker{id: merge.IDOf(document), place: legacy.place}}
 
 		switch i := slices.IndexFunc(file, func(s *source) bool { return s.id == d.id }); {
+		case c.options.Running && rules.Protected(d.id, "") != nil:
 		case i >= 0:
 			if err = d.reduce(file[i]); err != nil {
 				return err
@@ -190,6 +197,11 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 		}
 
 		for _, each := range d.removed {
+			// Rendering replaces this section with the document, and carries the installer image over.
+			if each.pointer() == "/machine/install" && provider.UnattendedInstallConfig() != nil {
+				continue
+			}
+
 			each.made, each.order = bootstrapv1.PatchDeletion{Kind: d.id.Kind, Name: d.id.Name, Path: each.pointer()}, order
 			c.removals = append(c.removals, each)
 		}
@@ -272,6 +284,8 @@ func (c *converter) bundleOf(provider machineryconfig.Provider, place Place) (*s
 	}
 
 	if whole := c.out.Whole; whole.Role == bootstrapv1.MachineRoleControlPlane {
+		takeEncryptionKey(bundle, provider)
+
 		whole.Bundle, err = c.bundleSecret(bundle, whole.Contract)
 	} else {
 		bundle.Certs.K8s = &x509.PEMEncodedCertificateAndKey{Crt: ca.AcceptedCAs()[0].Crt}
@@ -280,6 +294,23 @@ func (c *converter) bundleOf(provider machineryconfig.Provider, place Place) (*s
 	}
 
 	return bundle, err
+}
+
+// takeEncryptionKey completes a bundle from a KubeEtcdEncryptionConfig whose first provider is not secretbox, which machinery skips.
+func takeEncryptionKey(bundle *secrets.Bundle, provider machineryconfig.Provider) {
+	document, found := merge.Find[*k8s.KubeEtcdEncryptionConfigV1Alpha1](provider.Documents())
+	if !found || bundle.Secrets.SecretboxEncryptionSecret != "" {
+		return
+	}
+
+	for _, leaf := range merge.LeavesOf(document) {
+		switch {
+		case strings.HasSuffix(leaf.Pointer, "/secretbox/keys/0/secret"):
+			bundle.Secrets.SecretboxEncryptionSecret = cmp.Or(bundle.Secrets.SecretboxEncryptionSecret, leaf.Value.Reveal())
+		case strings.HasSuffix(leaf.Pointer, "/keys/0/secret"):
+			bundle.Secrets.AESCBCEncryptionSecret = cmp.Or(bundle.Secrets.AESCBCEncryptionSecret, leaf.Value.Reveal())
+		}
+	}
 }
 
 func (c *converter) bundleSecret(bundle *secrets.Bundle, contract version.Contract) (*corev1.Secret, error) {

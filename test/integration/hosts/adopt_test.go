@@ -174,6 +174,26 @@ func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
 	}
 }
 
+func TestOneVersionEditUpgradesKubernetesOnAllAdoptedNodes(t *testing.T) {
+	t.Parallel()
+
+	const next = "v1.35.4"
+
+	r := newRunning(t, infrav1.FidelityInMemory, "v1.13.9", 13, 1, 2)
+	r.writeManifests()
+	r.takeOver(1)
+	r.enableNodeOperations()
+
+	controlPlane := &controlplanev1.TalosControlPlane{}
+	r.Patch(controlPlane, r.ControlPlane().Name, func() { controlPlane.Spec.Version = next })
+
+	for _, node := range r.nodes {
+		r.Eventually(func() string { return string(node.Config()) }).Should(ContainSubstring("kubelet:"+next), r.plan)
+	}
+
+	r.UpToDate(len(r.nodes))
+}
+
 func TestAdoptFailsUnlessItCanReadEveryNode(t *testing.T) {
 	t.Parallel()
 

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package adopt
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+)
+
+// selector returns one for exactly the nodes, by role or pool if it can, so that it also covers their successors. It is nil for all nodes.
+func (model *Model) selector(nodes []*Member) *metav1.LabelSelector {
+	var pools []string
+
+	for _, m := range nodes {
+		pools = append(pools, m.Pool)
+	}
+
+	slices.Sort(pools)
+
+	inPools := slices.DeleteFunc(slices.Clone(model.Members), func(m *Member) bool { return m.Pool == "" || !slices.Contains(pools, m.Pool) })
+
+	switch {
+	case len(nodes) == len(model.Members):
+		return nil
+	case slices.Equal(nodes, withRole(model.Members, true)):
+		return matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpExists)
+	case slices.Equal(nodes, withRole(model.Members, false)):
+		return matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpDoesNotExist)
+	case slices.Equal(nodes, inPools):
+		return matching(clusterv1.MachineDeploymentNameLabel, metav1.LabelSelectorOpIn, slices.Compact(pools)...)
+	default:
+		return model.selectorOfNames(nodes)
+	}
+}
+
+func (model *Model) selectorOfNames(nodes []*Member) *metav1.LabelSelector {
+	names := make([]string, len(nodes))
+	for i, m := range nodes {
+		names[i] = m.Name
+	}
+
+	return matching(model.NodeLabel, metav1.LabelSelectorOpIn, names...)
+}
+
+func matching(key string, operator metav1.LabelSelectorOperator, values ...string) *metav1.LabelSelector {
+	return &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: key, Operator: operator, Values: values}}}
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/configchange"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/version"
+)
+
+// allFiles returns everything that goes to Git.
+func (a *adoption) allFiles() (all string) {
+	entries, err := os.ReadDir(a.folder)
+	a.Expect(err).NotTo(HaveOccurred())
+
+	for _, entry := range entries {
+		all += a.file(entry.Name())
+	}
+
+	return all
+}
+
+// written loads the folder and the secrets file.
+func (a *adoption) written() *manifest.Set {
+	schemas, err := loadRules()
+	a.Expect(err).NotTo(HaveOccurred())
+
+	set, err := manifest.Load(manifest.Files{Names: []string{a.folder, a.secrets}}, "default", schemas)
+	a.Expect(err).NotTo(HaveOccurred())
+
+	return set
+}
+
+var ruleInMessage = regexp.MustCompile(`\[rule: ([a-z-]+)\]`)
+
+// unrecordable matches the warnings of validate that have no rule: those of Talos, and those about hosts and installers.
+const unrecordable = `^Talos warns|neither DHCP nor the static address|installer image`
+
+func (a *adoption) hasOnlyRecordedFindings() {
+	ignore := func(string) {}
+	result := analysis.Validate(a.written(), analysis.Notes{Important: ignore, Verbose: ignore})
+
+	for _, finding := range result.Findings {
+		a.Expect(finding.Severity).To(Equal(analysis.SeverityWarning), finding.String())
+
+		switch match := ruleInMessage.FindStringSubmatch(finding.Message); {
+		case match == nil:
+			a.Expect(finding.Message).To(MatchRegexp(unrecordable), finding.String())
+		case rules.ID(match[1]).Severity() != rules.SeverityInstall && rules.ID(match[1]).Severity() != rules.SeverityOutage:
+			a.Expect(a.allFiles()).To(MatchRegexp(`/allow: \S*`+match[1]), finding.String())
+		}
+	}
+}
+
+// rendersItsConfigs checks that node operations would find nothing to do, and returns the rendered configs by the name of their input.
+func (a *adoption) rendersItsConfigs() map[string]string {
+	set, configs := a.written(), map[string]string{}
+	renderer := inventory.NewRenderer(set)
+
+	subjects, _, err := inventory.Subjects(set)
+	a.Expect(err).NotTo(HaveOccurred())
+
+	for _, subject := range subjects {
+		name := strings.TrimPrefix(subject.Ref.Name, "lab-")
+
+		// A node with a static hostname is named after that.
+		input, err := os.ReadFile(filepath.Join(a.configs, name+".yaml"))
+		if err != nil {
+			name = "cp1"
+			input, err = os.ReadFile(filepath.Join(a.configs, name+".yaml"))
+		}
+
+		a.Expect(err).NotTo(HaveOccurred())
+
+		rendered, err := renderer.Render(subject, false)
+		a.Expect(err).NotTo(HaveOccurred())
+
+		settings, err := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
+		a.Expect(err).NotTo(HaveOccurred())
+
+		talos, err := version.ParseTalos(settings.Version)
+		a.Expect(err).NotTo(HaveOccurred())
+
+		changes := configchange.Diff(a.parse(input), a.parse(rendered.Bytes), talos, configchange.Node{})
+		a.Expect(changes.OnlyInstallerImage()).To(BeTrue(), "%s changes at %v", name, changes.Effective().Paths())
+
+		configs[name] = string(rendered.Bytes)
+	}
+
+	a.Expect(os.ReadDir(a.configs)).To(HaveLen(len(configs)))
+
+	return configs
+}
+
+func (a *adoption) parse(config []byte) configchange.Config {
+	parsed, err := configchange.Parse(config)
+	a.Expect(err).NotTo(HaveOccurred())
+
+	return parsed
+}
