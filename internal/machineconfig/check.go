@@ -140,7 +140,7 @@ func (r *render) withoutInUse(findings []rules.Finding) []rules.Finding {
 			cause = ObjectKey{Kind: r.steps[culprit].source.Kind, Name: r.steps[culprit].source.Name}
 		}
 
-		if inUse := findings[i].Enforced && r.in.InUse[cause] && r.worksElsewhere(findings[i].Rule); !inUse {
+		if inUse := findings[i].Enforced && r.in.InUse[cause] && r.worksElsewhere(findings[i]); !inUse {
 			kept = append(kept, findings[i])
 		}
 	}

@@ -63,8 +63,18 @@ func (r *render) otherControlPlanes() [][]config.Document {
 }
 
 // worksElsewhere reports whether a finding in an object that nodes run is also theirs. That of an install rule need not be, because their own
-// patches may supply the address or the room that this machine lacks.
-func (r *render) worksElsewhere(rule rules.ID) bool {
+// patches may supply the address or the room that this machine lacks. Nor need one that depends on the Kubernetes version.
+func (r *render) worksElsewhere(finding rules.Finding) bool {
+	rule := finding.Rule
+
+	if rule == rules.RemovedSetting || rule == rules.PinnedDigest {
+		return slices.ContainsFunc(r.in.Joined, func(peer Peer) bool {
+			other := rules.Machine{KubernetesVersion: peer.Machine.KubernetesVersion, ControlPlane: peer.Machine.ControlPlane}
+
+			return slices.ContainsFunc(other.UpgradeFindings(r.configOf(peer)), finding.Same)
+		})
+	}
+
 	if rule.Severity() != rules.SeverityInstall {
 		return true
 	}

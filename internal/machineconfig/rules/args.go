@@ -40,6 +40,9 @@ type component struct {
 	// known lists all flags of a Kubernetes component.
 	known string
 
+	// removed lists the flags that it no longer has.
+	removed removals
+
 	// open rejects values of an allowed legacy flag that bypass access control or endanger data.
 	open func(flag string, values []string) error
 
@@ -119,6 +122,7 @@ type arguments struct {
 	usual    map[string]string
 	cluster  map[string]string
 	known    string
+	removed  removals
 	open     func(flag string, values []string) error
 }
 
@@ -142,14 +146,14 @@ func argumentsOf(documents []config.Document) []arguments {
 	for _, each := range components {
 		all = append(all, arguments{
 			document: legacyID, pointer: each.legacyPointer, denied: slices.Concat(each.denied, each.legacyDenied),
-			args: each.legacy(machine, cluster), own: each.flags, usual: each.usual, cluster: each.cluster, known: each.known, open: each.open,
+			args: each.legacy(machine, cluster), own: each.flags, usual: each.usual, cluster: each.cluster, known: each.known, removed: each.removed, open: each.open,
 		})
 
 		for _, document := range documents {
 			if args, ok := each.modern(document); ok {
 				all = append(all, arguments{
 					document: merge.IDOf(document), pointer: "/extraArgs/", denied: slices.Concat(each.denied, each.modernDenied),
-					args: args, own: each.flags, usual: each.usual, cluster: each.cluster, known: each.known,
+					args: args, own: each.flags, usual: each.usual, cluster: each.cluster, known: each.known, removed: each.removed,
 				})
 			}
 		}

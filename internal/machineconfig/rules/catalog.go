@@ -15,56 +15,59 @@ type ID string
 
 // The rules. docs/validation.md describes each one, and a test keeps that page complete.
 const (
-	AnonymousAuth     ID = "anonymous-auth"
-	ClearedValue      ID = "cleared-value"
-	ClusterNetwork    ID = "cluster-network"
-	ClusterSecret     ID = "cluster-secret"
-	ClusterSubnets    ID = "cluster-subnets"
-	ComponentConfig   ID = "component-config"
-	ComponentFlag     ID = "component-flag"
-	ConflictingForms  ID = "conflicting-forms"
-	ControlPlaneOnly  ID = "control-plane-only"
-	DataLoss          ID = "data-loss"
-	DiskEncryption    ID = "disk-encryption"
-	DuplicateHostname ID = "duplicate-hostname"
-	DuplicateName     ID = "duplicate-name"
-	EmptySelector     ID = "empty-selector"
-	EndpointPort      ID = "endpoint-port"
-	EndpointVIP       ID = "endpoint-vip"
-	EtcdConfig        ID = "etcd-config"
-	EtcdUpgrade       ID = "etcd-upgrade"
-	Firewall          ID = "firewall"
-	FirstBootTaint    ID = "first-boot-taint"
-	FlagTypo          ID = "flag-typo"
-	HostAddress       ID = "host-address"
-	IneffectiveValue  ID = "ineffective-value"
-	InlineManifest    ID = "inline-manifest"
-	InstallDisk       ID = "install-disk"
-	InvalidValue      ID = "invalid-value"
-	KubeletMount      ID = "kubelet-mount"
-	KubeletSysctl     ID = "kubelet-sysctl"
-	KubePrism         ID = "kubeprism"
-	KubernetesVersion ID = "kubernetes-version"
-	LonghornSetting   ID = "longhorn-setting"
-	MachineFile       ID = "machine-file"
-	NetworkLink       ID = "network-link"
-	NoAddress         ID = "no-address"
-	NoRoom            ID = "no-room"
-	PlaintextSecret   ID = "plaintext-secret"
-	PortConflict      ID = "port-conflict"
-	PossibleSecret    ID = "possible-secret"
-	RequiredDocument  ID = "required-document"
-	RestrictedLabel   ID = "restricted-label"
-	RiskyFlag         ID = "risky-flag"
-	StaticPod         ID = "static-pod"
-	TalosVersion      ID = "talos-version"
-	TemplateSyntax    ID = "template-syntax"
-	TokenIssuer       ID = "token-issuer"
-	UnfilledVariable  ID = "unfilled-variable"
-	UnpinnedProxy     ID = "unpinned-proxy"
-	UnusableVolume    ID = "unusable-volume"
-	VolumeSize        ID = "volume-size"
-	WorkerTaint       ID = "worker-taint"
+	AnonymousAuth       ID = "anonymous-auth"
+	ClearedValue        ID = "cleared-value"
+	ClusterNetwork      ID = "cluster-network"
+	ClusterSecret       ID = "cluster-secret"
+	ClusterSubnets      ID = "cluster-subnets"
+	ComponentConfig     ID = "component-config"
+	ComponentFlag       ID = "component-flag"
+	ConflictingForms    ID = "conflicting-forms"
+	ControlPlaneOnly    ID = "control-plane-only"
+	DataLoss            ID = "data-loss"
+	DiskEncryption      ID = "disk-encryption"
+	DuplicateHostname   ID = "duplicate-hostname"
+	DuplicateName       ID = "duplicate-name"
+	EmptySelector       ID = "empty-selector"
+	EndpointPort        ID = "endpoint-port"
+	EndpointVIP         ID = "endpoint-vip"
+	EtcdConfig          ID = "etcd-config"
+	EtcdUpgrade         ID = "etcd-upgrade"
+	Firewall            ID = "firewall"
+	FirstBootTaint      ID = "first-boot-taint"
+	FlagTypo            ID = "flag-typo"
+	HostAddress         ID = "host-address"
+	IneffectiveValue    ID = "ineffective-value"
+	InlineManifest      ID = "inline-manifest"
+	InstallDisk         ID = "install-disk"
+	InvalidValue        ID = "invalid-value"
+	KubeletMount        ID = "kubelet-mount"
+	KubeletSysctl       ID = "kubelet-sysctl"
+	KubePrism           ID = "kubeprism"
+	KubernetesDiscovery ID = "kubernetes-discovery"
+	KubernetesVersion   ID = "kubernetes-version"
+	LonghornSetting     ID = "longhorn-setting"
+	MachineFile         ID = "machine-file"
+	NetworkLink         ID = "network-link"
+	NoAddress           ID = "no-address"
+	NoRoom              ID = "no-room"
+	PinnedDigest        ID = "pinned-digest"
+	PlaintextSecret     ID = "plaintext-secret"
+	PortConflict        ID = "port-conflict"
+	PossibleSecret      ID = "possible-secret"
+	RemovedSetting      ID = "removed-setting"
+	RequiredDocument    ID = "required-document"
+	RestrictedLabel     ID = "restricted-label"
+	RiskyFlag           ID = "risky-flag"
+	StaticPod           ID = "static-pod"
+	TalosVersion        ID = "talos-version"
+	TemplateSyntax      ID = "template-syntax"
+	TokenIssuer         ID = "token-issuer"
+	UnfilledVariable    ID = "unfilled-variable"
+	UnpinnedProxy       ID = "unpinned-proxy"
+	UnusableVolume      ID = "unusable-volume"
+	VolumeSize          ID = "volume-size"
+	WorkerTaint         ID = "worker-taint"
 )
 
 // Severity determines whether a finding blocks a config.
@@ -124,23 +127,26 @@ var severities = map[ID]Severity{
 	Firewall:       SeverityOutage,
 	KubeletSysctl:  SeverityOutage,
 	KubePrism:      SeverityOutage,
+	PinnedDigest:   SeverityOutage,
+	RemovedSetting: SeverityOutage,
 	TokenIssuer:    SeverityOutage,
 
-	AnonymousAuth:    SeverityWarning,
-	ClearedValue:     SeverityWarning,
-	ConflictingForms: SeverityWarning,
-	ControlPlaneOnly: SeverityWarning,
-	EtcdUpgrade:      SeverityWarning,
-	FirstBootTaint:   SeverityWarning,
-	FlagTypo:         SeverityWarning,
-	IneffectiveValue: SeverityWarning,
-	KubeletMount:     SeverityWarning,
-	LonghornSetting:  SeverityWarning,
-	PossibleSecret:   SeverityWarning,
-	RiskyFlag:        SeverityWarning,
-	UnfilledVariable: SeverityWarning,
-	UnpinnedProxy:    SeverityWarning,
-	UnusableVolume:   SeverityWarning,
+	AnonymousAuth:       SeverityWarning,
+	ClearedValue:        SeverityWarning,
+	ConflictingForms:    SeverityWarning,
+	ControlPlaneOnly:    SeverityWarning,
+	EtcdUpgrade:         SeverityWarning,
+	FirstBootTaint:      SeverityWarning,
+	FlagTypo:            SeverityWarning,
+	IneffectiveValue:    SeverityWarning,
+	KubeletMount:        SeverityWarning,
+	KubernetesDiscovery: SeverityWarning,
+	LonghornSetting:     SeverityWarning,
+	PossibleSecret:      SeverityWarning,
+	RiskyFlag:           SeverityWarning,
+	UnfilledVariable:    SeverityWarning,
+	UnpinnedProxy:       SeverityWarning,
+	UnusableVolume:      SeverityWarning,
 }
 
 // All returns the ID of every rule, sorted.

@@ -135,6 +135,7 @@ func (m *Machine) configRules(documents []config.Document) []Finding {
 		tag(KubeletMount, harmfulMounts(documents)),
 		tag(UnpinnedProxy, m.unpinnedProxy(documents)),
 		m.outages(documents),
+		m.UpgradeFindings(documents),
 		m.InstallFindings(documents),
 		tag(FlagTypo, flagTypos(documents)),
 		tag(EtcdUpgrade, m.etcdNotices(documents)),

@@ -183,18 +183,30 @@ func (m *Machine) otherVersion(each programImage) error {
 		return errImage
 	}
 
-	pinned, ok := each.pinned()
-	if want, err := version.ParseKubernetes(m.KubernetesVersion); !ok || err != nil || pinned.String() == want.String() {
-		return nil //nolint:nilerr // the machine's own version is checked before
+	// staleDigests checks an image with a digest.
+	pinned, mismatched := m.mismatch(each)
+	if !mismatched || each.hasDigest() {
+		return nil
 	}
 
 	return as(KubernetesVersion, fmt.Errorf("has Kubernetes version %s, but the Machine specifies %s (spec.version): remove image, or use the tag of that version",
 		pinned, m.KubernetesVersion))
 }
 
-// pinned returns the Kubernetes version in the image tag.
+// mismatch returns the version in an image's tag, and whether it differs from the Machine's.
+func (m *Machine) mismatch(image programImage) (version.Kubernetes, bool) {
+	pinned, ok := image.pinned()
+	want, err := version.ParseKubernetes(m.KubernetesVersion)
+
+	return pinned, ok && err == nil && pinned.String() != want.String()
+}
+
+func (i programImage) hasDigest() bool { return strings.Contains(i.image, "@") }
+
+// pinned returns the Kubernetes version in the image tag, which may be followed by a digest.
 func (i programImage) pinned() (version.Kubernetes, bool) {
-	reference, err := name.ParseReference(i.image)
+	withoutDigest, _, _ := strings.Cut(i.image, "@")
+	reference, err := name.ParseReference(withoutDigest)
 	tag, tagged := reference.(name.Tag)
 
 	if err != nil || !tagged || !i.kubernetes {

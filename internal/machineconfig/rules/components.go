@@ -25,6 +25,7 @@ var kubeletProgram = component{
 	cluster:       map[string]string{"cluster-domain": serviceDomain, "pod-cidr": podNetworks},
 	legacyPointer: "/machine/kubelet/extraArgs/",
 	known:         kubeletKnown,
+	removed:       kubeletRemoved,
 	legacy: func(machine *v1alpha1.MachineConfig, _ *v1alpha1.ClusterConfig) meta.Args {
 		if machine.MachineKubelet == nil {
 			return nil
@@ -83,6 +84,7 @@ var apiServerProgram = component{
 	open:          openServer,
 	legacyPointer: "/cluster/apiServer/extraArgs/",
 	known:         apiServerKnown,
+	removed:       apiServerRemoved,
 	legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
 		if cluster.APIServerConfig == nil {
 			return nil
@@ -115,6 +117,7 @@ var controllerManagerProgram = component{
 	cluster:       map[string]string{"cluster-cidr": podNetworks, "service-cluster-ip-range": serviceNetworks},
 	legacyPointer: "/cluster/controllerManager/extraArgs/",
 	known:         controllerManagerKnown,
+	removed:       controllerManagerRemoved,
 	legacy: func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) meta.Args {
 		if cluster.ControllerManagerConfig == nil {
 			return nil

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+)
+
+func TestDiffAndValidateNameWhatAKubernetesUpgradeBreaks(t *testing.T) {
+	t.Parallel()
+
+	for name, tc := range map[string]struct {
+		from, to, settings, want string
+		diffCode, validateCode   int
+	}{
+		"removed feature gate": {
+			"v1.34.3", "v1.35.4", "apiServer: {extraArgs: {feature-gates: [UserNamespacesPodSecurityStandards=true]}}",
+			`feature gate UserNamespacesPodSecurityStandards.*removed-setting`, 1, 1,
+		},
+		"Kubernetes discovery": {
+			"v1.31.14", "v1.32.11", "discovery: {registries: {kubernetes: {disabled: false}, service: {disabled: true}}}",
+			`warning.*enable the service registry.*kubernetes-discovery`, 0, 0,
+		},
+		"API server pinned by digest": {
+			"v1.34.3", "v1.35.4", "apiServer: {image: 'registry.example.com/kube-apiserver:v1.34.3@sha256:" + strings.Repeat("0", 64) + "'}",
+			`apiServer/image.*pinned-digest`, 1, 0,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			g, patch := NewWithT(t), hostPatch(t, "", legacyDocument("cluster: {"+tc.settings+"}"))
+			before := editedCase(t, "default-dhcp-off/before.yaml", "v1.35.2", tc.from)
+			after := editedCase(t, "default-dhcp-off/before.yaml", "v1.35.2", tc.to)
+
+			code, out, _ := runCLI("validate", "--strict", "-f", before, "-f", patch)
+			g.Expect(code).To(BeZero(), out)
+
+			code, out, _ = runCLI("validate", "-f", after, "-f", patch)
+			g.Expect(out).To(MatchRegexp(tc.want))
+			g.Expect(code).To(Equal(tc.validateCode))
+
+			code, _, errOut := runCLI("diff", "--fail-on-impossible", "--from", before, "--from", patch, "-f", after, "-f", patch)
+			g.Expect(errOut).To(MatchRegexp(tc.want))
+			g.Expect(code).To(Equal(tc.diffCode))
+
+			code, _, errOut = runCLI("diff", "--fail-on-impossible", "--from", after, "--from", patch, "-f", after, "-f", patch)
+			g.Expect(code).To(BeZero(), "a cluster that runs the version: "+errOut)
+		})
+	}
+}
