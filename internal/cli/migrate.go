@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -70,6 +71,11 @@ its controller deletes every control-plane Machine.`,
 
 func (o *migrateOptions) run(ctx context.Context) error {
 	c, cluster, err := o.connection.cluster(ctx, o.cluster)
+	if meta.IsNoMatchError(err) {
+		return &findingError{fmt.Errorf("the management cluster does not serve %s, and Ichor needs Cluster API 1.14: "+
+			"check the kubeconfig, or upgrade with clusterctl, from 1.10 to 1.13 and then to 1.14 (%w)", clusterv1.GroupVersion, err)}
+	}
+
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,8 @@ const (
 	oldControlPlaneGroup = "controlplane.cluster.x-k8s.io"
 )
 
+const sideroMetalCluster = "MetalCluster"
+
 // source is a Cluster of the old providers.
 type source struct {
 	cluster      *clusterv1.Cluster
@@ -128,6 +130,9 @@ func checkCluster(cluster *clusterv1.Cluster) error {
 			"create a new cluster", cluster.Name)
 	case ref.APIGroup != oldControlPlaneGroup || ref.Kind != "TalosControlPlane":
 		return unfit("the control plane of Cluster %s is not a TalosControlPlane of %s, so there is nothing to migrate", cluster.Name, oldControlPlaneGroup)
+	case cluster.Spec.InfrastructureRef.Kind == sideroMetalCluster:
+		return unfit("Cluster %s has a %s of Sidero Metal, which adds SideroLink documents to each config and needs them, but Ichor does not keep them: "+
+			"leave the Cluster with the old providers, and do not remove those documents", cluster.Name, sideroMetalCluster)
 	case ptr.Deref(cluster.Spec.Paused, false) || !cluster.DeletionTimestamp.IsZero():
 		return unfit("Cluster %s is paused or being deleted: migrate it while it runs", cluster.Name)
 	default:
