@@ -54,7 +54,7 @@ func (r *render) check(merged *merge.Config) ([]string, error) {
 		Endpoint: r.in.Cluster.Spec.ControlPlaneEndpoint, Running: runningDocuments(r.in.Running), FirstInstall: r.in.FirstInstall,
 		Proposed: r.in.Proposed, HadVIP: r.hadVIP, ControlPlanes: sync.OnceValue(r.otherControlPlanes),
 		SoleControlPlane: soleControlPlane(r.in.Cluster), SoleMachine: soleMachine(r.in.Cluster),
-		Namesake: r.namesake, Addressing: r.addressing(),
+		Namesake: r.namesake, Addressing: r.addressing(), Documents: r.documents,
 	}
 
 	if config := r.in.ClusterConfig; config != nil {

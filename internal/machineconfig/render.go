@@ -134,6 +134,9 @@ type render struct {
 	// referenced are the Secrets and ConfigMaps that patches refer to.
 	referenced []Source
 
+	// documents is spec.talos.configDocuments of the TalosClusterConfig.
+	documents version.Contract
+
 	// userHostname is set if a patch contains a HostnameConfig.
 	userHostname bool
 
@@ -187,6 +190,10 @@ func prepare(in *Input) (*render, error) {
 	}
 
 	r.warnings = append(r.warnings, strayReferences(in)...)
+
+	if err = r.addDocumentsStep(); err != nil {
+		return nil, err
+	}
 
 	return r, r.addPatches(r.patches)
 }
@@ -302,7 +309,7 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 
 // settle makes the changes that follow the last step.
 func (r *render) settle(merged *merge.Config) error {
-	return errors.Join(r.completeLegacy(merged), r.settleHostname(merged), r.settleInstall(merged))
+	return errors.Join(r.completeLegacy(merged), r.settleHostname(merged), r.settleInstall(merged), r.settleDocuments(merged))
 }
 
 // stepError attributes a merge error, which names the document and field, to the step's source.

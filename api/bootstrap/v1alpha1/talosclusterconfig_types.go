@@ -157,6 +157,12 @@ type TalosSpec struct {
 	// +kubebuilder:validation:MaxLength=6
 	ConfigContract string `json:"configContract,omitempty"`
 
+	// configDocuments makes machines of an older config contract use the documents of this one, on running nodes too. They keep
+	// their contract's defaults, and each legacy section that a patch sets. Nodes need at least this Talos version.
+	// +optional
+	// +kubebuilder:validation:Enum=v1.14
+	ConfigDocuments string `json:"configDocuments,omitempty"`
+
 	// schematicID is the Image Factory schematic of the nodes: 64 hex digits.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[0-9a-f]{64}$`

@@ -54,6 +54,9 @@ type Files struct {
 	// Stdin is read when "-" is among the names.
 	Stdin io.Reader
 
+	// Replaced holds content to use instead of what the files of these names have.
+	Replaced map[string][]byte
+
 	// Note, if set, receives a message for each kustomization and each subdirectory with manifests that is skipped.
 	Note func(message string)
 }
@@ -96,6 +99,10 @@ func (f Files) Read() ([]Document, error) {
 				faults = append(faults, err)
 
 				continue
+			}
+
+			if replaced, ok := f.Replaced[file]; ok {
+				data = replaced
 			}
 
 			documents = append(documents, Split(file, data)...)

@@ -3,6 +3,7 @@
 package rules
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
@@ -20,6 +21,8 @@ type Machine struct {
 	KubernetesVersion string
 	ControlPlane      bool
 	Platform          bootstrapv1.Platform
+	// Documents is the contract whose documents the config uses, if that is not Contract.
+	Documents version.Contract
 	// Base is the generated config, before any layer is applied.
 	Base []config.Document
 	// Policy must include every override that could apply to the machine.
@@ -73,7 +76,7 @@ func (m *Machine) Check(merged *merge.Config) (findings []Finding, talosWarnings
 
 	// Talos would repeat the errors so far with less detail. Its validation is skipped only if the config is certain to be rejected.
 	if m.Exhaustive || !slices.ContainsFunc(findings, m.Policy.Blocks) {
-		rejected := misplaced(m.Contract, provider.Documents())
+		rejected := misplaced(cmp.Or(m.Documents, m.Contract), provider.Documents())
 		findings = append(findings, rejected...)
 
 		if m.Exhaustive || len(rejected) == 0 {

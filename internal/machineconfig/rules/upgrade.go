@@ -21,6 +21,7 @@ func (m *Machine) UpgradeFindings(documents []config.Document) []Finding {
 	return slices.Concat(
 		tag(RemovedSetting, m.unlessRunning(m.removedSettings, documents)),
 		tag(PinnedDigest, m.staleDigests(documents)),
+		tag(KubernetesVersion, m.movedDuringUpgrade(documents)),
 		tag(KubernetesDiscovery, m.lostDiscovery(documents)),
 	)
 }
@@ -56,15 +57,40 @@ func (m *Machine) staleDigests(documents []config.Document) []Finding {
 			continue
 		}
 
-		changesVersion := m.Running != nil && !maps.Equal(m.versionsIn(m.Running), m.versionsIn(documents))
-
 		found := findingf(image.id, image.pointer, "is pinned by digest to Kubernetes %s, but the Machine specifies %s (spec.version): "+
 			"remove image, or use the tag and digest of that version", pinned, m.KubernetesVersion)
-		found.Enforced = m.FirstInstall || changesVersion
+		found.Enforced = m.FirstInstall || m.changesVersion(documents)
 		findings = append(findings, found)
 	}
 
 	return findings
+}
+
+// movedDuringUpgrade finds an image that moves between the legacy and its own document while versions change. That would upgrade all moved
+// components at once, instead of in order.
+func (m *Machine) movedDuringUpgrade(documents []config.Document) []Finding {
+	if !m.changesVersion(documents) {
+		return nil
+	}
+
+	onlyIn := func(these, others []config.Document) []programImage {
+		return slices.DeleteFunc(m.runningImages(these), func(image programImage) bool {
+			return slices.ContainsFunc(imagesIn(others), func(other programImage) bool { return other.address == image.address })
+		})
+	}
+
+	added, removed := onlyIn(documents, m.Running), onlyIn(m.Running, documents)
+	if len(added) == 0 || len(removed) == 0 {
+		return nil
+	}
+
+	return []Finding{findingf(added[0].id, added[0].pointer, "moves to another document while the Kubernetes version changes, "+
+		"so the components would not be upgraded in order: revert one of the two changes until the nodes have the other")}
+}
+
+// changesVersion reports whether a running node gets another version of a component.
+func (m *Machine) changesVersion(documents []config.Document) bool {
+	return m.Running != nil && !maps.Equal(m.versionsIn(m.Running), m.versionsIn(documents))
 }
 
 func (m *Machine) versionsIn(documents []config.Document) map[string]bool {

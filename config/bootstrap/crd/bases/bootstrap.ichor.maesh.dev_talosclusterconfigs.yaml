@@ -420,6 +420,13 @@ spec:
                     minLength: 4
                     pattern: ^v1\.[0-9]{1,3}$
                     type: string
+                  configDocuments:
+                    description: |-
+                      configDocuments makes machines of an older config contract use the documents of this one, on running nodes too. They keep
+                      their contract's defaults, and each legacy section that a patch sets. Nodes need at least this Talos version.
+                    enum:
+                    - v1.14
+                    type: string
                   imageFactory:
                     description: imageFactory specifies the Image Factory that builds
                       the installer images.

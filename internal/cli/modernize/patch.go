@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package modernize
+
+import (
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+
+	machineconfigv1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
+)
+
+const (
+	documentsField = "/spec/documents"
+	deletionsField = "/spec/deletions"
+)
+
+// moveSection returns an editor that rewrites one section of a TalosConfigPatch.
+func moveSection(section modern.Section) editor {
+	return func(patch *yaml.Node) (changed bool, _ error) {
+		var (
+			moved                modern.Moved
+			documents, deletions []*yaml.Node
+		)
+
+		for _, document := range items(patch, documentsField) {
+			legacy := modern.Get(document, "/config")
+			if !section.In(legacy) {
+				documents = append(documents, document)
+
+				continue
+			}
+
+			if err := section.Take(legacy, &moved); err != nil {
+				return false, err
+			}
+
+			if changed = true; len(legacy.Content) > 0 {
+				documents = append(documents, document)
+			}
+		}
+
+		for _, deletion := range items(patch, deletionsField) {
+			path := modern.Text(deletion, "/path")
+
+			if modern.Text(deletion, "/kind") != merge.LegacyKind || !section.Overlaps(path) {
+				deletions = append(deletions, deletion)
+
+				continue
+			}
+
+			if err := section.TakeDeletion(path, &moved); err != nil {
+				return false, err
+			}
+
+			changed = true
+		}
+
+		section.Guard(&moved)
+
+		for _, document := range moved.Documents {
+			documents = append(documents, documentItem(document))
+		}
+
+		for _, deletion := range moved.Deletions {
+			deletions = append(deletions, deletionItem(deletion))
+		}
+
+		setItems(patch, documentsField, documents)
+		setItems(patch, deletionsField, deletions)
+
+		return changed, nil
+	}
+}
+
+func items(patch *yaml.Node, field string) []*yaml.Node {
+	if list := modern.Get(patch, field); list != nil {
+		return list.Content
+	}
+
+	return nil
+}
+
+func setItems(patch *yaml.Node, field string, content []*yaml.Node) {
+	if len(content) == 0 {
+		modern.Remove(patch, field)
+	} else {
+		modern.Set(patch, field, &yaml.Node{Kind: yaml.SequenceNode, Content: content})
+	}
+}
+
+func documentItem(document modern.Document) *yaml.Node {
+	item := modern.Mapping("kind", document.ID.Kind)
+	item.HeadComment, document.Content.HeadComment = document.Content.HeadComment, ""
+	modern.Set(item, "/"+machineconfigv1.DocumentKind(document.ID.Kind).FieldName(), document.Content)
+
+	return item
+}
+
+func deletionItem(deletion modern.Deletion) *yaml.Node {
+	item := modern.Mapping()
+
+	for pair := range slices.Chunk([]string{"/kind", deletion.ID.Kind, "/name", deletion.ID.Name, "/path", deletion.Pointer}, 2) {
+		if pair[1] != "" {
+			modern.Set(item, pair[0], modern.Scalar(pair[1]))
+		}
+	}
+
+	return item
+}

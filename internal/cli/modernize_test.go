@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+)
+
+func clusterOnTalos114(t *testing.T) string {
+	t.Helper()
+
+	return editedCase(t, "default-dhcp-off/before.yaml", "version: v1.13.6", "version: v1.14.1")
+}
+
+func textOf(t *testing.T, file string) string {
+	t.Helper()
+
+	content, err := os.ReadFile(file)
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+
+	return string(content)
+}
+
+func TestModernizeRewritesLegacySettingsAndKeepsComments(t *testing.T) {
+	t.Parallel()
+
+	for name, lineEnd := range map[string]string{"Unix": "\n", "Windows": "\r\n"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			legacy := strings.ReplaceAll(textOf(t, "testdata/modernize/legacy.yaml"), "\n", lineEnd)
+			g, cluster, patches := NewWithT(t), clusterOnTalos114(t), tempFile(t, legacy)
+
+			code, out, errOut := runCLI("modernize", "-f", cluster, "-f", patches)
+			g.Expect(code).To(BeZero(), errOut)
+			g.Expect(out).To(And(ContainSubstring("lab-cp-1: Try"), ContainSubstring("0 with a reboot"), ContainSubstring("--write")))
+			g.Expect(textOf(t, patches)).To(Equal(legacy))
+
+			code, _, errOut = runCLI("modernize", "-f", cluster, "-f", patches, "--write")
+			g.Expect(code).To(BeZero(), errOut)
+			g.Expect(textOf(t, cluster)).To(ContainSubstring("configDocuments: v1.14"))
+			g.Expect(textOf(t, patches)).To(Equal(strings.ReplaceAll(textOf(t, "testdata/modernize/documents.yaml"), "\n", lineEnd)))
+
+			_, out, _ = runCLI("modernize", "-f", cluster, "-f", patches, "--write")
+			g.Expect(out).To(And(ContainSubstring("0 of 1 change"), ContainSubstring("No file needs to change")))
+		})
+	}
+}
+
+func TestModernizeLeavesASectionThatWouldNotKeepItsValues(t *testing.T) {
+	t.Parallel()
+
+	for name, tc := range map[string]struct{ spec, note string }{
+		"field without an equivalent": {
+			legacyDocument("machine: {kubelet: {extraArgs: {v: ['2']}, extraMounts: [{destination: /var/a, source: /var/a, type: bind, options: [bind]}]}}"),
+			"kubelet settings stay.*TalosConfigPatch extra.*/machine/kubelet/extraMounts",
+		},
+		"flag that the document rejects": {
+			legacyDocument("cluster: {apiServer: {extraArgs: {oidc-client-id: [lab]}}}"), "API server settings stay.*oidc-client-id",
+		},
+		"flags that kube-proxy would ignore": {
+			legacyDocument("cluster: {proxy: {extraArgs: {metrics-bind-address: ['0.0.0.0:10249']}}}"), "kube-proxy settings stay.*/cluster/proxy/extraArgs",
+		},
+		"value that a document overrides": {
+			"documents: [{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: '1'}}}, {kind: Config, config: {machine: {sysctls: {vm.swappiness: '2'}}}}]",
+			"sysctls settings stay.*other values at SysctlConfig:/params/vm.swappiness",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			g, patch := NewWithT(t), hostPatch(t, "", tc.spec)
+			original := textOf(t, patch)
+
+			code, _, errOut := runCLI("modernize", "-f", clusterOnTalos114(t), "-f", patch, "--write")
+			g.Expect(errOut).To(MatchRegexp(tc.note))
+			g.Expect(code).To(BeZero())
+			g.Expect(textOf(t, patch)).To(Equal(original))
+		})
+	}
+}
+
+func TestModernizeChangesNoFileOnBadInput(t *testing.T) {
+	t.Parallel()
+
+	for want, tc := range map[string]struct{ cluster, other string }{
+		"first raise spec.talos.version": {editedCase(t, "default-dhcp-off/before.yaml"), tempFile(t, "")},
+		"input.yaml":                     {clusterOnTalos114(t), tempFile(t, "kind: [")},
+		"sysctl":                         {clusterOnTalos114(t), hostPatch(t, "", legacyDocument("machine: {sysctl: {}}"))},
+		"no machine":                     {tempFile(t, ""), tempFile(t, "")},
+	} {
+		g, patch := NewWithT(t), tempFile(t, textOf(t, "testdata/modernize/legacy.yaml"))
+		before := textOf(t, tc.cluster) + textOf(t, patch)
+
+		code, _, errOut := runCLI("modernize", "-f", tc.cluster, "-f", patch, "-f", tc.other, "--write")
+		g.Expect(errOut).To(ContainSubstring(want))
+		g.Expect(code).NotTo(BeZero(), want)
+		g.Expect(textOf(t, tc.cluster)+textOf(t, patch)).To(Equal(before), want)
+	}
+}
+
+// A GitOps tool may apply a rewritten patch before the TalosClusterConfig.
+func TestARewrittenPatchDoesNotBringFlannelBackWithoutConfigDocuments(t *testing.T) {
+	t.Parallel()
+
+	g, patch := NewWithT(t), hostPatch(t, "", legacyDocument("cluster: {network: {cni: {name: none}}}"))
+
+	code, _, errOut := runCLI("modernize", "-f", clusterOnTalos114(t), "-f", patch, "--write")
+	g.Expect(code).To(BeZero(), errOut)
+
+	code, out, _ := runCLI("validate", "-f", clusterOnTalos114(t), "-f", patch)
+	g.Expect(out).To(MatchRegexp("error.*KubeNetworkConfig"))
+	g.Expect(code).To(Equal(ExitFindings))
+}

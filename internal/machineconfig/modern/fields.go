@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package modern
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// field is a legacy field and its equivalent.
+type field struct {
+	// from is the pointer in the legacy document.
+	from string
+
+	// kind and to locate the field of a document that takes the value unchanged. kind defaults to that of the section.
+	kind, to string
+
+	// move replaces to for a value that changes its form.
+	move mover
+
+	// required is set if the document cannot express the default of the legacy field.
+	required bool
+
+	// generated is the document for what a generated config has in the field.
+	generated string
+}
+
+// mover writes the equivalent of a value, and reports whether there is one. kind is that of the section.
+type mover func(value *yaml.Node, kind string, out *Moved) bool
+
+// always accepts only the value that the document implies.
+func always(implied string) mover {
+	return func(value *yaml.Node, _ string, _ *Moved) bool { return value.Value == implied }
+}
+
+// deletes turns one value into a deletion, and accepts the value that the document implies.
+func deletes(when, kind, pointer, implied string) mover {
+	return func(value *yaml.Node, _ string, out *Moved) bool {
+		if value.Value == when {
+			out.Deletions = append(out.Deletions, Deletion{idOf(kind), pointer})
+		}
+
+		return value.Value == when || value.Value == implied
+	}
+}
+
+func enabledUnless(disabled string) field {
+	return field{from: disabled, move: func(value *yaml.Node, kind string, out *Moved) bool {
+		var off bool
+
+		err := value.Decode(&off)
+		Set(out.document(kind), "/enabled", &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: strconv.FormatBool(!off)})
+
+		return err == nil
+	}}
+}
+
+// eachItem makes a document of each item of a list. nameField has its name, and renamed the new names of other fields.
+func eachItem(kind, nameField string, renamed map[string]string) mover {
+	return func(list *yaml.Node, _ string, out *Moved) bool {
+		for _, item := range list.Content {
+			name := Text(item, "/"+nameField)
+			if name == "" || out.find(kind+"/"+name) != nil {
+				return false
+			}
+
+			document := out.document(kind + "/" + name)
+			document.HeadComment = item.HeadComment
+
+			for pair := range slices.Chunk(item.Content, 2) {
+				if key := pair[0]; key.Value != nameField {
+					key.Value = cmp.Or(renamed[key.Value], key.Value)
+					document.Content = append(document.Content, pair...)
+				}
+			}
+		}
+
+		return list.Kind == yaml.SequenceNode
+	}
+}
+
+func staticHostname(value *yaml.Node, kind string, out *Moved) bool {
+	off := Scalar("off")
+	off.Style = yaml.DoubleQuotedStyle // Kubernetes reads a plain off as false.
+
+	Set(out.document(kind), "/auto", off)
+	Set(out.document(kind), "/hostname", value)
+
+	return true
+}
+
+func nameservers(list *yaml.Node, kind string, out *Moved) bool {
+	Set(out.document(kind), "/nameservers", wrapped(list, "/address"))
+
+	return list.Kind == yaml.SequenceNode
+}
+
+func mirrors(registries *yaml.Node, _ string, out *Moved) bool {
+	for pair := range slices.Chunk(registries.Content, 2) {
+		mirror, endpoints := pair[1], Get(pair[1], "/endpoints")
+		if endpoints == nil || endpoints.Kind != yaml.SequenceNode {
+			return false
+		}
+
+		document := out.document("RegistryMirrorConfig/" + pair[0].Value)
+		document.HeadComment = pair[0].HeadComment
+		Set(document, "/endpoints", wrapped(endpoints, "/url"))
+
+		if overridePath := Get(mirror, "/overridePath"); overridePath != nil {
+			for _, endpoint := range Get(document, "/endpoints").Content {
+				Set(endpoint, "/overridePath", overridePath)
+			}
+		}
+
+		if skipFallback := Get(mirror, "/skipFallback"); skipFallback != nil {
+			Set(document, "/skipFallback", skipFallback)
+		}
+	}
+
+	return registries.Kind == yaml.MappingNode
+}
+
+// wrapped returns a list of mappings that each have one item of a list.
+func wrapped(list *yaml.Node, pointer string) *yaml.Node {
+	result := &yaml.Node{Kind: yaml.SequenceNode}
+
+	for _, item := range list.Content {
+		mapping := Mapping()
+		Set(mapping, pointer, item)
+		result.Content = append(result.Content, mapping)
+	}
+
+	return result
+}
