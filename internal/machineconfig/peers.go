@@ -71,7 +71,7 @@ func (r *render) worksElsewhere(finding rules.Finding) bool {
 		return slices.ContainsFunc(r.in.Joined, func(peer Peer) bool {
 			other := rules.Machine{KubernetesVersion: peer.Machine.KubernetesVersion, ControlPlane: peer.Machine.ControlPlane}
 
-			return slices.ContainsFunc(other.UpgradeFindings(r.configOf(peer)), finding.Same)
+			return other.KubernetesVersion != "" && slices.ContainsFunc(other.UpgradeFindings(r.configOf(peer)), finding.Same)
 		})
 	}
 
@@ -106,7 +106,7 @@ func (r *render) inputOf(peer Peer) Input {
 	in := *r.in
 	in.Machine, in.TalosConfig, in.Provenance = peer.Machine, peer.TalosConfig, false
 
-	// A peer without a version follows its control plane. No rule compares the versions of peers.
+	// A peer without a version follows its control plane. Merging its config needs some version.
 	in.Machine.KubernetesVersion = cmp.Or(peer.Machine.KubernetesVersion, r.in.Machine.KubernetesVersion)
 
 	return in

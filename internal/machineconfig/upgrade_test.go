@@ -58,6 +58,7 @@ func TestAnUpgradeIsRejectedIfItBreaksASettingThatNodesRun(t *testing.T) {
 			g.Expect(machineconfig.Render(before)).NotTo(warned, "before the upgrade")
 			g.Expect(machineconfig.Render(onNode(t, after, before))).Error().To(rejected, "in place")
 			g.Expect(machineconfig.Render(besidePeer(after, before))).Error().To(rejected, "by replacement")
+			g.Expect(machineconfig.Render(besidePeer(after, atVersion(before, "")))).Error().To(rejected, "beside a node of unknown version")
 			g.Expect(machineconfig.Render(onNode(t, allowed, before))).To(warned, "allowed")
 			g.Expect(machineconfig.Render(onNode(t, after, after))).To(warned, "a node that runs the version")
 			g.Expect(machineconfig.Render(besidePeer(after, after))).To(warned, "a cluster that runs the version")

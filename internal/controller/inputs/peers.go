@@ -50,14 +50,26 @@ func (r *Reader) Machines(ctx context.Context, seen Observed) ([]machineconfig.P
 	return r.peers(ctx, machines)
 }
 
-// Joined returns the cluster's Machines that have a Node.
+// Joined returns the cluster's Machines that have a Node. One without a version has that of its kubelet.
 func (r *Reader) Joined(ctx context.Context, seen Observed) ([]machineconfig.Peer, error) {
 	machines, err := r.machines(ctx, seen.Cluster)
 	if err != nil {
 		return nil, err
 	}
 
-	return r.peers(ctx, slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return !m.Status.NodeRef.IsDefined() }))
+	var joined []clusterv1.Machine
+
+	for _, machine := range machines {
+		if node := machine.Status.NodeInfo; node != nil {
+			machine.Spec.Version = cmp.Or(machine.Spec.Version, node.KubeletVersion)
+		}
+
+		if machine.Status.NodeRef.IsDefined() {
+			joined = append(joined, machine)
+		}
+	}
+
+	return r.peers(ctx, joined)
 }
 
 // peers skips the Machines that are being deleted, and sorts the others by name.

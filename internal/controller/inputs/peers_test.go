@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package inputs
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+)
+
+func TestAJoinedMachineWithoutAVersionHasThatOfItsKubelet(t *testing.T) {
+	g, scheme := NewWithT(t), runtime.NewScheme()
+	g.Expect(clusterv1.AddToScheme(scheme)).To(Succeed())
+
+	machine := func(name, version string) *clusterv1.Machine {
+		m := &clusterv1.Machine{ObjectMeta: metaOf(name, "", 1)}
+		m.Labels, m.Spec.Version = map[string]string{clusterv1.ClusterNameLabel: "c"}, version
+		m.Status.NodeRef.Name, m.Status.NodeInfo = name, &corev1.NodeSystemInfo{KubeletVersion: "v1.34.3"}
+
+		return m
+	}
+
+	reader := &Reader{cache: fake.NewClientBuilder().WithScheme(scheme).WithObjects(machine("a", ""), machine("b", "v1.35.4")).Build()}
+
+	var seen Observed
+
+	seen.Cluster = &clusterv1.Cluster{ObjectMeta: metaOf("c", "", 1)}
+
+	g.Expect(reader.Joined(t.Context(), seen)).To(HaveExactElements(
+		HaveField("Machine.KubernetesVersion", "v1.34.3"), HaveField("Machine.KubernetesVersion", "v1.35.4")))
+}
