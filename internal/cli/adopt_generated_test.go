@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -23,9 +22,8 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 )
-
-var generatedClusters = flag.Int("clusters", 30, "number of generated clusters to adopt; the long tier adopts at least 500")
 
 // plantedCredential is in every patch of plantings. It does not look random, so only its place gives it away.
 const plantedCredential = "planted-credential"
@@ -267,14 +265,9 @@ func (a *adoption) load(encoded []byte) machineryconfig.Provider {
 func TestGeneratedClustersAreAdoptedWithoutFlags(t *testing.T) {
 	t.Parallel()
 
-	clusters := *generatedClusters
-	if os.Getenv("ICHOR_TEST_LONG") != "" {
-		clusters = max(clusters, 500)
-	}
-
 	NewWithT(t).Expect(len(talosExamples())).To(BeNumerically(">", 90))
 
-	for seed := range clusters {
+	for seed := range tier.Pick(30, 500) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 

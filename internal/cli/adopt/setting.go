@@ -100,6 +100,11 @@ func (s *splitter) split(kind string, document map[string]any) {
 			return
 		}
 
+		// Older contracts spell out the default registries, which changes nothing in a patch.
+		if location == "Config/cluster/discovery/registries" && asJSON(value) == `{"kubernetes":{},"service":{}}` {
+			return
+		}
+
 		for _, key := range slices.Backward(path[1:]) {
 			value = map[string]any{key: value}
 		}
