@@ -116,3 +116,23 @@ func TestARewrittenPatchDoesNotBringFlannelBackWithoutConfigDocuments(t *testing
 	g.Expect(out).To(MatchRegexp("error.*KubeNetworkConfig"))
 	g.Expect(code).To(Equal(ExitFindings))
 }
+
+func TestAModernizedFolderHasNoWarning(t *testing.T) {
+	t.Parallel()
+
+	// talosctl gives these to both roles, although only the control plane reads them.
+	const patch = "cluster: {allowSchedulingOnControlPlanes: true, network: {cni: {name: none}}}"
+
+	a := newAdoption(t, 12)
+	a.Installer = "ghcr.io/siderolabs/installer:v1.14.1"
+	a.add("cp1", patch)
+	a.add("worker1", patch)
+	a.succeeds("--address=cp1.yaml=198.18.0.1", "--address=worker1.yaml=198.18.0.2")
+
+	for _, command := range [][]string{{"modernize", "--write"}, {"validate", "--strict"}} {
+		code, out, errOut := runCLI(append(command, "-f", a.folder, "-f", a.secrets)...)
+		a.Expect(code).To(BeZero(), out+errOut)
+	}
+
+	a.Expect(a.file("cluster.yaml")).To(And(ContainSubstring("KubeFlannelCNIConfig"), ContainSubstring("/taints/")))
+}

@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
 	"github.com/maesh-dev/ichor/internal/version"
@@ -77,22 +78,57 @@ func withoutLegacyUse(sections []modern.Section, patch *bootstrapv1.TalosConfigP
 			continue
 		}
 
-		var root yaml.Node
-
-		encoded, err := json.Marshal(document)
-		if err == nil {
-			err = yaml.Unmarshal(encoded, &root)
-		}
-
+		legacy, err := bodyOf(document)
 		if err != nil {
 			return nil, err
 		}
 
-		legacy := modern.Get(root.Content[0], "/config")
 		sections = slices.DeleteFunc(sections, func(section modern.Section) bool { return section.In(legacy) })
 	}
 
 	return sections, nil
+}
+
+// bodyOf returns the settings of a patch's document, or nil.
+func bodyOf(document machineconfigv1alpha1.Document) (*yaml.Node, error) {
+	var root yaml.Node
+
+	encoded, err := json.Marshal(document)
+	if err == nil {
+		err = yaml.Unmarshal(encoded, &root)
+	}
+
+	if err != nil {
+		return nil, err
+	}
+
+	return modern.Get(root.Content[0], "/"+document.Kind.FieldName()), nil
+}
+
+// idleByDesign returns the parts of rewritten patches that are meant to change nothing: the empty document that guards a deletion, and
+// on a worker, the deletion of a control-plane setting.
+func (r *render) idleByDesign() (sources []Source) {
+	if r.documents.IsZero() {
+		return nil
+	}
+
+	for _, patch := range r.patches {
+		spec := &patch.object.Spec
+
+		for i, document := range spec.Documents {
+			if body, _ := bodyOf(document); len(spec.Deletions) > 0 && body != nil && len(body.Content) == 0 {
+				sources = append(sources, patch.source(documentPath(i)))
+			}
+		}
+
+		for i, deletion := range spec.Deletions {
+			if !r.in.Machine.ControlPlane && modern.DeletesFromControlPlane(deletion.Kind, deletion.Path) {
+				sources = append(sources, patch.source(deletionPath(i)))
+			}
+		}
+	}
+
+	return sources
 }
 
 // settleDocuments lets a patch for all roles keep the control-plane settings that it had in the legacy document.

@@ -13,7 +13,7 @@ type Provenance struct {
 	// Leaves are the values of the config, in the order of its documents.
 	Leaves []Leaf `json:"leaves"`
 
-	// Ineffective are the sources that changed nothing.
+	// Ineffective are the sources that changed nothing, except those that are meant not to.
 	Ineffective []Source `json:"ineffective,omitempty"`
 
 	in        *Input

@@ -301,6 +301,10 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 	}
 
 	if provenance != nil {
+		for _, source := range r.idleByDesign() {
+			provenance.effective[source] = true
+		}
+
 		provenance.finish(merged)
 	}
 

@@ -16,6 +16,11 @@ const (
 	controlPlaneTaint = "/taints/node-role.kubernetes.io~1control-plane"
 )
 
+// DeletesFromControlPlane reports whether a deletion replaces a legacy setting that workers accept and ignore.
+func DeletesFromControlPlane(kind, pointer string) bool {
+	return kind == flannelKind || kind == nodeKind && pointer == controlPlaneTaint
+}
+
 // Sections returns the sections in the order in which they move. That of the Node comes first, because it has fields of machine.kubelet.
 func Sections() []Section { return slices.Concat(kubernetesSections, hostSections) }
 
