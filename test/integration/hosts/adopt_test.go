@@ -179,7 +179,8 @@ func TestOneVersionEditUpgradesKubernetesOnAllAdoptedNodes(t *testing.T) {
 
 	const next = "v1.35.4"
 
-	r := newRunning(t, infrav1.FidelityInMemory, "v1.13.9", 13, 1, 2)
+	// Syncing Talos' manifests needs server-side apply.
+	r := newRunning(t, infrav1.FidelityFull, "v1.13.9", 13, 1, 2)
 	r.writeManifests()
 	r.takeOver(1)
 	r.enableNodeOperations()

@@ -15,7 +15,8 @@ import (
 func TestAnAdoptedClusterMovesToTheDocumentsWithoutAReboot(t *testing.T) {
 	t.Parallel()
 
-	r := newRunning(t, infrav1.FidelityInMemory, "v1.14.0", 11, 1, 1)
+	// Syncing Talos' manifests needs server-side apply.
+	r := newRunning(t, infrav1.FidelityFull, "v1.14.0", 11, 1, 1)
 	r.writeManifests()
 	r.takeOver(1)
 
