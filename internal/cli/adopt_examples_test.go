@@ -52,7 +52,7 @@ var talosExamples = sync.OnceValue(func() []example {
 })
 
 func legacyExamples(t reflect.Type, path []string) (all []example) {
-	documented, ok := reflect.New(t).Interface().(encoder.Documented)
+	documented, ok := reflect.TypeAssert[encoder.Documented](reflect.New(t))
 	if !ok {
 		return nil
 	}

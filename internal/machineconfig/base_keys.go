@@ -52,8 +52,6 @@ func (k *keyDocuments) fault(problem string) error {
 }
 
 // replaceKeyDocuments puts the key documents in place of the generated documents or legacy fields.
-//
-//nolint:staticcheck // Older contracts generate the legacy fields.
 func replaceKeyDocuments(in *Input, base machineryconfig.Provider) (machineryconfig.Provider, error) {
 	const wrongKinds = "must hold a valid KubeEtcdEncryptionConfig, KubeServiceAccountConfig or both, and nothing else: correct it"
 

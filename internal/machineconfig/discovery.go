@@ -14,8 +14,6 @@ import (
 
 // mergeForDiscovery merges the steps. If they enable the legacy discovery settings, which Talos rejects beside a DiscoveryIdentityConfig,
 // it merges them again into a base that has the cluster's identity in the legacy fields.
-//
-//nolint:staticcheck // The legacy fields are the point.
 func (r *render) mergeForDiscovery() (*merge.Config, *Provenance, error) {
 	unmerged := *r
 

@@ -59,6 +59,8 @@ func (s *source) respellLegacy(running, base machineryconfig.Provider) {
 
 // leaveToFallback prepares the legacy sections that stand in for documents of the base config. Rendering fills in their images and
 // networks, which then follow the Machine and the Cluster.
+//
+//nolint:staticcheck // It reads the legacy fields.
 func (s *source) leaveToFallback(running, base machineryconfig.Provider) {
 	generated := []string{base.K8sKubeletConfig().Image()}
 	if base.Machine().Type().IsControlPlane() {

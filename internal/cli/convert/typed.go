@@ -22,18 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
-// typed converts a decoded Talos document to its API type. It sets exactly the fields present in the file, including
-// explicit zeros.
-func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
-	var made machineconfigv1alpha1.Document
-
-	member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(s.id.Kind)
-	if !ok || s.id.Kind == "Kind" {
-		s.fault("", 0, errNotOffered.Error())
-
-		return made, false
-	}
-
+// newWalker finds the credentials of a document.
+func newWalker(s *source, secret *vault) *walker {
 	w := &walker{s: s, secret: secret, plain: rules.PlainSecrets(s.document), canonical: map[string]string{}, named: map[string]bool{}}
 	for _, pointer := range rules.NamedSecrets(s.document) {
 		w.named[pointer] = true
@@ -50,6 +40,23 @@ func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
 	if secret.running {
 		w.findSuspects()
 	}
+
+	return w
+}
+
+// typed converts a decoded Talos document to its API type. It sets exactly the fields present in the file, including
+// explicit zeros.
+func (s *source) typed(secret *vault) (machineconfigv1alpha1.Document, bool) {
+	var made machineconfigv1alpha1.Document
+
+	member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(s.id.Kind)
+	if !ok || s.id.Kind == "Kind" {
+		s.fault("", 0, errNotOffered.Error())
+
+		return made, false
+	}
+
+	w := newWalker(s, secret)
 
 	allowPlain := slices.Contains(s.policy.Allowed, rules.PlaintextSecret)
 	if allowPlain && !secret.allowed {

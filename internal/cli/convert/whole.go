@@ -196,18 +196,23 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 			d.add(legacy.root, nil, "", "")
 		}
 
-		for _, each := range d.removed {
-			// Rendering replaces this section with the document, and carries the installer image over.
-			if each.pointer() == "/machine/install" && provider.UnattendedInstallConfig() != nil {
-				continue
-			}
-
-			each.made, each.order = bootstrapv1.PatchDeletion{Kind: d.id.Kind, Name: d.id.Name, Path: each.pointer()}, order
-			c.removals = append(c.removals, each)
-		}
+		c.addRemovals(&d, provider, order)
 	}
 
 	return nil
+}
+
+// addRemovals records the deletions that a differ has collected.
+func (c *converter) addRemovals(d *differ, provider machineryconfig.Provider, order int) {
+	for _, each := range d.removed {
+		// Rendering replaces this section with the document, and carries the installer image over.
+		if each.pointer() == "/machine/install" && provider.UnattendedInstallConfig() != nil {
+			continue
+		}
+
+		each.made, each.order = bootstrapv1.PatchDeletion{Kind: d.id.Kind, Name: d.id.Name, Path: each.pointer()}, order
+		c.removals = append(c.removals, each)
+	}
 }
 
 // locate moves an error in the Cluster that the base config is generated from to the input that sets the value.

@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	machineconfigv1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/machineconfig/modern"
 )
@@ -94,7 +94,7 @@ func setItems(patch *yaml.Node, field string, content []*yaml.Node) {
 func documentItem(document modern.Document) *yaml.Node {
 	item := modern.Mapping("kind", document.ID.Kind)
 	item.HeadComment, document.Content.HeadComment = document.Content.HeadComment, ""
-	modern.Set(item, "/"+machineconfigv1.DocumentKind(document.ID.Kind).FieldName(), document.Content)
+	modern.Set(item, "/"+machineconfigv1alpha1.DocumentKind(document.ID.Kind).FieldName(), document.Content)
 
 	return item
 }
