@@ -66,8 +66,11 @@ func (s *State) PlanRecovery() Recovery {
 	for i := range s.volumes {
 		v := &s.volumes[i]
 
-		switch rebuilding := v.Annotations.Rebuild != ""; {
-		case rebuilding && s.intactReplicas(v) >= v.Spec.NumberOfReplicas:
+		rebuilding := v.Annotations.Rebuild != ""
+		nothingToRebuild := s.intactReplicas(v) >= v.Spec.NumberOfReplicas || v.faulted()
+
+		switch {
+		case rebuilding && nothingToRebuild:
 			recovery.Rebuilt = append(recovery.Rebuilt, *v.Volume)
 		case rebuilding:
 			recovery.Pending = true

@@ -204,7 +204,7 @@ func (s *State) startReplicas(v *lh.Volume, replicas []*lh.Replica) {
 		}
 
 		switch {
-		case s.launchable(r), s.hangs(r):
+		case s.launchable(r), s.hangs(r), s.awaitsManager(r):
 			if r.Spec.DesireState != lh.InstanceRunning || r.Status.CurrentState != lh.InstanceError {
 				r.Spec.DesireState = lh.InstanceRunning
 			}
@@ -228,6 +228,14 @@ func (s *State) hangs(r *lh.Replica) bool {
 	n, _ := s.disk(r.Spec.DiskID)
 
 	return n == nil && s.nodeLaunches(r)
+}
+
+// awaitsManager reports whether a replica's disk is not ready only because its node is not. Such a replica is neither started nor failed.
+// Source: controller/volume_controller.go, canInstanceManagerLaunchReplica.
+func (s *State) awaitsManager(r *lh.Replica) bool {
+	n, name := s.disk(r.Spec.DiskID)
+
+	return n != nil && s.nodeLaunches(r) && lh.FindCondition(n.Status.DiskStatus[name].Conditions, lh.ConditionReady).Reason == lh.ReasonNodeNotReady
 }
 
 // close stops a volume's engine, and then its replicas.

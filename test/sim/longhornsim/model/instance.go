@@ -5,6 +5,7 @@ package model
 import (
 	"cmp"
 	"fmt"
+	"maps"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -169,6 +170,8 @@ func (s *State) syncInstances() {
 	}
 
 	for _, e := range sorted(s.Engines) {
+		maps.DeleteFunc(e.Status.ReplicaModeMap, func(name string, _ lh.ReplicaMode) bool { return s.Replicas[name] == nil })
+
 		switch {
 		case s.Volumes[e.Spec.VolumeName] == nil:
 			s.Reality.Kill(e.Name)
@@ -202,6 +205,8 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 	case r.Spec.DesireState != lh.InstanceRunning, s.hangs(r):
 		s.Reality.Kill(r.Name)
 		r.Status.CurrentState = lh.InstanceStopped
+	case s.awaitsManager(r):
+		return
 	case !s.diskReady(r.Spec.DiskID):
 		s.Reality.Kill(r.Name)
 		r.Status.CurrentState = lh.InstanceError
