@@ -22,7 +22,7 @@ func TestStorageCheckReadsDumpsAndSupportBundles(t *testing.T) {
 		g := NewWithT(t)
 		streams, _, stdout, stderr := genericiooptions.NewTestIOStreams()
 		code := cli.Main(strings.Fields("clusterctl-ichor storage check --node w1 --for reboot -f "+files), "test", streams)
-		g.Expect(stdout.String()+stderr.String()).To(Equal("Node w1, reboot: ok\n"), files)
+		g.Expect(stdout.String()+stderr.String()).To(MatchRegexp("^Node w1, reboot: ok\n  Warning: The dump has none of Longhorn's pods.*\n$"), files)
 		g.Expect(code).To(BeZero(), files)
 	}
 }

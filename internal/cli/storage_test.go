@@ -255,7 +255,7 @@ func TestStorageCheckJudgesDumpsOfRealLonghorn(t *testing.T) {
 		{"managers-down", "lab-cp-1 --for reboot", cli.ExitFine, "reboot: ok\n$"},
 		{"same-name-new-disk", "lab-worker-1 --for reboot", cli.ExitFindings, "d3: .*" + staleReplicas + ".* patch nodes.longhorn.io lab-worker-2"},
 		{"disk-added-again", "lab-worker-1 --for reboot", cli.ExitFindings, "d3: .*" + staleReplicas + "[^ ]*\n"},
-		{"attaching", "lab-worker-4 --for delete", cli.ExitFindings, "VolumeBusy: d1: waiting for its attachment(?s:.*)none of Longhorn's pods"},
+		{"attaching", "lab-worker-4 --for delete", cli.ExitFindings, "VolumeBusy: sl: waiting for its attachment(?s:.*)none of Longhorn's pods"},
 	} {
 		g := NewWithT(t)
 		dump, err := os.ReadFile(filepath.Join("testdata", "longhorn", test.dump+".json"))
