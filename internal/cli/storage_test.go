@@ -242,7 +242,7 @@ func TestStorageCheckAcceptsOrExplainsEachInputFormat(t *testing.T) {
 }
 
 // The files are dumps of Longhorn 1.12.1, without its settings and without most fields of Kubernetes' own kinds.
-func TestStorageCheckJudgesDumpsOfRealLonghorn(t *testing.T) {
+func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 	const staleReplicas = "delete replicas.longhorn.io -l longhorndiskuuid=da99b4"
 
 	for _, test := range []struct {

@@ -167,6 +167,11 @@ func TestRandomRecoveriesKeepLastReplicasAndRestoreAllOthers(t *testing.T) {
 			for round := range 60 {
 				troubled := round < 15
 
+				if round == 25 {
+					w.Expect(w.Replicas).To(ContainElement(HaveField("Spec.VolumeName", "only")))
+					delete(w.Volumes, "only")
+				}
+
 				for _, node := range nodes {
 					w.Reality.Faults.ManagerDown[node] = troubled && random.IntN(4) == 0
 				}
@@ -175,7 +180,6 @@ func TestRandomRecoveriesKeepLastReplicasAndRestoreAllOthers(t *testing.T) {
 				w.recover(w.read().PlanRecovery(), func() bool { return !troubled || random.IntN(2) == 0 })
 			}
 
-			w.Expect(w.Replicas).To(ContainElement(HaveField("Spec.VolumeName", "only")))
 			w.Expect(w.read().PlanRecovery().Empty()).To(BeTrue())
 
 			for _, name := range []string{"busy", "idle", "new"} {

@@ -24,7 +24,7 @@ type lostDisk struct {
 	// unfailed is true if Longhorn takes a replica on the disk for intact.
 	unfailed bool
 
-	// lastReplicas are the volumes that have no replica to fall back on.
+	// lastReplicas are the volumes that have no intact replica to fall back on.
 	lastReplicas []string
 }
 
@@ -51,7 +51,7 @@ func (s *State) indexLostDisks() {
 			lost := s.addLostDisk(s.host(r.Spec.NodeID), r.Spec.DiskID)
 			lost.unfailed = lost.unfailed || r.Spec.FailedAt == ""
 
-			if !slices.ContainsFunc(v.replicas, func(other *Replica) bool { return v.complete(other) && !s.onLostDisk(other) }) {
+			if s.intactReplicas(v) == 0 {
 				lost.lastReplicas = append(lost.lastReplicas, v.Name)
 			}
 		}
@@ -100,7 +100,8 @@ func (s *State) denyLost(l *lostDisk) VolumeVerdict {
 
 	switch {
 	case len(l.lastReplicas) > 0:
-		return deny(ReasonDiskChanged, "%s, or delete the volumes that have their last replica on it: %s", mount, prose.Names(l.lastReplicas))
+		return deny(ReasonDiskChanged, "%s, restore any other storage node that is down, or delete the volumes that have their last replica on it: %s",
+			mount, prose.Names(l.lastReplicas))
 	case slices.Contains(l.host.previousDisks(), l.uuid):
 		return deny(ReasonDiskChanged, "wait for Ichor to remove Longhorn's records of the previous disk of node %s", l.host.name)
 	}

@@ -57,7 +57,7 @@ func (s *State) PlanRecovery() Recovery {
 		recovery.Pending = true
 
 		if h.ready() && h.manager == managerCurrent {
-			nodeReturned = true
+			nodeReturned = nodeReturned || h.knowsItsDisks()
 
 			s.recoverNode(h, &recovery)
 		}
@@ -67,7 +67,7 @@ func (s *State) PlanRecovery() Recovery {
 		v := &s.volumes[i]
 
 		rebuilding := v.Annotations.Rebuild != ""
-		nothingToRebuild := s.intactReplicas(v) >= v.Spec.NumberOfReplicas || v.faulted()
+		nothingToRebuild := s.intactReplicas(v) >= s.attainableReplicas(v) || v.faulted()
 
 		switch {
 		case rebuilding && nothingToRebuild:
@@ -100,7 +100,8 @@ func (s *State) recoverNode(h *host, recovery *Recovery) {
 
 		recovery.Replicas = append(recovery.Replicas, s.dispensableReplicas(lost)...)
 
-		if lost.record != nil {
+		// Once Longhorn has accepted the new file system, it rejects the original one, which may hold a last replica.
+		if lost.record != nil && len(lost.lastReplicas) == 0 {
 			recovery.Disks = append(recovery.Disks, NodeDisk{Node: h.name, Disk: lost.record.name})
 		}
 	}
@@ -158,7 +159,26 @@ func (s *State) needsOfflineRebuild(v *volumeState) bool {
 		return false
 	}
 
+	// Longhorn counts such a replica as healthy, and does not check the volume again when it is removed (longhorn-manager,
+	// controller/volume_rebuilding_controller.go).
+	if slices.ContainsFunc(v.replicas, s.onLostDisk) {
+		return false
+	}
+
 	intact := s.intactReplicas(v)
 
-	return intact > 0 && intact < v.Spec.NumberOfReplicas
+	return intact > 0 && intact < s.attainableReplicas(v)
+}
+
+// attainableReplicas allows one replica on each storage node.
+func (s *State) attainableReplicas(v *volumeState) int {
+	nodes := 0
+
+	for _, h := range s.hosts {
+		if len(h.disks) > 0 && h.kubernetes != nil && nodes < v.Spec.NumberOfReplicas {
+			nodes++
+		}
+	}
+
+	return nodes
 }

@@ -66,11 +66,12 @@ func TestRecoveryRemovesOnlyDispensableRecordsOfAKnownPreviousDisk(t *testing.T)
 		given given
 		want  string
 	}{
-		"empty disk":           {given{three, returned}, "rebuild data, delete replica-0, forget a/disk, pending"},
-		"attached":             {given{three, attached("b"), failed("a"), returned}, "rebuild data, delete replica-0, forget a/disk, pending"},
+		"empty disk":           {given{three, returned}, "delete replica-0, forget a/disk, pending"},
+		"attached":             {given{three, attached("b"), failed("a"), returned}, "delete replica-0, forget a/disk, pending"},
 		"never attached":       {given{data("a b"), empty("a"), empty("b"), returned}, "delete replica-0, forget a/disk, pending"},
-		"added again by hand":  {given{three, reinstalled("a"), newDisk("a")}, "rebuild data, delete replica-0, pending"},
+		"added again by hand":  {given{three, reinstalled("a"), newDisk("a")}, "delete replica-0, pending"},
 		"records are removed":  {given{data("b c"), reinstalled("a"), newDisk("a")}, "annotate a=, pending"},
+		"a replica is missing": {given{data("b c"), wants(3), offlineRebuilding("ignored"), reinstalled("a"), newDisk("a")}, "rebuild data, annotate a=, pending"},
 		"disk kept its data":   {given{three, reinstalled("a")}, "annotate a=, pending"},
 		"but missed writes":    {given{three, failed("a"), reinstalled("a")}, "rebuild data, annotate a=, pending"},
 		"disk is not readable": {given{data("a b"), reinstalled("a"), diskConditions("a", notReady("NoDiskInfo"))}, "pending"},
@@ -82,18 +83,19 @@ func TestRecoveryRemovesOnlyDispensableRecordsOfAKnownPreviousDisk(t *testing.T)
 		"the node is not ready": {given{three, returned, down("a")}, "pending"},
 		"its manager is new":    {given{three, returned, managerReadyFor("a", time.Second)}, "pending"},
 
-		"only replica":          {given{data("a"), returned}, "forget a/disk, pending"},
-		"only replica, failed":  {given{data("a"), failed("a"), returned}, "forget a/disk, pending"},
-		"only replica, empty":   {given{data("a"), empty("a"), returned}, "forget a/disk, pending"},
+		"only replica":          {given{data("a"), returned}, "pending"},
+		"only replica, failed":  {given{data("a"), failed("a"), returned}, "pending"},
+		"only replica, empty":   {given{data("a"), empty("a"), returned}, "pending"},
 		"only replica, later":   {given{data("a"), reinstalled("a"), newDisk("a")}, "pending"},
-		"the other has failed":  {given{data("a b"), failed("b"), returned}, "forget a/disk, pending"},
-		"the other is wiped":    {given{data("a b"), wiped("b"), returned}, "forget a/disk, pending"},
-		"the other is down":     {given{data("a b"), down("b"), returned}, "forget a/disk, pending"},
+		"the other has failed":  {given{data("a b"), failed("b"), returned}, "pending"},
+		"the other is wiped":    {given{data("a b"), wiped("b"), returned}, "pending"},
+		"the other is down":     {given{data("a b"), down("b"), returned}, "pending"},
 		"the status is too old": {given{data("a b"), attached("c"), managerDown("c"), returned}, "forget a/disk, pending"},
 
 		"volume opts out": {given{three, offlineRebuilding("disabled"), failed("a"), reinstalled("a")}, "annotate a=, pending"},
 		"setting is on":   {given{three, setting("offline-replica-rebuilding", "true"), failed("a"), reinstalled("a")}, "annotate a=, pending"},
 		"rebuilding":      {given{data("b c"), wants(3), marked}, "pending"},
+		"too few nodes":   {given{three, wants(20), marked}, "rebuilt data"},
 		"rebuilt":         {given{three, marked}, "rebuilt data"},
 	} {
 		if got := describeRecovery(test.given.build().state().PlanRecovery()); got != test.want {
@@ -110,13 +112,14 @@ func TestLostDiskBlocksWithItsRemedy(t *testing.T) {
 	)
 
 	checkVerdicts(t, (*storage.State).Reboot, map[string]verdictCase{
-		"wiped":           {given{data("a b"), wiped("b")}, changed, deleteReplicas + forgetDisk},
-		"wiped, failed":   {given{data("a b"), attached("a"), failed("b"), wiped("b")}, changed, deleteReplicas + forgetDisk},
-		"added again":     {given{data("a b"), newDisk("b")}, changed, deleteReplicas + "\n"},
-		"Ichor recovers":  {given{data("a b"), wiped("b"), reinstalled("b")}, changed, "wait for Ichor to remove"},
-		"a last replica":  {given{data("a b"), volume("only", "b"), wiped("b")}, changed, "last replica on it: only\n"},
-		"on the own node": {given{data("a"), newDisk("a")}, changed, "last replica on it: data\n"},
-		"not needed":      {given{data("a b"), wiped("a")}, "ok", ""},
+		"wiped":            {given{data("a b"), wiped("b")}, changed, deleteReplicas + forgetDisk},
+		"wiped, failed":    {given{data("a b"), attached("a"), failed("b"), wiped("b")}, changed, deleteReplicas + forgetDisk},
+		"added again":      {given{data("a b"), newDisk("b")}, changed, deleteReplicas + "\n"},
+		"Ichor recovers":   {given{data("a b"), wiped("b"), reinstalled("b")}, changed, "wait for Ichor to remove"},
+		"a last replica":   {given{data("a b"), volume("only", "b"), wiped("b")}, changed, "last replica on it: only\n"},
+		"other is deleted": {given{data("b c"), volume("own", "a b"), wiped("b"), deleted("c")}, changed, "last replica on it: data\n"},
+		"on the own node":  {given{data("a"), newDisk("a")}, changed, "last replica on it: data\n"},
+		"not needed":       {given{data("a b"), wiped("a")}, "ok", ""},
 	})
 	checkVerdicts(t, (*storage.State).Delete, map[string]verdictCase{
 		"Longhorn evicts nothing from it": {given{data("a b"), newDisk("a")}, changed + " Infeasible", "longhorndiskuuid=a/disk"},

@@ -30,7 +30,7 @@ const (
 	firstWorker, secondWorker, thirdWorker, spareWorker = "c-worker-1", "c-worker-2", "c-worker-3", "c-worker-4"
 )
 
-// longhornSteps run on one control-plane node and three storage workers. A fourth worker joins during longhorn-no-room.
+// longhornSteps run on one control-plane node and three storage workers. A fourth worker joins during longhorn-no-space.
 var longhornSteps = []step{
 	{createStep, anyOutage, (*run).createWithLonghorn},
 	{"longhorn-reinstall", briefOutage, (*run).reinstallWorker},
@@ -38,7 +38,7 @@ var longhornSteps = []step{
 	{"longhorn-reboot", briefOutage, (*run).rebootWorkers},
 	{"longhorn-upgrade", briefOutage, (*run).upgradeWorkers},
 	{"longhorn-managers-down", briefOutage, (*run).deleteWithoutManagers},
-	{"longhorn-no-room", briefOutage, (*run).evictWithoutRoom},
+	{"longhorn-no-space", briefOutage, (*run).evictWithoutSpace},
 	{"longhorn-evict", briefOutage, (*run).evict},
 	{"longhorn-unreachable", briefOutage, (*run).deleteUnreachableWorkers},
 }
@@ -174,7 +174,7 @@ func (r *run) deleteWithoutManagers() {
 	r.settleStorage()
 }
 
-func (r *run) evictWithoutRoom() {
+func (r *run) evictWithoutSpace() {
 	r.needsDisks()
 	r.setDeleteStrategy(bootstrapv1.StorageStrategyEvict)
 
@@ -243,7 +243,7 @@ func (r *run) needsDisks() {
 
 func (r *run) needsSpareWorker() {
 	if r.workers < 4 {
-		r.T.Skip("this step needs the worker that longhorn-no-room adds")
+		r.T.Skip("this step needs the worker that longhorn-no-space adds")
 	}
 }
 
