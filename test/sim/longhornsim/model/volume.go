@@ -30,6 +30,11 @@ func (s *State) syncVolume(v *lh.Volume) {
 		return
 	}
 
+	// Source: webhook/resources/volume/mutator.go.
+	if v.Spec.Image == "" {
+		v.Spec.Image = DefaultImage
+	}
+
 	s.ensureAttachment(v)
 
 	if sharded(v) {
