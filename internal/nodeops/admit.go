@@ -200,6 +200,9 @@ type scheduler struct {
 	// slowest is the control-plane Machine that needs the earliest Kubernetes component.
 	slowest *Machine
 
+	// sole is the only control-plane Machine, or nil.
+	sole *Machine
+
 	// Names of Machines that block others.
 	controlPlaneHolder, controlPlaneDown, configHolder string
 
@@ -221,6 +224,8 @@ func newScheduler(cluster *Cluster) *scheduler {
 		Cluster: cluster, queue: make([]queued, len(cluster.Machines)), first: map[class]queued{}, stopped: map[Kind]*Machine{},
 		verified: map[string]bool{}, proofs: map[proof]bool{}, pools: map[string]*usage{}, windows: map[string]Blocker{},
 	}
+
+	s.sole = s.soleControlPlane()
 
 	for i := range s.Machines {
 		m := &s.Machines[i]

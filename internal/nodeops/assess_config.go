@@ -125,6 +125,7 @@ func (a *assessor) stage(desired configchange.Config) (Work, error) {
 
 	// An upgrade of Kubernetes has its own order, and the installer has no urgent form.
 	work.Returns = effect < configchange.Reinstall && now.NextComponent() == configchange.NoComponent && a.returns(now, desired)
+	work.InstallerOnly = work.Light && !work.Returns && now.OnlyInstallerImage()
 
 	if component := now.NextComponent(); component != configchange.NoComponent {
 		work.Component = component.String()

@@ -39,6 +39,7 @@ var gates = []gate{
 	{"A worker gets new Talos CAs only once every control-plane node has them.", (*scheduler).trustdUpdated},
 	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
 	{"One control-plane node at a time, and no disruption while the control plane is degraded.", (*scheduler).controlPlaneStable},
+	{"The only control-plane node does not reboot while a worker's config change is being checked.", (*scheduler).workersReachable},
 	{"Workers that are unavailable for any reason count against maxUnavailableWorkers.", (*scheduler).withinBudget},
 	{"The user's gates are open, unless the work may repair the node that closed them.", (*scheduler).gatesOpen},
 	{"etcd, the other API servers and all volumes survive if the node never returns.", (*scheduler).safe},
@@ -215,6 +216,23 @@ func (s *scheduler) controlPlaneStable(m queued) Blocker {
 		return Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is unavailable; repair or delete it", s.controlPlaneDown)
 	case m.ControlPlane && s.ControlPlaneChanging && rebootsOrUpgrades:
 		return queuedBehind("control-plane Machines are being added, removed or replaced")
+	default:
+		return Blocker{}
+	}
+}
+
+func (s *scheduler) workersReachable(m queued) Blocker {
+	if s.sole == nil || !s.sole.Work().Reboot {
+		return Blocker{}
+	}
+
+	rebooting := s.controlPlaneHolder != "" && !s.sole.State.Record.Stuck
+
+	switch {
+	case m.ControlPlane && s.configHolder != "":
+		return queuedBehind("Machine %s goes first", s.configHolder)
+	case rebooting && m.Work().Kind == KindConfig:
+		return queuedBehind("control-plane Machine %s holds the disruption lease", s.sole.Name)
 	default:
 		return Blocker{}
 	}

@@ -11,7 +11,7 @@ import (
 // assess is the model's substitute for nodeops.Assess, which needs real machine configs. It chooses the node's next operation with the same
 // priorities.
 func (n *node) assess() nodeops.Assessment {
-	if !n.reachable() {
+	if !n.answers() {
 		return nodeops.Assessment{Problem: nodeops.Blocked("NodesUnknown", "the node is unreachable")}
 	}
 

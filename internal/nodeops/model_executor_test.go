@@ -76,7 +76,7 @@ func (n *node) observe() nodeops.Operation {
 
 	switch {
 	case n.deleting:
-	case n.reachable():
+	case n.answers():
 		o.Node, o.Assessment = n.probe(), n.assess()
 	default:
 		o.Unreachable = "the node is unreachable"
@@ -110,7 +110,7 @@ func (n *node) observe() nodeops.Operation {
 		o.Uncordoned, o.Undrained = c.connected() && !n.cordoned, n.undrained()
 	}
 
-	if reads.Has(nodeops.ReadsHealth) && n.reachable() && !o.NeedsOnlyProbe(record.Work) {
+	if reads.Has(nodeops.ReadsHealth) && n.answers() && !o.NeedsOnlyProbe(record.Work) {
 		o.Health = n.checks()
 
 		if len(record.Work.Probes) > 0 {
@@ -118,7 +118,7 @@ func (n *node) observe() nodeops.Operation {
 		}
 	}
 
-	o.Installing = reads.Has(nodeops.ReadsInstaller) && (!n.reachable() || c.now.Before(n.installerEndsAt))
+	o.Installing = reads.Has(nodeops.ReadsInstaller) && (!n.answers() || c.now.Before(n.installerEndsAt))
 	o.HoldsVIP = reads.Has(nodeops.ReadsVIP) && c.vip == n && n.reachable() && c.hasSecondVIPCandidate()
 
 	return o
@@ -209,7 +209,7 @@ func (n *node) perform(action nodeops.Action, o *nodeops.Operation) nodeops.Resu
 		return nodeops.Result{Error: n.performInKubernetes(action)}
 	}
 
-	if !n.reachable() {
+	if !n.answers() {
 		return nodeops.Result{Error: "the node is unreachable"}
 	}
 
@@ -225,7 +225,7 @@ func (n *node) perform(action nodeops.Action, o *nodeops.Operation) nodeops.Resu
 	case nodeops.Reboot:
 		return n.reboot(work, o.Assessment.Config)
 	case nodeops.Rollback:
-		n.nextImage = n.previousImage
+		n.rolledBack = !n.rolledBack
 		n.shutDown()
 	case nodeops.MoveVIP:
 		if !n.has(keepsVIP) {

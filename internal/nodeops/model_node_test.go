@@ -123,6 +123,9 @@ type node struct {
 	// image is running. nextImage has been installed for the next boot, and previousImage is what a rollback boots.
 	image, nextImage, previousImage string
 
+	// rolledBack makes previousImage the boot default. An install keeps the default as its fallback, and replaces the other image.
+	rolledBack bool
+
 	boot int
 
 	// stopsAt and bootsAt are set during a reboot.
@@ -167,6 +170,11 @@ func (n *node) up() bool { return n.bootsAt.IsZero() }
 func (n *node) goingDown() bool { return !n.stopsAt.IsZero() }
 
 func (n *node) reachable() bool { return n.up() && n.active.firewall != harmful }
+
+// answers reports whether the manager can call the node. With one control-plane node, it reaches workers through that node's apid.
+func (n *node) answers() bool {
+	return n.reachable() && (!n.cluster.single() || n.cluster.controlPlanes()[0].reachable())
+}
 
 // started reports whether the kubelet has started the pods since the boot.
 func (n *node) started() bool {
@@ -254,6 +262,10 @@ func (n *node) advance() {
 }
 
 func (n *node) bootUp() {
+	if n.rolledBack {
+		n.image, n.previousImage, n.rolledBack = n.previousImage, n.image, false
+	}
+
 	if n.nextImage != "" && n.nextImage != unbootable {
 		n.image, n.previousImage = n.nextImage, n.image
 	}

@@ -248,14 +248,14 @@ func (n *node) machine() nodeops.Machine {
 	return nodeops.Machine{
 		Unhealthy: n.unhealthy(), HoldsVIP: live && n.cluster.vip == n,
 		Name: n.name, NodeName: n.name, ControlPlane: n.controlPlane, Deleting: n.deleting, Leased: n.leased(),
-		Unavailable: nodeDown || !n.reachable() || n.probe().NotReady != "", NodeDown: nodeDown,
+		Unavailable: nodeDown || !n.answers() || n.probe().NotReady != "", NodeDown: nodeDown,
 		Settings: n.settings(), State: n.state, Assessment: assessment,
 	}
 }
 
 func (n *node) unhealthy() string {
 	switch {
-	case !n.reachable():
+	case !n.answers():
 		return "the node is unreachable"
 	case n.active.sysctl == evictsPods:
 		return "its Node reports DiskPressure"

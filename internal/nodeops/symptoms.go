@@ -46,6 +46,11 @@ func (c *Cluster) NeedsControlPlane() bool {
 // SymptomKey identifies a symptom. Machine is empty for one that concerns the whole cluster.
 type SymptomKey struct{ Name, Machine string }
 
+// concernsCluster reports whether the symptom is one of the whole cluster that a Machine's config can cause. A worker's cannot harm etcd.
+func (k SymptomKey) concernsCluster(m *Machine) bool {
+	return k.Machine == "" && (k.Name == symptomEndpoint || m.ControlPlane)
+}
+
 func etcdSymptom(machine string) SymptomKey { return SymptomKey{Name: "etcd member of " + machine} }
 
 // Symptom is a failure that no running operation explains.
@@ -83,9 +88,12 @@ func (w *watcher) observe(before Symptoms) {
 		}
 	}
 
+	sole := w.soleControlPlane()
+	workersCutOff := sole != nil && sole.busy() && sole.Work().Reboot
+
 	for i := range w.Machines {
 		m := &w.Machines[i]
-		if m.Deleting || m.Unjoined || m.busy() {
+		if m.Deleting || m.Unjoined || m.busy() || workersCutOff {
 			continue
 		}
 
@@ -97,6 +105,24 @@ func (w *watcher) observe(before Symptoms) {
 			w.add(before, etcdSymptom(m.Name), w.latest, "the etcd member of Machine "+m.Name+" is unhealthy")
 		}
 	}
+}
+
+// soleControlPlane returns the only control-plane Machine, or nil. While it reboots, workers lose the Kubernetes API, and Ichor loses
+// those that it reaches through that node's apid.
+func (c *Cluster) soleControlPlane() *Machine {
+	var sole *Machine
+
+	for i := range c.Machines {
+		switch m := &c.Machines[i]; {
+		case !m.ControlPlane:
+		case sole != nil:
+			return nil
+		default:
+			sole = m
+		}
+	}
+
+	return sole
 }
 
 // busy reports whether the Machine's own operation judges its health.

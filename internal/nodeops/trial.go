@@ -65,7 +65,7 @@ type Orders struct {
 
 // trialOf returns the trial that config work starts or continues. Taking a change back belongs to the trial of that change.
 func (o *Operation) trialOf(work Work) *Trial {
-	if work.Kind != KindConfig || work.TakesBack || work.RotatesCA {
+	if work.Kind != KindConfig || work.TakesBack || work.RotatesCA || work.InstallerOnly {
 		return nil
 	}
 

@@ -250,15 +250,12 @@ func (w *watcher) judge() {
 	}
 }
 
-// culpritOf returns the Machine whose change may have caused a symptom, or nil. A node is held only against its own change, and etcd
-// only against a change of the control plane.
+// culpritOf returns the Machine whose change may have caused a symptom, or nil. A node is held only against its own change.
 func culpritOf(key SymptomKey, members []*Machine) *Machine {
 	var culprit *Machine
 
 	for _, m := range members {
-		ownSymptom := key.Machine == m.Name
-		clusterSymptom := key.Machine == "" && (key.Name == symptomEndpoint || m.ControlPlane)
-		related := ownSymptom || clusterSymptom
+		related := key.Machine == m.Name || key.concernsCluster(m)
 
 		if related && (culprit == nil || m.State.History.Trial.Time.After(culprit.State.History.Trial.Time)) {
 			culprit = m
@@ -319,7 +316,7 @@ func (w *watcher) urgent(m *Machine) bool {
 	}
 
 	for key := range w.Symptoms {
-		if key.Machine == "" && established(key) {
+		if key.concernsCluster(m) && established(key) {
 			return true
 		}
 	}

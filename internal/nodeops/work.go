@@ -91,6 +91,9 @@ type Work struct {
 	// it back.
 	RotatesCA bool `json:"rotatesCA,omitempty"`
 
+	// InstallerOnly is true if only the installer image changes, which no running node reads. Such work has no Trial either.
+	InstallerOnly bool `json:"installerOnly,omitempty"`
+
 	// Probes name the checks that test what the change may break while every process stays healthy.
 	Probes []string `json:"probes,omitempty"`
 

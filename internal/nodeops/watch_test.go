@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
+
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// convergesWithout fails if the transcript has any of the words by the time that all nodes are up to date.
+func (c *cluster) convergesWithout(t *testing.T, words ...string) {
+	t.Helper()
+	c.converge()
+
+	transcript := strings.Join(c.transcript, "\n")
+	for _, word := range words {
+		c.never(strings.Contains(transcript, word), "the transcript has %q", word)
+	}
+
+	if len(c.violations) > 0 {
+		t.Errorf("%s:\n%s", c.violations[0], transcript)
+	}
+}
+
+func TestFailedEtcdMemberDoesNotHurryTheReturnOfWorkers(t *testing.T) {
+	c := newCluster()
+	c.setFirewall("w", "a")
+	c.converge()
+	c.runFor(nodeops.DefaultTiming().Watch)
+	c.breakNode("cp3", etcdDown, 10*time.Minute)
+	c.runFor(time.Minute)
+	c.setFirewall("w", "")
+
+	for range time.Minute / tick {
+		c.step()
+
+		for _, n := range c.workers() {
+			c.never(n.state.Record.Work.Urgent, "the return of %s is urgent", n.name)
+		}
+	}
+
+	c.convergesWithout(t)
+}
+
+func TestRebootOfTheOnlyControlPlaneNodeTakesNoWorkerChangeBack(t *testing.T) {
+	for name, timeOfRequest := range map[string]func(*cluster){
+		"during the change": func(c *cluster) { c.runTo("w1", nodeops.StepTry) },
+		"before the change": func(*cluster) {},
+		"during the watch":  (*cluster).converge,
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster()
+			c.keepOneControlPlane()
+			c.setSysctl("w", "a")
+			timeOfRequest(c)
+			c.requestReboot("cp")
+			c.convergesWithout(t, "undid", "undoes", "take back")
+		})
+	}
+}
+
+func TestNewInstallerImageAfterAnUpgradeIsNotWatched(t *testing.T) {
+	s := upToDate(must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey())))
+	s.Input.ClusterConfig.Spec.Talos.Version, s.Node.Version = "v1.13.10", "v1.13.10"
+
+	o := nodeops.Operation{Now: now, Timing: nodeops.DefaultTiming(), Node: s.Node, Assessment: nodeops.Assess(*s)}
+	o.Granted = nodeops.OperationID(o.Assessment.Work, o.State.History)
+
+	if record := nodeops.Next(o).State.Record; record.Work.Kind != nodeops.KindConfig || record.Trial != nil {
+		t.Errorf("got work %q with trial %+v, want a config change without one", record.Work.Summary, record.Trial)
+	}
+}
