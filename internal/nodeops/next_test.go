@@ -172,7 +172,7 @@ func TestOperationAdvancesToItsNextStep(t *testing.T) {
 		"etcd storage rose":          {"Verify", []event{upgraded, unhealthy, late, members("+++"), etcdStorage("3.7.0")}, "Verify stuck", "storage version"},
 		"etcd storage unknown":       {"Verify", []event{upgraded, unhealthy, late, members("-++")}, "Verify stuck", "storage version"},
 		"rollback risks quorum":      {"Verify", []event{upgraded, unhealthy, late, members("++-"), etcdStorage("3.6.0")}, "Verify stuck", "must be healthy"},
-		"rollback is not repeated":   {"Rollback", []event{late}, "Rollback stuck", "talosctl rollback"},
+		"rollback is not repeated":   {"Rollback", []event{late}, "Rollback stuck", "run talosctl reboot, and talosctl rollback only if"},
 		"uncordon before healing":    {"Restore", []event{hasStorage}, "Restore Restore()", ""},
 		"container cannot reboot":    {"Prepare", []event{func(o *nodeops.Operation) { o.Node.Platform = "container" }}, "failed", "replace the Machine"},
 		"storage may still heal":     {"Heal", []event{hasStorage, unreadable, soon}, "Heal", "waiting for storage"},

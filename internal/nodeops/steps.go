@@ -345,7 +345,9 @@ var (
 
 	notRolledBack = Consequence{"Stuck", func(o *Operation, cause string) State {
 		if o.stillUp() {
-			return o.State.stuck("the rollback did not start, and Ichor does not repeat it; run talosctl rollback, or delete the Machine")
+			// Talos switches the boot entry before it reboots, so a second rollback would select the failed image again.
+			return o.State.stuck("the node did not reboot for the rollback; run talosctl reboot, and talosctl rollback only if it then "+
+				"still runs Talos %s, or delete the Machine", o.State.Record.Work.Target)
 		}
 
 		return notBooted.apply(o, cause)
