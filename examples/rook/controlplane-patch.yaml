@@ -2,11 +2,10 @@
 # kubectl patch taloscontrolplane NAME --type merge --patch-file examples/rook/controlplane-patch.yaml
 spec:
   nodeOperations:
-    # noout applies to the whole Ceph cluster, so one node's second hook must not clear it while another node is down.
     maxUnavailableWorkers: 1
     hooks:
-      beforeDrain: {namespace: rook-ceph, name: ceph-set-noout}
-      afterReboot: {namespace: rook-ceph, name: ceph-unset-noout}
+      beforeDrain: {namespace: rook-ceph, name: ceph-ok-to-stop}
+      afterReboot: {namespace: rook-ceph, name: ceph-wait-for-osds}
     gates:
     - name: ceph
       object: {apiVersion: ceph.rook.io/v1, kind: CephCluster, namespace: rook-ceph, name: rook-ceph}

@@ -2,7 +2,7 @@
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: ceph-set-noout
+  name: ceph-ok-to-stop
   namespace: rook-ceph
 spec:
   suspend: true
@@ -22,8 +22,14 @@ spec:
             - -ec
             - |
               /usr/local/bin/toolbox.sh --skip-watch
-              echo "Setting noout for $ICHOR_OPERATION of $ICHOR_NODE_NAME"
-              ceph --connect-timeout 30 osd set noout
+
+              # Rook replaces the dots in the names of CRUSH hosts.
+              host=${ICHOR_NODE_NAME//./-}
+              buckets=$(ceph --connect-timeout 30 osd tree)
+
+              if grep -qE "host $host( |$)" <<<"$buckets"; then
+                ceph --connect-timeout 30 osd ok-to-stop $(ceph --connect-timeout 30 osd ls-tree "$host")
+              fi
             env:
             - name: ROOK_CEPH_USERNAME
               valueFrom:
@@ -57,7 +63,7 @@ spec:
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: ceph-unset-noout
+  name: ceph-wait-for-osds
   namespace: rook-ceph
 spec:
   suspend: true
@@ -82,9 +88,6 @@ spec:
               while [ "$SECONDS" -lt 300 ] && ceph --connect-timeout 30 health detail | grep OSD_DOWN; do
                 sleep 10
               done
-
-              echo "Clearing noout after $ICHOR_OPERATION of $ICHOR_NODE_NAME"
-              ceph --connect-timeout 30 osd unset noout
             env:
             - name: ROOK_CEPH_USERNAME
               valueFrom:

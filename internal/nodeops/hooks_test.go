@@ -194,6 +194,10 @@ func TestRookExampleWaitsForCephAndNamesItsCronJobs(t *testing.T) {
 		}
 	}
 
+	if strings.Contains(cronJobs, "noout") {
+		t.Error("a hook sets noout, which stays if the node never returns")
+	}
+
 	for health, open := range map[string]bool{"HEALTH_OK": true, "HEALTH_WARN": false, "HEALTH_ERR": false} {
 		cephCluster := unstructured.Unstructured{Object: map[string]any{"status": map[string]any{"ceph": map[string]any{"health": health}}}}
 
