@@ -27,6 +27,9 @@ type Rotation struct {
 	// Uncovered names the Machines and MachinePools that node operations do not cover.
 	Uncovered []string
 
+	// Unmanaged names the Talos Nodes that have no Machine.
+	Unmanaged []string
+
 	// TalosconfigDue is true until the talosconfig Secret has the credentials of the current phase.
 	TalosconfigDue bool
 
@@ -78,6 +81,7 @@ func DescribeRotation(state secrets.CARotation) string {
 var barrier = []func(*Cluster, *Rotation) string{
 	// No node is left behind, and no bootstrap data of an earlier phase is still to be used.
 	unsettledMachines,
+	unmanagedNodes,
 	// The next phase changes every desired config, which would end the watch of another change.
 	watchedChange,
 	// The talosconfig Secret never stops working.
@@ -182,6 +186,20 @@ func watchedChange(c *Cluster, _ *Rotation) string {
 	}
 
 	return ""
+}
+
+// unmanagedNodes holds only the start, because a rotation cannot be canceled.
+func unmanagedNodes(c *Cluster, r *Rotation) string {
+	switch {
+	case r.State.Running():
+		return ""
+	case c.Disconnected:
+		return "the workload cluster's API server"
+	case len(r.Unmanaged) > 0:
+		return "you to adopt or delete the Nodes that have no Machine, which it would cut off: " + prose.Names(r.Unmanaged)
+	default:
+		return ""
+	}
 }
 
 func dueTalosconfig(_ *Cluster, r *Rotation) string {

@@ -27,6 +27,9 @@ const (
 	// TalosconfigKey is the key of the client configuration in its Secret.
 	TalosconfigKey = "talosconfig"
 
+	// PreviousTalosconfigKey keeps the last talosconfig of another CA. It is the only one that works if an outdated bundle was restored.
+	PreviousTalosconfigKey = "previous"
+
 	// ConfigContractAnnotation holds the cluster's contract on the bundle Secret, and a machine's on its data Secret. Unlike
 	// status, it survives a move.
 	ConfigContractAnnotation = bootstrapv1.ConfigContractAnnotation

@@ -102,6 +102,18 @@ func clientCertificate(object *corev1.Secret, cluster string, ours *stdx509.Cert
 	return certificate, issued, ""
 }
 
+// clientCertificateOf returns nil for an unreadable talosconfig.
+func clientCertificateOf(talosconfig []byte, cluster string) *stdx509.Certificate {
+	parsed, name, err := readTalosconfig(talosconfig, cluster)
+	if err != nil {
+		return nil
+	}
+
+	_, certificate, _ := clientOf(parsed.Contexts[name])
+
+	return certificate
+}
+
 // talosconfigRotation is how a user asks for a new talosconfig.
 var talosconfigRotation = Rotation{Ask: RotateAnnotation, Answered: RotatedAnnotation}
 
@@ -113,13 +125,22 @@ func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) e
 		return fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
 	}
 
-	_, certificate, err := clientOf(parsed.Contexts[name])
+	authority, certificate, err := clientOf(parsed.Contexts[name])
+	if err != nil {
+		return fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
+	}
+
+	ca, err := parseCertificate(authority)
 	if err != nil {
 		return fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
 	}
 
 	if object.Data == nil {
 		object.Data = map[string][]byte{}
+	}
+
+	if replaced := clientCertificateOf(object.Data[TalosconfigKey], cluster); replaced != nil && replaced.CheckSignatureFrom(ca) != nil {
+		object.Data[PreviousTalosconfigKey] = object.Data[TalosconfigKey]
 	}
 
 	object.Data[TalosconfigKey] = talosconfig

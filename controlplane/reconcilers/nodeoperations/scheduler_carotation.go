@@ -5,9 +5,12 @@ package nodeoperations
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -74,7 +77,33 @@ func (s *scope) observeRotation(ctx context.Context, v *clusterView, rotation *n
 		return err
 	}
 
+	nodes, err := s.workloadNodes(ctx)
+	if err != nil && !v.Disconnected {
+		return err
+	}
+
+	rotation.Unmanaged = unmanagedNodes(nodes, v.all)
 	rotation.BundleObstacle, err = s.Secrets.BundleObstacle(ctx, s.cluster)
 
 	return err
+}
+
+// unmanagedNodes names the Talos Nodes that have no Machine.
+func unmanagedNodes(nodes []corev1.Node, machines []clusterv1.Machine) []string {
+	managed := make(map[string]bool, len(machines))
+	for i := range machines {
+		managed[machines[i].Status.NodeRef.Name] = true
+	}
+
+	var names []string
+
+	for i := range nodes {
+		if node := &nodes[i]; !managed[node.Name] && strings.HasPrefix(node.Status.NodeInfo.OSImage, "Talos") {
+			names = append(names, node.Name)
+		}
+	}
+
+	slices.Sort(names)
+
+	return names
 }

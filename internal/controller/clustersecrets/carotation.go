@@ -17,6 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
+const helmReleaseAnnotation = "meta.helm.sh/release-name"
+
 // AdvanceCARotation stores the next phase of a rotation of the Talos CA, or starts one for the request. It returns a conflict error if
 // the bundle Secret has changed, so that a phase ends only for the state that the nodes were checked against.
 func (k *Keeper) AdvanceCARotation(ctx context.Context, secret *corev1.Secret, request string) (secrets.CARotation, error) {
@@ -68,8 +70,8 @@ func (k *Keeper) BundleObstacle(ctx context.Context, cluster *clusterv1.Cluster)
 		return fmt.Sprintf("Secret %s is controlled by %s %s, which would restore the old CA; remove that owner reference, %s",
 			secret.Name, owner.Kind, owner.Name, remedy), nil
 	case applier != "":
-		return fmt.Sprintf("Secret %s is applied by %s, which would restore the old CA; %s. Then remove its managed fields and the annotation %s",
-			secret.Name, applier, remedy, corev1.LastAppliedConfigAnnotation), nil
+		return fmt.Sprintf("Secret %s is applied by %s, which would restore the old CA; %s. Then remove its managed fields and the annotations %s and %s",
+			secret.Name, applier, remedy, corev1.LastAppliedConfigAnnotation, helmReleaseAnnotation), nil
 	default:
 		return "", nil
 	}
@@ -84,9 +86,12 @@ func applierOf(secret *corev1.Secret) string {
 		}
 	}
 
-	if metav1.HasAnnotation(secret.ObjectMeta, corev1.LastAppliedConfigAnnotation) {
+	switch {
+	case metav1.HasAnnotation(secret.ObjectMeta, corev1.LastAppliedConfigAnnotation):
 		return "kubectl apply"
+	case metav1.HasAnnotation(secret.ObjectMeta, helmReleaseAnnotation):
+		return "Helm"
+	default:
+		return ""
 	}
-
-	return ""
 }

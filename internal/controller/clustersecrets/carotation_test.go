@@ -88,6 +88,9 @@ func TestCARotationRejectsABundleThatAnotherToolWouldRestore(t *testing.T) {
 				{APIVersion: "external-secrets.io/v1", Kind: "ExternalSecret", Name: "vault", UID: "other", Controller: new(true)},
 			}
 		},
+		"applied by Helm": func(secret *corev1.Secret) {
+			metav1.SetMetaDataAnnotation(&secret.ObjectMeta, helmReleaseAnnotation, "c")
+		},
 		"applied by kubectl apply": func(secret *corev1.Secret) {
 			metav1.SetMetaDataAnnotation(&secret.ObjectMeta, corev1.LastAppliedConfigAnnotation, "{}")
 		},

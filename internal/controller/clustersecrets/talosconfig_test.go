@@ -94,11 +94,20 @@ func TestTalosconfigIsReissuedAfterCARotation(t *testing.T) {
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(d.client.Update(t.Context(), secret)).To(Succeed())
 
+	working := d.secret("c-talosconfig").Data[secrets.TalosconfigKey]
+
 	d.writes = 0
 	_, err = d.keep()
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(d.writes).To(Equal(1))
 	d.Expect(<-d.events.Events).To(ContainSubstring("certificate authority"))
+
+	// The nodes may still have the previous CA, if the bundle was restored from a backup. A later renewal keeps its talosconfig too.
+	d.clock.SetTime(birth.Add(talosconfigLife * 3 / 4))
+	_, err = d.keep()
+	d.Expect(err).NotTo(HaveOccurred())
+	d.Expect(d.writes).To(Equal(2))
+	d.Expect(d.secret("c-talosconfig").Data).To(HaveKeyWithValue(secrets.PreviousTalosconfigKey, working))
 }
 
 func TestImmutableTalosconfigIsNotUpdated(t *testing.T) {
