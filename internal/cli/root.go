@@ -94,8 +94,11 @@ func apart(err error) []error {
 func NewCommand(program, version string, streams genericiooptions.IOStreams) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "clusterctl-ichor",
-		Short: "Inspect and validate the Talos machine configs that Ichor generates",
-		Long: `Inspect and validate the Talos machine configs that Ichor generates, from files or from a management cluster.
+		Short: "Create, adopt, change and inspect Talos clusters",
+		Long: `Create, adopt, change and inspect Talos clusters.
+
+Start with init for new machines, or adopt for a running cluster. Both write a folder, which up applies. Only up, migrate, etcd restore
+and uninstall-hooks change a cluster. The other commands read files, nodes or a management cluster.
 
 Exit status: 0 success, 1 problems found, 2 usage error, unreadable input or unreachable management cluster, 3 no verdict from storage check.
 Secrets are never shown unless --show-secrets is given.`,
@@ -123,8 +126,8 @@ Secrets are never shown unless --show-secrets is given.`,
 		withDirFlag(version, newExportCommand(streams)),
 		withDirFlag(version, newRenderCommand(streams)),
 		withDirFlag(version, newExplainCommand(streams)),
-		newValidateCommand(streams),
-		newImagesCommand(streams),
+		withDirFlag(version, newValidateCommand(streams)),
+		withDirFlag(version, newImagesCommand(streams)),
 		newPatchCommand(streams),
 		newConvertCommand(streams),
 		newStorageCommand(streams),

@@ -31,7 +31,7 @@ func newUninstallHooksCommand(streams genericiooptions.IOStreams) *cobra.Command
 	command := &cobra.Command{
 		Use:   "uninstall-hooks",
 		Short: "Remove Ichor's deletion hooks from Machines after uninstalling Ichor",
-		Long: `Remove Ichor's storage, gate and etcd deletion hooks from the Machines of a management cluster.
+		Long: `Remove Ichor's storage, gate, after-reboot and etcd deletion hooks from the Machines of a management cluster.
 
 Run it after removing the control-plane provider, which would add the hooks again. Afterwards, deleting a Machine
 neither evacuates its volumes nor removes its etcd member.

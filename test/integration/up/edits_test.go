@@ -60,6 +60,7 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.resumesAChangeThatTalosHasUndone()
 
 	l.Expect(l.succeeds("diff", "--dir", folder)).To(And(ContainSubstring("up is not running"), ContainSubstring("0 of 4 change")))
+	l.succeeds("validate", "--dir", folder)
 	l.Expect(l.exits(l.start("etcd", "restore", "--dir", folder, "snapshot"), 2)).To(ContainSubstring("up lab --watch"))
 	l.Expect(l.watch.Check(t.Context())).To(Succeed())
 }
