@@ -105,7 +105,7 @@ generate-longhorn: generate-deepcopy ## CustomResourceDefinitions of the simulat
 	$(CONTROLLER_GEN) crd paths=./$(LONGHORN)/api/... output:crd:dir=$(LONGHORN)/config/crd
 
 .PHONY: generate-api-reference
-generate-api-reference: generate-crds ## The API reference in docs/api.md
+generate-api-reference: generate-crds ## The API reference in docs/api.md and docs/annotations.md
 	go run ./internal/tools/apidoc
 
 .PHONY: generate-metrics

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command apidoc generates docs/api.md from the CRDs. Run it from the repository root.
+// Command apidoc generates docs/api.md from the CRDs, and docs/annotations.md from the API packages. Run it from the repository root.
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -33,7 +34,7 @@ var links = map[string]string{
 }
 
 func main() {
-	if err := run(); err != nil {
+	if err := errors.Join(run(), writeAnnotations()); err != nil {
 		fmt.Fprintln(os.Stderr, "apidoc:", err)
 		os.Exit(1)
 	}
