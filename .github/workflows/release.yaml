@@ -12,6 +12,9 @@ env:
   VERSION: ${{ github.ref_name }}
 
 jobs:
+  checks:
+    uses: ./.github/workflows/ci.yaml
+
   # One job for each platform, because each compiles etcd, Kubernetes and Cluster API.
   archives:
     runs-on: ubuntu-latest
@@ -34,7 +37,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: archives
+    needs: [checks, archives]
     runs-on: ubuntu-latest
     permissions:
       contents: write

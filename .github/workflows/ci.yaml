@@ -1,0 +1,41 @@
+# Runs the checks of a pull request or a release, and the long targets once a week.
+name: ci
+
+on:
+  pull_request:
+  workflow_call:
+  schedule:
+    - cron: "17 2 * * 6"
+
+permissions:
+  contents: read
+
+jobs:
+  checks:
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: .ci/run
+
+  long:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test-long, test-e2e, test-race-operations]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade tests build earlier revisions
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: sudo apt-get update && sudo apt-get install -y rclone
+      - run: make "$TARGET"
+        env:
+          TARGET: ${{ matrix.target }}
