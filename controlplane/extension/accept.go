@@ -30,7 +30,7 @@ func (e *Extension) accepts(ctx context.Context, desired *clusterv1.Machine, aff
 	}
 
 	err = e.Client.Get(ctx, client.ObjectKey{Namespace: desired.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp)
-	if err != nil || !appliesConfigs(tcp, desired) {
+	if err != nil || !nodeops.AppliesConfigs(tcp, desired) {
 		return false, err
 	}
 
@@ -52,15 +52,6 @@ func (e *Extension) accepts(ctx context.Context, desired *clusterv1.Machine, aff
 	}
 
 	return !slices.ContainsFunc(machines.Items, func(m clusterv1.Machine) bool {
-		return affected(&m) && (!appliesConfigs(tcp, &m) || unchangeable[m.Name])
+		return affected(&m) && (!nodeops.AppliesConfigs(tcp, &m) || unchangeable[m.Name])
 	}), nil
-}
-
-// appliesConfigs reports whether the settings let node operations change a Machine's config. A lock or a pause only delays that, and
-// must not get the Machine replaced.
-func appliesConfigs(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) bool {
-	settings := nodeops.SettingsFor(tcp, machine)
-	onlyReported := settings.ReportConfig || settings.Hold.Reason == controlplanev1.PlanOnlyReason
-
-	return tcp.NodeOperationsEnabled() && !onlyReported
 }

@@ -44,7 +44,7 @@ func newUpCommand(version string, streams genericiooptions.IOStreams) *cobra.Com
 		Long: `Create or update the cluster of a folder from init or adopt. The command runs a management cluster as local processes, validates the
 folder, shows what will change, and follows the nodes until they are up to date. Run it again after every edit, or after an interruption.
 
-It asks before it erases a disk, reboots a node or deletes a Machine. Its state, with the cluster's secrets, is in
+It asks before it erases a disk, reboots a node, deletes a Machine or rotates the CA. Its state, with the cluster's secrets, is in
 $XDG_STATE_HOME/ichor or ~/.local/state/ichor.
 
 The exit status is 0 once nothing is left to do. It is 1 if the folder is invalid, or if the cluster is blocked or the run was interrupted.`,
@@ -155,7 +155,18 @@ func (o *upOptions) confirm(ctx context.Context) error {
 		return nil
 	}
 
-	if !printers.IsTerminal(o.In) {
+	in := o.In
+
+	// The secrets have used up standard input.
+	if o.secretsFile == "-" {
+		if terminal, err := os.Open("/dev/tty"); err == nil {
+			defer terminal.Close() //nolint:errcheck // It is only read.
+
+			in = terminal
+		}
+	}
+
+	if !printers.IsTerminal(in) {
 		return usagef("nothing was applied: standard input is not a terminal, so confirm with --yes")
 	}
 
@@ -166,7 +177,7 @@ func (o *upOptions) confirm(ctx context.Context) error {
 	answers := make(chan string, 1)
 
 	go func() {
-		line, _ := bufio.NewReader(o.In).ReadString('\n') // An error leaves no yes.
+		line, _ := bufio.NewReader(in).ReadString('\n') // An error leaves no yes.
 		answers <- strings.ToLower(strings.TrimSpace(line))
 	}()
 

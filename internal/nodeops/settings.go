@@ -78,6 +78,15 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 	return s
 }
 
+// AppliesConfigs reports whether the settings let node operations change a Machine's config. A lock or a pause only delays that, and
+// must not get the Machine replaced.
+func AppliesConfigs(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) bool {
+	settings := SettingsFor(tcp, machine)
+	onlyReported := settings.ReportConfig || settings.Hold.Reason == controlplanev1.PlanOnlyReason
+
+	return tcp.NodeOperationsEnabled() && !onlyReported
+}
+
 func (s *Settings) hasHooks() bool {
 	return s.Hooks.BeforeDrain.IsDefined() || s.Hooks.AfterReboot.IsDefined()
 }

@@ -92,6 +92,22 @@ func Find(cluster *clusterv1.Cluster, version string) (*State, error) {
 	return state, state.read()
 }
 
+// Siblings returns the directories that hold a Cluster of the same name with another endpoint.
+func (s *State) Siblings() []string {
+	withoutEndpoint := s.Dir[:strings.LastIndex(s.Dir, "_")+1]
+	records, _ := filepath.Glob(filepath.Join(withoutEndpoint+"*", recordFile)) // a path that is no pattern has no matches
+
+	var siblings []string
+
+	for _, record := range records {
+		if directory := filepath.Dir(record); directory != s.Dir {
+			siblings = append(siblings, directory)
+		}
+	}
+
+	return siblings
+}
+
 // Path returns the path of a file in the state directory.
 func (s *State) Path(name string) string { return filepath.Join(s.Dir, name) }
 

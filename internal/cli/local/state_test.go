@@ -81,3 +81,17 @@ func TestBinaryMissingFromTheComponentsDirectoryIsNamedInTheError(t *testing.T) 
 	g.Expect(os.WriteFile(filepath.Join(dir, "etcd"), nil, 0o700)).To(Succeed())
 	g.Expect(Components(dir).check()).To(Succeed())
 }
+
+func TestStateOfTheSameClusterWithAnotherEndpointIsASibling(t *testing.T) {
+	g, root := NewWithT(t), t.TempDir()
+	t.Setenv("XDG_STATE_HOME", root)
+
+	for _, name := range []string{"default_lab_2001-db8--10", "default_lab_192.0.2.10", "default_lab2_192.0.2.10"} {
+		g.Expect(os.MkdirAll(filepath.Join(root, "ichor", name), 0o700)).To(Succeed())
+		g.Expect(os.WriteFile(filepath.Join(root, "ichor", name, recordFile), []byte(`{"format":1}`), 0o600)).To(Succeed())
+	}
+
+	state, err := Find(cluster, "v0.2.0")
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(state.Siblings()).To(ConsistOf(filepath.Join(root, "ichor", "default_lab_192.0.2.10")))
+}

@@ -29,6 +29,7 @@ const (
 	reboots  = "Reboots"
 	deletes  = "Deletes Machines, and resets their hosts unless they are retained, for"
 	replaces = "Updates in place if it can, and otherwise replaces the Machine and resets the host, for"
+	rotates  = "Rotates the Talos CA, after which earlier backups and talosconfigs no longer open the nodes, for"
 	unclear  = "Has an effect that cannot be predicted on"
 )
 
@@ -54,7 +55,7 @@ func (p *preview) disrupt(disruption string, names ...string) {
 func (p *preview) disruptionLines() []string {
 	var lines []string
 
-	for _, disruption := range []string{erases, mayErase, formats, deletes, replaces, reboots, unclear} {
+	for _, disruption := range []string{erases, mayErase, formats, deletes, replaces, reboots, rotates, unclear} {
 		if names := p.disruptions[disruption]; len(names) > 0 {
 			lines = append(lines, fmt.Sprintf("  %s %s", disruption, strings.Join(names, ", ")))
 		}
@@ -93,6 +94,10 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 	}
 
 	afterSide := sideOf(after)
+	if err := checkRemovals(occupied, afterSide.Findings.Set(), now); err != nil {
+		return nil, err
+	}
+
 	if len(p.lines) > 0 {
 		p.addDiffs(analysis.CompareFiles(sideOf(c.stored), afterSide, true))
 	}
@@ -104,7 +109,9 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 	}
 
 	p.addPools(afterSide, staying)
+	p.addDeclinedUpdates(afterSide.Findings.Set(), now)
 	p.addRebootRequests(c)
+	p.addRotationRequest(c)
 	p.addPending(pending, now)
 
 	if !prune && len(occupied) > 0 && len(p.disruptions[deletes]) > 0 {
@@ -170,6 +177,21 @@ func (p *preview) addRebootRequests(c *changes) {
 	for _, each := range c.changed {
 		if request := requestOf(c.accepted[each.Ref]); request != "" && request != requestOf(c.stored[each.Ref]) {
 			p.disrupt(reboots, each.Name)
+		}
+	}
+}
+
+// addRotationRequest counts any other value as a request, also one from an older commit.
+func (p *preview) addRotationRequest(c *changes) {
+	for ref, accepted := range c.accepted {
+		stored := c.stored[ref]
+		if ref.Kind != kindControlPlane || stored == nil {
+			continue
+		}
+
+		request := accepted.GetAnnotations()[controlplanev1.RotateTalosCAAnnotation]
+		if request != "" && request != stored.GetAnnotations()[controlplanev1.RotateTalosCAAnnotation] {
+			p.disrupt(rotates, ref.Name)
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package up
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,6 +15,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
 // pool is a TalosControlPlane or a MachineDeployment.
@@ -79,6 +81,45 @@ func (p *preview) addPools(after analysis.Side, now snapshot) {
 			p.disrupt(mayErase, free...)
 		}
 	}
+}
+
+// addDeclinedUpdates adds the workers that Cluster API will replace, because Ichor would not update them in place.
+func (p *preview) addDeclinedUpdates(after *manifest.Set, now snapshot) {
+	for _, tcp := range after.TalosControlPlanes {
+		for i := range now.machines {
+			m := &now.machines[i]
+			outdated := slices.Contains(p.disruptions[replaces], m.Labels[clusterv1.MachineDeploymentNameLabel]) ||
+				slices.Contains(p.disruptions[replaces], displayName(m))
+			inPlace := nodeops.AppliesConfigs(tcp, m) && !nodeops.SettingsFor(tcp, m).Replace
+
+			if outdated && !inPlace && !util.IsControlPlaneMachine(m) {
+				p.disrupt(deletes, displayName(m))
+			}
+		}
+	}
+}
+
+// checkRemovals rejects the removals of occupied hosts that nobody can have meant.
+func checkRemovals(occupied []string, after *manifest.Set, now snapshot) error {
+	for _, host := range after.TalosHosts {
+		for _, name := range occupied {
+			if left := now.host(name); left != nil && now.host(host.Name) == nil && left.Spec.Address == host.Spec.Address {
+				return fmt.Errorf("TalosHost %s has the address of TalosHost %s, which has a Machine and cannot be renamed: restore the name. "+
+					"To reinstall the host, remove it with --prune, and add it in a later run", host.Name, name)
+			}
+		}
+	}
+
+	hasControlPlane := func(s snapshot) bool {
+		return slices.ContainsFunc(s.machines, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) })
+	}
+
+	if hasControlPlane(now) && !hasControlPlane(now.withoutMachinesOn(occupied)) {
+		return errors.New("every control-plane host has left the folder, and removing them would destroy the cluster: restore their files. " +
+			"To replace them, first add the new hosts and raise the replicas")
+	}
+
+	return nil
 }
 
 // freeHosts returns the name and address of each host that the pool can install.

@@ -100,6 +100,54 @@ func TestPreviewOfAHostReplacementListsTheDeletedAndTheErasedHost(t *testing.T) 
 	g.Expect(p.disruptions).To(Equal(map[string][]string{deletes: {"worker"}, erases: {"spare (192.0.2.22)"}}))
 }
 
+func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T) {
+	for left, want := range map[string]string{"worker": "cannot be renamed", "cp": "every control-plane host has left"} {
+		for _, prune := range []bool{false, true} {
+			g := NewWithT(t)
+			now := healthy()
+			now.hosts[worker].Spec.Address = "192.0.2.21"
+
+			c := &changes{
+				stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, "name: worker,", "name: renamed,", 1)),
+				left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: left}}},
+			}
+
+			g.Expect(newPreview(c, prune, now, nil)).Error().To(MatchError(ContainSubstring(want)))
+		}
+	}
+}
+
+func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
+	const controlPlane = `---
+{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, spec: {replicas: 1, nodeOperations: {mode: Automatic}},
+ metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled, controlplane.ichor.maesh.dev/rotate-talos-ca: new}}}
+`
+
+	for name, test := range map[string]struct {
+		edits            []string
+		deleted, rotated []string
+	}{
+		"in place":              {edits: []string{"v1.35.4", "v1.36.1"}},
+		"only planned":          {edits: []string{"v1.35.4", "v1.36.1", "Automatic", "PlanOnly"}, deleted: []string{"worker"}},
+		"only reported":         {edits: []string{"v1.35.4", "v1.36.1", "mode: Automatic", "configChanges: Report"}, deleted: []string{"worker"}},
+		"not activated":         {edits: []string{"v1.35.4", "v1.36.1", "Enabled", "Disabled"}, deleted: []string{"worker"}},
+		"only the mode changes": {edits: []string{"Automatic", "PlanOnly"}},
+		"an older rotation":     {edits: []string{"ca: new", "ca: old"}, rotated: []string{"cp"}},
+	} {
+		g := NewWithT(t)
+		c := &changes{stored: objectsOf(g, stored+controlPlane), accepted: objectsOf(g, strings.NewReplacer(test.edits...).Replace(stored+controlPlane))}
+
+		for ref := range c.accepted {
+			c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+		}
+
+		p, err := newPreview(c, false, healthy(), nil)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(p.disruptions[deletes]).To(Equal(test.deleted), name)
+		g.Expect(p.disruptions[rotates]).To(Equal(test.rotated), name)
+	}
+}
+
 func TestPreviewListsAnAlreadyAppliedScaleDownAsDisruptive(t *testing.T) {
 	g := NewWithT(t)
 	c := &changes{stored: objectsOf(g, strings.Replace(stored, "replicas: 1", "replicas: 0", 1))}

@@ -70,6 +70,11 @@ type run struct {
 // Run brings a cluster to the state of its folder.
 func Run(ctx context.Context, o Options) (err error) {
 	if !o.State.Created {
+		for _, sibling := range o.State.Siblings() {
+			_, _ = fmt.Fprintf(o.Out, "Note: %s holds the secrets of a Cluster %s with another endpoint. To use it, restore that endpoint\n",
+				sibling, o.Folder.Cluster.Name)
+		}
+
 		if err := o.checkNew(ctx); err != nil {
 			return err
 		}
