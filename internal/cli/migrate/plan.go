@@ -279,21 +279,19 @@ func (p *planner) switchMachines() {
 		machine := &p.machines[slices.IndexFunc(p.machines, func(machine clusterv1.Machine) bool { return machine.Name == m.Name })]
 		machine.TypeMeta = adopt.TypeOf(clusterv1.GroupVersion, machineconfig.KindMachine)
 
-		if machine.Spec.Version != m.Kubernetes.String() {
-			p.errs = append(p.errs, fmt.Errorf("%s has spec.version %s, but its node runs Kubernetes %s: make them equal first", m.Source, machine.Spec.Version, m.Kubernetes))
-		}
-
 		group := []*adopt.Member{m}
 		if m.ControlPlane || m.Pool != "" {
 			group = p.members(m.Pool)
 		}
+
+		p.checkVersion(machine, m, group[0])
 
 		config := &bootstrapv1.TalosConfig{TypeMeta: adopt.TypeOf(bootstrapv1.GroupVersion, machineconfig.KindTalosConfig), ObjectMeta: p.model.Meta(m.Name)}
 		config.Spec = p.configSpec(group)
 		config.Spec.ConfigContract = m.Contract.String()
 
 		p.create(config)
-		p.switchMachine(machine)
+		p.switchMachine(machine, m.Kubernetes.String())
 		p.reparent(ptr.Deref(machine.Spec.Bootstrap.DataSecretName, ""), machine)
 		p.Machines, p.result = append(p.Machines, m.Name), append(p.result, machine)
 	}
@@ -301,11 +299,24 @@ func (p *planner) switchMachines() {
 	p.reparent(secret.Name(p.cluster.Name, secret.Kubeconfig), p.cluster)
 }
 
+// checkVersion accepts a node that talosctl has upgraded, together with its group. An edit of the old objects would replace the Machines.
+func (p *planner) checkVersion(machine *clusterv1.Machine, node, first *adopt.Member) {
+	switch {
+	case !node.Kubernetes.Equal(first.Kubernetes):
+		p.errs = append(p.errs, fmt.Errorf("%s runs Kubernetes %s, but %s runs %s: finish the upgrade with talosctl upgrade-k8s, and do not edit spec.version",
+			node.Source, node.Kubernetes, first.Source, first.Kubernetes))
+	case machine.Spec.Version != node.Kubernetes.String():
+		p.Notes = append(p.Notes, fmt.Sprintf("%s has spec.version %s, but its node runs Kubernetes %s: the migration sets that version, and keeps the Machine",
+			node.Source, machine.Spec.Version, node.Kubernetes))
+	}
+}
+
 // switchMachine leaves a control-plane Machine without an owner, so that the new control plane adopts it.
-func (p *planner) switchMachine(machine *clusterv1.Machine) {
+func (p *planner) switchMachine(machine *clusterv1.Machine, kubernetes string) {
 	gates := machine.Spec.ReadinessGates
 
 	p.change(machine, "switch %s to Ichor", func() {
+		machine.Spec.Version = kubernetes
 		machine.Spec.Bootstrap.ConfigRef = adopt.ReferenceTo(bootstrapv1.GroupVersion, machineconfig.KindTalosConfig, machine.Name)
 		metav1.SetMetaDataLabel(&machine.ObjectMeta, bootstrapv1.MachineNameLabel, machine.Name)
 
@@ -356,16 +367,19 @@ func (p *planner) reparent(name string, owner client.Object) {
 func (p *planner) switchTemplates() {
 	for i := range p.deployments {
 		deployment := &p.deployments[i]
-		template := adopt.ReferenceTo(bootstrapv1.GroupVersion, inventory.KindTalosConfigTemplate, deployment.Name)
+		switchSpec := func(spec *clusterv1.MachineSpec) {
+			spec.Bootstrap.ConfigRef = adopt.ReferenceTo(bootstrapv1.GroupVersion, inventory.KindTalosConfigTemplate, deployment.Name)
+			spec.Version = p.members(deployment.Name)[0].Kubernetes.String()
+		}
 
 		for j := range p.sets {
 			if set := &p.sets[j]; metav1.IsControlledBy(set, deployment) && ptr.Deref(set.Spec.Replicas, 0) > 0 {
 				set.TypeMeta = adopt.TypeOf(clusterv1.GroupVersion, inventory.KindMachineSet)
-				p.change(set, "switch %s to Ichor", func() { set.Spec.Template.Spec.Bootstrap.ConfigRef = template })
+				p.change(set, "switch %s to Ichor", func() { switchSpec(&set.Spec.Template.Spec) })
 			}
 		}
 
-		p.change(deployment, "switch %s to Ichor", func() { deployment.Spec.Template.Spec.Bootstrap.ConfigRef = template })
+		p.change(deployment, "switch %s to Ichor", func() { switchSpec(&deployment.Spec.Template.Spec) })
 	}
 }
 

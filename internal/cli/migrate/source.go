@@ -16,6 +16,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/external"
 	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/secrets"
@@ -27,7 +28,12 @@ const (
 	oldControlPlaneGroup = "controlplane.cluster.x-k8s.io"
 )
 
-const sideroMetalCluster = "MetalCluster"
+const (
+	sideroMetalCluster = "MetalCluster"
+
+	// onDelete is the rollout strategy with which outdated Machines stay.
+	onDelete = "OnDelete"
+)
 
 // source is a Cluster of the old providers.
 type source struct {
@@ -149,11 +155,16 @@ func (s *source) check() error {
 	}
 
 	for i := range s.deployments {
-		switch deployment := &s.deployments[i]; {
+		deployment := &s.deployments[i]
+
+		switch problem := deploymentProblem(deployment, s.machines); {
 		case ptr.Deref(deployment.Spec.Replicas, 1) == 0:
 			errs = append(errs, unfit("MachineDeployment %s has no node to read its config from: scale it to 1, or delete it", deployment.Name))
-		case deploymentProblem(deployment) != "":
-			errs = append(errs, unfit("%s: wait for its rollout", deploymentProblem(deployment)))
+		case problem != "" && deployment.Spec.Rollout.Strategy.Type == onDelete:
+			errs = append(errs, unfit("%s, and its strategy %s starts no rollout: restore the spec.template that its Machines were created from, "+
+				"which replaces none, even if their nodes run a newer Kubernetes", problem, onDelete))
+		case problem != "":
+			errs = append(errs, unfit("%s: wait for its rollout", problem))
 		}
 	}
 
@@ -169,15 +180,16 @@ func (s *source) check() error {
 func (s *source) checkControlPlane() error {
 	replicas, _, _ := unstructured.NestedInt64(s.controlPlane.Object, "spec", "replicas")
 	version, _, _ := unstructured.NestedString(s.controlPlane.Object, "spec", "version")
+	strategy, _, _ := unstructured.NestedString(s.controlPlane.Object, "spec", "rolloutStrategy", "type")
 
-	current := slices.DeleteFunc(slices.Clone(s.machines), func(m clusterv1.Machine) bool {
-		return !util.IsControlPlaneMachine(&m) || m.Spec.Version != version
-	})
+	all := s.controlPlaneMachines()
+	outdated := slices.ContainsFunc(all, func(m clusterv1.Machine) bool { return m.Spec.Version != version })
 
-	switch all := s.controlPlaneMachines(); {
-	case len(current) != int(max(replicas, 1)) || len(current) != len(all):
-		return unfit("TalosControlPlane %s has %d Machines, of which %d have version %s, and wants %d: wait for its rollout",
-			s.controlPlane.GetName(), len(all), len(current), version, replicas)
+	switch {
+	case len(all) != int(max(replicas, 1)):
+		return unfit("TalosControlPlane %s has %d Machines, and wants %d: wait for its rollout", s.controlPlane.GetName(), len(all), replicas)
+	case outdated && strategy != onDelete:
+		return unfit("TalosControlPlane %s is replacing Machines for version %s: wait for its rollout", s.controlPlane.GetName(), version)
 	case s.infrastructureTemplate().Name == "":
 		return unfit("TalosControlPlane %s names no infrastructure template", s.controlPlane.GetName())
 	default:
@@ -211,14 +223,27 @@ func restrictsJoin(value any) bool {
 }
 
 // deploymentProblem returns why unpausing a MachineDeployment could replace Machines, or "".
-func deploymentProblem(deployment *clusterv1.MachineDeployment) string {
+func deploymentProblem(deployment *clusterv1.MachineDeployment, machines []clusterv1.Machine) string {
 	status, want := &deployment.Status, ptr.Deref(deployment.Spec.Replicas, 1)
 
-	if status.ObservedGeneration < deployment.Generation || ptr.Deref(status.UpToDateReplicas, 0) != want || ptr.Deref(status.Replicas, 0) != want {
+	current := slices.DeleteFunc(slices.Clone(machines), func(m clusterv1.Machine) bool {
+		return m.Labels[clusterv1.MachineDeploymentNameLabel] != deployment.Name || !matchesTemplate(&m)
+	})
+
+	if status.ObservedGeneration < deployment.Generation || len(current) != int(want) || ptr.Deref(status.Replicas, 0) != want {
 		return fmt.Sprintf("MachineDeployment %s does not have exactly %d Machines that are up to date", deployment.Name, want)
 	}
 
 	return ""
+}
+
+// matchesTemplate also accepts a worker whose kubelet talosctl has upgraded. Cluster API reports it as updating forever, and does not replace it.
+func matchesTemplate(machine *clusterv1.Machine) bool {
+	if conditions.GetReason(machine, clusterv1.MachineUpToDateCondition) == clusterv1.MachineUpToDateUpdatingReason {
+		return !conditions.IsTrue(machine, clusterv1.MachineUpdatingCondition)
+	}
+
+	return conditions.IsTrue(machine, clusterv1.MachineUpToDateCondition)
 }
 
 func (s *source) controlPlaneMachines() []clusterv1.Machine {

@@ -5,6 +5,7 @@ package migrate
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -121,10 +122,11 @@ func (s *Step) conceal(err error) error {
 
 func (s *Step) await(ctx context.Context, c client.Client, key client.ObjectKey) (string, error) {
 	if s.Await == DeploymentUpToDate {
-		deployment := &clusterv1.MachineDeployment{}
-		err := c.Get(ctx, key, deployment)
+		deployment, machines := &clusterv1.MachineDeployment{}, &clusterv1.MachineList{}
+		err := errors.Join(c.Get(ctx, key, deployment),
+			c.List(ctx, machines, client.InNamespace(key.Namespace), client.MatchingLabels{clusterv1.MachineDeploymentNameLabel: key.Name}))
 
-		return deploymentProblem(deployment), err
+		return deploymentProblem(deployment, machines.Items), err
 	}
 
 	controlPlane := &controlplanev1.TalosControlPlane{}

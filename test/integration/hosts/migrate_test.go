@@ -12,6 +12,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	talosrole "github.com/siderolabs/talos/pkg/machinery/role"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -64,8 +65,13 @@ func newOld(t *testing.T, minor int, controlPlanes int64, specs func(generator *
 	}).Objects()
 	workers[1] = oldproviders.Object(oldproviders.Template, "workers", map[string]any{"template": map[string]any{"spec": specs(generator, "worker")}})
 
+	controlPlane := specs(generator, "controlplane")
+	if controlPlane["generateType"] == "none" {
+		o.supplyTalosconfig(generator)
+	}
+
 	o.Create(builder.These(workers), builder.These{oldproviders.Object(oldproviders.ControlPlane, "cp", map[string]any{
-		"replicas": controlPlanes, "version": talosctl.Kubernetes, "controlPlaneConfig": map[string]any{"controlplane": specs(generator, "controlplane")},
+		"replicas": controlPlanes, "version": talosctl.Kubernetes, "controlPlaneConfig": map[string]any{"controlplane": controlPlane},
 		"infrastructureTemplate": map[string]any{"apiVersion": infrav1.GroupVersion.String(), "kind": "SimMachineTemplate", "name": "cp"},
 	})})
 
@@ -86,6 +92,17 @@ func newOld(t *testing.T, minor int, controlPlanes int64, specs func(generator *
 	o.machines = o.machineUIDs()
 
 	return o
+}
+
+// supplyTalosconfig creates the Secret that the old control plane needs, and that the old bootstrap provider writes only for generated configs.
+func (o *old) supplyTalosconfig(generator *talosctl.Cluster) {
+	talosconfig, err := generator.Talosconfig(talosrole.Admin)
+	o.Expect(err).NotTo(HaveOccurred())
+
+	encoded, err := talosconfig.Bytes()
+	o.Expect(err).NotTo(HaveOccurred())
+
+	o.Create(builder.These{&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: cluster + "-talosconfig"}, Data: map[string][]byte{"talosconfig": encoded}}})
 }
 
 func (o *old) migrate(flags ...string) (string, int) {
@@ -120,8 +137,12 @@ func (o *old) undisturbed() {
 	o.Expect(o.machineUIDs()).To(Equal(o.machines))
 
 	for name := range o.machines {
-		o.Expect(o.Node(name).Boots()).To(Equal(1))
-		o.Expect(o.Node(name).Calls()).NotTo(ContainElement(And(HaveField("Changes", true), Not(HaveField("Method", "Bootstrap")))))
+		machine := &clusterv1.Machine{}
+		o.Expect(o.Client.Get(o.Ctx, o.Key(name), machine)).To(Succeed())
+
+		node := o.Node(machine.Spec.InfrastructureRef.Name)
+		o.Expect(node.Boots()).To(Equal(1))
+		o.Expect(node.Calls()).NotTo(ContainElement(And(HaveField("Changes", true), Not(HaveField("Method", "Bootstrap")))))
 	}
 }
 
@@ -165,9 +186,10 @@ func (o *old) inSingleSteps(run func(*migrate.Journal, context.Context) error) {
 	}
 }
 
-func patchedSpecs(_ *talosctl.Cluster, role string) map[string]any {
+func patchedSpecs(generator *talosctl.Cluster, role string) map[string]any {
 	return map[string]any{
-		"generateType": role, "hostname": map[string]any{"source": map[string]string{"controlplane": "MachineName", "worker": "InfrastructureName"}[role]},
+		"talosVersion": generator.Contract.String(),
+		"generateType": role, "hostname": map[string]any{"source": map[string]string{"controlplane": "InfrastructureName", "worker": "MachineName"}[role]},
 		"strategicPatches": []any{"machine: {registries: {config: {registry.example.com: {auth: {username: puller, password: " + talosctl.RegistryPassword + "}}}}}"},
 	}
 }
@@ -253,6 +275,44 @@ func TestMigrationRebuildsTheSecretsBundleFromUserSuppliedConfigs(t *testing.T) 
 
 	o.mustMigrate("--apply")
 	o.finish(1)
+}
+
+func TestMigrationTakesTheKubernetesVersionFromNodesThatTalosctlHasUpgraded(t *testing.T) {
+	t.Parallel()
+
+	const upgraded = "v1.35.2"
+
+	// The patches give the nodes the images that talosctl upgrade-k8s would.
+	o := newOld(t, 13, 1, func(generator *talosctl.Cluster, role string) map[string]any {
+		patches := []any{"machine: {kubelet: {image: 'ghcr.io/siderolabs/kubelet:" + upgraded + "'}}"}
+
+		if role == "controlplane" {
+			for field, name := range map[string]string{"apiServer": "apiserver", "controllerManager": "controller-manager", "scheduler": "scheduler", "proxy": "proxy"} {
+				patches = append(patches, fmt.Sprintf("cluster: {%s: {image: 'registry.k8s.io/kube-%s:%s'}}", field, name, upgraded))
+			}
+		}
+
+		spec := patchedSpecs(generator, role)
+		spec["strategicPatches"] = patches
+
+		return spec
+	})
+	before := o.wiring()
+
+	o.Expect(o.mustMigrate("--apply")).To(ContainSubstring("its node runs Kubernetes " + upgraded))
+	o.mustMigrate("--rollback")
+	o.Eventually(o.wiring).Should(Equal(before))
+	o.undisturbed()
+
+	controlPlane := oldproviders.Object(oldproviders.ControlPlane, "cp", nil)
+	o.Patch(controlPlane, "cp", func() {
+		o.Expect(unstructured.SetNestedField(controlPlane.Object, "OnDelete", "spec", "rolloutStrategy", "type")).To(Succeed())
+		o.Expect(unstructured.SetNestedField(controlPlane.Object, upgraded, "spec", "version")).To(Succeed())
+	})
+
+	o.mustMigrate("--apply")
+	o.finish(1)
+	o.Expect(o.wiring()).To(And(ContainSubstring(upgraded), Not(ContainSubstring(talosctl.Kubernetes))))
 }
 
 // The test checks the simulation of Sidero Labs' provider: deleting its control plane must delete the Machines, because that is the danger

@@ -25,6 +25,7 @@ type controlPlaneSpec struct {
 	Replicas               int                    `json:"replicas"`
 	Version                string                 `json:"version"`
 	InfrastructureTemplate corev1.ObjectReference `json:"infrastructureTemplate"`
+	RolloutStrategy        struct{ Type string }  `json:"rolloutStrategy"`
 	ControlPlaneConfig     struct {
 		ControlPlane map[string]any `json:"controlplane"`
 	} `json:"controlPlaneConfig"`
@@ -47,13 +48,18 @@ func (p *Providers) reconcileControlPlane(ctx context.Context, cluster *clusterv
 	err := errors.Join(util.UnstructuredUnmarshalField(controlPlane, &spec, "spec"),
 		p.Client.List(ctx, &machines, client.InNamespace(cluster.Namespace), client.MatchingLabels(machineLabels(cluster))))
 
+	outdated := slices.IndexFunc(machines.Items, func(m clusterv1.Machine) bool { return m.DeletionTimestamp.IsZero() && m.Spec.Version != spec.Version })
+	rollsOut := outdated >= 0 && spec.RolloutStrategy.Type != "OnDelete"
+
 	switch {
 	case err != nil:
 		return err
 	case controlPlane.GetDeletionTimestamp() != nil:
 		return p.deleteMachines(ctx, controlPlane, machines.Items)
-	case len(machines.Items) < spec.Replicas:
+	case len(machines.Items) < spec.Replicas, rollsOut && len(machines.Items) == spec.Replicas:
 		return p.createMachine(ctx, cluster, controlPlane, &spec)
+	case rollsOut:
+		return p.Client.Delete(ctx, &machines.Items[outdated])
 	default:
 		return p.initialize(ctx, cluster, controlPlane, machines.Items)
 	}
@@ -77,10 +83,10 @@ func (p *Providers) createMachine(ctx context.Context, cluster *clusterv1.Cluste
 	owner := metav1.OwnerReference{APIVersion: controlPlane.GetAPIVersion(), Kind: controlPlane.GetKind(), Name: controlPlane.GetName(), UID: controlPlane.GetUID()}
 	spec.InfrastructureTemplate.Namespace = cluster.Namespace
 
-	name := controlPlane.GetName() + "-" + rand.String(5)
-
+	// The infrastructure machine is named after its template, not after the Machine.
 	_, infrastructure, err := external.CreateFromTemplate(ctx, &external.CreateFromTemplateInput{
-		Client: p.Client, TemplateRef: &spec.InfrastructureTemplate, Namespace: cluster.Namespace, Name: name, ClusterName: cluster.Name, OwnerRef: &owner,
+		Client: p.Client, TemplateRef: &spec.InfrastructureTemplate, Namespace: cluster.Namespace, ClusterName: cluster.Name, OwnerRef: &owner,
+		Labels: machineLabels(cluster),
 	})
 	if err != nil {
 		return err
@@ -88,6 +94,8 @@ func (p *Providers) createMachine(ctx context.Context, cluster *clusterv1.Cluste
 
 	config := Object(Config, controlPlane.GetName()+"-"+rand.String(5), spec.ControlPlaneConfig.ControlPlane)
 	config.SetNamespace(cluster.Namespace)
+
+	owner.BlockOwnerDeletion = new(true)
 	config.SetOwnerReferences([]metav1.OwnerReference{owner})
 
 	if err := p.Client.Create(ctx, config); err != nil {
@@ -96,7 +104,7 @@ func (p *Providers) createMachine(ctx context.Context, cluster *clusterv1.Cluste
 
 	return p.Client.Create(ctx, &clusterv1.Machine{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: cluster.Namespace, Name: name, Labels: machineLabels(cluster),
+			Namespace: cluster.Namespace, Name: controlPlane.GetName() + "-" + rand.String(5), Labels: machineLabels(cluster),
 			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(controlPlane, ControlPlane)},
 		},
 		Spec: clusterv1.MachineSpec{
@@ -118,6 +126,11 @@ func (p *Providers) initialize(ctx context.Context, cluster *clusterv1.Cluster, 
 	err := kubeconfig.CreateSecretWithOwner(ctx, p.Client, p.Cluster, cluster.Spec.ControlPlaneEndpoint.String(), *owner)
 	if client.IgnoreAlreadyExists(err) != nil {
 		return err
+	}
+
+	// The provider has no other credentials for the nodes.
+	if err := p.Client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Name + "-talosconfig"}, &corev1.Secret{}); err != nil {
+		return client.IgnoreNotFound(err)
 	}
 
 	internal := slices.DeleteFunc(machines[0].Status.Addresses, func(a clusterv1.MachineAddress) bool { return a.Type != clusterv1.MachineInternalIP })
