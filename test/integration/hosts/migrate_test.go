@@ -186,6 +186,7 @@ func (o *old) inSingleSteps(run func(*migrate.Journal, context.Context) error) {
 	}
 }
 
+// patchedSpecs names control-plane nodes as their SimMachines report: the old provider removes an etcd member with another hostname.
 func patchedSpecs(generator *talosctl.Cluster, role string) map[string]any {
 	return map[string]any{
 		"talosVersion": generator.Contract.String(),
