@@ -81,7 +81,7 @@ func replaceKeyDocuments(in *Input, base machineryconfig.Provider) (machinerycon
 			return nil, kept.fault(wrongKinds)
 		}
 
-		if !hasBundleKey {
+		if !hasBundleKey && !in.PlaceholderBundle {
 			return nil, kept.fault(fmt.Sprintf("has a %s without the key from the secrets bundle: restore the cluster's own document", document.Kind()))
 		}
 

@@ -54,6 +54,13 @@ func TestKeyDocumentsReplaceTheGeneratedOnesOnTheControlPlane(t *testing.T) {
 	}
 }
 
+func TestKeyDocumentsAreNotComparedWithAPlaceholderBundle(t *testing.T) {
+	in := withKeyDocuments(t, "v1.14", true, fmt.Sprintf(twoKeys, "b2xkZXIta2V5LW9mLXRoaXJ0eS10d28tYnl0ZXMtISE="))
+	in.PlaceholderBundle = true
+
+	NewWithT(t).Expect(machineconfig.Render(in)).Error().NotTo(HaveOccurred())
+}
+
 func TestKeyDocumentsOfAnotherClusterOrKindAreRejected(t *testing.T) {
 	for documents, want := range map[string]string{
 		fmt.Sprintf(twoKeys, "hunter2"):                                   "without the key from the secrets bundle",

@@ -22,6 +22,9 @@ type Input struct {
 	// Bundle is the cluster's secrets. It is never printed.
 	Bundle *machinerysecrets.Bundle
 
+	// PlaceholderBundle is true if Bundle is not the cluster's own, so that other inputs cannot be checked against it.
+	PlaceholderBundle bool
+
 	// CARotation is the state of the rotation of the bundle's Talos CA. It is never printed.
 	CARotation secrets.CARotation
 

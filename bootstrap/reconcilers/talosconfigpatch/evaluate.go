@@ -143,7 +143,7 @@ func (p *pass) config(ctx context.Context, seen inputs.Observed, pin string) (ma
 		in.Cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "endpoint.invalid", Port: 6443}
 	}
 
-	in.Contract, in.Provenance = contract, true
+	in.Contract, in.Provenance, in.PlaceholderBundle = contract, true, true
 	if in.Bundle, err = p.standIn(contract); err != nil {
 		return machineconfig.Config{}, err
 	}

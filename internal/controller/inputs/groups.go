@@ -166,9 +166,21 @@ func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, err
 		}
 	}
 
+	// A Machine without a version, such as an adopted worker, follows its control plane.
+	controlPlaneVersions := map[string]string{}
+
+	for i := range machines.Items {
+		if machine := &machines.Items[i]; metav1.HasLabel(machine.ObjectMeta, clusterv1.MachineControlPlaneLabel) {
+			controlPlaneVersions[machine.Spec.ClusterName] = max(controlPlaneVersions[machine.Spec.ClusterName], machine.Spec.Version)
+		}
+	}
+
 	for i := range machines.Items {
 		machine := &machines.Items[i]
-		add(machine, machineconfig.NewMachine(machine), machine.Spec.ClusterName, machine.Spec.Bootstrap)
+
+		rendered := machineconfig.NewMachine(machine)
+		rendered.KubernetesVersion = cmp.Or(rendered.KubernetesVersion, controlPlaneVersions[machine.Spec.ClusterName])
+		add(machine, rendered, machine.Spec.ClusterName, machine.Spec.Bootstrap)
 	}
 
 	for i := range pools.Items {

@@ -121,6 +121,15 @@ func (r *running) takeOver(controlPlanes int) {
 	r.UpToDate(len(r.nodes))
 	r.Plans(controlplanev1.PlanUpToDateReason)
 	r.Expect(r.mutations()).To(ConsistOf("Bootstrap"))
+
+	r.Eventually(func(g Gomega) {
+		patches := &bootstrapv1.TalosConfigPatchList{}
+		g.Expect(r.Client.List(r.Ctx, patches, client.InNamespace(r.Namespace))).To(Succeed())
+
+		for _, patch := range patches.Items {
+			g.Expect(patch.Status.Conditions).To(ContainElement(And(HaveField("Type", "Valid"), HaveField("Status", metav1.ConditionTrue))), patch.Name)
+		}
+	}).Should(Succeed())
 }
 
 func (r *running) mutations() (methods []string) {
