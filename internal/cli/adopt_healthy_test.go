@@ -211,6 +211,19 @@ func TestAdoptedFolderOfAStockClusterHasNoWarning(t *testing.T) {
 	}
 }
 
+func TestAdoptedFolderWithSecretManifestsAndFilesIsValidWithoutTheSecretsFile(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 12)
+	a.add("cp1", `cluster: {inlineManifests: [{name: a, contents: "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {token: hunter2}}"}]}`,
+		`machine: {files: [{op: create, path: /etc/cri/conf.d/20-customization.part, content: "password = \"hunter2\"\n"}]}`)
+	a.succeeds()
+
+	code, out, errOut := runCLI("validate", "-f", a.folder)
+	a.Expect(code).To(BeZero(), out+errOut)
+	a.Expect(out + errOut).NotTo(ContainSubstring("the document is not checked"))
+}
+
 func TestAdoptWritesSettingsOfSomeWorkersOnce(t *testing.T) {
 	t.Parallel()
 

@@ -186,11 +186,9 @@ func TestDiffReportsAnUnknownEffectForEncryptedValues(t *testing.T) {
 		return tempFile(t, fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: %q}, stringData: {passphrase: 'ENC[%s]'}, sops: {version: 3.9.0}}", name, value))
 	}
 
-	// manifest returns a patch whose inline manifest comes from a missing ConfigMap. Talos rejects a placeholder as a manifest, so diff
-	// leaves out the whole document.
-	manifest := func(swappiness string) string {
-		return hostPatch(t, "", legacyDocument("machine: {sysctls: {vm.swappiness: '"+swappiness+"'}}, "+
-			"cluster: {inlineManifests: [{name: a, contentsFrom: {configMapKeyRef: {name: a, key: a}}}]}"))
+	// staticPod returns a patch whose pod comes from a missing ConfigMap. A placeholder is no pod, so diff leaves out the whole document.
+	staticPod := func(swappiness string) string {
+		return hostPatch(t, "", legacyDocument("machine: {sysctls: {vm.swappiness: '"+swappiness+"'}, podsFrom: [{configMapKeyRef: {name: a, key: a}}]}"))
 	}
 
 	for name, tc := range map[string]struct{ before, after, want string }{
@@ -199,7 +197,7 @@ func TestDiffReportsAnUnknownEffectForEncryptedValues(t *testing.T) {
 		"encrypted name":   {encrypted("ENC[n]", "a"), encrypted("ENC[n]", "b"), "Unknown"},
 		"unrelated Secret": {encrypted("other", "a"), encrypted("other", "b"), "Unchanged"},
 		"newly encrypted":  {caseFiles + "secret-hides-change/secret.yaml", encrypted("disk", "a"), "Unknown"},
-		"omitted document": {manifest("1"), manifest("2"), "Unknown"},
+		"omitted document": {staticPod("1"), staticPod("2"), "Unknown"},
 	} {
 		_, out, errOut := runCLI("diff", "--from", cluster, "--from", tc.before, "-f", cluster, "-f", tc.after)
 		NewWithT(t).Expect(out).To(ContainSubstring("lab-cp-1: "+tc.want), name+": "+errOut)

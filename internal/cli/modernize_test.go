@@ -91,6 +91,7 @@ func TestModernizeChangesNoFileOnBadInput(t *testing.T) {
 		"first raise spec.talos.version": {editedCase(t, "default-dhcp-off/before.yaml"), tempFile(t, "")},
 		"input.yaml":                     {clusterOnTalos114(t), tempFile(t, "kind: [")},
 		"sysctl":                         {clusterOnTalos114(t), hostPatch(t, "", legacyDocument("machine: {sysctl: {}}"))},
+		"pass its file with -f":          {clusterOnTalos114(t), hostPatch(t, "", legacyDocument("machine: {podsFrom: [{secretKeyRef: {name: a, key: a}}]}"))},
 		"no machine":                     {tempFile(t, ""), tempFile(t, "")},
 	} {
 		g, patch := NewWithT(t), tempFile(t, textOf(t, "testdata/modernize/legacy.yaml"))

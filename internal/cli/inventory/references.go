@@ -109,10 +109,22 @@ func referencesTo(object machineconfig.ObjectKey, input machineconfig.Input) []g
 func placeholderFor(gaps []gap) machineconfig.Object {
 	data := map[string][]byte{}
 	for _, each := range gaps {
-		data[each.key] = []byte(digestOf(each.object.Name + "/" + each.key))
+		data[each.key] = fmt.Appendf(nil, placeholderForm(each.field), digestOf(each.object.Name+"/"+each.key))
 	}
 
 	return machineconfig.SecretObject(&corev1.Secret{Data: data})
+}
+
+// placeholderForm keeps manifests and files parsable, so that the rest of their document can be checked.
+func placeholderForm(field string) string {
+	switch {
+	case field == "/manifest", strings.HasPrefix(field, "/cluster/inlineManifests/"):
+		return "{apiVersion: v1, kind: ConfigMap, metadata: {name: placeholder, namespace: default}, data: {digest: %q}}\n"
+	case strings.HasPrefix(field, "/machine/files/"):
+		return "# %s\n"
+	default:
+		return "%s"
+	}
 }
 
 func digestOf(text string) string {
@@ -168,6 +180,7 @@ func (r *Renderer) recordGaps(namespace string, gaps []gap, omitted []machinecon
 		result.Unread = append(result.Unread, r.unreadObject(namespace, each.object))
 
 		if slices.ContainsFunc(gaps, func(other gap) bool { return other.source == each.source && slices.Contains(omitted, other.object) }) {
+			result.Omitted = each.object
 			unchecked = "the document is not checked"
 			result.Unread = append(result.Unread, each.digest)
 		}

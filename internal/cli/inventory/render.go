@@ -60,6 +60,9 @@ type Result struct {
 	// If it differs between two results, so may the real configs.
 	Unread []string
 
+	// Omitted is a missing object for whose lack a whole document was left out, or the zero value.
+	Omitted machineconfig.ObjectKey
+
 	bundle *secrets.Bundle
 }
 

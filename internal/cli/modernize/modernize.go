@@ -167,6 +167,10 @@ func normalConfigs(set *manifest.Set, renderer *inventory.Renderer) (map[manifes
 
 	for _, subject := range subjects {
 		rendered, err := renderer.Render(subject, false)
+		if missing := rendered.Omitted; err == nil && missing.Name != "" {
+			return nil, fmt.Errorf("%s cannot be verified without %s %q: pass its file with -f too", subject.Ref, missing.Kind, missing.Name)
+		}
+
 		if err == nil {
 			configs[subject.Ref], err = normalize(rendered.Bytes)
 		}
