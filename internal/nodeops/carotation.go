@@ -188,7 +188,7 @@ func watchedChange(c *Cluster, _ *Rotation) string {
 	return ""
 }
 
-// unmanagedNodes holds only the start, because a rotation cannot be canceled.
+// unmanagedNodes blocks only the start, because a rotation cannot be canceled.
 func unmanagedNodes(c *Cluster, r *Rotation) string {
 	switch {
 	case r.State.Running():
@@ -196,7 +196,7 @@ func unmanagedNodes(c *Cluster, r *Rotation) string {
 	case c.Disconnected:
 		return "the workload cluster's API server"
 	case len(r.Unmanaged) > 0:
-		return "you to adopt or delete the Nodes that have no Machine, which it would cut off: " + prose.Names(r.Unmanaged)
+		return "you to adopt or delete the Nodes that have no Machine, which the rotation would make unreachable: " + prose.Names(r.Unmanaged)
 	default:
 		return ""
 	}

@@ -174,7 +174,7 @@ func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 		"deletion":            {func(f *fleet, _ *nodeops.Rotation) { f.get("b1").Deleting = true }, waiting, "Machine b1: it is being deleted"},
 		"failed change":       {func(f *fleet, _ *nodeops.Rotation) { f.get("b1").State.Failure.Kind = nodeops.KindConfig }, waiting, "has failed"},
 		"running operation":   {func(f *fleet, _ *nodeops.Rotation) { f.get("b1").Leased = true }, waiting, "operations on b1"},
-		"Node of no Machine":  {func(_ *fleet, r *nodeops.Rotation) { r.Unmanaged = []string{"nas"} }, waiting, "would cut off: nas"},
+		"Node of no Machine":  {func(_ *fleet, r *nodeops.Rotation) { r.Unmanaged = []string{"nas"} }, waiting, "unreachable: nas"},
 		"unreadable Nodes":    {func(f *fleet, _ *nodeops.Rotation) { f.Disconnected = true }, waiting, "API server"},
 		"watched change":      {func(f *fleet, _ *nodeops.Rotation) { f.Verdict.Watching = true }, waiting, "the watch"},
 		"talosconfig":         {func(_ *fleet, r *nodeops.Rotation) { r.TalosconfigDue = true }, waiting, "talosconfig"},

@@ -89,7 +89,7 @@ func (w *watcher) observe(before Symptoms) {
 	}
 
 	sole := w.soleControlPlane()
-	workersCutOff := sole != nil && sole.busy() && sole.Work().Reboot
+	workersCutOff := sole != nil && sole.rebooting()
 
 	for i := range w.Machines {
 		m := &w.Machines[i]
@@ -123,6 +123,13 @@ func (c *Cluster) soleControlPlane() *Machine {
 	}
 
 	return sole
+}
+
+// rebooting reports whether the Machine's operation has taken its node down, or waits for it to return.
+func (m *Machine) rebooting() bool {
+	down := []Step{StepReboot, StepVerify, StepRollback, StepRevert, StepRecover}
+
+	return m.busy() && m.Work().Reboot && slices.Contains(down, m.State.Record.Step)
 }
 
 // busy reports whether the Machine's own operation judges its health.

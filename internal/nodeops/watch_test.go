@@ -65,6 +65,22 @@ func TestRebootOfTheOnlyControlPlaneNodeTakesNoWorkerChangeBack(t *testing.T) {
 	}
 }
 
+func TestHarmToWorkersIsNoticedWhileTheOnlyControlPlaneNodeDrains(t *testing.T) {
+	c := newCluster()
+	c.keepOneControlPlane()
+	c.setSysctl("w", "a")
+	c.converge()
+	c.breakNode("cp1", budgetBlocks, forever)
+	c.requestReboot("cp")
+	c.runTo("cp1", nodeops.StepDrain)
+	c.breakNode("w2", kubeletDown, forever)
+	c.runFor(3 * time.Minute)
+
+	if got := c.node("w2").persistent; got != (machineConfig{}) {
+		t.Errorf("w2 still has %+v", got)
+	}
+}
+
 func TestNewInstallerImageAfterAnUpgradeIsNotWatched(t *testing.T) {
 	s := upToDate(must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_13, secrets.WithECDSAServiceAccountKey())))
 	s.Input.ClusterConfig.Spec.Talos.Version, s.Node.Version = "v1.13.10", "v1.13.10"
