@@ -59,6 +59,10 @@ func (c *localConnection) runE(command *cobra.Command, args []string) error {
 		return err
 	}
 
+	if command.Name() == "validate" || command.Name() == "images" {
+		command.PrintErrf("Note: --dir reads the objects that up last applied. For the files, use -f %s\n", c.directory)
+	}
+
 	kubeconfig := state.Path(local.ManagementKubeconfigFile)
 	if err := command.Flags().Set("kubeconfig", kubeconfig); err != nil {
 		return err

@@ -100,8 +100,9 @@ func (s *State) Siblings() []string {
 	var siblings []string
 
 	for _, record := range records {
-		if directory := filepath.Dir(record); directory != s.Dir {
-			siblings = append(siblings, directory)
+		sibling := &State{Dir: filepath.Dir(record)}
+		if sibling.Dir != s.Dir && (sibling.read() != nil || sibling.Created) {
+			siblings = append(siblings, sibling.Dir)
 		}
 	}
 

@@ -86,9 +86,11 @@ func TestStateOfTheSameClusterWithAnotherEndpointIsASibling(t *testing.T) {
 	g, root := NewWithT(t), t.TempDir()
 	t.Setenv("XDG_STATE_HOME", root)
 
-	for _, name := range []string{"default_lab_2001-db8--10", "default_lab_192.0.2.10", "default_lab2_192.0.2.10"} {
+	for name, created := range map[string]string{
+		"default_lab_2001-db8--10": "true", "default_lab_192.0.2.10": "true", "default_lab_192.0.2.11": "false", "default_lab2_192.0.2.10": "true",
+	} {
 		g.Expect(os.MkdirAll(filepath.Join(root, "ichor", name), 0o700)).To(Succeed())
-		g.Expect(os.WriteFile(filepath.Join(root, "ichor", name, recordFile), []byte(`{"format":1}`), 0o600)).To(Succeed())
+		g.Expect(os.WriteFile(filepath.Join(root, "ichor", name, recordFile), []byte(`{"format":1,"created":`+created+`}`), 0o600)).To(Succeed())
 	}
 
 	state, err := Find(cluster, "v0.2.0")

@@ -29,7 +29,7 @@ const (
 	reboots  = "Reboots"
 	deletes  = "Deletes Machines, and resets their hosts unless they are retained, for"
 	replaces = "Updates in place if it can, and otherwise replaces the Machine and resets the host, for"
-	rotates  = "Rotates the Talos CA, after which earlier backups and talosconfigs no longer open the nodes, for"
+	rotates  = "Rotates the Talos CA, after which earlier backups and talosconfigs cannot authenticate to the nodes, for"
 	unclear  = "Has an effect that cannot be predicted on"
 )
 
@@ -94,7 +94,7 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 	}
 
 	afterSide := sideOf(after)
-	if err := checkRemovals(occupied, afterSide.Findings.Set(), now); err != nil {
+	if err := checkRemovals(occupied, afterSide, now); err != nil {
 		return nil, err
 	}
 

@@ -99,9 +99,9 @@ func (p *preview) addDeclinedUpdates(after *manifest.Set, now snapshot) {
 	}
 }
 
-// checkRemovals rejects the removals of occupied hosts that nobody can have meant.
-func checkRemovals(occupied []string, after *manifest.Set, now snapshot) error {
-	for _, host := range after.TalosHosts {
+// checkRemovals rejects renaming an occupied host, and removing all control-plane hosts.
+func checkRemovals(occupied []string, after analysis.Side, now snapshot) error {
+	for _, host := range after.Findings.Set().TalosHosts {
 		for _, name := range occupied {
 			if left := now.host(name); left != nil && now.host(host.Name) == nil && left.Spec.Address == host.Spec.Address {
 				return fmt.Errorf("TalosHost %s has the address of TalosHost %s, which has a Machine and cannot be renamed: restore the name. "+
@@ -110,13 +110,24 @@ func checkRemovals(occupied []string, after *manifest.Set, now snapshot) error {
 		}
 	}
 
-	hasControlPlane := func(s snapshot) bool {
-		return slices.ContainsFunc(s.machines, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) })
+	var all, removed int
+
+	for i := range now.machines {
+		if m := &now.machines[i]; util.IsControlPlaneMachine(m) {
+			all++
+
+			if slices.Contains(occupied, m.Labels[infrastructurev1.HostLabel]) {
+				removed++
+			}
+		}
 	}
 
-	if hasControlPlane(now) && !hasControlPlane(now.withoutMachinesOn(occupied)) {
-		return errors.New("every control-plane host has left the folder, and removing them would destroy the cluster: restore their files. " +
-			"To replace them, first add the new hosts and raise the replicas")
+	hasSpare := slices.ContainsFunc(poolsOf(after.Findings.Set()), func(each pool) bool {
+		return each.kind == kindControlPlane && len(freeHosts(each, after, now)) > 0
+	})
+
+	if replacesOnlyNode := all == 1 && hasSpare; all > 0 && removed == all && !replacesOnlyNode {
+		return errors.New("every control-plane host has left the folder: restore their files, and replace one at a time with a spare host")
 	}
 
 	return nil

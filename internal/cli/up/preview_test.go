@@ -117,6 +117,27 @@ func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T)
 	}
 }
 
+func TestTheOnlyControlPlaneHostCanBeReplacedWithASpare(t *testing.T) {
+	const withSpare = `---
+{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, metadata: {name: cp, namespace: ns},
+ spec: {replicas: 1, version: v1.35.4, talosConfigSpec: {platform: Metal, install: {disk: /dev/sda}},
+  machineTemplate: {spec: {infrastructureRef: {apiGroup: infrastructure.ichor.maesh.dev, kind: TalosHostMachineTemplate, name: cp}}}}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHostMachineTemplate, metadata: {name: cp, namespace: ns},
+ spec: {template: {spec: {hostSelector: {matchLabels: {role: cp}}}}}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: new, namespace: ns, labels: {role: cp}}, spec: {address: 192.0.2.12}}
+`
+
+	g := NewWithT(t)
+	cluster := strings.Replace(stored, "{controlPlaneEndpoint", "{controlPlaneRef: {apiGroup: controlplane.ichor.maesh.dev, kind: TalosControlPlane, name: cp}, controlPlaneEndpoint", 1)
+	c := &changes{stored: objectsOf(g, cluster+withSpare), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "cp"}}}}
+
+	p, err := newPreview(c, true, healthy(), nil)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(p.disruptions).To(Equal(map[string][]string{deletes: {"cp"}, erases: {"new (192.0.2.12)"}}))
+}
+
 func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 	const controlPlane = `---
 {apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, spec: {replicas: 1, nodeOperations: {mode: Automatic}},
