@@ -28,7 +28,8 @@ spec:
               buckets=$(ceph --connect-timeout 30 osd tree)
 
               if grep -qE "host $host( |$)" <<<"$buckets"; then
-                ceph --connect-timeout 30 osd ok-to-stop $(ceph --connect-timeout 30 osd ls-tree "$host")
+                osds=$(ceph --connect-timeout 30 osd ls-tree "$host")
+                [ -z "$osds" ] || ceph --connect-timeout 30 osd ok-to-stop $osds
               fi
             env:
             - name: ROOK_CEPH_USERNAME
