@@ -3,6 +3,8 @@
 package hosts
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -15,6 +17,10 @@ import (
 type Install struct {
 	Cluster *clusterv1.Cluster
 	Config  Config
+	Data    Data
+
+	// Disks are those of the host that the config writes to.
+	Disks Disks
 
 	// SameHostname names another host of the Cluster whose record has the config's hostname, or is empty.
 	SameHostname string
@@ -27,6 +33,35 @@ type Install struct {
 
 	// Schematics are the IDs of all that the Cluster specifies, and ToRegister of those that Ichor registers.
 	Schematics, ToRegister []string
+}
+
+// Data is the state of a Machine's bootstrap data.
+type Data int
+
+const (
+	// DataCurrent was rendered just now, or is the user's own.
+	DataCurrent Data = iota
+
+	// DataOld may have been rendered before the last edit.
+	DataOld
+
+	// DataMissing is still to be rendered.
+	DataMissing
+)
+
+// Disks describes the disks that a config writes to, each with its device, size, model and serial number.
+type Disks struct {
+	// System is empty if the config selects no disk for Talos.
+	System string `json:"system,omitempty"`
+
+	// Volumes has a line for each other disk that a volume selects.
+	Volumes string `json:"volumes,omitempty"`
+}
+
+// DescribeDisk returns what identifies a disk to the user.
+func DescribeDisk(disk infrastructurev1.HostDisk) string {
+	return fmt.Sprintf("%s, %.0f GB, model %s, serial %s",
+		disk.Path, float64(disk.SizeBytes)/1e9, cmp.Or(disk.Model, "unknown"), cmp.Or(disk.Serial, disk.WWID, "unknown"))
 }
 
 // Config holds the settings of a machine config that depend on the host.

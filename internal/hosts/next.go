@@ -19,6 +19,9 @@ const (
 	Reset       Call = "Reset"
 	Reboot      Call = "Reboot"
 	ShutDown    Call = "ShutDown"
+
+	// DiscardData deletes the Machine's bootstrap data, which the bootstrap provider then renders again.
+	DiscardData Call = "DiscardData"
 )
 
 // Decision is the next step of a host. The record is stored first, and the call is made only if that succeeds.
@@ -77,9 +80,8 @@ func (s Snapshot) claimed() Decision {
 		return s.stay(problem)
 	}
 
-	if s.Claimant.Host == "" || !s.Claimant.HasBootstrapData {
-		return s.stay(s.status(infrastructurev1.WaitingForBootstrapDataReason,
-			"is waiting for the bootstrap data of Machine %s; if this lasts, see its TalosConfig", s.Record.Claim.MachineName))
+	if s.Claimant.Host == "" || !s.Claimant.HasBootstrapData || s.Install.Data == DataMissing {
+		return s.stay(s.waitingForData())
 	}
 
 	// The hostname is recorded first, so that of two hosts that are claimed at once, the later one sees the other's.
@@ -95,10 +97,33 @@ func (s Snapshot) claimed() Decision {
 		return s.stay(problem)
 	}
 
+	return s.install()
+}
+
+// install sends the config, unless it may predate an edit, such as a corrected install disk.
+func (s Snapshot) install() Decision {
+	waiting := s.waitingForData()
+	if s.Record.Problem != "" {
+		waiting = s.starting()
+	}
+
+	if s.Install.Data == DataMissing {
+		return s.stay(waiting)
+	}
+
+	if s.Install.Data == DataOld {
+		return Decision{Record: s.Record, Call: DiscardData, Status: waiting}
+	}
+
 	s.Record.Phase, s.Record.SystemUUID = infrastructurev1.HostProvisioning, s.Node.SystemUUID
-	s.Record.Container = s.Node.InContainer()
+	s.Record.Container, s.Record.Disks = s.Node.InContainer(), s.Install.Disks
 
 	return s.call(ApplyConfig, s.starting())
+}
+
+func (s Snapshot) waitingForData() Status {
+	return s.status(infrastructurev1.WaitingForBootstrapDataReason,
+		"is waiting for the bootstrap data of Machine %s; if this lasts, see its TalosConfig", s.Record.Claim.MachineName)
 }
 
 func (s Snapshot) provisioning() Decision {
@@ -121,7 +146,7 @@ func (s Snapshot) provisioning() Decision {
 		return s.stay(problem)
 	}
 
-	return s.call(ApplyConfig, s.starting())
+	return s.install()
 }
 
 // starting describes a host that has been sent its config.

@@ -36,6 +36,9 @@ type Record struct {
 	// Container is true if Talos runs in a container, which cannot be reset.
 	Container bool `json:"container,omitempty"`
 
+	// Disks are those that the last config that was sent writes to.
+	Disks Disks `json:"disks,omitzero"`
+
 	// LastCall is when a config or a reset was last sent, and Released when the release began.
 	LastCall time.Time `json:"lastCall,omitzero"`
 	Released time.Time `json:"released,omitzero"`

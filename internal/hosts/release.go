@@ -79,6 +79,14 @@ func (s Snapshot) releasing() Decision {
 	return s.call(Reset, status)
 }
 
+// WillBeReset reports whether the deletion of the host's Machine erases it, if that takes its ordinary course.
+func (r Record) WillBeReset(policy infrastructurev1.ReleasePolicy, teardown bool) bool {
+	s := Snapshot{Record: r, Claimant: Claimant{Machine: Deleting, Teardown: teardown}}
+	s.Spec.Release.Policy = policy
+
+	return r.MayBeNode() && !r.Container && s.whyRetain() == ""
+}
+
 // whyRetain returns why the host must not be reset, or "". It is checked again before every attempt.
 func (s Snapshot) whyRetain() string {
 	switch policy := s.Spec.Release.Policy; {

@@ -127,6 +127,9 @@ type DiskDetails struct {
 
 	// Partitions are the names of those that the kernel sees.
 	Partitions []string
+
+	// Spec is Talos' own description, as an encoded DiskSpec. Disk selectors are evaluated against it.
+	Spec []byte
 }
 
 // InContainer reports whether Talos runs in a container, which has no disks.

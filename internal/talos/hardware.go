@@ -10,6 +10,7 @@ import (
 
 	"github.com/cosi-project/runtime/pkg/safe"
 	"github.com/cosi-project/runtime/pkg/state"
+	"github.com/siderolabs/protoenc"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 	"github.com/siderolabs/talos/pkg/machinery/resources/hardware"
@@ -100,7 +101,14 @@ func readDisks(ctx context.Context, resources state.State, into *hosts.Node) err
 
 		path := reportable(spec.DevPath)
 
-		into.DiskDetails[path] = hosts.DiskDetails{BusPath: reportable(spec.BusPath), Format: reportable(formats[id]), Partitions: firstItems(partitions[id])}
+		encoded, err := protoenc.Marshal(spec)
+		if err != nil {
+			return err
+		}
+
+		into.DiskDetails[path] = hosts.DiskDetails{
+			BusPath: reportable(spec.BusPath), Format: reportable(formats[id]), Partitions: firstItems(partitions[id]), Spec: encoded,
+		}
 		into.Disks = append(into.Disks, infrastructurev1.HostDisk{
 			Path: path, SizeBytes: int64(spec.Size), Use: uses[id],
 			Transport: reportable(spec.Transport), Model: reportable(spec.Model), Serial: reportable(spec.Serial), WWID: reportable(spec.WWID),

@@ -9,6 +9,7 @@ rules:
   resources:
   - secrets
   verbs:
+  - delete
   - get
   - list
   - watch

@@ -5,6 +5,7 @@ package taloshost
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"k8s.io/client-go/tools/events"
@@ -26,7 +27,7 @@ import (
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machines,verbs=get;list;watch
 // +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanes,verbs=get
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosclusterconfigs,verbs=list;watch
-// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch
+// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;delete
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
 // Reconciler runs the life cycle of TalosHosts.
@@ -49,6 +50,9 @@ type Reconciler struct {
 
 	// bundles caches the decoded secrets bundles by the version of their Secret.
 	bundles *lru.Cache
+
+	// renewed holds the keys of the hosts whose bootstrap data, once it exists, has just been rendered.
+	renewed sync.Map
 }
 
 // Reconcile takes the next step of one host.
@@ -56,6 +60,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	host := &infrastructurev1.TalosHost{}
 	if err := r.Client.Get(ctx, request.NamespacedName, host); err != nil {
 		readyGauge.DeleteLabelValues(request.Namespace, request.Name)
+		r.renewed.Delete(request.NamespacedName)
 
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
@@ -80,16 +85,24 @@ func (r *Reconciler) reconcile(ctx context.Context, s *scope) (_ ctrl.Result, er
 	case err != nil:
 		return ctrl.Result{}, err
 	case s.paused:
+		r.renewed.Delete(client.ObjectKeyFromObject(s.host))
+
 		return ctrl.Result{}, s.report(ctx, hosts.Status{})
 	}
+
+	before := s.Record
 
 	if err := s.execute(ctx, decision); err != nil {
 		return ctrl.Result{}, err
 	}
 
+	s.trackData(before, decision)
+
 	result := ctrl.Result{RequeueAfter: r.PollInterval}
 	if decision.Ready() {
 		result.RequeueAfter = r.HealthInterval
+	} else if decision.Call == hosts.DiscardData {
+		result.RequeueAfter = renderDelay
 	}
 
 	return result, s.report(ctx, decision.Status)

@@ -19,19 +19,15 @@ import (
 
 // execute stores the decision's record, and then makes its call.
 func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error) {
-	if decision.Call == hosts.ApplyConfig && s.config == nil {
-		if s.config, err = s.bootstrapData(ctx); err != nil {
-			return err
-		}
-	}
-
 	if err := s.save(ctx, decision.Record); err != nil {
 		return err
 	}
 
 	switch decision.Call {
+	case hosts.DiscardData:
+		return client.IgnoreNotFound(s.Client.Delete(ctx, s.data, client.Preconditions{UID: &s.data.UID}))
 	case hosts.ApplyConfig:
-		err = talos.ApplyInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, s.config)
+		err = talos.ApplyInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, s.config())
 	case hosts.Reset:
 		err = s.nodes.Reset(ctx, s.machine.Name, s.Node.Boot, s.Spec.Release.WipeDisks)
 	case hosts.Reboot:

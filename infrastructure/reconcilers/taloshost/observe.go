@@ -5,8 +5,6 @@ package taloshost
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -36,8 +34,8 @@ type scope struct {
 	cluster *clusterv1.Cluster
 	machine *clusterv1.Machine
 
-	// config is the Machine's bootstrap data, if that has been read. It holds secrets.
-	config []byte
+	// data is the Machine's bootstrap data Secret, if that has been read.
+	data *corev1.Secret
 
 	// nodes is set if the host was queried with its cluster's credentials.
 	nodes *talos.Nodes
@@ -218,21 +216,4 @@ func (s *scope) bundle(secret *corev1.Secret) (*secrets.Bundle, error) {
 	}
 
 	return bundle, err
-}
-
-// bootstrapData reads the Machine's config live, because the cache holds no configs.
-func (s *scope) bootstrapData(ctx context.Context) ([]byte, error) {
-	name, secret := ptr.Deref(s.machine.Spec.Bootstrap.DataSecretName, ""), &corev1.Secret{}
-
-	err := s.APIReader.Get(ctx, s.key(name), secret)
-	if err == nil && len(secret.Data["value"]) == 0 {
-		err = errors.New(`it has no key "value"`)
-	}
-
-	if err != nil {
-		// The error must not match NotFound, which means that the host is gone.
-		return nil, fmt.Errorf("read bootstrap data Secret %s: %s", name, err.Error())
-	}
-
-	return secret.Data["value"], nil
 }

@@ -16,12 +16,12 @@ import (
 
 // observeInstall reads what the first config of a claimed host depends on.
 func (s *scope) observeInstall(ctx context.Context) (err error) {
-	due := s.Record.Phase == infrastructurev1.HostClaimed && s.Claimant.HasBootstrapData && s.Claimant.Machine == hosts.Present
-	if !due || s.Record.Adopted || s.config != nil {
+	unconfigured := s.Record.Phase == infrastructurev1.HostClaimed || s.Record.Phase == infrastructurev1.HostProvisioning && s.Node.Mode == hosts.Maintenance
+	if !unconfigured || !s.Claimant.HasBootstrapData || s.Claimant.Machine != hosts.Present || s.Record.Adopted || s.data != nil {
 		return nil
 	}
 
-	if s.config, err = s.bootstrapData(ctx); err != nil {
+	if s.Install.Data, err = s.readData(ctx); err != nil || s.Install.Data == hosts.DataMissing {
 		return err
 	}
 
@@ -30,7 +30,8 @@ func (s *scope) observeInstall(ctx context.Context) (err error) {
 		return err
 	}
 
-	s.Install = hosts.Install{Cluster: s.cluster, Config: talos.DescribeConfig(s.config), SchematicProblem: nodeops.CheckSchematics(clusterConfig).Message}
+	s.Install.Cluster, s.Install.SchematicProblem = s.cluster, nodeops.CheckSchematics(clusterConfig).Message
+	s.Install.Config, s.Install.Disks = talos.DescribeConfig(s.config()), talos.SelectedDisks(s.config(), s.Node)
 
 	if clusterConfig != nil {
 		s.Install.Schematics = schematic.IDs(&clusterConfig.Spec.Talos)

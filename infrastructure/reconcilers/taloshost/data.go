@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloshost
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/hosts"
+)
+
+// renderDelay is how long the bootstrap provider usually needs to replace discarded data.
+const renderDelay = time.Second
+
+// config returns the bootstrap data that readData has read. It holds secrets.
+func (s *scope) config() []byte { return s.data.Data["value"] }
+
+// readData reads the Machine's bootstrap data live, because the cache holds no configs.
+func (s *scope) readData(ctx context.Context) (hosts.Data, error) {
+	name, secret := ptr.Deref(s.machine.Spec.Bootstrap.DataSecretName, ""), &corev1.Secret{}
+
+	switch err := s.APIReader.Get(ctx, s.key(name), secret); {
+	case apierrors.IsNotFound(err):
+		return hosts.DataMissing, nil
+	case err != nil:
+		return hosts.DataMissing, fmt.Errorf("read bootstrap data Secret %s: %w", name, err)
+	case len(secret.Data["value"]) == 0:
+		return hosts.DataMissing, fmt.Errorf(`read bootstrap data Secret %s: it has no key "value"`, name)
+	}
+
+	s.data = secret
+
+	owner := metav1.GetControllerOf(secret)
+	rendered := owner != nil && strings.HasPrefix(owner.APIVersion, bootstrapv1.GroupVersion.Group+"/")
+
+	if _, renewed := s.renewed.Load(client.ObjectKeyFromObject(s.host)); rendered && !renewed {
+		return hosts.DataOld, nil
+	}
+
+	return hosts.DataCurrent, nil
+}
+
+// trackData remembers that a host was seen without bootstrap data. That data is current until the host has to wait with it for any
+// reason, or the manager restarts.
+func (s *scope) trackData(before hosts.Record, decision hosts.Decision) {
+	key := client.ObjectKeyFromObject(s.host)
+	absent := decision.Record.Phase == infrastructurev1.HostAvailable || s.Install.Data == hosts.DataMissing || decision.Call == hosts.DiscardData
+	onlyRecordsHostname := decision.Record.Hostname != before.Hostname
+
+	if absent {
+		s.renewed.Store(key, true)
+	} else if s.Claimant.HasBootstrapData && !onlyRecordsHostname {
+		s.renewed.Delete(key)
+	}
+}
