@@ -5,6 +5,8 @@ package nodeops
 import (
 	"bytes"
 	"fmt"
+	"slices"
+	"strings"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -154,6 +156,7 @@ func (a *assessor) configWork(stage configchange.Changes, config []byte) Work {
 		Kind: KindConfig, Goal: a.Goals[KindConfig], Key: Digest(hash, effect.String()), ConfigHash: hash,
 		Signature: Digest(append(stage.Paths(), a.Revision)...), Summary: a.summary(stage),
 		Reboot: effect >= configchange.Reboot, Try: effect == configchange.Try, Light: effect == configchange.Immediate,
+		Formats: slices.ContainsFunc(stage.Effective(), func(c configchange.Change) bool { return WritesDisk(c.Type, c.String()) }),
 	}
 
 	if a.Input.Machine.ControlPlane {
@@ -161,6 +164,14 @@ func (a *assessor) configWork(stage configchange.Changes, config []byte) Work {
 	}
 
 	return work
+}
+
+// diskPaths are the beginnings of the config paths that make Talos write to a disk.
+var diskPaths = []string{"UserVolumeConfig", "RawVolumeConfig", "SwapVolumeConfig", "LVM", "RAIDArrayConfig", "Config:/machine/disks"}
+
+// WritesDisk reports whether a change at a config path can make Talos format a disk.
+func WritesDisk(change configchange.Type, path string) bool {
+	return change != configchange.Removed && slices.ContainsFunc(diskPaths, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 }
 
 func (a *assessor) summary(changes configchange.Changes) string {

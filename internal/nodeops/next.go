@@ -38,6 +38,9 @@ type Operation struct {
 	Unreachable string
 	Node        Node
 
+	// NoRoute is true if the manager runs outside the cluster, and its computer has no route to the node.
+	NoRoute bool
+
 	// Unassessed is why the desired state could not be read. Assessment is then empty.
 	Unassessed string
 	Assessment Assessment
@@ -154,11 +157,27 @@ func (o *Operation) next() Decision {
 		return store(o.State.stuck("this release of Ichor does not know the step; restore the release that started the operation"))
 	case rules.Cancelable && o.canceled():
 		return store(o.State.abandon(o.Now))
+	case o.offline():
+		return o.waitForNetwork()
 	case o.mustGoBack():
 		return store(o.goBack(o.State))
 	default:
 		return o.enforceDeadline(rules.run(o))
 	}
+}
+
+// offline reports whether the manager's own network explains why the node is unreachable.
+func (o *Operation) offline() bool { return o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline) }
+
+// waitForNetwork enforces no deadline, and forgets any harm that the start of the outage explains.
+func (o *Operation) waitForNetwork() Decision {
+	if o.State.Record.Harm.Severity < Restarting {
+		o.State.Record.Harm = Harm{}
+	}
+
+	o.State.Record.Healthy, o.State.Record.ProbeFailed = Healthy{}, time.Time{}
+
+	return o.wait("the manager reaches no node; check the network of its computer")
 }
 
 // enforceDeadline replaces a decision to keep waiting with the consequence of the step's deadline, once that has passed.

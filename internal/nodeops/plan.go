@@ -146,8 +146,7 @@ func rowOf(admission Admission) Row {
 		row.Blocker = Blocked(controlplanev1.OperationFailedReason, "%s. Waiting to take it back: %s", m.State.Failure.Message, admission.Blocker.Message)
 	case m.State.Failed():
 		row.Blocker = Blocked(controlplanev1.OperationFailedReason,
-			"%s. The rollout is stopped: change the target, or remove annotation %s from the Machine to retry",
-			m.State.Failure.Message, controlplanev1.OperationFailedAnnotation)
+			"%s. The rollout is stopped: change the target, or run %s", m.State.Failure.Message, prose.Command("retry", m.Name))
 	default:
 		row.Blocker = cmp.Or(admission.Blocker, m.Assessment.Problem, Blocker{controlplanev1.PlanUpToDateReason, m.Unhealthy})
 	}

@@ -58,7 +58,7 @@ func takeBackProgress(c *Cluster) string {
 		stays += ". The change is still to be taken back on " + prose.Names(pending)
 	}
 
-	return fmt.Sprintf("%s. To insist on the change, annotate the TalosControlPlane with %s=%s", stays, controlplanev1.InsistAnnotation, c.Revision)
+	return fmt.Sprintf("%s. To insist on the change, run %s", stays, prose.Command("insist", c.Revision))
 }
 
 func unhealthyNodes(c *Cluster) string {

@@ -14,6 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 const (
@@ -137,6 +138,5 @@ func holdOf(tcp *controlplanev1.TalosControlPlane, pool controlplanev1.NodeOpera
 
 // ActivationHint tells the user how to activate node operations.
 func ActivationHint(tcp *controlplanev1.TalosControlPlane) string {
-	return fmt.Sprintf("node operations are not activated; run: kubectl annotate --overwrite -n %s taloscontrolplanes.%s %s %s=%s",
-		tcp.Namespace, controlplanev1.GroupVersion.Group, tcp.Name, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+	return "node operations are not activated; run " + prose.Command("enable-operations", "-n", tcp.Namespace)
 }

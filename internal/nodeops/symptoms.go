@@ -25,6 +25,10 @@ type Vitals struct {
 	// Endpoint is why the control-plane endpoint does not serve, or empty.
 	Endpoint string
 
+	// Silent is true if the manager runs outside the cluster, and has lately reached neither the endpoint nor any node. Its own network
+	// may be down, and it could take nothing back anyway.
+	Silent bool
+
 	// Etcd and APIServers are set only if NeedsControlPlane holds.
 	Etcd       etcd.Cluster
 	APIServers APIServers
@@ -179,6 +183,10 @@ func (w *watcher) add(before Symptoms, key SymptomKey, trial *Machine, problem s
 
 		symptom.Since = w.Now
 		symptom.New = !earlier && !ofReplacement
+	}
+
+	if w.Vitals.Silent {
+		symptom.Since = w.Now
 	}
 
 	tolerance := nodeTolerances * w.Timing.Tolerance

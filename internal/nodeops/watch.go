@@ -40,6 +40,9 @@ type Verdict struct {
 	EndpointFails bool
 	EndpointDown  string
 
+	// Offline is true if the cluster is silent, although it has several control-plane nodes. No change on one node explains that.
+	Offline bool
+
 	// rollouts holds the rollouts that can continue, by both parts of their Change. failed holds those that are to be taken back.
 	rollouts map[string]string
 	failed   map[string]bool
@@ -94,6 +97,7 @@ func Watch(cluster Cluster, before Symptoms) Verdict {
 	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, failed: map[string]bool{}}
 	w.EndpointFails = cluster.Vitals.Endpoint != ""
 	w.Vitals.APIServers = cluster.Vitals.APIServers.given(w.EndpointFails)
+	w.Offline = cluster.Vitals.Silent && cluster.soleControlPlane() == nil
 	w.Insisted = cluster.Insist != "" && cluster.Insist == cluster.Revision
 
 	for i := range w.Machines {

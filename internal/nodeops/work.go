@@ -64,6 +64,9 @@ type Work struct {
 	Try    bool `json:"try,omitempty"`
 	Light  bool `json:"light,omitempty"`
 
+	// Formats is true if the config adds or changes a volume, which Talos may create on a disk.
+	Formats bool `json:"formats,omitempty"`
+
 	// Installer is the image that installs Target. Legacy selects Talos' Upgrade call, which installs and reboots in one step.
 	Installer string `json:"installer,omitempty"`
 	Target    System `json:"target,omitzero"`

@@ -35,6 +35,7 @@ func (o *operation) observe(ctx context.Context) error {
 		o.probe(ctx)
 	}
 
+	o.NoRoute = o.RunsOutside && o.Unreachable != "" && hasNoRoute(o.machine)
 	o.Proven = o.verified[cmp.Or(o.State.Record.Work.Signature, o.Assessment.Work.Signature)]
 
 	if !o.State.Running() {

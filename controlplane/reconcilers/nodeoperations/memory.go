@@ -50,6 +50,7 @@ type clusterMemory struct {
 
 	// The rest belongs to the scheduler.
 	published, nextPass time.Time
+	lastSilent          time.Time
 	managerNode         string
 	vitals              timedVitals
 }

@@ -103,6 +103,7 @@ func (s *scope) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
 
 	query.Wait()
 
+	vitals.Silent = s.RunsOutside && s.silent(ctx, v, vitals.Endpoint != "")
 	s.shared.vitals = timedVitals{Vitals: vitals, time: s.Clock.Now(), controlPlane: controlPlane}
 
 	return vitals

@@ -27,7 +27,7 @@ func (c *cluster) lastGoodConfig(machine string) string {
 // insistOnChange makes Ichor apply a config change again after reverting it. As a user would, it sets the annotation that the plan
 // suggests.
 func (c *cluster) insistOnChange() {
-	id := regexp.MustCompile(regexp.QuoteMeta(controlplanev1.InsistAnnotation) + `=(\w+)`).FindStringSubmatch(c.plan().Message)
+	id := regexp.MustCompile(`ichor insist (\w+)`).FindStringSubmatch(c.plan().Message)
 	c.Expect(id).To(HaveLen(2), c.plan().Message)
 
 	tcp := c.ControlPlane()

@@ -63,7 +63,7 @@ func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c.reports(controlplanev1.PlanUpToDateReason, "not activated")
 	c.edit("w1", func(meta *metav1.ObjectMeta) { meta.Annotations, meta.Labels[controlplanev1.LockLabel] = nil, "" })
 	c.upgradeWorkers()
-	c.reports(controlplanev1.NodeOperationsDisabledReason, "upgrade Talos from v1.13.9 to v1.14.1 on Machine w1", "kubectl annotate", "node-operations=Enabled")
+	c.reports(controlplanev1.NodeOperationsDisabledReason, "upgrade Talos from v1.13.9 to v1.14.1 on Machine w1", "clusterctl ichor enable-operations")
 	c.Plans(controlplanev1.NodeOperationsDisabledReason)
 	c.Steady()
 
