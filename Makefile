@@ -327,19 +327,18 @@ $(BIN)/ichor-infrastructure-manager:
 
 INSTALL_DIR ?= $(or $(shell go env GOBIN),$(shell go env GOPATH)/bin)
 
-# The directory next to the CLI with everything that its up command runs.
+# The directory next to the CLI with everything else that its up command runs.
 COMPONENTS := ichor-components
 THIRD_PARTY := etcd kube-apiserver kube-controller-manager capi-core-manager-loopback core-components.yaml
 
-# $(call components,DIRECTORY,PLATFORM) writes that directory, except for Ichor's managers. Without a platform, it uses the tests' cache.
+# $(call components,DIRECTORY,PLATFORM) writes that directory. Without a platform, it uses the tests' cache.
 components = mkdir -p $(1); cp NOTICE $(1); go run ./test/tools/build -output $(1) -platform "$(2)" $(THIRD_PARTY); \
 	for provider in $(MANAGERS); do $(TOOL) kustomize build config/$$provider/default >$(1)/$$provider-components.yaml; done
 
 .PHONY: install
-install: build install-cli ## Install the CLI and what its up command runs into INSTALL_DIR (default: Go's bin directory)
+install: install-cli ## Install the CLI and what its up command runs into INSTALL_DIR (default: Go's bin directory)
 	rm -rf $(BIN)/$(COMPONENTS)
 	$(call components,$(BIN)/$(COMPONENTS),)
-	cp $(MANAGERS:%=$(BIN)/ichor-%-manager) $(BIN)/$(COMPONENTS)
 	rm -rf '$(INSTALL_DIR)/$(COMPONENTS)'
 	cp -R $(BIN)/$(COMPONENTS) '$(INSTALL_DIR)'
 
@@ -386,6 +385,5 @@ images: ## Build the manager images as OCI layouts in _artifacts/images, without
 cli-archives: ## Write the archives of the CLI and its components, with checksums, into _artifacts/release
 	rm -rf $(BIN)/archives
 	$(call cross-build,$(BIN)/archives,$(CLI_PLATFORMS),clusterctl-ichor,./cmd/clusterctl-ichor)
-	$(foreach p,$(MANAGERS),$(call cross-build,$(BIN)/archives,$(CLI_PLATFORMS),$(COMPONENTS)/ichor-$(p)-manager,./$(p));)
 	$(foreach p,$(CLI_PLATFORMS),$(call components,$(BIN)/archives/$(p)/$(COMPONENTS),$(p));)
 	go run ./internal/tools/release/cmd -archives $(BIN)/archives -version '$(REPOSITORY_VERSION)' -output '$(RELEASE_DIR)'

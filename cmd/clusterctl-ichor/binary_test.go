@@ -31,6 +31,7 @@ func TestBuiltBinaryPrintsItsVersionAndFindings(t *testing.T) {
 		"version":  {[]string{"version"}, 0, "clusterctl-ichor v1.2.3\n", ""},
 		"fine":     {[]string{"validate", "-f", clusterFiles}, 0, "0 errors, 0 warnings; 3 machine configs valid\n", ""},
 		"findings": {[]string{"validate", "-f", clusterFiles, "-f", "testdata/broken.yaml"}, 1, "exclude each other", ""},
+		"manager":  {[]string{"ichor-infrastructure-manager", "--help"}, 0, "--release-timeout", ""},
 		"usage":    {[]string{"render"}, 2, "", "kubectl ichor render --help"},
 	} {
 		t.Run(name, func(t *testing.T) {

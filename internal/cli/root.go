@@ -97,8 +97,9 @@ func NewCommand(program, version string, streams genericiooptions.IOStreams) *co
 		Short: "Create, adopt, change and inspect Talos clusters",
 		Long: `Create, adopt, change and inspect Talos clusters.
 
-Start with init for new machines, or adopt for a running cluster. Both write a folder, which up applies. Only up, migrate, etcd restore
-and uninstall-hooks change a cluster. The other commands read files, nodes or a management cluster.
+Start with init for new machines, or adopt for a running cluster. Both write a folder, which up applies. Only up, migrate, etcd restore,
+uninstall-hooks and these requests change a cluster: retry, abort, insist, enable-operations, reboot, replace, rotate-ca, delete-cluster.
+The other commands read files, nodes or a management cluster.
 
 Exit status: 0 success, 1 problems found, 2 usage error, unreadable input or unreachable management cluster, 3 no verdict from storage check.
 Secrets are never shown unless --show-secrets is given.`,
@@ -139,6 +140,10 @@ Secrets are never shown unless --show-secrets is given.`,
 		withDirFlag(version, newUICommand(streams)),
 		newVersionCommand(version, streams),
 	)
+
+	for _, each := range remedyCommands {
+		command.AddCommand(withDirFlag(version, each.command(streams)))
+	}
 
 	return command
 }

@@ -3,13 +3,10 @@
 package cli
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -44,7 +41,8 @@ func newUpCommand(version string, streams genericiooptions.IOStreams) *cobra.Com
 		Long: `Create or update the cluster of a folder from init or adopt. The command runs a management cluster as local processes, validates the
 folder, shows what will change, and follows the nodes until they are up to date. Run it again after every edit, or after an interruption.
 
-It asks before it erases a disk, reboots a node, deletes a Machine or rotates the CA. Its state, with the cluster's secrets, is in
+It names each disk that it erases, each Machine that it deletes, each reboot and a CA rotation, and asks first. The controllers can do
+nothing else of that kind: if more becomes necessary, it asks again. Its state, with the cluster's secrets, is in
 $XDG_STATE_HOME/ichor or ~/.local/state/ichor.
 
 The exit status is 0 once nothing is left to do. It is 1 if the folder is invalid, or if the cluster is blocked or the run was interrupted.`,
@@ -134,7 +132,19 @@ func (o *upOptions) start(ctx context.Context) error {
 	context.AfterFunc(ctx, stop)
 	log.SetLogger(logr.Discard())
 
-	o.run.Scheme, o.run.Out, o.run.Confirm = newScheme(), o.Out, o.confirm
+	ask := prompt{IOStreams: o.IOStreams, yes: o.yes}
+
+	// The secrets have used up standard input.
+	if o.secretsFile == "-" {
+		if terminal, err := os.Open("/dev/tty"); err == nil {
+			defer terminal.Close() //nolint:errcheck // It is only read.
+
+			ask.In = terminal
+		}
+	}
+
+	o.run.Scheme, o.run.Out, o.run.Confirm, o.run.Offer = newScheme(), o.Out, ask.confirm, ask.offer
+	o.run.Live = printers.IsTerminal(o.Out) && os.Getenv("TERM") != "dumb"
 
 	err := up.Run(ctx, o.run)
 
@@ -146,48 +156,6 @@ func (o *upOptions) start(ctx context.Context) error {
 	case err != nil && ctx.Err() != nil:
 		return &findingError{errors.New("interrupted: run the command again to continue")}
 	default:
-		return err
+		return o.run.State.Explain(err)
 	}
-}
-
-func (o *upOptions) confirm(ctx context.Context) error {
-	if o.yes {
-		return nil
-	}
-
-	in := o.In
-
-	// The secrets have used up standard input.
-	if o.secretsFile == "-" {
-		if terminal, err := os.Open("/dev/tty"); err == nil {
-			defer terminal.Close() //nolint:errcheck // It is only read.
-
-			in = terminal
-		}
-	}
-
-	if !printers.IsTerminal(in) {
-		return usagef("nothing was applied: standard input is not a terminal, so confirm with --yes")
-	}
-
-	if _, err := fmt.Fprint(o.Out, "Continue? [y/N] "); err != nil {
-		return err
-	}
-
-	answers := make(chan string, 1)
-
-	go func() {
-		line, _ := bufio.NewReader(in).ReadString('\n') // An error leaves no yes.
-		answers <- strings.ToLower(strings.TrimSpace(line))
-	}()
-
-	select {
-	case <-ctx.Done():
-	case answer := <-answers:
-		if answer == "y" || answer == "yes" {
-			return nil
-		}
-	}
-
-	return &findingError{errors.New("nothing was applied")}
 }

@@ -25,6 +25,9 @@ type localConnection struct {
 	// needsManagers is true for a command that waits for the controllers.
 	needsManagers bool
 
+	// writes is true for a command whose changes the webhooks must admit.
+	writes bool
+
 	run func(*cobra.Command, []string) error
 }
 
@@ -35,7 +38,7 @@ func withDirFlag(version string, command *cobra.Command) *cobra.Command {
 	}
 
 	if !command.HasSubCommands() {
-		c := &localConnection{version: version, needsManagers: command.Name() == "restore", run: command.RunE}
+		c := &localConnection{version: version, needsManagers: command.Name() == "restore", writes: command.Annotations[writesAnnotation] != "", run: command.RunE}
 		command.Flags().StringVar(&c.directory, "dir", "", "use the management cluster that up keeps for this folder")
 		command.RunE = c.runE
 	}
@@ -123,7 +126,10 @@ func (c *localConnection) runAlone(command *cobra.Command, args []string, state 
 	}
 
 	log.SetLogger(logr.Discard())
-	command.PrintErrf("note: up is not running for %s, so statuses are those of its last run\n", c.directory)
+
+	if !c.writes {
+		command.PrintErrf("note: up is not running for %s, so statuses are those of its last run\n", c.directory)
+	}
 
 	server, err := local.Start(command.Context(), state, components, namespace, 0)
 	if err != nil {
@@ -132,5 +138,19 @@ func (c *localConnection) runAlone(command *cobra.Command, args []string, state 
 
 	defer func() { err = errors.Join(err, server.Stop()) }()
 
-	return c.run(command, args)
+	if !c.writes {
+		return c.run(command, args)
+	}
+
+	if err := server.StartWebhooks(command.Context()); err != nil {
+		return err
+	}
+
+	if err := c.run(command, args); err != nil {
+		return err
+	}
+
+	command.Printf("To carry that out, run 'clusterctl-ichor up %s'\n", c.directory)
+
+	return nil
 }

@@ -33,6 +33,9 @@ const (
 type Binary struct {
 	Path      string
 	Args, Env []string
+
+	// Subcommand precedes all flags.
+	Subcommand []string
 }
 
 // Options configures a Cluster. All directories except DataDir must exist.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -170,7 +171,7 @@ func (c *Cluster) StartControllerManager(ctx context.Context, binary Binary, fur
 
 // program puts the binary's own flags last, so that they take precedence.
 func (b Binary) program(name string, grace time.Duration, ready func(context.Context) error, args []string) process.Program {
-	return process.Program{Name: name, Path: b.Path, Args: append(args, b.Args...), Env: b.Env, Grace: grace, Ready: ready}
+	return process.Program{Name: name, Path: b.Path, Args: slices.Concat(b.Subcommand, args, b.Args), Env: b.Env, Grace: grace, Ready: ready}
 }
 
 // Responds returns a check that a URL responds with success. config is for an https URL.

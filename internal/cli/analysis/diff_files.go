@@ -126,7 +126,7 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 	}
 
 	newTemplate := subject.Ref.Kind != machineconfig.KindMachine && templateChanged(old, subject)
-	if newTemplate {
+	if newTemplate && !staysInPlace(old, subject) {
 		after.notes = append(after.notes, "the machine template changes, which replaces the Machines unless in-place updates are enabled")
 	}
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
@@ -59,9 +60,15 @@ func (c *fileComparison) leftPool(old *inventory.Subject) MachineDiff {
 	return diff
 }
 
+// staysInPlace reports whether a control plane applies its new template without replacing a Machine.
+func staysInPlace(old, subject *inventory.Subject) bool {
+	return subject.Machine.ControlPlane && subject.ControlPlane != nil && old.Infrastructure == subject.Infrastructure &&
+		subject.ControlPlane.Spec.Rollout.Strategy.Type == controlplanev1.InPlaceRollout
+}
+
 // noteReplacement adds what a new machine template does to a host.
 func (c *fileComparison) noteReplacement(diff *MachineDiff, old, subject *inventory.Subject) {
-	if !onHost(subject) || !templateChanged(old, subject) {
+	if !onHost(subject) || !templateChanged(old, subject) || staysInPlace(old, subject) {
 		return
 	}
 

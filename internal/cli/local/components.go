@@ -15,7 +15,7 @@ import (
 // ComponentsDirectory is next to the CLI's executable.
 const ComponentsDirectory = "ichor-components"
 
-// provider names the files of a provider in ComponentsDirectory.
+// provider names a manager, and its manifest in ComponentsDirectory. The CLI's own executable runs Ichor's managers under these names.
 type provider struct{ manager, manifest string }
 
 var (
@@ -49,9 +49,11 @@ func FindComponents() (Components, error) {
 func (c Components) check() error {
 	const readable, executable = 0o400, 0o100
 
-	modes := map[string]os.FileMode{management.Etcd: executable, management.APIServer: executable, management.ControllerManager: executable}
+	modes := map[string]os.FileMode{
+		management.Etcd: executable, management.APIServer: executable, management.ControllerManager: executable, core.manager: executable,
+	}
 	for _, p := range providers {
-		modes[p.manager], modes[p.manifest] = executable, readable
+		modes[p.manifest] = readable
 	}
 
 	var missing []string
@@ -90,4 +92,14 @@ func (c Components) binary(name string, args ...string) management.Binary {
 	}
 
 	return binary
+}
+
+func (c Components) manager(p provider, args ...string) (_ management.Binary, err error) {
+	binary := c.binary(p.manager, args...)
+	if p != core {
+		binary.Subcommand = []string{p.manager}
+		binary.Path, err = os.Executable()
+	}
+
+	return binary, err
 }

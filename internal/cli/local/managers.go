@@ -70,7 +70,11 @@ func (s *Server) startManagers(ctx context.Context, selected []provider, flags f
 				return err
 			}
 
-			binary := s.components.binary(p.manager, append(s.flagsOf(p), flags(p)...)...)
+			binary, err := s.components.manager(p, append(s.flagsOf(p), flags(p)...)...)
+			if err != nil {
+				return err
+			}
+
 			s.managers[i], err = s.StartManager(ctx, management.Manager{Name: p.manager, Binary: binary, Installation: s.installations[p]})
 
 			return err

@@ -6,14 +6,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,13 +19,11 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/remedy"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
 const fieldOwner = client.FieldOwner("ichor-up")
-
-// webhookRetry covers the moments until the API server has the webhooks' new ports, and their caches are filled.
-var webhookRetry = wait.Backoff{Duration: 250 * time.Millisecond, Steps: 80}
 
 // changes compares a folder with the management cluster.
 type changes struct {
@@ -142,7 +138,7 @@ func (r *run) dryRun(ctx context.Context, c *changes) error {
 func (r *run) apply(ctx context.Context, each object, options ...client.ApplyOption) (*unstructured.Unstructured, error) {
 	result := each.content.DeepCopy()
 
-	if err := retry.OnError(webhookRetry, apierrors.IsInternalError, func() error {
+	if err := retry.OnError(remedy.WebhookRetry, apierrors.IsInternalError, func() error {
 		return r.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(result), append(options, fieldOwner, client.ForceOwnership)...)
 	}); err != nil {
 		return nil, fmt.Errorf("%s: %s: %w", each.File, each.Ref, err)
@@ -213,7 +209,7 @@ func (r *run) prune(ctx context.Context, entries []local.Entry) error {
 			}
 		}
 
-		if err := retry.OnError(webhookRetry, apierrors.IsInternalError, func() error {
+		if err := retry.OnError(remedy.WebhookRetry, apierrors.IsInternalError, func() error {
 			return client.IgnoreNotFound(r.client.Delete(ctx, emptyObject(entry)))
 		}); err != nil {
 			return fmt.Errorf("delete %s: %w", entry.Ref, err)

@@ -13,7 +13,9 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/cluster-api/util"
 
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -29,14 +31,7 @@ func (o Options) checkNew(ctx context.Context) error {
 	}
 
 	all := o.Folder.Set.TalosHosts
-	found := make([]hosts.Node, len(all))
-
-	var queries sync.WaitGroup
-	for i, host := range all {
-		queries.Go(func() { found[i] = talos.InspectMaintenance(ctx, host.Spec.AddressInMaintenance()) })
-	}
-
-	queries.Wait()
+	found := inspect(ctx, all)
 
 	var problems strings.Builder
 
@@ -55,6 +50,37 @@ func (o Options) checkNew(ctx context.Context) error {
 	return refusef("%s has no state for Cluster %s, and a new cluster needs all hosts in maintenance mode:%s\n"+
 		"If the cluster is running, restore that directory from your backup, or write a new folder with 'clusterctl-ichor adopt'",
 		o.State.Dir, o.Folder.Cluster.Name, problems.String())
+}
+
+// inspect queries the hosts in maintenance mode, all at once.
+func inspect(ctx context.Context, all []*infrastructurev1.TalosHost) []hosts.Node {
+	found := make([]hosts.Node, len(all))
+
+	var queries sync.WaitGroup
+	for i, host := range all {
+		queries.Go(func() { found[i] = talos.InspectMaintenance(ctx, host.Spec.AddressInMaintenance()) })
+	}
+
+	queries.Wait()
+
+	return found
+}
+
+// addInstalls adds the disks of the hosts that are in maintenance mode now. The gate asks for any other host once it is.
+func (p *preview) addInstalls(ctx context.Context) {
+	var all []*infrastructurev1.TalosHost
+	for _, subject := range p.installs {
+		all = append(all, subject.Host(p.after))
+	}
+
+	renderer := inventory.NewRenderer(p.after)
+	renderer.StandIns, renderer.Placeholders, renderer.Stored = true, true, true
+
+	for i, node := range inspect(ctx, all) {
+		if config, err := renderer.Render(p.installs[i], false); err == nil && node.Mode == hosts.Maintenance {
+			p.disruptions.AddInstall(all[i], talos.SelectedDisks(config.Bytes, node), node.InContainer())
+		}
+	}
 }
 
 func (o Options) checkAdoption() error {
@@ -80,8 +106,6 @@ func (o Options) checkOwnership(now snapshot) error {
 			"To start again from hosts in maintenance mode or with adopt, delete %s", name, o.State.Dir)
 	case now.cluster == nil:
 		return nil
-	case !now.cluster.DeletionTimestamp.IsZero() && !o.Watch:
-		return refusef("Cluster %s is being deleted: finish that with --watch", name)
 	case o.pausedElsewhere(now) && !o.Watch:
 		return refusef("Cluster %s is paused, as by an unfinished clusterctl move: run with --watch, and then repeat the move or unpause the Cluster", name)
 	default:
@@ -95,7 +119,7 @@ func (o Options) pausedElsewhere(now snapshot) bool {
 
 // handsOff reports whether applying the folder could bring back objects that a move or a deletion has removed.
 func (o Options) handsOff(now snapshot) bool {
-	return now.cluster != nil && (o.pausedElsewhere(now) || !now.cluster.DeletionTimestamp.IsZero())
+	return now.cluster != nil && (o.pausedElsewhere(now) || now.deleting())
 }
 
 // compareWithNodes returns how the nodes that respond differ from the stored objects.

@@ -4,7 +4,6 @@ package up
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,15 +23,6 @@ import (
 const (
 	busyInterval = 500 * time.Millisecond
 	idleInterval = 5 * time.Second
-
-	// printDelay hides the statuses that pass within moments.
-	printDelay = 2 * time.Second
-
-	// blockedPeriod is how long a blocker must last. A status can be from the previous run, or can precede the first probe of a host.
-	blockedPeriod = 20 * time.Second
-
-	// stuckPeriod applies during an operation. One that passed its deadline between two runs is stuck until its node has proved stable.
-	stuckPeriod = time.Minute
 )
 
 // errStopped is followed by the failure of the process, which Server.Stop returns.
@@ -45,8 +35,13 @@ type follower struct {
 	started time.Time
 	printed map[string]string
 
-	// since holds when each line of the latest progress appeared.
-	since map[line]time.Time
+	board board
+
+	// screen is nil unless a frame is on the terminal.
+	screen *screen
+
+	// forever is true if only ctx, a failed process or a declined question ends the run.
+	forever bool
 
 	// last is the latest progress, which has been the same since changed.
 	last    progress
@@ -56,9 +51,12 @@ type follower struct {
 	complete bool
 }
 
-// follow returns once the cluster is up to date, or with a RefusalError if it is blocked. With forever, only ctx or a failed process ends it.
+// follow returns once the cluster is up to date, or with a RefusalError if it is blocked.
 func (r *run) follow(ctx context.Context, forever bool) error {
-	f := &follower{run: r, started: time.Now(), changed: time.Now(), printed: map[string]string{}}
+	f := &follower{run: r, started: time.Now(), changed: time.Now(), printed: map[string]string{}, forever: forever}
+	f.board.logged = map[string]line{}
+
+	defer f.closeScreen()
 
 	for {
 		finished, err := f.poll(ctx)
@@ -72,8 +70,14 @@ func (r *run) follow(ctx context.Context, forever bool) error {
 			return err
 		}
 
+		if err := f.askAgain(ctx); err != nil {
+			return err
+		}
+
+		f.State.RotateLogs()
+
 		interval := busyInterval
-		if forever {
+		if forever && f.complete {
 			interval = idleInterval
 		}
 
@@ -84,6 +88,24 @@ func (r *run) follow(ctx context.Context, forever bool) error {
 	}
 }
 
+// askAgain asks for the disruptions that the controllers have attempted without consent. They retry by themselves.
+func (f *follower) askAgain(ctx context.Context) error {
+	wanted := f.gate.Wanted()
+	if len(wanted) == 0 {
+		return nil
+	}
+
+	f.closeScreen()
+
+	if err := f.ask(ctx, "\nTo continue, this run also:", wanted); err != nil {
+		return fmt.Errorf("stopped before that; the folder stays applied, so accept it in the next run or undo the edit: %w", err)
+	}
+
+	f.changed = time.Now()
+
+	return nil
+}
+
 func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	s, err := f.observe(ctx)
 	if ctx.Err() != nil {
@@ -91,29 +113,40 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	}
 
 	if err != nil {
-		f.print(line{name: f.Folder.Cluster.Name, text: "Retrying: " + err.Error()})
+		f.print(f.Folder.Cluster.Name, "Retrying: "+err.Error())
 
 		return false, f.checkStalled()
+	}
+
+	deleted := s.cluster == nil && f.latest.deleting() && !f.forever
+	if f.latest = s; deleted {
+		return true, nil
 	}
 
 	// This continues, because clusterctl move still needs the API server.
 	if s.cluster == nil {
 		f.last, f.complete = nil, true
-		f.print(line{name: f.Folder.Cluster.Name, text: "The Cluster was moved or deleted. Once that command has finished, press Ctrl-C"})
+		f.print(f.Folder.Cluster.Name, "The Cluster was moved or deleted. Once that command has finished, press Ctrl-C")
 
 		return false, f.checkStalled()
 	}
 
 	current := assess(s)
+	for i := range current {
+		current[i].detail = f.forFolder(current[i].detail)
+	}
+
 	f.complete = len(current.pending()) == 0 && slices.Equal(current, f.last)
 
 	if !slices.Equal(current, f.last) {
 		f.last, f.changed = current, time.Now()
 	}
 
+	f.board.update(current, time.Now())
+
 	// Before the first plan, the statuses are those of the previous run.
-	if s.plan.Reason != "" {
-		f.printLasting(current)
+	if s.plan.Reason != "" || s.deleting() {
+		f.show(s.lastConfigChange().Add(f.WatchPeriod))
 	}
 
 	if err := f.writeCredentials(ctx); err != nil {
@@ -131,16 +164,16 @@ func (f *follower) conclude(s snapshot) (finished bool, err error) {
 		period = stuckPeriod
 	}
 
-	isBlocked := len(blockers) > 0 && time.Since(f.changed) >= period
+	isBlocked := f.board.blockedFor(period, time.Now())
 
 	switch {
 	case (f.complete || isBlocked) && time.Now().Before(watchEnds):
-		f.print(line{name: f.Folder.Cluster.Name, text: fmt.Sprintf(
-			"Watching the config change until %s, to take it back if the cluster suffers. Ctrl-C skips that", watchEnds.Local().Format(time.TimeOnly))})
+		f.print(f.Folder.Cluster.Name, fmt.Sprintf(
+			"Watching the config change until %s, to take it back if the cluster suffers. Ctrl-C skips that", watchEnds.Local().Format(time.TimeOnly)))
 
 		return false, nil
 	case f.complete:
-		f.print(line{name: f.Folder.Cluster.Name, text: s.plan.Message})
+		f.print(f.Folder.Cluster.Name, "All nodes are up to date")
 
 		return true, nil
 	case isBlocked:
@@ -167,26 +200,43 @@ func (f *follower) interrupted() error {
 		"Unfinished:%s", f.last.pending())
 }
 
-func (f *follower) printLasting(current progress) {
-	since := map[line]time.Time{}
-
-	for _, l := range current {
-		if since[l] = cmp.Or(f.since[l], time.Now()); l.activity == done || time.Since(since[l]) >= printDelay {
-			f.print(l)
+// show draws the board on a terminal, and otherwise logs its changes.
+func (f *follower) show(watchEnds time.Time) {
+	if !f.Live {
+		for _, l := range f.board.news(time.Now()) {
+			f.print(l.name, l.text())
 		}
+
+		return
 	}
 
-	f.since = since
+	if f.screen == nil {
+		f.screen = newScreen(f.Out)
+	}
+
+	f.screen.draw(newFrame(f.board.rows, f.started, watchEnds, time.Now()))
 }
 
-// print writes the lines that have changed.
-func (f *follower) print(lines ...line) {
-	for _, l := range lines {
-		if l.text != "" && f.printed[l.name] != l.text {
-			f.printed[l.name] = l.text
-			f.printf("%7s  %s: %s\n", time.Since(f.started).Round(time.Second), l.name, prose.Printable(l.text))
-		}
+func (f *follower) closeScreen() {
+	if f.screen != nil {
+		f.screen.close()
+		f.screen = nil
 	}
+}
+
+// print writes a line, unless it is the last one of that name.
+func (f *follower) print(name, text string) {
+	if f.printed[name] == text {
+		return
+	}
+
+	out := f.Out
+	if f.screen != nil {
+		out = f.screen
+	}
+
+	f.printed[name] = text
+	_, _ = fmt.Fprintf(out, "%7s  %s: %s\n", time.Since(f.started).Round(time.Second), name, prose.Printable(text))
 }
 
 // writeCredentials does not wait for the cluster: without a CNI, its Nodes are ready only after the user has installed one.
@@ -211,7 +261,7 @@ func (f *follower) writeCredentials(ctx context.Context) error {
 			return err
 		}
 
-		f.print(line{name: credentials.file, text: "Wrote " + path})
+		f.print(credentials.file, "Wrote "+path)
 	}
 
 	return nil

@@ -8,65 +8,36 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
-	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
-// Disruptions, which need the user's consent.
-const (
-	erases   = "ERASES the install disk and any Longhorn disk of"
-	mayErase = "For a replacement, may erase the disks of"
-	formats  = "May format a disk of"
-	reboots  = "Reboots"
-	deletes  = "Deletes Machines, and resets their hosts unless they are retained, for"
-	replaces = "Updates in place if it can, and otherwise replaces the Machine and resets the host, for"
-	rotates  = "Rotates the Talos CA, after which earlier backups and talosconfigs cannot authenticate to the nodes, for"
-	unclear  = "Has an effect that cannot be predicted on"
-)
-
-// diskPaths are the beginnings of the config paths that make Talos write to a disk.
-var diskPaths = []string{"UserVolumeConfig", "RawVolumeConfig", "SwapVolumeConfig", "LVM", "RAIDArrayConfig", "Config:/machine/disks"}
-
-// preview is what a run will do.
+// preview is what a run will probably do. The consent.Gate stops whatever it misses.
 type preview struct {
-	lines []string
+	lines       []string
+	disruptions consent.Set
 
-	// disruptions holds the names that each disruption affects.
-	disruptions map[string][]string
-}
+	// after has the objects that the run leaves, and installs are the hosts that may get their first config.
+	after    *manifest.Set
+	installs []*inventory.Subject
 
-func (p *preview) disrupt(disruption string, names ...string) {
-	for _, name := range names {
-		if !slices.Contains(p.disruptions[disruption], name) {
-			p.disruptions[disruption] = append(p.disruptions[disruption], name)
-		}
-	}
-}
-
-func (p *preview) disruptionLines() []string {
-	var lines []string
-
-	for _, disruption := range []string{erases, mayErase, formats, deletes, replaces, reboots, rotates, unclear} {
-		if names := p.disruptions[disruption]; len(names) > 0 {
-			lines = append(lines, fmt.Sprintf("  %s %s", disruption, strings.Join(names, ", ")))
-		}
-	}
-
-	return lines
+	// retemplated names the hosts whose machine template changes.
+	retemplated []string
 }
 
 // newPreview compares the stored objects with those that the API server has accepted. pending is how the nodes differ from the stored ones.
 func newPreview(c *changes, prune bool, now snapshot, pending []analysis.MachineDiff) (*preview, error) {
-	p := &preview{disruptions: map[string][]string{}}
+	p := &preview{disruptions: consent.Set{}}
 
 	after := maps.Clone(c.stored)
 	maps.Copy(after, c.accepted)
@@ -83,6 +54,10 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 	var occupied []string
 
 	for _, entry := range c.left {
+		if entry.Kind == kindControlPlane {
+			return nil, fmt.Errorf("%s has left the folder, and deleting it would delete the whole control plane: restore its name", entry.Ref)
+		}
+
 		if entry.Kind == kindHost && now.machineOn(entry.Name) != nil {
 			occupied = append(occupied, entry.Name)
 		}
@@ -98,23 +73,24 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 		return nil, err
 	}
 
+	p.after = afterSide.Findings.Set()
+
 	if len(p.lines) > 0 {
-		p.addDiffs(analysis.CompareFiles(sideOf(c.stored), afterSide, true))
+		p.addDiffs(analysis.CompareFiles(sideOf(c.stored), afterSide, true), now)
 	}
 
 	staying := now
 	if prune {
-		staying = now.withoutMachinesOn(occupied)
-		p.disrupt(deletes, occupied...)
+		staying = p.addPruned(c.left, now)
 	}
 
 	p.addPools(afterSide, staying)
-	p.addDeclinedUpdates(afterSide.Findings.Set(), now)
-	p.addRebootRequests(c)
-	p.addRotationRequest(c)
+	p.addDeclinedUpdates(now)
+	p.addRebootRequests(c, now)
+	p.addRotationRequest(c, now)
 	p.addPending(pending, now)
 
-	if !prune && len(occupied) > 0 && len(p.disruptions[deletes]) > 0 {
+	if !prune && len(occupied) > 0 && len(p.disruptions.Subjects(consent.Shrinks)) > 0 {
 		return nil, fmt.Errorf("TalosHost %s left the folder, and without --prune the Machine of another host could be deleted: "+
 			"add --prune, or restore the file", prose.Names(occupied))
 	}
@@ -129,7 +105,7 @@ func sideOf(objects map[manifest.Ref]*unstructured.Unstructured) analysis.Side {
 	return analysis.Side{Findings: found, Subjects: found.Subjects(func(string) {})}
 }
 
-func (p *preview) addDiffs(diffs []analysis.MachineDiff) {
+func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot) {
 	for _, diff := range diffs {
 		if diff.Effect == analysis.EffectCreated || diff.Effect == analysis.EffectUnchanged && !diff.NewTemplate {
 			continue
@@ -137,23 +113,34 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff) {
 
 		p.lines = append(append(p.lines, ""), diff.Lines()...)
 
-		for disruption, applies := range map[string]bool{
-			reboots:  diff.Reboot,
-			replaces: diff.NewTemplate,
-			deletes:  diff.Effect == analysis.EffectReset || diff.Effect == analysis.EffectDeleted,
-			formats:  slices.ContainsFunc(diff.Changes, writesDisk),
-			// The stored objects may describe an upgrade that never happened. Going back then looks like a downgrade.
-			unclear: diff.Effect == analysis.EffectUnknown || diff.Effect == analysis.EffectImpossible,
-		} {
-			if applies {
-				p.disrupt(disruption, diff.Object.Name)
-			}
+		m := now.machineOf(diff.Object)
+		if m == nil {
+			continue
+		}
+
+		p.addChange(diff, m)
+
+		// The stored objects may describe an upgrade that never happened. Going back then looks like a downgrade.
+		if diff.Effect == analysis.EffectUnknown || diff.Effect == analysis.EffectImpossible {
+			p.disruptions.Add(consent.Unclear, consent.HostOf(m))
+		}
+
+		if diff.NewTemplate && diff.Effect == analysis.EffectReset {
+			p.addReplacement(m, now)
+		} else if diff.NewTemplate {
+			p.retemplated = append(p.retemplated, consent.HostOf(m))
 		}
 	}
 }
 
-func writesDisk(change analysis.FieldDiff) bool {
-	return change.Type != configchange.Removed && slices.ContainsFunc(diskPaths, func(path string) bool { return strings.HasPrefix(change.Path, path) })
+func (p *preview) addChange(diff analysis.MachineDiff, m *clusterv1.Machine) {
+	if diff.Reboot {
+		p.disruptions.Add(consent.Reboots, consent.HostOf(m))
+	}
+
+	if slices.ContainsFunc(diff.Changes, func(change analysis.FieldDiff) bool { return nodeops.WritesDisk(change.Type, change.Path) }) {
+		p.disruptions.Add(consent.Formats, consent.HostOf(m))
+	}
 }
 
 // rebootRequests are the paths of the annotations that reach Machines, by kind.
@@ -163,7 +150,7 @@ var rebootRequests = map[string][]string{
 	kindControlPlane:          {"spec", "machineTemplate", "metadata", "annotations"},
 }
 
-func (p *preview) addRebootRequests(c *changes) {
+func (p *preview) addRebootRequests(c *changes, now snapshot) {
 	requestOf := func(object *unstructured.Unstructured) string {
 		if object == nil {
 			return ""
@@ -176,33 +163,42 @@ func (p *preview) addRebootRequests(c *changes) {
 
 	for _, each := range c.changed {
 		if request := requestOf(c.accepted[each.Ref]); request != "" && request != requestOf(c.stored[each.Ref]) {
-			p.disrupt(reboots, each.Name)
+			for _, m := range now.machinesOf(each.Ref) {
+				p.disruptions.Add(consent.Reboots, consent.HostOf(m))
+			}
 		}
 	}
 }
 
 // addRotationRequest counts any other value as a request, also one from an older commit.
-func (p *preview) addRotationRequest(c *changes) {
+func (p *preview) addRotationRequest(c *changes, now snapshot) {
 	for ref, accepted := range c.accepted {
 		stored := c.stored[ref]
-		if ref.Kind != kindControlPlane || stored == nil {
+		if ref.Kind != kindControlPlane || stored == nil || now.cluster == nil {
 			continue
 		}
 
 		request := accepted.GetAnnotations()[controlplanev1.RotateTalosCAAnnotation]
 		if request != "" && request != stored.GetAnnotations()[controlplanev1.RotateTalosCAAnnotation] {
-			p.disrupt(rotates, ref.Name)
+			p.disruptions.Add(consent.Rotates, now.cluster.Name)
 		}
 	}
 }
 
-// addPending adds the reboots that an interrupted run has left, or that undo a change made with another tool.
+// addPending adds what an interrupted run or another command has left, and what undoes a change made with another tool.
 func (p *preview) addPending(pending []analysis.MachineDiff, now snapshot) {
 	for _, diff := range pending {
-		i := slices.IndexFunc(now.machines, func(m clusterv1.Machine) bool { return m.Name == diff.Object.Name })
+		if m := now.machineOf(diff.Object); m != nil && m.DeletionTimestamp.IsZero() {
+			p.addChange(diff, m)
+		}
+	}
 
-		if i >= 0 && diff.Reboot {
-			p.disrupt(reboots, displayName(&now.machines[i]))
+	for i := range now.machines {
+		m := &now.machines[i]
+		p.disruptions.AddOperation(m)
+
+		if !m.DeletionTimestamp.IsZero() {
+			p.disruptions.AddDeletion(m, now.host(consent.HostOf(m)), false)
 		}
 	}
 }

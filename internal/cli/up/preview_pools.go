@@ -14,7 +14,11 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
@@ -39,63 +43,75 @@ func poolsOf(set *manifest.Set) []pool {
 	return pools
 }
 
-// keeps reports whether a Machine belongs to the pool, and is not being deleted.
-func (p pool) keeps(m *clusterv1.Machine) bool {
-	belongs := m.Labels[clusterv1.MachineDeploymentNameLabel] == p.name
-	if p.kind == kindControlPlane {
-		belongs = util.IsControlPlaneMachine(m)
+// addPruned adds the Machines that go with the pruned objects, and returns the snapshot without them.
+func (p *preview) addPruned(left []local.Entry, now snapshot) snapshot {
+	staying := now
+	staying.machines = slices.Clone(now.machines)
+
+	for _, entry := range left {
+		for _, m := range now.machinesOf(entry.Ref) {
+			p.disruptions.AddDeletion(m, now.host(consent.HostOf(m)), false)
+			staying.machines = slices.DeleteFunc(staying.machines, func(other clusterv1.Machine) bool { return other.Name == m.Name })
+		}
 	}
 
-	return belongs && m.DeletionTimestamp.IsZero()
+	return staying
 }
 
 // addPools compares each pool with the Machines that exist. That includes what an earlier run has stored and not carried out.
 func (p *preview) addPools(after analysis.Side, now snapshot) {
-	for _, each := range poolsOf(after.Findings.Set()) {
-		var machines, installed, expired int
+	for _, each := range poolsOf(p.after) {
+		var machines, installed int
 
-		for i := range now.machines {
-			m := &now.machines[i]
-			if !each.keeps(m) {
+		for _, m := range now.machinesOf(manifest.Ref{Kind: each.kind, Name: each.name}) {
+			if !m.DeletionTimestamp.IsZero() {
 				continue
 			}
 
 			machines++
 
-			if now.isInstalled(m.Labels[infrastructurev1.HostLabel]) {
+			if now.isInstalled(consent.HostOf(m)) {
 				installed++
 			}
 
 			if m.CreationTimestamp.Before(&each.rolloutAfter) {
-				expired++
+				p.addReplacement(m, now)
 			}
 		}
 
-		if machines > each.replicas || expired > 0 {
-			p.disrupt(deletes, each.name)
+		// The controller chooses the Machines.
+		if machines > each.replicas {
+			p.disruptions.Add(consent.Shrinks, each.name)
 		}
 
-		if free := freeHosts(each, after, now); installed < each.replicas {
-			p.disrupt(erases, free...)
-		} else if expired > 0 || len(p.disruptions[replaces]) > 0 {
-			p.disrupt(mayErase, free...)
+		if installed < each.replicas {
+			p.installs = append(p.installs, freeHosts(each, after, now)...)
 		}
 	}
 }
 
 // addDeclinedUpdates adds the workers that Cluster API will replace, because Ichor would not update them in place.
-func (p *preview) addDeclinedUpdates(after *manifest.Set, now snapshot) {
-	for _, tcp := range after.TalosControlPlanes {
-		for i := range now.machines {
-			m := &now.machines[i]
-			outdated := slices.Contains(p.disruptions[replaces], m.Labels[clusterv1.MachineDeploymentNameLabel]) ||
-				slices.Contains(p.disruptions[replaces], displayName(m))
-			inPlace := nodeops.AppliesConfigs(tcp, m) && !nodeops.SettingsFor(tcp, m).Replace
+func (p *preview) addDeclinedUpdates(now snapshot) {
+	for _, tcp := range p.after.TalosControlPlanes {
+		for _, host := range p.retemplated {
+			m := now.machineOn(host)
 
-			if outdated && !inPlace && !util.IsControlPlaneMachine(m) {
-				p.disrupt(deletes, displayName(m))
+			if m != nil && !util.IsControlPlaneMachine(m) && (!nodeops.AppliesConfigs(tcp, m) || nodeops.SettingsFor(tcp, m).Replace) {
+				p.addReplacement(m, now)
 			}
 		}
+	}
+}
+
+// addReplacement adds the deletion of a Machine, and another install on the disks that its host has used.
+func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
+	host := now.host(consent.HostOf(m))
+	if p.disruptions.AddDeletion(m, host, false); host == nil {
+		return
+	}
+
+	if record, _ := hosts.RecordOf(host); record.Disks.System != "" && record.WillBeReset(host.Spec.Release.Policy, false) {
+		p.disruptions.AddInstall(host, record.Disks, record.Container)
 	}
 }
 
@@ -133,19 +149,13 @@ func checkRemovals(occupied []string, after analysis.Side, now snapshot) error {
 	return nil
 }
 
-// freeHosts returns the name and address of each host that the pool can install.
-func freeHosts(of pool, after analysis.Side, now snapshot) []string {
-	var free []string
-
-	for _, subject := range after.Subjects {
+// freeHosts returns the hosts that the pool can install.
+func freeHosts(of pool, after analysis.Side, now snapshot) []*inventory.Subject {
+	return slices.DeleteFunc(slices.Clone(after.Subjects), func(subject *inventory.Subject) bool {
 		ofPool := subject.Owner().Kind == of.kind && subject.Owner().Name == of.name
 
-		if ofPool && subject.Ref.Kind == kindHost && !now.isInstalled(subject.Ref.Name) {
-			free = append(free, fmt.Sprintf("%s (%s)", subject.Ref.Name, subject.Host(after.Findings.Set()).Spec.AddressInMaintenance()))
-		}
-	}
-
-	return free
+		return !ofPool || subject.Ref.Kind != kindHost || now.isInstalled(subject.Ref.Name)
+	})
 }
 
 // isInstalled reports whether a host has its config, and keeps it. The host of a deleted Machine is reset, and can be installed again.
@@ -156,12 +166,4 @@ func (s snapshot) isInstalled(name string) bool {
 	}
 
 	return host.Status.Phase == infrastructurev1.HostProvisioning || host.Status.Phase == infrastructurev1.HostProvisioned
-}
-
-func (s snapshot) withoutMachinesOn(hosts []string) snapshot {
-	s.machines = slices.DeleteFunc(slices.Clone(s.machines), func(m clusterv1.Machine) bool {
-		return slices.Contains(hosts, m.Labels[infrastructurev1.HostLabel])
-	})
-
-	return s
 }

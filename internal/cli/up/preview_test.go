@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/management"
@@ -56,25 +57,41 @@ func objectsOf(g Gomega, manifests string) map[manifest.Ref]*unstructured.Unstru
 	return objects
 }
 
+type names = map[consent.Kind][]string
+
+// named returns the subjects of a preview's disruptions, with the hosts whose disks it would look up.
+func named(p *preview) names {
+	all := names{}
+	for item := range p.disruptions {
+		all[item.Kind] = p.disruptions.Subjects(item.Kind)
+	}
+
+	for _, subject := range p.installs {
+		all[consent.Installs] = append(all[consent.Installs], subject.Ref.Name)
+	}
+
+	return all
+}
+
 func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
 	const volume = `{kind: UserVolumeConfig, userVolumeConfig: {name: data, provisioning: {diskSelector: {match: "!system_disk"}, minSize: 1GiB}}}, `
 
 	for name, test := range map[string]struct {
 		old, replacement string
 		pending          []analysis.MachineDiff
-		want             []string
+		want             []consent.Kind
 	}{
 		"no change":                {},
 		"a sysctl":                 {old: `"7"`, replacement: `"8"`},
-		"a Talos upgrade":          {old: "v1.13.8", replacement: "v1.13.9", want: []string{reboots}},
-		"a Talos downgrade":        {old: "v1.13.8", replacement: "v1.13.7", want: []string{unclear}},
-		"a Kubernetes upgrade":     {old: "v1.35.4", replacement: "v1.36.1", want: []string{replaces, mayErase}},
-		"a requested rollout":      {old: "replicas: 1", replacement: `replicas: 1, rollout: {after: "2026-01-01T00:00:00Z"}`, want: []string{deletes, mayErase}},
-		"a requested reboot":       {old: "1, template: {", replacement: "1, template: {metadata: {annotations: {controlplane.ichor.maesh.dev/reboot: a}}, ", want: []string{reboots}},
-		"more replicas":            {old: "replicas: 1", replacement: "replicas: 2", want: []string{erases}},
-		"fewer replicas":           {old: "replicas: 1", replacement: "replicas: 0", want: []string{deletes}},
-		"a volume on another disk": {old: "documents: [", replacement: "documents: [" + volume, want: []string{formats}},
-		"a pending reboot":         {pending: []analysis.MachineDiff{{Object: manifest.Ref{Name: "on-worker"}, Reboot: true}}, want: []string{reboots}},
+		"a Talos upgrade":          {old: "v1.13.8", replacement: "v1.13.9", want: []consent.Kind{consent.Reboots}},
+		"a Talos downgrade":        {old: "v1.13.8", replacement: "v1.13.7", want: []consent.Kind{consent.Unclear}},
+		"a Kubernetes upgrade":     {old: "v1.35.4", replacement: "v1.36.1"},
+		"a requested rollout":      {old: "replicas: 1", replacement: `replicas: 1, rollout: {after: "2026-01-01T00:00:00Z"}`, want: []consent.Kind{consent.Deletes}},
+		"a requested reboot":       {old: "1, template: {", replacement: "1, template: {metadata: {annotations: {controlplane.ichor.maesh.dev/reboot: a}}, ", want: []consent.Kind{consent.Reboots}},
+		"more replicas":            {old: "replicas: 1", replacement: "replicas: 2", want: []consent.Kind{consent.Installs}},
+		"fewer replicas":           {old: "replicas: 1", replacement: "replicas: 0", want: []consent.Kind{consent.Shrinks}},
+		"a volume on another disk": {old: "documents: [", replacement: "documents: [" + volume, want: []consent.Kind{consent.Formats}},
+		"a pending reboot":         {pending: []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Reboot: true}}, want: []consent.Kind{consent.Reboots}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
@@ -86,7 +103,7 @@ func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
 
 			p, err := newPreview(c, false, healthy(), test.pending)
 			g.Expect(err).NotTo(HaveOccurred())
-			g.Expect(slices.Collect(maps.Keys(p.disruptions))).To(ConsistOf(test.want), strings.Join(p.lines, "\n"))
+			g.Expect(slices.Collect(maps.Keys(named(p)))).To(ConsistOf(test.want), strings.Join(p.lines, "\n"))
 		})
 	}
 }
@@ -97,7 +114,7 @@ func TestPreviewOfAHostReplacementListsTheDeletedAndTheErasedHost(t *testing.T) 
 
 	p, err := newPreview(c, true, healthy(), nil)
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(p.disruptions).To(Equal(map[string][]string{deletes: {"worker"}, erases: {"spare (192.0.2.22)"}}))
+	g.Expect(named(p)).To(Equal(names{consent.Deletes: {"worker (on-worker)"}, consent.Installs: {"spare"}}))
 }
 
 func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T) {
@@ -135,7 +152,7 @@ func TestTheOnlyControlPlaneHostCanBeReplacedWithASpare(t *testing.T) {
 
 	p, err := newPreview(c, true, healthy(), nil)
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(p.disruptions).To(Equal(map[string][]string{deletes: {"cp"}, erases: {"new (192.0.2.12)"}}))
+	g.Expect(named(p)).To(Equal(names{consent.Deletes: {"cp (on-cp)"}, consent.Installs: {"new"}}))
 }
 
 func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
@@ -149,11 +166,11 @@ func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 		deleted, rotated []string
 	}{
 		"in place":              {edits: []string{"v1.35.4", "v1.36.1"}},
-		"only planned":          {edits: []string{"v1.35.4", "v1.36.1", "Automatic", "PlanOnly"}, deleted: []string{"worker"}},
-		"only reported":         {edits: []string{"v1.35.4", "v1.36.1", "mode: Automatic", "configChanges: Report"}, deleted: []string{"worker"}},
-		"not activated":         {edits: []string{"v1.35.4", "v1.36.1", "Enabled", "Disabled"}, deleted: []string{"worker"}},
+		"only planned":          {edits: []string{"v1.35.4", "v1.36.1", "Automatic", "PlanOnly"}, deleted: []string{"worker (on-worker)"}},
+		"only reported":         {edits: []string{"v1.35.4", "v1.36.1", "mode: Automatic", "configChanges: Report"}, deleted: []string{"worker (on-worker)"}},
+		"not activated":         {edits: []string{"v1.35.4", "v1.36.1", "Enabled", "Disabled"}, deleted: []string{"worker (on-worker)"}},
 		"only the mode changes": {edits: []string{"Automatic", "PlanOnly"}},
-		"an older rotation":     {edits: []string{"ca: new", "ca: old"}, rotated: []string{"cp"}},
+		"an older rotation":     {edits: []string{"ca: new", "ca: old"}, rotated: []string{"lab"}},
 	} {
 		g := NewWithT(t)
 		c := &changes{stored: objectsOf(g, stored+controlPlane), accepted: objectsOf(g, strings.NewReplacer(test.edits...).Replace(stored+controlPlane))}
@@ -164,8 +181,8 @@ func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 
 		p, err := newPreview(c, false, healthy(), nil)
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(p.disruptions[deletes]).To(Equal(test.deleted), name)
-		g.Expect(p.disruptions[rotates]).To(Equal(test.rotated), name)
+		g.Expect(named(p)[consent.Deletes]).To(Equal(test.deleted), name)
+		g.Expect(named(p)[consent.Rotates]).To(Equal(test.rotated), name)
 	}
 }
 
@@ -175,7 +192,7 @@ func TestPreviewListsAnAlreadyAppliedScaleDownAsDisruptive(t *testing.T) {
 
 	p, err := newPreview(c, false, healthy(), nil)
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(p.disruptions).To(Equal(map[string][]string{deletes: {"workers"}}))
+	g.Expect(named(p)).To(Equal(names{consent.Shrinks: {"workers"}}))
 }
 
 func TestRemovedHostsAreDeletedBeforeTheRemovedTalosStorage(t *testing.T) {

@@ -5,17 +5,22 @@ package up
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // activity tells whether a node or pool gets further without the user.
@@ -30,14 +35,32 @@ const (
 	// working is expected to get further.
 	working
 
+	// down is a node that should run, and is unreachable.
+	down
+
 	// blocked needs the user.
 	blocked
 )
 
 // line is the status of a node or pool.
 type line struct {
-	name, text string
-	activity   activity
+	name, step string
+
+	// detail comes from a controller. It may give advice that is wrong while the state can still pass by itself.
+	detail string
+
+	// factual is true if the detail describes an operation or a failure, and can be shown at once.
+	factual bool
+
+	activity activity
+}
+
+func (l line) text() string {
+	if l.step == "" || l.detail == "" {
+		return l.step + l.detail
+	}
+
+	return l.step + ": " + l.detail
 }
 
 // progress has a line for each node, and for each pool that is not complete.
@@ -57,14 +80,14 @@ func (p progress) blockers() progress {
 		return nil
 	}
 
-	return p.with(blocked)
+	return append(p.with(blocked), p.with(down)...)
 }
 
 func (p progress) String() string {
 	var text strings.Builder
 	for _, l := range p {
-		if l.text != "" {
-			fmt.Fprintf(&text, "\n  %s: %s", l.name, l.text)
+		if l.text() != "" {
+			fmt.Fprintf(&text, "\n  %s: %s", l.name, l.text())
 		}
 	}
 
@@ -106,105 +129,156 @@ func activityOf(reason string) activity {
 	}
 }
 
-// assess needs a snapshot with a Cluster.
+// assess needs a snapshot with a Cluster. Its lines name each Machine by its host.
 func assess(s snapshot) progress {
 	var lines progress
 
+	add := func(name string, l line) {
+		l.name = name
+		lines = append(lines, l)
+	}
+
 	for i := range s.machines {
-		text, state := s.machineStatus(&s.machines[i])
-		lines = append(lines, line{displayName(&s.machines[i]), text, state})
+		add(consent.HostOf(&s.machines[i]), s.machineStatus(&s.machines[i]))
 	}
 
 	for i := range s.hosts {
 		if host := &s.hosts[i]; !host.DeletionTimestamp.IsZero() && s.machineOn(host.Name) == nil {
-			lines = append(lines, line{host.Name, "Deleting the TalosHost", working})
+			add(host.Name, line{step: "Removing", activity: working})
 		}
 	}
+
+	slices.SortFunc(lines, func(a, b line) int { return cmp.Compare(a.name, b.name) })
 
 	for i := range s.deployments {
 		if text := s.deploymentStatus(&s.deployments[i]); text != "" {
-			lines = append(lines, line{s.deployments[i].Name, text, waiting})
+			add(s.deployments[i].Name, line{step: text, activity: waiting})
 		}
 	}
 
-	if text, state := s.controlPlaneStatus(); state != done {
-		lines = append(lines, line{s.controlPlane.Name, text, state})
+	if status := s.controlPlaneStatus(); status.activity != done {
+		add(s.controlPlane.Name, status)
+	}
+
+	return s.withHostNames(lines)
+}
+
+var machineName = regexp.MustCompile(`(Machine )?[a-z0-9]([a-z0-9.-]*[a-z0-9])?`)
+
+func (s snapshot) withHostNames(lines progress) progress {
+	names := map[string]string{}
+
+	for i := range s.machines {
+		m := &s.machines[i]
+		names[m.Name], names["Machine "+m.Name] = consent.HostOf(m), consent.HostOf(m)
+	}
+
+	for i := range lines {
+		detail := strings.Join(strings.Fields(lines[i].detail), " ")
+		lines[i].detail = machineName.ReplaceAllStringFunc(detail, func(word string) string { return cmp.Or(names[word], word) })
 	}
 
 	return lines
 }
 
-func (s snapshot) machineStatus(m *clusterv1.Machine) (string, activity) {
-	var row nodeops.Row
-	if i := slices.IndexFunc(s.plan.Nodes, func(row nodeops.Row) bool { return row.Machine == m.Name }); i >= 0 {
-		row = s.plan.Nodes[i]
-	}
-
+func (s snapshot) machineStatus(m *clusterv1.Machine) line {
+	row, host := s.row(m), s.host(m.Labels[infrastructurev1.HostLabel])
 	_, leased := s.lease[m.Name]
-	host := s.host(m.Labels[infrastructurev1.HostLabel])
 
 	switch {
 	case !m.DeletionTimestamp.IsZero():
-		return join("Deleting", deletionStatus(m)), working
-	case leased && row.Reason != controlplanev1.OperationStuckReason:
-		return describe(row), working
+		return deletionStatus(m)
+	case row.Reason == controlplanev1.OperationStuckReason:
+		return line{step: "Stuck at step " + string(row.Step), factual: true, activity: blocked, detail: fmt.Sprintf(
+			"%s. To end the operation, run %s. To replace the Machine, run %s", row.Message, prose.Command("abort", m.Name), prose.Command("replace", m.Name))}
+	case leased:
+		return operationStatus(row)
 	case host == nil:
 		const infrastructure = clusterv1.MachineInfrastructureReadyCondition
 
-		return join("Waiting for a host", conditions.GetMessage(m, infrastructure)), activityOf(conditions.GetReason(m, infrastructure))
-	case !leased && !conditions.IsTrue(host, infrastructurev1.ReadyCondition):
+		return line{step: "Waiting for a host", detail: conditions.GetMessage(m, infrastructure), activity: activityOf(conditions.GetReason(m, infrastructure))}
+	case !conditions.IsTrue(host, infrastructurev1.ReadyCondition):
 		return hostStatus(host, m)
 	default:
 		return nodeStatus(m, row)
 	}
 }
 
-func deletionStatus(m *clusterv1.Machine) string {
+func deletionStatus(m *clusterv1.Machine) line {
 	if conditions.IsFalse(m, controlplanev1.MachineStorageEvacuatedCondition) {
-		return conditions.GetMessage(m, controlplanev1.MachineStorageEvacuatedCondition)
+		return line{step: "Evacuating its volumes", detail: conditions.GetMessage(m, controlplanev1.MachineStorageEvacuatedCondition), factual: true, activity: working}
 	}
 
-	return conditions.GetMessage(m, clusterv1.MachineDeletingCondition)
+	return line{step: "Removing", detail: conditions.GetMessage(m, clusterv1.MachineDeletingCondition), activity: working}
 }
 
-func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) (string, activity) {
-	reason, message := conditions.GetReason(host, infrastructurev1.ReadyCondition), conditions.GetMessage(host, infrastructurev1.ReadyCondition)
+func operationStatus(row nodeops.Row) line {
+	switch {
+	case row.Reason == controlplanev1.OperationFailedReason:
+		return line{step: "Recovering", detail: row.Message, factual: true, activity: working}
+	case row.Step == "" || row.Description == "":
+		return line{activity: working}
+	default:
+		step := fmt.Sprintf("%s%s (%s)", strings.ToUpper(row.Description[:1]), row.Description[1:], row.Step)
 
-	if reason == infrastructurev1.WaitingForBootstrapDataReason {
-		message = cmp.Or(conditions.GetMessage(m, clusterv1.MachineBootstrapConfigReadyCondition), message)
+		return line{step: step, detail: row.Message, factual: true, activity: working}
 	}
-
-	return join(string(host.Status.Phase), message), activityOf(reason)
 }
 
-func nodeStatus(m *clusterv1.Machine, row nodeops.Row) (string, activity) {
-	_, updating := m.Annotations[clusterv1.UpdateInProgressAnnotation]
-	assessed := row.Reason != "" && row.Reason != controlplanev1.NodesUnknownReason
+func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
+	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
+	reason := conditions.GetReason(host, infrastructurev1.ReadyCondition)
+	status := line{step: "Preparing its config", detail: conditions.GetMessage(host, infrastructurev1.ReadyCondition), activity: activityOf(reason)}
 
 	switch {
-	case assessed && row.Reason != controlplanev1.PlanUpToDateReason:
-		return describe(row), activityOf(row.Reason)
-	case !m.Status.NodeRef.IsDefined():
-		return "Waiting for the node to join", waiting
-	case !assessed:
-		return join("Checking the node", row.Message), waiting
-	case row.Message != "":
-		return join("Not healthy", row.Message), waiting
-	case !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition):
-		return join("The Node is not ready", conditions.GetMessage(m, clusterv1.MachineNodeReadyCondition)), waiting
-	case updating || conditions.IsFalse(m, clusterv1.MachineUpToDateCondition):
-		return "Waiting for its update", waiting
-	default:
-		return "Up to date, with Talos " + row.Current.Version, done
+	case record.Adopted && reason == infrastructurev1.AlreadyConfiguredReason:
+		return line{step: "Adopting", activity: working} // The condition precedes the claim.
+	case reason == infrastructurev1.UnreachableReason:
+		status.step, status.factual, status.activity = "Unreachable", true, down
+	case reason == infrastructurev1.ProvisioningReason:
+		status.step = "Starting Talos"
+	case reason == infrastructurev1.WaitingForBootstrapDataReason:
+		status.detail = cmp.Or(conditions.GetMessage(m, clusterv1.MachineBootstrapConfigReadyCondition), status.detail)
+	case status.activity == blocked:
+		status.step = "Waiting for its host"
+		status.detail += replacementAdvice(m)
 	}
+
+	return status
 }
 
-func describe(row nodeops.Row) string {
-	if row.Machine == "" || row.Reason == controlplanev1.PlanUpToDateReason {
-		return "Finishing or starting an operation"
+// replacementAdvice names the command for a message that may advise deleting a Machine.
+func replacementAdvice(m *clusterv1.Machine) string {
+	if metav1.GetControllerOf(m) == nil {
+		return ""
 	}
 
-	return strings.TrimPrefix(strings.Replace(row.Sentence(), " on Machine "+row.Machine, "", 1), "Machine "+row.Machine+": ")
+	return ". To delete and replace the Machine, run " + prose.Command("replace", m.Name)
+}
+
+func nodeStatus(m *clusterv1.Machine, row nodeops.Row) line {
+	_, updating := m.Annotations[clusterv1.UpdateInProgressAnnotation]
+	assessed := row.Reason != "" && row.Reason != controlplanev1.NodesUnknownReason
+	pending := assessed && row.Reason != controlplanev1.PlanUpToDateReason
+
+	switch {
+	case row.Reason == controlplanev1.OperationFailedReason:
+		return line{step: "Failed", detail: row.Message, factual: true, activity: blocked}
+	case pending && (m.Status.NodeRef.IsDefined() || activityOf(row.Reason) == blocked):
+		return line{step: "Waiting to " + cmp.Or(row.Description, "be updated"), detail: row.Message, activity: activityOf(row.Reason)}
+	case !m.Status.NodeRef.IsDefined():
+		return line{step: "Joining the cluster", activity: waiting}
+	case !assessed:
+		return line{step: "Checking the node", detail: row.Message, activity: waiting}
+	case row.Message != "":
+		return line{step: "Waiting for the node to be healthy", detail: row.Message, factual: true, activity: waiting}
+	case !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition):
+		return line{step: "Waiting for its Node to be ready", detail: conditions.GetMessage(m, clusterv1.MachineNodeReadyCondition), activity: waiting}
+	case updating || conditions.IsFalse(m, clusterv1.MachineUpToDateCondition):
+		return line{step: "Waiting for its update", activity: waiting}
+	default:
+		return line{step: "Up to date, with Talos " + row.Current.Version}
+	}
 }
 
 // deploymentStatus checks the Machines too, because the status of a MachineDeployment follows them with a delay.
@@ -231,27 +305,29 @@ func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) string {
 	}
 }
 
-func (s snapshot) controlPlaneStatus() (string, activity) {
+func (s snapshot) controlPlaneStatus() line {
 	tcp := &s.controlPlane
 	own, repeatsNodes := tcp.Status.Plan, tcp.Status.Plan.Reason == s.plan.Reason || tcp.Status.Plan.Reason == controlplanev1.PlanOperationRunningReason
 
 	switch {
 	case s.plan.TakingBack:
-		return s.plan.Message, working
+		return line{step: "Taking a change back", detail: s.plan.Message, factual: true, activity: working}
 	case s.plan.Reason == controlplanev1.OperationFailedReason:
-		return s.plan.Message, blocked
+		return line{step: "Stopped", detail: s.plan.Message, activity: blocked}
 	case tcp.Status.ObservedGeneration != tcp.Generation:
-		return "Waiting for the controller", waiting
+		return line{activity: waiting}
 	case own.Reason != controlplanev1.PlanUpToDateReason && !repeatsNodes:
-		return own.Message, activityOf(own.Reason)
+		return line{detail: own.Message, activity: activityOf(own.Reason)}
 	case s.plan.EndpointDown != "":
-		return s.plan.EndpointDown, waiting
+		return line{detail: s.plan.EndpointDown, factual: true, activity: waiting}
+	case s.plan.Reason == controlplanev1.CARotationInProgressReason:
+		return line{detail: s.plan.Message, factual: true, activity: waiting}
 	case s.plan.Total == 0 || s.plan.UpToDate == s.plan.Total && s.plan.Reason != controlplanev1.PlanUpToDateReason:
-		return s.plan.Message, waiting
+		return line{detail: s.plan.Message, activity: waiting}
 	case own.Reason != controlplanev1.PlanUpToDateReason || ptr.Deref(tcp.Status.ReadyReplicas, 0) != ptr.Deref(tcp.Spec.Replicas, 1):
-		return "", waiting // The lines of the nodes have the cause.
+		return line{activity: waiting} // The lines of the nodes have the cause.
 	default:
-		return "", done
+		return line{}
 	}
 }
 
@@ -268,12 +344,4 @@ func (s snapshot) lastConfigChange() time.Time {
 	}
 
 	return last
-}
-
-func join(status, details string) string {
-	if details == "" {
-		return status
-	}
-
-	return status + ": " + strings.Join(strings.Fields(details), " ")
 }

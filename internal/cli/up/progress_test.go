@@ -24,7 +24,7 @@ func healthy() snapshot {
 		return metav1.Condition{Type: condition, Status: metav1.ConditionTrue}
 	}
 
-	s := snapshot{cluster: &clusterv1.Cluster{}, lease: map[string]disruption.Entry{}}
+	s := snapshot{cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, lease: map[string]disruption.Entry{}}
 	s.plan.Summary = nodeops.Summary{Reason: upToDate.Reason, UpToDate: 2, Total: 2}
 	s.controlPlane.Name, s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.ReadyReplicas = "control-plane", upToDate.Reason, new(int32(1))
 

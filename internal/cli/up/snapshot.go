@@ -10,11 +10,15 @@ import (
 	"slices"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
@@ -63,11 +67,7 @@ func (r *run) observe(ctx context.Context) (snapshot, error) {
 }
 
 func (s snapshot) host(name string) *infrastructurev1.TalosHost {
-	if i := slices.IndexFunc(s.hosts, func(host infrastructurev1.TalosHost) bool { return host.Name == name }); i >= 0 {
-		return &s.hosts[i]
-	}
-
-	return nil
+	return consent.FindHost(s.hosts, name)
 }
 
 func (s snapshot) machineOn(host string) *clusterv1.Machine {
@@ -78,7 +78,39 @@ func (s snapshot) machineOn(host string) *clusterv1.Machine {
 	return nil
 }
 
-// displayName returns the name that the user knows from the folder.
-func displayName(m *clusterv1.Machine) string {
-	return cmp.Or(m.Labels[infrastructurev1.HostLabel], m.Name)
+// machinesOf returns the Machines that an object stands for: those of a pool, the one on a host, or itself.
+func (s snapshot) machinesOf(object manifest.Ref) []*clusterv1.Machine {
+	var found []*clusterv1.Machine
+
+	for i := range s.machines {
+		m := &s.machines[i]
+
+		if object.Kind == kindControlPlane && util.IsControlPlaneMachine(m) ||
+			object.Kind == kindDeployment && m.Labels[clusterv1.MachineDeploymentNameLabel] == object.Name ||
+			object.Kind == kindHost && m.Labels[infrastructurev1.HostLabel] == object.Name ||
+			object.Kind == machineconfig.KindMachine && m.Name == object.Name {
+			found = append(found, m)
+		}
+	}
+
+	return found
 }
+
+// machineOf returns the Machine that a host or a Machine stands for, or nil.
+func (s snapshot) machineOf(object manifest.Ref) *clusterv1.Machine {
+	if found := s.machinesOf(object); len(found) > 0 && (object.Kind == kindHost || object.Kind == machineconfig.KindMachine) {
+		return found[0]
+	}
+
+	return nil
+}
+
+func (s snapshot) row(m *clusterv1.Machine) nodeops.Row {
+	if i := slices.IndexFunc(s.plan.Nodes, func(row nodeops.Row) bool { return row.Machine == m.Name }); i >= 0 {
+		return s.plan.Nodes[i]
+	}
+
+	return nodeops.Row{}
+}
+
+func (s snapshot) deleting() bool { return s.cluster != nil && !s.cluster.DeletionTimestamp.IsZero() }

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/cli/adopt"
+	"github.com/maesh-dev/ichor/internal/cli/consent"
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/management"
@@ -48,10 +48,16 @@ type Options struct {
 	// Confirm returns an error unless the user accepts the disruptions that were printed.
 	Confirm func(context.Context) error
 
+	// Offer reports whether a user at a terminal answers a question with yes.
+	Offer func(ctx context.Context, question string) bool
+
 	// Warn prints the folder's warnings. It is called if the folder has changed.
 	Warn func()
 
 	Out io.Writer
+
+	// Live redraws the progress in place. Out must then be a terminal.
+	Live bool
 }
 
 // RefusalError reports that the cluster or the folder keeps a run from finishing.
@@ -65,6 +71,10 @@ type run struct {
 
 	server *local.Server
 	client client.Client
+	gate   *consent.Gate
+
+	// latest is the last snapshot of the cluster.
+	latest snapshot
 }
 
 // Run brings a cluster to the state of its folder.
@@ -89,7 +99,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return fmt.Errorf("--port %d is not available: choose another, or omit the flag: %w", o.Port, err)
 	}
 
-	r := &run{Options: o}
+	r := &run{Options: o, gate: consent.NewGate(o.Folder.Cluster.Name)}
 	r.printf("Starting the management cluster in %s\n", o.State.Dir)
 
 	if r.server, err = local.Start(ctx, o.State, o.Components, o.Folder.Cluster.Namespace, o.Port); err != nil {
@@ -102,6 +112,13 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 
+	serving, stop := context.WithCancel(ctx)
+	defer stop()
+
+	if err := r.gate.Serve(serving, r.server.Cluster, o.Scheme); err != nil {
+		return err
+	}
+
 	return r.run(ctx)
 }
 
@@ -111,16 +128,19 @@ func (r *run) run(ctx context.Context) error {
 		return err
 	}
 
+	r.latest = now
+
 	var pruneLater []local.Entry
 
 	if r.handsOff(now) {
 		r.printf("The Cluster is paused or being deleted, so the folder is not applied\n")
-	} else if pruneLater, err = r.applyFolder(ctx, now); err != nil {
-		return err
+		err = r.reviewTeardown(ctx, now)
+	} else {
+		pruneLater, err = r.applyFolder(ctx, now)
 	}
 
-	if r.DryRun {
-		return nil
+	if err != nil || r.DryRun {
+		return err
 	}
 
 	if len(pruneLater) > 0 {
@@ -137,9 +157,7 @@ func (r *run) run(ctx context.Context) error {
 		return err
 	}
 
-	r.printAdvice()
-
-	return nil
+	return r.finish(ctx, now)
 }
 
 // applyFolder shows the changes, asks if they disrupt anything, and stores them. It returns the objects that cannot be pruned yet.
@@ -199,17 +217,41 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot) error {
 		}
 	}
 
-	if len(p.disruptions) == 0 {
+	p.addInstalls(ctx)
+
+	if err := r.ask(ctx, "This run:", p.disruptions); err != nil {
+		return fmt.Errorf("nothing was applied: %w", err)
+	}
+
+	return nil
+}
+
+func (r *run) reviewTeardown(ctx context.Context, now snapshot) error {
+	if !now.deleting() {
 		return nil
 	}
 
-	r.printf("This run:\n%s\n\n", strings.Join(p.disruptionLines(), "\n"))
+	return r.ask(ctx, "To finish deleting the Cluster, this run:", consent.Teardown(now.machines, now.hosts))
+}
+
+// ask shows disruptions, and lets the controllers carry them out if the user accepts.
+func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) error {
+	if len(disruptions) == 0 {
+		return nil
+	}
+
+	r.printf("%s\n%s\n", heading, prose.Printable(disruptions.String()))
 
 	if r.DryRun {
 		return nil
 	}
 
-	return r.Confirm(ctx)
+	err := r.Confirm(ctx)
+	if err == nil {
+		r.gate.Accept(disruptions)
+	}
+
+	return err
 }
 
 // converge starts the managers afresh and without a plan. The next plan therefore reflects everything that was stored.
@@ -234,15 +276,6 @@ func (r *run) converge(ctx context.Context, forever bool) error {
 	}
 
 	return r.follow(ctx, forever)
-}
-
-func (r *run) printAdvice() {
-	r.printf("\nTo use the cluster:\n\n  export KUBECONFIG=%s\n  export TALOSCONFIG=%s\n", r.State.Path(local.KubeconfigFile), r.State.Path(local.TalosconfigFile))
-
-	if r.Folder.adopted() && !r.Folder.controlPlane.NodeOperationsEnabled() {
-		r.printf("\nIchor changes no node of an adopted cluster until you allow it. Delete %s from the folder, and add this annotation to\n"+
-			"its TalosControlPlane:\n\n  %s: Enabled\n", adopt.ControlPlaneMachinesFile, controlplanev1.NodeOperationsAnnotation)
-	}
 }
 
 // printf ignores errors, because a closed terminal must not stop an upgrade.

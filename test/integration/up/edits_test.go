@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -98,6 +99,11 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 
 	before := l.changes()
 
+	// No preview shows this request, so only the API server keeps the controller from starting it.
+	l.succeeds("rotate-ca", "--dir", folder, "--yes")
+	l.Expect(l.up(2)).To(MatchRegexp(`this run also:\n +Rotates the Talos CA`))
+	l.Expect(l.changes()).To(Equal(before))
+
 	l.Expect(os.Rename(l.state(), filepath.Join(l.Home, "lost"))).To(Succeed())
 	l.Expect(l.up(1, "--yes")).To(And(ContainSubstring("lab-cp-1: already has a config"), ContainSubstring("clusterctl-ichor adopt")))
 	l.Expect(l.state()).NotTo(BeADirectory())
@@ -111,7 +117,13 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 
 	l.remove(adopt.ControlPlaneMachinesFile)
 	l.write("sysctl.yaml", sysctlPatch)
-	l.Expect(l.up(1, "--prune")).To(And(ContainSubstring("is blocked"), Not(ContainSubstring("Delete "))))
+	blocked := l.up(1, "--prune")
+	l.Expect(blocked).To(And(ContainSubstring("is blocked"), Not(ContainSubstring("Delete ")), Not(ContainSubstring("kubectl"))))
+
+	// The printed remedy works although up has exited, and starts no controller.
+	remedy := regexp.MustCompile(`run 'clusterctl-ichor ([^']+)'`).FindStringSubmatch(blocked)
+	l.Expect(remedy).To(HaveLen(2))
+	l.Expect(l.succeeds(strings.Fields(remedy[1])...)).To(ContainSubstring("Enabled node operations"))
 	l.Expect(l.changes()).To(Equal(before))
 }
 
@@ -133,7 +145,7 @@ func (l *lab) rejectsBadInput() {
 	l.Expect(l.up(1, "--yes")).To(ContainSubstring("lab/cluster.yaml: MachineDeployment default/lab-workers"))
 	l.edit("cluster.yaml", "maxUnavailable: x", "maxUnavailable: 1")
 
-	l.Expect(l.up(0, "--dry-run")).To(And(ContainSubstring("Create Cluster default/lab"), ContainSubstring("ERASES")))
+	l.Expect(l.up(0, "--dry-run")).To(And(ContainSubstring("Create Cluster default/lab"), MatchRegexp(`ERASES.* lab-cp-1 .*: /dev/.*, model .*, serial `)))
 	l.Expect(l.changes()).To(BeZero())
 }
 
@@ -144,7 +156,7 @@ func (l *lab) removesTheHostOfADeletedFile() {
 	l.edit("cluster.yaml", "replicas: 2", "replicas: 1")
 	l.Expect(l.up(1, "--yes")).To(ContainSubstring("add --prune"))
 
-	l.up(0, "--yes", "--prune")
+	l.Expect(l.up(0, "--yes", "--prune")).To(And(ContainSubstring("ERASES, to reset lab-worker-1"), Not(ContainSubstring("this run also"))))
 	l.Expect(removed.Maintenance()).To(BeTrue())
 	l.Expect(removed.CallCount("ApplyConfiguration")).To(Equal(1), "it keeps its patches until it is reset")
 	l.Expect(kept.CallCount("Reset")).To(BeZero())

@@ -108,7 +108,7 @@ func (l *lab) listensOnlyOnLoopback() {
 	anonymous := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}, Timeout: time.Minute}
 	listeners := l.listeners()
 
-	l.Expect(listeners).To(HaveLen(6), "two of etcd, the API server, and three webhook servers")
+	l.Expect(listeners).To(HaveLen(7), "two of etcd, the API server, three webhook servers of managers, and the consent webhook")
 
 	for _, listener := range listeners {
 		address, hexPort, _ := strings.Cut(listener, ":")

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package consent
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// Kind is a kind of disruption, as the question words it.
+type Kind string
+
+// The kinds of disruptions. Shrinks and Unclear only warn, and permit nothing.
+const (
+	Installs Kind = "ERASES, to install Talos on"
+	Claims   Kind = "May FORMAT, for a volume on"
+	Deletes  Kind = "Deletes the Machine of"
+	Resets   Kind = "ERASES, to reset"
+	Formats  Kind = "May FORMAT the disk that a new or changed volume selects on"
+	Reboots  Kind = "Reboots"
+	Rotates  Kind = "Rotates the Talos CA, after which earlier backups and talosconfigs cannot authenticate to the nodes of Cluster"
+	Shrinks  Kind = "Asks again with the names of the Machines that it deletes from"
+	Unclear  Kind = "Has an effect that cannot be predicted on"
+)
+
+// Item is one disruption of one disk, host or cluster.
+type Item struct {
+	Kind    Kind
+	Subject string
+}
+
+// Set is a set of disruptions.
+type Set map[Item]bool
+
+// Add adds a disruption for each subject.
+func (s Set) Add(kind Kind, subjects ...string) {
+	for _, subject := range subjects {
+		s[Item{kind, subject}] = true
+	}
+}
+
+// Subjects returns the sorted subjects of a kind.
+func (s Set) Subjects(kind Kind) []string {
+	var subjects []string
+
+	for item := range maps.Keys(s) {
+		if item.Kind == kind {
+			subjects = append(subjects, item.Subject)
+		}
+	}
+
+	slices.Sort(subjects)
+
+	return subjects
+}
+
+// String has an indented line for each disk and each Machine, and one for each other kind.
+func (s Set) String() string {
+	var text strings.Builder
+
+	for _, kind := range []Kind{Deletes, Resets, Installs, Claims} {
+		for _, subject := range s.Subjects(kind) {
+			fmt.Fprintf(&text, "  %s %s\n", kind, subject)
+		}
+	}
+
+	for _, kind := range []Kind{Formats, Shrinks, Reboots, Rotates, Unclear} {
+		if subjects := s.Subjects(kind); len(subjects) > 0 {
+			fmt.Fprintf(&text, "  %s %s\n", kind, strings.Join(subjects, ", "))
+		}
+	}
+
+	return text.String()
+}
+
+// HostOf returns the name that the user knows a Machine by: that of its host, or else its own.
+func HostOf(m *clusterv1.Machine) string { return cmp.Or(m.Labels[infrastructurev1.HostLabel], m.Name) }
+
+// AddInstall adds the disks that the first config of a host writes to. A container has none.
+func (s Set) AddInstall(host *infrastructurev1.TalosHost, disks hosts.Disks, container bool) {
+	if container {
+		return
+	}
+
+	name := fmt.Sprintf("%s (%s): ", host.Name, host.Spec.AddressInMaintenance())
+	s.Add(Installs, name+cmp.Or(disks.System, "an unknown disk, because the config selects none of the host's"))
+
+	for disk := range strings.Lines(disks.Volumes) {
+		s.Add(Claims, name+strings.TrimSpace(disk))
+	}
+}
+
+// AddDeletion adds the deletion of a Machine, and the reset that follows. host may be nil. teardown is true if the Cluster is deleted too.
+func (s Set) AddDeletion(m *clusterv1.Machine, host *infrastructurev1.TalosHost, teardown bool) {
+	if m.DeletionTimestamp.IsZero() {
+		s.Add(Deletes, fmt.Sprintf("%s (%s)", HostOf(m), m.Name))
+	}
+
+	if host == nil {
+		return
+	}
+
+	if record, _ := hosts.RecordOf(host); record.WillBeReset(host.Spec.Release.Policy, teardown) {
+		s.addReset(host, record)
+	}
+}
+
+// Teardown returns what the deletion of a Cluster with these Machines does.
+func Teardown(machines []clusterv1.Machine, all []infrastructurev1.TalosHost) Set {
+	s := Set{}
+	for i := range machines {
+		s.AddDeletion(&machines[i], FindHost(all, HostOf(&machines[i])), true)
+	}
+
+	return s
+}
+
+// FindHost returns the named host, or nil.
+func FindHost(all []infrastructurev1.TalosHost, name string) *infrastructurev1.TalosHost {
+	if i := slices.IndexFunc(all, func(host infrastructurev1.TalosHost) bool { return host.Name == name }); i >= 0 {
+		return &all[i]
+	}
+
+	return nil
+}
+
+func (s Set) addReset(host *infrastructurev1.TalosHost, record hosts.Record) {
+	name := fmt.Sprintf("%s (%s): ", host.Name, host.Spec.Address)
+	s.Add(Resets, name+"Talos' state and data on "+cmp.Or(record.Disks.System, "its system disk"))
+
+	for _, path := range host.Spec.Release.WipeDisks {
+		disk := path
+
+		for _, known := range host.Status.Disks {
+			if known.Path == path {
+				disk = hosts.DescribeDisk(known)
+			}
+		}
+
+		s.Add(Resets, name+disk)
+	}
+}
+
+// pastDisruption are the steps from which an operation neither reboots its node nor applies its config.
+var pastDisruption = []nodeops.Step{
+	nodeops.StepVerify, nodeops.StepUndo, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepAfterHook, nodeops.StepHeal,
+}
+
+// AddOperation adds what the running operation of a Machine has yet to do.
+func (s Set) AddOperation(m *clusterv1.Machine) {
+	state, _ := nodeops.StateOf(m) // No operation runs from an unreadable state.
+	if slices.Contains(pastDisruption, state.Record.Step) {
+		return
+	}
+
+	if state.Record.Work.Reboot {
+		s.Add(Reboots, HostOf(m))
+	}
+
+	if state.Record.Work.Formats {
+		s.Add(Formats, HostOf(m))
+	}
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package consent
+
+import (
+	"maps"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/secrets"
+)
+
+// Gate admits the writes of controllers that the user has accepted, and collects the others.
+type Gate struct {
+	cluster string
+
+	mu               sync.Mutex
+	accepted, wanted Set
+}
+
+// NewGate returns a gate for the named Cluster that has accepted nothing.
+func NewGate(cluster string) *Gate { return &Gate{cluster: cluster, accepted: Set{}, wanted: Set{}} }
+
+// Accept admits the disruptions from now on.
+func (g *Gate) Accept(disruptions Set) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	maps.Copy(g.accepted, disruptions)
+	maps.DeleteFunc(g.wanted, func(item Item, _ bool) bool { return g.accepted[item] })
+}
+
+// Wanted returns the disruptions that a controller has attempted, and that are not accepted.
+func (g *Gate) Wanted() Set {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	return maps.Clone(g.wanted)
+}
+
+// Admits reports whether a controller may change an object. after is nil for a deletion.
+func (g *Gate) Admits(before, after runtime.Object) bool {
+	needed := g.needs(before, after)
+
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	maps.DeleteFunc(needed, func(item Item, _ bool) bool { return g.accepted[item] })
+	maps.Copy(g.wanted, needed)
+
+	return len(needed) == 0
+}
+
+// needs returns the disruptions that follow from a write.
+func (g *Gate) needs(before, after runtime.Object) Set {
+	needed := Set{}
+
+	switch before := before.(type) {
+	case *clusterv1.Machine:
+		changed, updated := after.(*clusterv1.Machine)
+
+		switch {
+		case updated && changed.Annotations[controlplanev1.OperationAnnotation] != before.Annotations[controlplanev1.OperationAnnotation]:
+			needed.AddOperation(changed)
+		case !updated && before.Labels[infrastructurev1.HostLabel] != "":
+			needed.AddDeletion(before, nil, false)
+		}
+	case *infrastructurev1.TalosHost:
+		if changed, updated := after.(*infrastructurev1.TalosHost); updated {
+			needed.addCall(before, changed)
+		}
+	case *corev1.Secret:
+		if changed, updated := after.(*corev1.Secret); updated && !rotates(before) && rotates(changed) {
+			needed.Add(Rotates, g.cluster)
+		}
+	}
+
+	return needed
+}
+
+// addCall adds the call that a host's new record announces.
+func (s Set) addCall(before, after *infrastructurev1.TalosHost) {
+	previous, _ := hosts.RecordOf(before) // No call is made from an invalid record.
+	record, _ := hosts.RecordOf(after)
+
+	switch {
+	case record.LastCall.IsZero() || record.LastCall.Equal(previous.LastCall):
+	case record.Phase == infrastructurev1.HostProvisioning:
+		s.AddInstall(after, record.Disks, record.Container)
+	default:
+		s.addReset(after, record)
+	}
+}
+
+func rotates(bundle *corev1.Secret) bool {
+	rotation, _ := secrets.CARotationOf(bundle) // No rotation runs from an invalid state.
+
+	return rotation.Running()
+}

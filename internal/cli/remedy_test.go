@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/cli/remedy"
+)
+
+func TestEveryCommandThatAMessageNamesWorksOnAFolder(t *testing.T) {
+	g := NewWithT(t)
+	root := NewCommand("clusterctl-ichor", "", genericiooptions.IOStreams{Out: io.Discard, ErrOut: io.Discard})
+	call := regexp.MustCompile(`prose\.Command\("([^"]+)"`)
+
+	var named []string
+
+	for _, pattern := range []string{"../*/*.go", "up/*.go"} {
+		files, _ := filepath.Glob(pattern)
+		for _, file := range files {
+			source, err := os.ReadFile(file)
+			g.Expect(err).NotTo(HaveOccurred())
+
+			for _, match := range call.FindAllSubmatch(source, -1) {
+				named = append(named, string(match[1]))
+			}
+		}
+	}
+
+	g.Expect(named).To(ContainElements("retry", "abort", "insist", "enable-operations", "replace"))
+
+	for _, name := range named {
+		command, _, err := root.Find([]string{name})
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(command.Annotations).To(HaveKey(writesAnnotation), name)
+		g.Expect(command.Flag("dir")).NotTo(BeNil(), name)
+	}
+}
+
+func TestRemedyCommandsStoreWhatTheControllersActOn(t *testing.T) {
+	g, ctx := NewWithT(t), t.Context()
+	machine := func(host, role string) *clusterv1.Machine {
+		m := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{
+			Name: "on-" + host, Labels: map[string]string{clusterv1.ClusterNameLabel: "lab", infrastructurev1.HostLabel: host, role: ""},
+			Annotations:     map[string]string{controlplanev1.OperationFailedAnnotation: "{}", controlplanev1.OperationAnnotation: "{}"},
+			OwnerReferences: []metav1.OwnerReference{{Controller: new(true)}},
+		}}
+		m.Status.NodeRef.Name = host
+
+		return m
+	}
+
+	cp, worker := machine("cp", clusterv1.MachineControlPlaneLabel), machine("worker", "worker")
+	cluster, tcp := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Name: "cp"}}
+	c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(cp, worker, cluster, tcp).Build()
+
+	var answer error
+
+	target := &remedy.Cluster{Client: c, Cluster: cluster, ControlPlane: tcp, Confirm: func(context.Context, consent.Set) error { return answer }}
+	run := func(name, argument string) error {
+		i := slices.IndexFunc(remedyCommands, func(r remedyCommand) bool { return strings.HasPrefix(r.use, name) })
+		_, err := remedyCommands[i].run(target, ctx, argument)
+
+		return err
+	}
+	get := func(object client.Object) error { return c.Get(ctx, client.ObjectKeyFromObject(object), object) }
+
+	g.Expect(errors.Join(run("retry", "worker"), run("abort", "worker"), run("reboot", "on-worker"),
+		run("insist", "id"), run("enable", ""), run("rotate", ""), get(worker), get(cp), get(tcp))).To(Succeed())
+	g.Expect(worker.Annotations).To(And(
+		HaveKey(controlplanev1.AbortOperationAnnotation), HaveKey(controlplanev1.RebootAnnotation), Not(HaveKey(controlplanev1.OperationFailedAnnotation))))
+	g.Expect(cp.Annotations).To(And(HaveLen(2), HaveKey(controlplanev1.OperationFailedAnnotation)))
+	g.Expect(tcp.Annotations).To(And(HaveKeyWithValue(controlplanev1.InsistAnnotation, "id"), HaveKey(controlplanev1.RotateTalosCAAnnotation)))
+	g.Expect(tcp.NodeOperationsEnabled()).To(BeTrue())
+
+	g.Expect(run("reboot", "typo")).To(MatchError(ContainSubstring("choose one of cp, worker")))
+	g.Expect(run("replace", "cp")).To(MatchError(ContainSubstring("only copy of etcd")))
+
+	for name, deleted := range map[string]client.Object{"replace": worker, "delete": cluster} {
+		answer = errors.New("declined")
+		g.Expect(run(name, "worker")).To(MatchError(answer))
+		g.Expect(get(deleted)).To(Succeed())
+
+		answer = nil
+		g.Expect(run(name, "worker")).To(Succeed())
+		g.Expect(get(deleted)).To(MatchError(ContainSubstring("not found")))
+	}
+}

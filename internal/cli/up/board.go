@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+const (
+	// blockedPeriod is how long a blocker must last. A status can be from the previous run, or can precede the first probe of a host.
+	blockedPeriod = 20 * time.Second
+
+	// stuckPeriod applies during an operation, and to an unreachable node. An operation that passed its deadline between two runs is
+	// stuck until its node has proved stable.
+	stuckPeriod = time.Minute
+
+	// advicePeriod is how long any other step must last before the controller's message is shown.
+	advicePeriod = 3 * time.Minute
+
+	// The log leaves out the steps that pass within stepDelay, and the details that pass within detailDelay.
+	stepDelay   = 2 * time.Second
+	detailDelay = 20 * time.Second
+)
+
+// board remembers since when each line has had its step, and decides what the user sees of it. It is pure.
+type board struct {
+	rows []row
+
+	// logged holds the last line that the log has for each name.
+	logged map[string]line
+}
+
+// row is a line as it is shown.
+type row struct {
+	line
+
+	// since is when the step began, and detailSince when the shown detail did.
+	since, detailSince time.Time
+}
+
+// update replaces the rows. A host that was being removed and is gone keeps a row.
+func (b *board) update(current progress, now time.Time) {
+	previous := map[string]row{}
+	for _, r := range b.rows {
+		previous[r.name] = r
+	}
+
+	moving := len(current.with(working)) > 0
+	rows := make([]row, 0, len(current))
+
+	for _, l := range current {
+		r, before := row{line: l, since: now, detailSince: now}, previous[l.name]
+		if before.step == l.step && before.activity == l.activity {
+			r.since = cmp.Or(before.since, now)
+		}
+
+		if !l.showsDetail(now.Sub(r.since), moving) {
+			r.detail = ""
+		}
+
+		if before.line == r.line {
+			r.detailSince = before.detailSince
+		}
+
+		rows = append(rows, r)
+		delete(previous, l.name)
+	}
+
+	for _, r := range b.rows {
+		if _, gone := previous[r.name]; gone && (r.step == "Removing" || r.step == "Removed") {
+			rows = append(rows, row{line: line{name: r.name, step: "Removed"}})
+		}
+	}
+
+	b.rows = rows
+}
+
+func (l line) showsDetail(lasted time.Duration, othersMove bool) bool {
+	switch {
+	case l.factual:
+		return true
+	case l.activity == blocked:
+		return lasted >= blockedPeriod && !othersMove
+	default:
+		return lasted >= advicePeriod && (l.activity == working || !othersMove)
+	}
+}
+
+// news returns the lines that the log lacks.
+func (b *board) news(now time.Time) progress {
+	var lines progress
+
+	for _, r := range b.rows {
+		l, logged := r.line, b.logged[r.name]
+		newStep := l.step != logged.step && (l.activity == done || now.Sub(r.since) >= stepDelay)
+		newDetail := l.detail != "" && l.detail != logged.detail && now.Sub(r.detailSince) >= detailDelay
+
+		if !newDetail {
+			l.detail = ""
+		}
+
+		if (newStep || newDetail) && l.text() != "" {
+			b.logged[l.name], lines = l, append(lines, l)
+		}
+	}
+
+	return lines
+}
+
+// blockedFor reports whether only the user can get the cluster further, and nothing has changed for the period.
+func (b *board) blockedFor(period time.Duration, now time.Time) bool {
+	if slices.ContainsFunc(b.rows, func(r row) bool { return r.activity == working || now.Sub(r.since) < period }) {
+		return false
+	}
+
+	return slices.ContainsFunc(b.rows, func(r row) bool {
+		return r.activity == blocked || r.activity == down && now.Sub(r.since) >= stuckPeriod
+	})
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package up
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	"github.com/onsi/gomega/gbytes"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/nodeops"
+)
+
+// clock follows snapshots in virtual time, and collects the log.
+type clock struct {
+	board
+
+	now time.Time
+	log strings.Builder
+}
+
+func newClock() *clock { return &clock{board: board{logged: map[string]line{}}, now: time.Unix(1, 0)} }
+
+func (c *clock) pass(s snapshot, period time.Duration) {
+	for end := c.now.Add(period); c.now.Before(end); c.now = c.now.Add(time.Second) {
+		c.update(assess(s), c.now)
+		c.log.WriteString(c.news(c.now).String())
+	}
+}
+
+func withWorkerHost(reason, message string) snapshot {
+	s := healthy()
+	s.hosts[worker].Status.Conditions[0] = metav1.Condition{Type: infrastructurev1.ReadyCondition, Status: metav1.ConditionFalse, Reason: reason, Message: message}
+
+	return s
+}
+
+func TestStatesThatPassByThemselvesGiveNoAdvice(t *testing.T) {
+	g, c := NewWithT(t), newClock()
+
+	adopting := withWorkerHost(infrastructurev1.AlreadyConfiguredReason, "reset the machine")
+	c.pass(adopting, 15*time.Second)
+
+	joining := healthy()
+	joining.machines[worker].Status.NodeRef.Name = ""
+	joining.plan.Nodes[worker].Blocker = nodeops.Blocked(controlplanev1.NodesUnavailableReason, "repair or delete it")
+	joining.controlPlane.Status.Plan.Reason, joining.controlPlane.Status.Plan.Message = "Other", "reference it in a Cluster"
+	c.pass(joining, time.Minute)
+
+	removing := healthy()
+	removing.machines[worker].DeletionTimestamp = new(metav1.Now())
+	removing.machines[worker].Status.Conditions = []metav1.Condition{{Type: clusterv1.MachineDeletingCondition, Message: "Drain not completed yet"}}
+	c.pass(removing, time.Minute)
+
+	removing.machines, removing.deployments = removing.machines[:worker], nil
+	c.pass(removing, time.Second)
+
+	g.Expect(c.log.String()).NotTo(MatchRegexp("reset|repair|reference|Drain"))
+	g.Expect(c.log.String()).To(And(ContainSubstring("worker: Joining the cluster"), HaveSuffix("worker: Removed")))
+}
+
+func TestPoweredOffNodeEndsTheRunWithinTwoMinutes(t *testing.T) {
+	g, c := NewWithT(t), newClock()
+	s := withWorkerHost(infrastructurev1.UnreachableReason, "the node of Machine on-worker does not respond")
+
+	c.pass(s, 45*time.Second)
+	g.Expect(c.blockedFor(blockedPeriod, c.now)).To(BeFalse())
+
+	c.pass(s, 45*time.Second)
+	g.Expect(c.blockedFor(blockedPeriod, c.now)).To(BeTrue())
+	g.Expect(assess(s).blockers().String()).To(Equal("\n  worker: Unreachable: the node of worker does not respond"))
+}
+
+func TestFrameHasARowForEachHostAndTheRemainingWatch(t *testing.T) {
+	g, c := NewWithT(t), newClock()
+	started := c.now
+	c.pass(withWorkerHost(infrastructurev1.ProvisioningReason, "check the console"), 7*time.Second)
+
+	f := newFrame(c.rows, started, c.now.Add(time.Minute), c.now)
+	g.Expect(f.rows).To(HaveExactElements(HavePrefix("✓ cp"), "▸ worker      7s  Starting Talos"))
+	g.Expect(f.summary).To(Equal("1 of 2 done, 7s, watching the change for another 1m0s"))
+
+	// Closing returns, also after rows have gone.
+	s := newScreen(gbytes.NewBuffer())
+	s.draw(f)
+	s.draw(frame{})
+	s.close()
+}
