@@ -217,7 +217,7 @@ func operationStatus(row nodeops.Row) line {
 	case row.Reason == controlplanev1.OperationFailedReason:
 		return line{step: "Recovering", detail: row.Message, factual: true, activity: working}
 	case row.Step == "" || row.Description == "":
-		return line{activity: working}
+		return line{step: "Starting or finishing an operation", activity: working}
 	default:
 		step := fmt.Sprintf("%s%s (%s)", strings.ToUpper(row.Description[:1]), row.Description[1:], row.Step)
 

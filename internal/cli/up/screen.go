@@ -33,7 +33,7 @@ func newFrame(rows []row, started, watchEnds, now time.Time) frame {
 		width int
 	)
 
-	rows = slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.text() == "" && r.activity != working })
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.text() == "" })
 	for _, r := range rows {
 		width = max(width, len(r.name))
 	}
