@@ -77,10 +77,12 @@ func (s *scenario) quiet() {
 	asked, begin := calls(), time.Now()
 
 	s.Consistently(state).WithTimeout(8 * time.Second).WithPolling(time.Second).Should(Equal(before))
-	// Probing a node takes about twenty Talos API calls, and happens once a second in this test. make bench counts the calls at production
-	// intervals.
+	// In this test, the control-plane and the node operations controllers each probe a node once a second. make bench counts the calls at
+	// production intervals.
+	const callsPerSecond = 15 + 14
+
 	probes := 1 + int(time.Since(begin)/time.Second)
-	s.Expect(calls()-asked).To(BeNumerically("<=", 25*probes*len(s.machineList())), "nodes are probed too often")
+	s.Expect(calls()-asked).To(BeNumerically("<=", callsPerSecond*probes*len(s.machineList())), "nodes are probed too often")
 }
 
 // renewKubeconfig corrupts the kubeconfig and waits for the repair. It then requests a rotation and expects exactly one.
