@@ -33,13 +33,13 @@ func TestFailedPullInstallOrBootStopsTheTalosUpgrade(t *testing.T) {
 	})
 	c.Step("the install fails", func() {
 		c.upgradeWorkers()
-		c.reports(controlplanev1.OperationFailedReason, "exited with code 1", controlplanev1.OperationFailedAnnotation)
+		c.reports(controlplanev1.OperationFailedReason, "exited with code 1", "clusterctl ichor retry w1")
 		c.Expect(c.cordoned("w1")).To(BeFalse())
 		c.Expect(c.changes()).To(BeEmpty())
 	})
 	c.Step("the node rolls back", func() {
 		c.retry("w1", talossim.Faults{BootFails: ":" + talos114})
-		c.reports(controlplanev1.OperationFailedReason, "rolled back to Talos v1.13.9", controlplanev1.OperationFailedAnnotation)
+		c.reports(controlplanev1.OperationFailedReason, "rolled back to Talos v1.13.9", "clusterctl ichor retry w1")
 		c.Steady()
 		c.Expect(c.changes()).To(Equal([]string{"w1 Reboot"}))
 		c.Expect(c.installs("w2")).To(BeZero())
