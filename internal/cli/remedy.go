@@ -26,22 +26,40 @@ type remedyCommand struct {
 	// asks is true if the request is confirmed first.
 	asks bool
 
-	run func(c *remedy.Cluster, ctx context.Context, argument string) (result string, err error)
+	// cancel withdraws the request. It is nil if that is impossible.
+	run, cancel request
 }
 
+type request func(c *remedy.Cluster, ctx context.Context, argument string) (result string, err error)
+
 var remedyCommands = []remedyCommand{
-	{"retry [HOST]", "Retry the failed operation of a host, or of all hosts", cobra.MaximumNArgs(1), false, (*remedy.Cluster).Retry},
-	{"abort HOST", "Abort the running operation of a host, and stop the rollout", cobra.ExactArgs(1), false, (*remedy.Cluster).Abort},
-	{"insist ID", "Keep a config change that Ichor would take back; its failure names the ID", cobra.ExactArgs(1), false, (*remedy.Cluster).Insist},
-	{"enable-operations", "Allow Ichor to upgrade, reconfigure and reboot the nodes", cobra.NoArgs, false, (*remedy.Cluster).Enable},
-	{"reboot HOST", "Drain and reboot a host, once that is safe", cobra.ExactArgs(1), false, (*remedy.Cluster).Reboot},
-	{"replace HOST", "Delete the Machine of a host, so that its pool creates another", cobra.ExactArgs(1), true, (*remedy.Cluster).Replace},
-	{"rotate-ca", "Rotate the CA of the Talos API", cobra.NoArgs, true, (*remedy.Cluster).RotateCA},
-	{"delete-cluster", "Delete the Cluster and all its Machines", cobra.NoArgs, true, (*remedy.Cluster).Delete},
+	{use: "retry [HOST]", short: "Retry the failed operation of a host, or of all hosts", args: cobra.MaximumNArgs(1), run: (*remedy.Cluster).Retry},
+	{use: "abort HOST", short: "Abort the running operation of a host, and stop the rollout", args: cobra.ExactArgs(1), run: (*remedy.Cluster).Abort},
+	{
+		use: "insist ID", short: "Keep a config change that Ichor would take back; its failure names the ID", args: cobra.ExactArgs(1),
+		run: (*remedy.Cluster).Insist,
+	},
+	{use: "enable-operations", short: "Allow Ichor to upgrade, reconfigure and reboot the nodes", args: cobra.NoArgs, run: (*remedy.Cluster).Enable},
+	{
+		use: "reboot HOST", short: "Drain and reboot a host, once that is safe", args: cobra.ExactArgs(1),
+		run: (*remedy.Cluster).Reboot, cancel: (*remedy.Cluster).CancelReboot,
+	},
+	{
+		use: "replace HOST", short: "Delete the Machine of a host, so that its pool creates another", args: cobra.ExactArgs(1), asks: true,
+		run: (*remedy.Cluster).Replace,
+	},
+	{
+		use: "rotate-ca", short: "Rotate the CA of the Talos API", args: cobra.NoArgs, asks: true,
+		run: (*remedy.Cluster).RotateCA, cancel: (*remedy.Cluster).CancelRotation,
+	},
+	{use: "delete-cluster", short: "Delete the Cluster and all its Machines", args: cobra.NoArgs, asks: true, run: (*remedy.Cluster).Delete},
 }
 
 func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Command {
-	var name string
+	var (
+		name   string
+		cancel bool
+	)
 
 	ask := &prompt{IOStreams: streams}
 	command := &cobra.Command{
@@ -56,7 +74,15 @@ func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Comman
 		command.Flags().BoolVarP(&ask.yes, "yes", "y", false, "do not ask")
 	}
 
+	if r.cancel != nil {
+		command.Flags().BoolVar(&cancel, "cancel", false, "withdraw a request that has not started")
+	}
+
 	command.RunE = func(command *cobra.Command, args []string) error {
+		if cancel {
+			r.run = r.cancel
+		}
+
 		c, namespace, err := flags.connect()
 		if err != nil {
 			return err

@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/up"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/talos"
 )
 
 type upOptions struct {
@@ -144,6 +145,7 @@ func (o *upOptions) start(ctx context.Context) error {
 	}
 
 	o.run.Scheme, o.run.Out, o.run.Confirm, o.run.Offer = newScheme(), o.Out, ask.confirm, ask.offer
+	o.run.Inspect = talos.InspectMaintenance
 	o.run.Live = printers.IsTerminal(o.Out) && os.Getenv("TERM") != "dumb"
 
 	err := up.Run(ctx, o.run)

@@ -25,7 +25,7 @@ const (
 	Claims   Kind = "May FORMAT, for a volume on"
 	Deletes  Kind = "Deletes the Machine of"
 	Resets   Kind = "ERASES, to reset"
-	Formats  Kind = "May FORMAT the disk that a new or changed volume selects on"
+	Formats  Kind = "Creates or changes volumes, which may FORMAT the disks that they select, on"
 	Reboots  Kind = "Reboots"
 	Rotates  Kind = "Rotates the Talos CA, after which earlier backups and talosconfigs cannot authenticate to the nodes of Cluster"
 	Shrinks  Kind = "Asks again with the names of the Machines that it deletes from"
@@ -47,6 +47,9 @@ func (s Set) Add(kind Kind, subjects ...string) {
 		s[Item{kind, subject}] = true
 	}
 }
+
+// Has reports whether the set has a disruption.
+func (s Set) Has(kind Kind, subject string) bool { return s[Item{kind, subject}] }
 
 // Subjects returns the sorted subjects of a kind.
 func (s Set) Subjects(kind Kind) []string {
@@ -96,6 +99,13 @@ func (s Set) AddInstall(host *infrastructurev1.TalosHost, disks hosts.Disks, con
 
 	for disk := range strings.Lines(disks.Volumes) {
 		s.Add(Claims, name+strings.TrimSpace(disk))
+	}
+}
+
+// AddVolumes adds the disks of a running node that new volumes select.
+func (s Set) AddVolumes(host *infrastructurev1.TalosHost, disks []string) {
+	for _, disk := range disks {
+		s.Add(Claims, fmt.Sprintf("%s (%s): %s", host.Name, host.Spec.Address, disk))
 	}
 }
 

@@ -6,9 +6,7 @@
 package remedy
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -16,7 +14,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -25,7 +22,9 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
@@ -58,7 +57,7 @@ func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 
 	for i := range machines {
 		if m := &machines[i]; metav1.HasAnnotation(m.ObjectMeta, controlplanev1.OperationFailedAnnotation) {
-			if err := annotate(ctx, c.Client, m, controlplanev1.OperationFailedAnnotation, nil); err != nil {
+			if err := patchAnnotation(ctx, c.Client, m, controlplanev1.OperationFailedAnnotation, nil); err != nil {
 				return "", err
 			}
 
@@ -114,6 +113,49 @@ func (c *Cluster) Reboot(ctx context.Context, host string) (string, error) {
 	}
 
 	return "Requested a reboot of " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequest())
+}
+
+// CancelReboot withdraws the request to reboot a host.
+func (c *Cluster) CancelReboot(ctx context.Context, host string) (string, error) {
+	m, err := c.machine(ctx, host)
+	if err != nil {
+		return "", err
+	}
+
+	if state, _ := nodeops.StateOf(m); state.Record.Work.Kind == nodeops.KindReboot {
+		return "", rejectf("the reboot of %s has started: to end it, use the abort command", host)
+	}
+
+	if !RebootRequested(m) {
+		return "No reboot of " + host + " is requested", nil
+	}
+
+	return "Withdrew the request to reboot " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, nil)
+}
+
+// RebootRequested reports whether a Machine has a request to reboot that has not been served.
+func RebootRequested(m *clusterv1.Machine) bool {
+	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
+	request, requested := m.Annotations[controlplanev1.RebootAnnotation]
+
+	return requested && nodeops.Digest(request) != state.History.Rebooted
+}
+
+// CancelRotation withdraws the request to rotate the Talos CA.
+func (c *Cluster) CancelRotation(ctx context.Context, _ string) (string, error) {
+	_, state, err := analysis.ReadBundle(ctx, c.Client, c.Cluster)
+	rotation := nodeops.Rotation{State: state, Request: c.ControlPlane.Annotations[controlplanev1.RotateTalosCAAnnotation]}
+
+	switch {
+	case err != nil:
+		return "", err
+	case state.Running():
+		return "", rejectf("the rotation of the Talos CA of Cluster %s has started, and must finish", c.Cluster.Name)
+	case !rotation.Pending():
+		return "No rotation of the Talos CA is requested", nil
+	default:
+		return "Withdrew the request to rotate the Talos CA", annotate(ctx, c.Client, c.ControlPlane, controlplanev1.RotateTalosCAAnnotation, nil)
+	}
 }
 
 // RotateCA requests one rotation of the Talos CA.
@@ -231,35 +273,4 @@ func (c *Cluster) hosts(ctx context.Context) ([]infrastructurev1.TalosHost, erro
 	}
 
 	return list.Items, nil
-}
-
-func newRequest() *string { return new(time.Now().UTC().Format(time.RFC3339Nano)) }
-
-// annotate sets an annotation, or removes it if value is nil. It sets none that a manifest specifies, because applying that again would
-// undo the request, or count as another one.
-func annotate(ctx context.Context, c client.Client, object client.Object, key string, value *string) error {
-	for _, entry := range object.GetManagedFields() {
-		fields, _ := json.Marshal(entry.FieldsV1) // They were decoded from JSON.
-
-		if value != nil && entry.Operation == metav1.ManagedFieldsOperationApply && hasAnnotation(fields, key) {
-			return rejectf("annotation %s of %s comes from a manifest that %s applies: change it there", key, object.GetName(), entry.Manager)
-		}
-	}
-
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]*string{key: value}}})
-	if err != nil {
-		return err
-	}
-
-	if err := retry.OnError(WebhookRetry, apierrors.IsInternalError, func() error {
-		return c.Patch(ctx, object, client.RawPatch(types.MergePatchType, patch))
-	}); err != nil {
-		return fmt.Errorf("annotate %s with %s: %w", object.GetName(), key, err)
-	}
-
-	return nil
-}
-
-func hasAnnotation(fields []byte, key string) bool {
-	return bytes.Contains(fields, []byte(`"f:`+key+`"`))
 }

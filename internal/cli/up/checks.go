@@ -15,7 +15,6 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
-	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -24,6 +23,9 @@ import (
 // nodeTimeout bounds the comparison with the nodes, of which some may be unreachable.
 const nodeTimeout = 30 * time.Second
 
+// Inspector describes the host at an address, if it is in maintenance mode.
+type Inspector func(ctx context.Context, address string) hosts.Node
+
 // checkNew runs while the state has no cluster. The hosts must then be new too, unless the folder adopts them.
 func (o Options) checkNew(ctx context.Context) error {
 	if o.Folder.adopted() {
@@ -31,7 +33,7 @@ func (o Options) checkNew(ctx context.Context) error {
 	}
 
 	all := o.Folder.Set.TalosHosts
-	found := inspect(ctx, all)
+	found := inspectAll(ctx, o.Inspect, all)
 
 	var problems strings.Builder
 
@@ -52,13 +54,13 @@ func (o Options) checkNew(ctx context.Context) error {
 		o.State.Dir, o.Folder.Cluster.Name, problems.String())
 }
 
-// inspect queries the hosts in maintenance mode, all at once.
-func inspect(ctx context.Context, all []*infrastructurev1.TalosHost) []hosts.Node {
+// inspectAll queries the hosts in maintenance mode, all at once.
+func inspectAll(ctx context.Context, inspect Inspector, all []*infrastructurev1.TalosHost) []hosts.Node {
 	found := make([]hosts.Node, len(all))
 
 	var queries sync.WaitGroup
 	for i, host := range all {
-		queries.Go(func() { found[i] = talos.InspectMaintenance(ctx, host.Spec.AddressInMaintenance()) })
+		queries.Go(func() { found[i] = inspect(ctx, host.Spec.AddressInMaintenance()) })
 	}
 
 	queries.Wait()
@@ -67,16 +69,15 @@ func inspect(ctx context.Context, all []*infrastructurev1.TalosHost) []hosts.Nod
 }
 
 // addInstalls adds the disks of the hosts that are in maintenance mode now. The gate asks for any other host once it is.
-func (p *preview) addInstalls(ctx context.Context) {
+func (p *preview) addInstalls(ctx context.Context, inspect Inspector) {
 	var all []*infrastructurev1.TalosHost
 	for _, subject := range p.installs {
 		all = append(all, subject.Host(p.after))
 	}
 
-	renderer := inventory.NewRenderer(p.after)
-	renderer.StandIns, renderer.Placeholders, renderer.Stored = true, true, true
+	renderer := previewRenderer(p.after)
 
-	for i, node := range inspect(ctx, all) {
+	for i, node := range inspectAll(ctx, inspect, all) {
 		if config, err := renderer.Render(p.installs[i], false); err == nil && node.Mode == hosts.Maintenance {
 			p.disruptions.AddInstall(all[i], talos.SelectedDisks(config.Bytes, node), node.InContainer())
 		}

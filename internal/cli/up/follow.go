@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/cli/local"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/text/prose"
 )
@@ -97,8 +98,12 @@ func (f *follower) askAgain(ctx context.Context) error {
 
 	f.closeScreen()
 
+	if stored, err := manifest.LoadLive(ctx, f.client, f.Folder.Cluster.Namespace, func(string) {}); err == nil {
+		f.addVolumeDisks(ctx, wanted, stored)
+	}
+
 	if err := f.ask(ctx, "\nTo continue, this run also:", wanted); err != nil {
-		return fmt.Errorf("stopped before that; the folder stays applied, so accept it in the next run or undo the edit: %w", err)
+		return fmt.Errorf("stopped before that, and the next run asks again unless you undo its cause: %w", err)
 	}
 
 	f.changed = time.Now()
@@ -177,7 +182,7 @@ func (f *follower) conclude(s snapshot) (finished bool, err error) {
 
 		return true, nil
 	case isBlocked:
-		return false, refusef("Cluster %s is blocked:%s", f.Folder.Cluster.Name, blockers)
+		return false, refusef("Cluster %s is blocked:%s", f.Folder.Cluster.Name, f.explain(blockers))
 	default:
 		return false, f.checkStalled()
 	}
@@ -188,7 +193,17 @@ func (f *follower) checkStalled() error {
 		return nil
 	}
 
-	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.Folder.Cluster.Name, f.Timeout, f.last.pending())
+	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.Folder.Cluster.Name, f.Timeout, f.explain(f.last.pending()))
+}
+
+// explain adds how to reach the management cluster, if a remedy has no command.
+func (f *follower) explain(lines progress) string {
+	if !slices.ContainsFunc(lines, func(l line) bool { return l.manual }) {
+		return lines.String()
+	}
+
+	return fmt.Sprintf("%s\nTo change a label or an annotation that is not in the folder, run 'clusterctl-ichor up %s --watch', "+
+		"and use kubectl with the kubeconfig that it prints", lines, f.Folder.Path)
 }
 
 func (f *follower) interrupted() error {
@@ -196,8 +211,12 @@ func (f *follower) interrupted() error {
 		return nil
 	}
 
-	return refusef("interrupted. Until you run the command again, a node stays cordoned if it is, and Talos undoes an unconfirmed config change. "+
-		"Unfinished:%s", f.last.pending())
+	unfinished := f.last.pending().String()
+	if unfinished != "" {
+		unfinished = ". Unfinished:" + unfinished
+	}
+
+	return refusef("interrupted. Until you run the command again, a node stays cordoned if it is, and Talos undoes an unconfirmed config change%s", unfinished)
 }
 
 // show draws the board on a terminal, and otherwise logs its changes.

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -52,6 +51,9 @@ type line struct {
 	// factual is true if the detail describes an operation or a failure, and can be shown at once.
 	factual bool
 
+	// manual is true if the detail may advise an edit for which there is no command.
+	manual bool
+
 	activity activity
 }
 
@@ -92,41 +94,6 @@ func (p progress) String() string {
 	}
 
 	return text.String()
-}
-
-// blockingReasons are the reasons of plans and hosts that only the user can remove.
-var blockingReasons = []string{
-	controlplanev1.NodeOperationsDisabledReason, controlplanev1.PlanOnlyReason, controlplanev1.MachineLockedReason,
-	controlplanev1.UpgradeUnsupportedReason, controlplanev1.ConfigInvalidReason, controlplanev1.ConfigNotApplicableReason,
-	controlplanev1.OperationFailedReason, controlplanev1.OperationStuckReason, controlplanev1.OutsideWindowReason,
-	controlplanev1.DowntimeNotAllowedReason,
-
-	controlplanev1.PlanPausedReason, controlplanev1.PlanInPlaceImpossibleReason, controlplanev1.PlanOnDeleteReason,
-	controlplanev1.PlanControlPlaneLostReason, controlplanev1.PlanBootstrapMachineGoneReason, controlplanev1.PlanBootstrapRecordInvalidReason,
-	controlplanev1.PlanServedElsewhereReason, controlplanev1.PlanRecordInvalidReason, controlplanev1.PlanWaitingForRestoreReason,
-
-	infrastructurev1.AlreadyConfiguredReason, infrastructurev1.IdentityMismatchReason, infrastructurev1.DuplicateAddressReason,
-	infrastructurev1.InvalidRecordReason, infrastructurev1.ConfigUnsuitableReason, infrastructurev1.ConfigRejectedReason,
-	infrastructurev1.ConfigLostReason, infrastructurev1.NoHostAvailableReason, infrastructurev1.HostLostReason,
-}
-
-// waitingReasons are those that follow from the state of another node.
-var waitingReasons = []string{
-	controlplanev1.OperationQueuedReason, controlplanev1.NodesUnavailableReason, controlplanev1.NodesUnknownReason,
-	controlplanev1.EndpointDownReason, controlplanev1.PlanInPlaceReason, controlplanev1.PlanMachineUnhealthyReason,
-	controlplanev1.PlanWaitingForMachineReason, controlplanev1.PlanEtcdUnknownReason, controlplanev1.CARotationInProgressReason,
-	infrastructurev1.UnreachableReason, infrastructurev1.WaitingForBootstrapDataReason,
-}
-
-func activityOf(reason string) activity {
-	switch {
-	case slices.Contains(blockingReasons, reason):
-		return blocked
-	case slices.Contains(waitingReasons, reason):
-		return waiting
-	default:
-		return working
-	}
 }
 
 // assess needs a snapshot with a Cluster. Its lines name each Machine by its host.
@@ -189,14 +156,16 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 	case !m.DeletionTimestamp.IsZero():
 		return deletionStatus(m)
 	case row.Reason == controlplanev1.OperationStuckReason:
-		return line{step: "Stuck at step " + string(row.Step), factual: true, activity: blocked, detail: fmt.Sprintf(
-			"%s. To end the operation, run %s. To replace the Machine, run %s", row.Message, prose.Command("abort", m.Name), prose.Command("replace", m.Name))}
+		stuck := lineFor("Stuck at step "+string(row.Step), row.Reason, row.Message+". To end the operation, run "+prose.Command("abort", m.Name), m)
+		stuck.factual = true
+
+		return stuck
 	case leased:
 		return operationStatus(row)
 	case host == nil:
 		const infrastructure = clusterv1.MachineInfrastructureReadyCondition
 
-		return line{step: "Waiting for a host", detail: conditions.GetMessage(m, infrastructure), activity: activityOf(conditions.GetReason(m, infrastructure))}
+		return lineFor("Waiting for a host", conditions.GetReason(m, infrastructure), conditions.GetMessage(m, infrastructure), m)
 	case !conditions.IsTrue(host, infrastructurev1.ReadyCondition):
 		return hostStatus(host, m)
 	default:
@@ -206,10 +175,12 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 
 func deletionStatus(m *clusterv1.Machine) line {
 	if conditions.IsFalse(m, controlplanev1.MachineStorageEvacuatedCondition) {
-		return line{step: "Evacuating its volumes", detail: conditions.GetMessage(m, controlplanev1.MachineStorageEvacuatedCondition), factual: true, activity: working}
+		detail := conditions.GetMessage(m, controlplanev1.MachineStorageEvacuatedCondition)
+
+		return line{step: "Evacuating its volumes", detail: detail, factual: true, manual: true, activity: working}
 	}
 
-	return line{step: "Removing", detail: conditions.GetMessage(m, clusterv1.MachineDeletingCondition), activity: working}
+	return line{step: "Removing", detail: conditions.GetMessage(m, clusterv1.MachineDeletingCondition), manual: true, activity: working}
 }
 
 func operationStatus(row nodeops.Row) line {
@@ -228,7 +199,7 @@ func operationStatus(row nodeops.Row) line {
 func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
 	reason := conditions.GetReason(host, infrastructurev1.ReadyCondition)
-	status := line{step: "Preparing its config", detail: conditions.GetMessage(host, infrastructurev1.ReadyCondition), activity: activityOf(reason)}
+	status := lineFor("Preparing its config", reason, conditions.GetMessage(host, infrastructurev1.ReadyCondition), m)
 
 	switch {
 	case record.Adopted && reason == infrastructurev1.AlreadyConfiguredReason:
@@ -241,19 +212,9 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 		status.detail = cmp.Or(conditions.GetMessage(m, clusterv1.MachineBootstrapConfigReadyCondition), status.detail)
 	case status.activity == blocked:
 		status.step = "Waiting for its host"
-		status.detail += replacementAdvice(m)
 	}
 
 	return status
-}
-
-// replacementAdvice names the command for a message that may advise deleting a Machine.
-func replacementAdvice(m *clusterv1.Machine) string {
-	if metav1.GetControllerOf(m) == nil {
-		return ""
-	}
-
-	return ". To delete and replace the Machine, run " + prose.Command("replace", m.Name)
 }
 
 func nodeStatus(m *clusterv1.Machine, row nodeops.Row) line {
@@ -265,7 +226,7 @@ func nodeStatus(m *clusterv1.Machine, row nodeops.Row) line {
 	case row.Reason == controlplanev1.OperationFailedReason:
 		return line{step: "Failed", detail: row.Message, factual: true, activity: blocked}
 	case pending && (m.Status.NodeRef.IsDefined() || activityOf(row.Reason) == blocked):
-		return line{step: "Waiting to " + cmp.Or(row.Description, "be updated"), detail: row.Message, activity: activityOf(row.Reason)}
+		return lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
 	case !m.Status.NodeRef.IsDefined():
 		return line{step: "Joining the cluster", activity: waiting}
 	case !assessed:
@@ -317,7 +278,7 @@ func (s snapshot) controlPlaneStatus() line {
 	case tcp.Status.ObservedGeneration != tcp.Generation:
 		return line{activity: waiting}
 	case own.Reason != controlplanev1.PlanUpToDateReason && !repeatsNodes:
-		return line{detail: own.Message, activity: activityOf(own.Reason)}
+		return lineFor("", own.Reason, own.Message, nil)
 	case s.plan.EndpointDown != "":
 		return line{detail: s.plan.EndpointDown, factual: true, activity: waiting}
 	case s.plan.Reason == controlplanev1.CARotationInProgressReason:

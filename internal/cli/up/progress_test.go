@@ -95,3 +95,16 @@ func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
 		})
 	}
 }
+
+func TestAdviceNamesACommandOrTheWayToTheManagementCluster(t *testing.T) {
+	for reason, want := range map[string]string{
+		controlplanev1.UpgradeUnsupportedReason: "run 'clusterctl-ichor replace worker --dir lab'",
+		controlplanev1.OperationStuckReason:     "run 'clusterctl-ichor abort worker --dir lab'",
+		controlplanev1.MachineLockedReason:      "run 'clusterctl-ichor up lab --watch'",
+	} {
+		s, f := healthy(), &follower{run: &run{Options: Options{Folder: &Folder{Path: "lab"}}}}
+		s.plan.Nodes[worker].Reason, s.machines[worker].OwnerReferences = reason, []metav1.OwnerReference{{Controller: new(true)}}
+
+		NewWithT(t).Expect(f.forFolder(f.explain(assess(s).blockers()))).To(ContainSubstring(want))
+	}
+}

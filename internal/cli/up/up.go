@@ -43,7 +43,8 @@ type Options struct {
 	// Timeout ends a run without progress. WatchPeriod is how long a config change can be taken back.
 	Timeout, WatchPeriod time.Duration
 
-	Flags local.ManagerFlags
+	Flags   local.ManagerFlags
+	Inspect Inspector
 
 	// Confirm returns an error unless the user accepts the disruptions that were printed.
 	Confirm func(context.Context) error
@@ -65,11 +66,19 @@ type RefusalError struct{ error }
 
 func refusef(format string, args ...any) error { return &RefusalError{fmt.Errorf(format, args...)} }
 
+// managers starts and stops the managers of a management cluster.
+type managers interface {
+	StartWebhooks(ctx context.Context) error
+	StartManagers(ctx context.Context, flags local.ManagerFlags) error
+	StopManagers() error
+	Failure() error
+}
+
 // run is one invocation with its management cluster.
 type run struct {
 	Options
 
-	server *local.Server
+	server managers
 	client client.Client
 	gate   *consent.Gate
 
@@ -102,20 +111,23 @@ func Run(ctx context.Context, o Options) (err error) {
 	r := &run{Options: o, gate: consent.NewGate(o.Folder.Cluster.Name)}
 	r.printf("Starting the management cluster in %s\n", o.State.Dir)
 
-	if r.server, err = local.Start(ctx, o.State, o.Components, o.Folder.Cluster.Namespace, o.Port); err != nil {
+	server, err := local.Start(ctx, o.State, o.Components, o.Folder.Cluster.Namespace, o.Port)
+	if err != nil {
 		return err
 	}
 
-	defer func() { err = errors.Join(err, r.server.Stop()) }()
+	defer func() { err = errors.Join(err, server.Stop()) }()
 
-	if r.client, err = client.New(r.server.Config(), client.Options{Scheme: o.Scheme}); err != nil {
+	r.server = server
+
+	if r.client, err = client.New(server.Config(), client.Options{Scheme: o.Scheme}); err != nil {
 		return err
 	}
 
 	serving, stop := context.WithCancel(ctx)
 	defer stop()
 
-	if err := r.gate.Serve(serving, r.server.Cluster, o.Scheme); err != nil {
+	if err := r.gate.Serve(serving, server.Cluster, o.Scheme); err != nil {
 		return err
 	}
 
@@ -217,7 +229,8 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot) error {
 		}
 	}
 
-	p.addInstalls(ctx)
+	p.addInstalls(ctx, r.Inspect)
+	r.addVolumeDisks(ctx, p.disruptions, p.after)
 
 	if err := r.ask(ctx, "This run:", p.disruptions); err != nil {
 		return fmt.Errorf("nothing was applied: %w", err)
@@ -232,26 +245,6 @@ func (r *run) reviewTeardown(ctx context.Context, now snapshot) error {
 	}
 
 	return r.ask(ctx, "To finish deleting the Cluster, this run:", consent.Teardown(now.machines, now.hosts))
-}
-
-// ask shows disruptions, and lets the controllers carry them out if the user accepts.
-func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) error {
-	if len(disruptions) == 0 {
-		return nil
-	}
-
-	r.printf("%s\n%s\n", heading, prose.Printable(disruptions.String()))
-
-	if r.DryRun {
-		return nil
-	}
-
-	err := r.Confirm(ctx)
-	if err == nil {
-		r.gate.Accept(disruptions)
-	}
-
-	return err
 }
 
 // converge starts the managers afresh and without a plan. The next plan therefore reflects everything that was stored.

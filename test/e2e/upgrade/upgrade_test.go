@@ -72,7 +72,7 @@ func upgradeWithPendingChanges(c *cluster) {
 
 	c.Eventually(func(g Gomega) string {
 		return conditions.GetMessage(c.controlPlane(g), controlplanev1.NodeOperationsCondition)
-	}).Should(ContainSubstring(controlplanev1.NodeOperationsAnnotation), "the new manager reports how to activate the pending upgrade")
+	}).Should(ContainSubstring("clusterctl ichor enable-operations"), "the new manager reports how to activate the pending upgrade")
 	c.Consistently(c.nodes, 30*time.Second, 2*time.Second).Should(Equal(before))
 
 	c.t.Log("Withdraw the Talos upgrade, and activate node operations")
