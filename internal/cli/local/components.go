@@ -77,13 +77,12 @@ func (c Components) path(name string) string { return filepath.Join(string(c), n
 
 // binary passes on the variables that a manager needs to reach an Image Factory or S3.
 func (c Components) binary(name string, args ...string) management.Binary {
-	// Keep the heaps small, because the computer has other work too. The API server has the largest, and pays most CPU time for that.
-	heapGrowth := "GOGC=20"
+	// Keep the heaps small, because the computer has other work too. The API server has the largest, and would spend a third of its
+	// start collecting garbage, so it does that often only near a limit.
+	binary := management.Binary{Path: c.path(name), Args: args, Env: []string{"GOGC=20"}}
 	if name == management.APIServer {
-		heapGrowth = "GOGC=33"
+		binary.Env = []string{"GOGC=200", "GOMEMLIMIT=220MiB"}
 	}
-
-	binary := management.Binary{Path: c.path(name), Args: args, Env: []string{heapGrowth}}
 
 	for _, variable := range []string{"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "NO_PROXY", "no_proxy", "SSL_CERT_FILE", "SSL_CERT_DIR"} {
 		if value, ok := os.LookupEnv(variable); ok {

@@ -29,6 +29,23 @@ const (
 	digestAnnotation = "local.ichor.maesh.dev/digest"
 )
 
+// etcd keeps its log since the last snapshot in memory, and maps its whole database.
+var etcdFlags = []string{"--snapshot-count=200", "--snapshot-catchup-entries=10", "--bootstrap-defrag-threshold-megabytes=4"}
+
+var apiServerFlags = []string{
+	// A watch cache would delay the first list of each custom kind by a second.
+	"--watch-cache=false", "--enable-priority-and-fairness=false", "--profiling=false",
+
+	// By default, only a run of ten minutes would drop old revisions.
+	"--etcd-compaction-interval=30s",
+
+	// No pod runs here. These APIs take 50 MB, and some admission plugins would wait for them.
+	"--runtime-config=apps/v1=false,autoscaling/v1=false,autoscaling/v2=false,batch/v1=false,certificates.k8s.io/v1=false," +
+		"flowcontrol.apiserver.k8s.io/v1=false,node.k8s.io/v1=false,policy/v1=false,resource.k8s.io/v1=false,scheduling.k8s.io/v1=false," +
+		"storage.k8s.io/v1=false",
+	"--disable-admission-plugins=DefaultStorageClass,LimitRanger,PersistentVolumeClaimResize,PodSecurity,Priority,ResourceQuota,RuntimeClass",
+}
+
 // Server is the running management cluster of a State.
 type Server struct {
 	*management.Cluster
@@ -58,10 +75,7 @@ func Start(ctx context.Context, state *State, components Components, namespace s
 
 	cluster, err := management.Start(ctx, management.Options{
 		Dir: state.Path("run"), LogDir: state.Path(LogDirectory), DataDir: state.Path("etcd"), APIServerPort: port,
-		// etcd keeps its log since the last snapshot in memory.
-		Etcd: components.binary(management.Etcd, "--snapshot-count=200", "--snapshot-catchup-entries=10"),
-		// A watch cache would delay the first list of each custom kind by a second.
-		APIServer: components.binary(management.APIServer, "--watch-cache=false", "--enable-priority-and-fairness=false", "--profiling=false"),
+		Etcd: components.binary(management.Etcd, etcdFlags...), APIServer: components.binary(management.APIServer, apiServerFlags...),
 	})
 	if err != nil {
 		return nil, err
