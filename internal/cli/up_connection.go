@@ -146,7 +146,7 @@ func (c *localConnection) runAlone(command *cobra.Command, args []string, state 
 		return err
 	}
 
-	if err := c.run(command, args); err != nil {
+	if err := c.run(command, args); err != nil || command.Flags().Changed("cancel") {
 		return err
 	}
 

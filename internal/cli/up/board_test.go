@@ -47,6 +47,10 @@ func TestStatesThatPassByThemselvesGiveNoAdvice(t *testing.T) {
 	adopting := withWorkerHost(infrastructurev1.AlreadyConfiguredReason, "reset the machine")
 	c.pass(adopting, 15*time.Second)
 
+	claiming := healthy()
+	delete(claiming.machines[worker].Labels, infrastructurev1.HostLabel)
+	c.pass(claiming, 15*time.Second)
+
 	joining := healthy()
 	joining.machines[worker].Status.NodeRef.Name = ""
 	joining.plan.Nodes[worker].Blocker = nodeops.Blocked(controlplanev1.NodesUnavailableReason, "repair or delete it")
@@ -61,8 +65,18 @@ func TestStatesThatPassByThemselvesGiveNoAdvice(t *testing.T) {
 	removing.machines, removing.deployments = removing.machines[:worker], nil
 	c.pass(removing, time.Second)
 
-	g.Expect(c.log.String()).NotTo(MatchRegexp("reset|repair|reference|Drain"))
+	g.Expect(c.log.String()).NotTo(MatchRegexp("reset|repair|reference|Drain|on-worker"))
 	g.Expect(c.log.String()).To(And(ContainSubstring("worker: Joining the cluster"), HaveSuffix("worker: Removed")))
+}
+
+func TestAdoptionRaisesNoAlarm(t *testing.T) {
+	for _, reason := range []string{infrastructurev1.AlreadyConfiguredReason, infrastructurev1.UnreachableReason} {
+		c, s := newClock(), withWorkerHost(reason, "advice")
+		s.hosts[worker].Annotations, s.machines[worker].Status.NodeRef.Name = nil, ""
+		c.pass(s, 30*time.Second)
+
+		NewWithT(t).Expect(newFrame(c.rows, c.now, c.now, c.now).rows[worker]).To(MatchRegexp(`^[^!] worker +30s +Adopting$`))
+	}
 }
 
 func TestPoweredOffNodeEndsTheRunWithinTwoMinutes(t *testing.T) {

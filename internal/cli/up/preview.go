@@ -107,7 +107,10 @@ func sideOf(objects map[manifest.Ref]*unstructured.Unstructured) analysis.Side {
 
 func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot) {
 	for _, diff := range diffs {
-		if diff.Effect == analysis.EffectCreated || diff.Effect == analysis.EffectUnchanged && !diff.NewTemplate {
+		// The note of a scale-down advises an annotation. Here, removing a host's file chooses the Machine, and the question names it.
+		scalesDown := diff.Effect == analysis.EffectReset && (diff.Object.Kind == kindDeployment || diff.Object.Kind == kindControlPlane)
+
+		if scalesDown || diff.Effect == analysis.EffectCreated || diff.Effect == analysis.EffectUnchanged && !diff.NewTemplate {
 			continue
 		}
 

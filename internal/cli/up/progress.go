@@ -118,8 +118,8 @@ func assess(s snapshot) progress {
 	slices.SortFunc(lines, func(a, b line) int { return cmp.Compare(a.name, b.name) })
 
 	for i := range s.deployments {
-		if text := s.deploymentStatus(&s.deployments[i]); text != "" {
-			add(s.deployments[i].Name, line{step: text, activity: waiting})
+		if status := s.deploymentStatus(&s.deployments[i]); status.activity != done {
+			add(s.deployments[i].Name, status)
 		}
 	}
 
@@ -163,14 +163,24 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 	case leased:
 		return operationStatus(row)
 	case host == nil:
-		const infrastructure = clusterv1.MachineInfrastructureReadyCondition
-
-		return lineFor("Waiting for a host", conditions.GetReason(m, infrastructure), conditions.GetMessage(m, infrastructure), m)
+		return claimStatus(m)
 	case !conditions.IsTrue(host, infrastructurev1.ReadyCondition):
 		return hostStatus(host, m)
 	default:
-		return nodeStatus(m, row)
+		return nodeStatus(host, m, row)
 	}
+}
+
+// claimStatus has no step while a claim takes its ordinary course. The user would otherwise see the same node under two names.
+func claimStatus(m *clusterv1.Machine) line {
+	const infrastructure = clusterv1.MachineInfrastructureReadyCondition
+
+	status := lineFor("", conditions.GetReason(m, infrastructure), conditions.GetMessage(m, infrastructure), m)
+	if status.activity == blocked {
+		status.step = "Waiting for a host"
+	}
+
+	return status
 }
 
 func deletionStatus(m *clusterv1.Machine) line {
@@ -197,13 +207,16 @@ func operationStatus(row nodeops.Row) line {
 }
 
 func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
-	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
 	reason := conditions.GetReason(host, infrastructurev1.ReadyCondition)
 	status := lineFor("Preparing its config", reason, conditions.GetMessage(host, infrastructurev1.ReadyCondition), m)
 
-	switch {
-	case record.Adopted && reason == infrastructurev1.AlreadyConfiguredReason:
+	switch adopting := isAdopting(host, m); {
+	case adopting && reason == infrastructurev1.AlreadyConfiguredReason:
 		return line{step: "Adopting", activity: working} // The condition precedes the claim.
+	case adopting && reason == infrastructurev1.UnreachableReason:
+		status.step, status.activity = "Adopting", down // The first probes may precede the cluster's credentials.
+	case adopting:
+		status.step = "Adopting"
 	case reason == infrastructurev1.UnreachableReason:
 		status.step, status.factual, status.activity = "Unreachable", true, down
 	case reason == infrastructurev1.ProvisioningReason:
@@ -217,7 +230,14 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 	return status
 }
 
-func nodeStatus(m *clusterv1.Machine, row nodeops.Row) line {
+// isAdopting reports whether a running node is being linked to its Machine. Only such a Machine names its host before the claim.
+func isAdopting(host *infrastructurev1.TalosHost, m *clusterv1.Machine) bool {
+	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
+
+	return !m.Status.NodeRef.IsDefined() && (record.Adopted || record.Phase == infrastructurev1.HostAvailable)
+}
+
+func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row nodeops.Row) line {
 	_, updating := m.Annotations[clusterv1.UpdateInProgressAnnotation]
 	assessed := row.Reason != "" && row.Reason != controlplanev1.NodesUnknownReason
 	pending := assessed && row.Reason != controlplanev1.PlanUpToDateReason
@@ -227,6 +247,8 @@ func nodeStatus(m *clusterv1.Machine, row nodeops.Row) line {
 		return line{step: "Failed", detail: row.Message, factual: true, activity: blocked}
 	case pending && (m.Status.NodeRef.IsDefined() || activityOf(row.Reason) == blocked):
 		return lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
+	case isAdopting(host, m):
+		return line{step: "Adopting", activity: waiting}
 	case !m.Status.NodeRef.IsDefined():
 		return line{step: "Joining the cluster", activity: waiting}
 	case !assessed:
@@ -243,7 +265,7 @@ func nodeStatus(m *clusterv1.Machine, row nodeops.Row) line {
 }
 
 // deploymentStatus checks the Machines too, because the status of a MachineDeployment follows them with a delay.
-func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) string {
+func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
 	var all, current int32
 
 	for i := range s.machines {
@@ -258,11 +280,15 @@ func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) string {
 
 	switch replicas := ptr.Deref(d.Spec.Replicas, 1); {
 	case !d.DeletionTimestamp.IsZero():
-		return "Deleting the MachineDeployment"
-	case all != replicas || current != replicas || d.Status.ObservedGeneration != d.Generation:
-		return fmt.Sprintf("%d of %d Machines have the current template", min(current, replicas), replicas)
+		return line{step: "Deleting the MachineDeployment", activity: waiting}
+	case current < replicas:
+		return line{step: fmt.Sprintf("%d of %d Machines have the current template", current, replicas), activity: waiting}
+	case all > replicas:
+		return line{step: fmt.Sprintf("Scaling down from %d to %d Machines", all, replicas), activity: waiting}
+	case d.Status.ObservedGeneration != d.Generation:
+		return line{activity: waiting}
 	default:
-		return ""
+		return line{}
 	}
 }
 

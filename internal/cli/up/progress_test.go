@@ -3,15 +3,20 @@
 package up
 
 import (
+	"context"
+	"errors"
+	"io"
 	"testing"
 
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 )
 
@@ -31,6 +36,8 @@ func healthy() snapshot {
 	for _, name := range []string{"cp", "worker"} {
 		host := infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Name: name}}
 		host.Status.Phase, host.Status.Conditions = infrastructurev1.HostProvisioned, []metav1.Condition{holds(infrastructurev1.ReadyCondition)}
+
+		_ = hosts.Record{Phase: infrastructurev1.HostProvisioned}.Store(&host) // It always encodes.
 
 		machine := clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "on-" + name, Labels: map[string]string{infrastructurev1.HostLabel: name}}}
 		machine.Status.NodeRef.Name = name
@@ -106,5 +113,18 @@ func TestAdviceNamesACommandOrTheWayToTheManagementCluster(t *testing.T) {
 		s.plan.Nodes[worker].Reason, s.machines[worker].OwnerReferences = reason, []metav1.OwnerReference{{Controller: new(true)}}
 
 		NewWithT(t).Expect(f.forFolder(f.explain(assess(s).blockers()))).To(ContainSubstring(want))
+	}
+}
+
+func TestNodeOperationsAreEnabledOnlyIfTheOfferIsAccepted(t *testing.T) {
+	for _, accepted := range []bool{false, true} {
+		w := newWorld(t, 1, nil)
+		r := &run{client: w.api, latest: healthy(), Options: Options{
+			Folder: &Folder{}, State: w.state, Out: io.Discard, Offer: func(context.Context, string) bool { return accepted },
+		}}
+
+		stored := r.latest.controlPlane.DeepCopy()
+		w.must(errors.Join(w.api.Create(t.Context(), stored), r.finish(t.Context(), r.latest), w.api.Get(t.Context(), client.ObjectKeyFromObject(stored), stored)))
+		w.Expect(stored.NodeOperationsEnabled()).To(Equal(accepted))
 	}
 }

@@ -45,8 +45,14 @@ func newFrame(rows []row, started, watchEnds, now time.Time) frame {
 			f.done, elapsed = f.done+1, ""
 		}
 
+		// A blocker without its detail may still pass by itself.
+		mark := marks[r.activity]
+		if r.activity >= down && r.detail == "" {
+			mark = marks[waiting]
+		}
+
 		if r.activity != done || len(rows) <= maxRows {
-			f.rows = append(f.rows, fmt.Sprintf("%s %-*s %7s  %s", marks[r.activity], width, r.name, elapsed, prose.InLine(r.text())))
+			f.rows = append(f.rows, fmt.Sprintf("%s %-*s %7s  %s", mark, width, r.name, elapsed, prose.InLine(r.text())))
 		}
 	}
 
