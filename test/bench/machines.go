@@ -43,7 +43,9 @@ const (
 
 // round holds the measurements from rendering the bootstrap data of all Machines once.
 type round struct {
-	took   time.Duration
+	// start lasts from the launch of the manager to its first write, and took from there to its last.
+	start, took time.Duration
+
 	writes tally
 }
 
@@ -78,6 +80,7 @@ type machinesBench struct {
 	machines        int
 	loop            *bareLoop
 	managers, loops []time.Duration
+	starts          []time.Duration
 	machine         []string // the most writes for one machine in any round
 	cluster         int      // the most cluster-level writes in any round
 	events          int
@@ -88,7 +91,7 @@ func (b *machinesBench) rounds(ctx context.Context, n int) error {
 	for i := range n {
 		manager := func() error {
 			measured, err := b.manager(ctx, fmt.Sprintf("manager-%d", i))
-			b.managers = append(b.managers, measured.took)
+			b.managers, b.starts = append(b.managers, measured.took), append(b.starts, measured.start)
 			b.note(measured)
 
 			return err
@@ -134,6 +137,7 @@ func (b *machinesBench) results() []result {
 		limited(prefix+"events", float64(b.events), units, maxClusterEvents, "cluster-level only; not counted as writes"),
 		limited(prefix+"time", float64(manager)/float64(bare), times, maxLoopTime,
 			fmt.Sprintf("%v, bare loop %v, medians of %d rounds", manager.Round(time.Millisecond), bare.Round(time.Millisecond), len(b.managers))),
+		informational(prefix+"from the manager's launch to its first write", median(b.starts).Seconds(), second, fmt.Sprint("median of ", len(b.starts))),
 	}
 }
 
@@ -153,13 +157,15 @@ func (b *machinesBench) manager(ctx context.Context, namespace string) (measured
 
 	defer func() { err = errors.Join(err, requests.Close()) }()
 
+	launched := time.Now()
+
 	process, err := b.world.StartManager(ctx, namespace, "--namespace="+namespace)
 	if err != nil {
 		return round{}, err
 	}
 
 	measured = round{writes: newTally(namespace)}
-	if err = measured.watch(ctx, requests, b.machines); err != nil {
+	if err = measured.watch(ctx, requests, b.machines, launched); err != nil {
 		return measured, fmt.Errorf("%s: %w", namespace, err)
 	}
 
@@ -177,7 +183,7 @@ func (b *machinesBench) fleet(ctx context.Context, namespace string) error {
 }
 
 // watch follows the audit log until every Machine has its Secret and nothing has been written for a while.
-func (r *round) watch(ctx context.Context, requests *harness.RequestReader, machines int) error {
+func (r *round) watch(ctx context.Context, requests *harness.RequestReader, machines int, launched time.Time) error {
 	var first, last time.Time
 
 	for since := time.Now(); r.writes.secrets < machines || time.Since(since) < quiet; {
@@ -207,7 +213,7 @@ func (r *round) watch(ctx context.Context, requests *harness.RequestReader, mach
 		}
 	}
 
-	r.took = last.Sub(first)
+	r.start, r.took = first.Sub(launched), last.Sub(first)
 
 	return nil
 }
