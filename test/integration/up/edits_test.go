@@ -4,15 +4,18 @@ package up_test
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
+	"github.com/creack/pty"
 	. "github.com/onsi/gomega"
 	"github.com/onsi/gomega/gbytes"
 
@@ -31,6 +34,18 @@ spec:
   documents: [{kind: Config, config: {machine: {sysctls: {vm.swappiness: "7"}}}}]
 `
 
+const volumePatch = `apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata: {name: volume}
+spec:
+  layer: Role
+  role: Worker
+  clusterName: lab
+  documents:
+  - kind: UserVolumeConfig
+    userVolumeConfig: {name: data, provisioning: {diskSelector: {match: "!system_disk"}, minSize: 1GiB}}
+`
+
 func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	t.Parallel()
 
@@ -38,7 +53,7 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	worker := l.nodes["lab-worker-1"]
 
 	interrupted := l.startUp("--yes")
-	l.Eventually(interrupted.output).Should(gbytes.Say("lab-cp-1: "))
+	l.Eventually(interrupted.output).Should(gbytes.Say(`lab-cp-\d: `))
 	l.Expect(interrupted.Process.Signal(syscall.SIGINT)).To(Succeed())
 	l.Expect(l.exits(interrupted, 1)).To(MatchRegexp(`(?s)interrupted.*Unfinished:\n +lab-`))
 	l.Expect(l.Processes()).To(BeEmpty())
@@ -46,7 +61,11 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 
 	// The up command applies a change that disrupts no node, such as a sysctl, without asking for confirmation.
 	l.write("sysctl.yaml", sysctlPatch)
-	l.Expect(l.up(0)).To(And(ContainSubstring("Create TalosConfigPatch default/sysctl"), ContainSubstring("Watching the config change")))
+
+	watching := l.startUp("--take-back-period=12s")
+	l.Eventually(watching.output).Should(gbytes.Say("(?s)Create TalosConfigPatch default/sysctl.*Watching the config change"))
+	l.losesItsNetwork()
+	l.exits(watching, 0)
 	l.Expect(string(worker.Config())).To(ContainSubstring("vm.swappiness"))
 
 	before := l.changes()
@@ -64,6 +83,31 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.succeeds("validate", "--dir", folder)
 	l.Expect(l.exits(l.start("etcd", "restore", "--dir", folder, "snapshot"), 2)).To(ContainSubstring("up lab --watch"))
 	l.Expect(l.watch.Check(t.Context())).To(Succeed())
+
+	l.succeeds("delete-cluster", "--dir", folder, "--yes")
+	l.Expect(l.up(0, "--yes")).To(ContainSubstring("The Cluster is deleted"))
+	l.Expect(l.calls("Reset")).To(BeZero(), "the hosts are retained")
+}
+
+// losesItsNetwork cuts the workstation off for longer than any node may be unreachable after a change.
+func (l *lab) losesItsNetwork() {
+	const outage = 10 * time.Second
+
+	setFaults := func(faults talossim.Faults) {
+		for _, node := range l.nodes {
+			node.SetFaults(faults)
+		}
+	}
+
+	setFaults(talossim.Faults{Unreachable: true})
+	l.Expect(l.balancer.Close()).To(Succeed())
+	l.Consistently(l.changes, outage).Should(Equal(l.changes()))
+	setFaults(talossim.Faults{})
+
+	var err error
+
+	l.balancer, err = l.world.NewEndpointAt(l.endpoint, "6443")
+	l.Expect(err).NotTo(HaveOccurred())
 }
 
 func (l *lab) resumesAChangeThatTalosHasUndone() {
@@ -101,8 +145,17 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 
 	// No preview shows this request, so only the API server keeps the controller from starting it.
 	l.succeeds("rotate-ca", "--dir", folder, "--yes")
-	l.Expect(l.up(2)).To(MatchRegexp(`this run also:\n +Rotates the Talos CA`))
+	declined := l.up(2)
+	l.Expect(declined).To(MatchRegexp(`this run also:\n +Rotates the Talos CA`))
+	l.Expect(l.follow(declined, "rotate-ca")).To(ContainSubstring("Withdrew the request"))
+
+	l.write("volume.yaml", volumePatch)
+	l.Expect(l.up(0, "--dry-run")).To(And(MatchRegexp(`FORMAT, for a volume on lab-worker-2 .*: /dev/vdb, .* serial lab-worker-2-b\n`), Not(ContainSubstring("/dev/vda"))))
 	l.Expect(l.changes()).To(Equal(before))
+
+	l.edit("cluster.yaml", `host: "`+l.endpoint, `host: "lab.invalid`)
+	l.Expect(l.up(1)).To(ContainSubstring(l.state() + " holds the secrets of a Cluster lab with another endpoint"))
+	l.edit("cluster.yaml", `host: "lab.invalid`, `host: "`+l.endpoint)
 
 	l.Expect(os.Rename(l.state(), filepath.Join(l.Home, "lost"))).To(Succeed())
 	l.Expect(l.up(1, "--yes")).To(And(ContainSubstring("lab-cp-1: already has a config"), ContainSubstring("clusterctl-ichor adopt")))
@@ -113,7 +166,7 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 		"--nodes", site.Addresses(l.nodes["lab-cp-1"], l.nodes["lab-worker-2"]))
 
 	l.Expect(l.up(1)).To(ContainSubstring("--secrets-file"))
-	l.Expect(l.up(0, "--secrets-file", "secrets.yaml")).To(ContainSubstring("node-operations: Enabled"))
+	l.Expect(l.upWithPipedSecrets("n")).To(ContainSubstring("node-operations: Enabled"))
 
 	l.remove(adopt.ControlPlaneMachinesFile)
 	l.write("sysctl.yaml", sysctlPatch)
@@ -121,10 +174,32 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	l.Expect(blocked).To(And(ContainSubstring("is blocked"), Not(ContainSubstring("Delete ")), Not(ContainSubstring("kubectl"))))
 
 	// The printed remedy works although up has exited, and starts no controller.
-	remedy := regexp.MustCompile(`run 'clusterctl-ichor ([^']+)'`).FindStringSubmatch(blocked)
-	l.Expect(remedy).To(HaveLen(2))
-	l.Expect(l.succeeds(strings.Fields(remedy[1])...)).To(ContainSubstring("Enabled node operations"))
+	l.Expect(l.follow(blocked, "enable-operations")).To(ContainSubstring("Enabled node operations"))
 	l.Expect(l.changes()).To(Equal(before))
+}
+
+// upWithPipedSecrets adopts the cluster, and answers the offer at its end on a terminal, although standard input is a pipe.
+func (l *lab) upWithPipedSecrets(answer string) string {
+	secrets, err := os.ReadFile(filepath.Join(l.Home, "secrets.yaml"))
+	l.Expect(err).NotTo(HaveOccurred())
+
+	keyboard, terminal, err := pty.Open()
+	l.Expect(err).NotTo(HaveOccurred())
+
+	defer func() { l.Expect(errors.Join(keyboard.Close(), terminal.Close())).To(Succeed()) }()
+
+	const firstExtraFile = 3
+
+	cmd := l.Command(l.t.Context(), upArguments("--secrets-file", "-")...)
+	cmd.Stdin, cmd.ExtraFiles, cmd.SysProcAttr = bytes.NewReader(secrets), []*os.File{terminal}, cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
+	cmd.SysProcAttr.Setsid, cmd.SysProcAttr.Setctty, cmd.SysProcAttr.Ctty = true, true, firstExtraFile
+
+	l.Expect(keyboard.WriteString(answer + "\n")).Error().NotTo(HaveOccurred())
+
+	output := l.exits(l.launch(cmd), 0)
+	l.Expect(output).To(ContainSubstring("Enable node operations? No change is pending. [y/N]"))
+
+	return output
 }
 
 func (l *lab) rejectsBadInput() {
@@ -156,7 +231,7 @@ func (l *lab) removesTheHostOfADeletedFile() {
 	l.edit("cluster.yaml", "replicas: 2", "replicas: 1")
 	l.Expect(l.up(1, "--yes")).To(ContainSubstring("add --prune"))
 
-	l.Expect(l.up(0, "--yes", "--prune")).To(And(ContainSubstring("ERASES, to reset lab-worker-1"), Not(ContainSubstring("this run also"))))
+	l.Expect(l.up(0, "--yes", "--prune")).To(And(ContainSubstring("ERASES, to reset lab-worker-1"), Not(MatchRegexp("this run also|annotate"))))
 	l.Expect(removed.Maintenance()).To(BeTrue())
 	l.Expect(removed.CallCount("ApplyConfiguration")).To(Equal(1), "it keeps its patches until it is reset")
 	l.Expect(kept.CallCount("Reset")).To(BeZero())

@@ -5,14 +5,17 @@ package up_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -46,6 +49,9 @@ var installed, unpacked string
 
 func TestMain(m *testing.M) {
 	ctrl.SetLogger(harness.NewLogger(io.Discard))
+
+	// The tests wait for much of their time, so more of them can run than there are cores.
+	_ = flag.Set("test.parallel", "3") // The flag exists.
 
 	dir, err := scratch.Dir("install")
 	if err == nil {
@@ -95,6 +101,11 @@ type lab struct {
 	world    *talossim.World
 	watch    *invariants.Watch
 	endpoint string
+	balancer *talossim.Endpoint
+
+	// running is the last up command that was started. Its disruptions are checked, unless unchecked is set.
+	running   atomic.Pointer[command]
+	unchecked atomic.Bool
 
 	// nodes holds the machines by the names of their TalosHosts.
 	nodes map[string]*talossim.Node
@@ -117,16 +128,20 @@ func newLab(t *testing.T, bin string, options talossim.Options, controlPlanes, w
 	l.world, err = talossim.New(options)
 	l.Expect(err).NotTo(HaveOccurred())
 
-	endpoint, err := l.world.NewEndpoint("6443")
+	l.balancer, err = l.world.NewEndpoint("6443")
 	l.Expect(err).NotTo(HaveOccurred())
-	t.Cleanup(func() { l.Expect(errors.Join(endpoint.Close(), l.world.Close())).To(Succeed()) })
+	t.Cleanup(func() { l.Expect(errors.Join(l.balancer.Close(), l.world.Close())).To(Succeed()) })
 
-	l.endpoint, _ = endpoint.Address()
+	l.endpoint, _ = l.balancer.Address()
 	l.watch = invariants.Start(t.Context(), invariants.Options{Nodes: l.world.Nodes, Transcript: l.world.Transcript, Bootstraps: l.world.Bootstraps})
 	t.Cleanup(l.watch.Stop)
 
-	l.succeeds("init", folder, "--vip", l.endpoint, "--kubernetes-version", "v1.35.4",
-		"--control-plane", l.boot("cp", controlPlanes), "--worker", l.boot("worker", workers))
+	arguments := []string{"init", folder, "--vip", l.endpoint, "--kubernetes-version", "v1.35.4", "--control-plane", l.boot("cp", controlPlanes), "--worker", l.boot("worker", workers)}
+	for _, node := range l.nodes {
+		arguments = append(arguments, "--install-disk", site.Addresses(node)+"=/dev/vda")
+	}
+
+	l.succeeds(arguments...)
 
 	return l
 }
@@ -147,13 +162,40 @@ func (l *lab) boot(role string, count int) string {
 	for i := range count {
 		name := fmt.Sprintf("%s-%s-%d", folder, role, i+1)
 
-		node, err := l.world.Start(l.t.Context(), talossim.NodeOptions{Name: name, Blank: true, Metal: true, Image: "ghcr.io/siderolabs/installer:" + site.BootTalos}, nil)
+		options := talossim.NodeOptions{Name: name, Blank: true, Metal: true, Image: "ghcr.io/siderolabs/installer:" + site.BootTalos}
+		options.Disks = []talossim.Disk{{Name: "vda", Size: 20 << 30, Serial: name + "-a"}, {Name: "vdb", Size: 50 << 30, Serial: name + "-b"}}
+
+		node, err := l.world.Start(l.t.Context(), options, nil)
 		l.Expect(err).NotTo(HaveOccurred())
+
+		l.requireConsent(name, node)
 
 		l.nodes[name], nodes = node, append(nodes, node)
 	}
 
 	return site.Addresses(nodes...)
+}
+
+// requireConsent fails the test if a node is erased or rebooted before the running command has named it.
+func (l *lab) requireConsent(name string, node *talossim.Node) {
+	node.OnCall(func(_ context.Context, method string, _ any) {
+		var question string
+
+		switch blank, _ := node.Maintenance(); {
+		case method == "ApplyConfiguration" && blank:
+			question = `ERASES, to install Talos on %s .*serial %[1]s-`
+		case method == "Reset":
+			question = `ERASES, to reset %s `
+		case method == "Reboot", method == installMethod:
+			question = `Reboots .*%s`
+		default:
+			return
+		}
+
+		if !l.unchecked.Load() && !regexp.MustCompile(fmt.Sprintf(question, name)).Match(l.running.Load().output.Contents()) {
+			l.t.Errorf("%s received %s, which no question has named", name, method)
+		}
+	})
 }
 
 // state returns a path in the directory where `clusterctl ichor up` keeps its state.
@@ -170,7 +212,11 @@ type command struct {
 }
 
 func (l *lab) start(args ...string) *command {
-	c := &command{Cmd: l.Command(l.t.Context(), args...), output: gbytes.NewBuffer(), exit: make(chan int, 1)}
+	return l.launch(l.Command(l.t.Context(), args...))
+}
+
+func (l *lab) launch(cmd *exec.Cmd) *command {
+	c := &command{Cmd: cmd, output: gbytes.NewBuffer(), exit: make(chan int, 1)}
 	c.Stdout, c.Stderr = c.output, c.output
 
 	l.Expect(c.Start()).To(Succeed())
@@ -209,7 +255,24 @@ func (l *lab) succeeds(args ...string) string {
 }
 
 func (l *lab) startUp(flags ...string) *command {
-	return l.start(slices.Concat([]string{"up", folder}, workstation.SimulatorFlags, flags)...)
+	up := l.start(upArguments(flags...)...)
+	l.running.Store(up)
+
+	return up
+}
+
+func upArguments(flags ...string) []string {
+	return slices.Concat([]string{"up", folder}, workstation.SimulatorFlags, flags)
+}
+
+// follow runs the command with a name that an output advises, exactly as it is printed.
+func (l *lab) follow(output, name string) string {
+	l.t.Helper()
+
+	advice := regexp.MustCompile(`run 'clusterctl-ichor (` + name + ` [^']+)'`).FindStringSubmatch(output)
+	l.Expect(advice).To(HaveLen(2), "the output advises no %s command", name)
+
+	return l.succeeds(strings.Fields(advice[1])...)
 }
 
 // up runs `clusterctl ichor up` to completion, and checks that it leaves no process behind.
