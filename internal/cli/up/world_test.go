@@ -239,7 +239,8 @@ func (w *world) rotate(tcp *controlplanev1.TalosControlPlane) {
 	rotation := nodeops.Rotation{Request: tcp.Annotations[controlplanev1.RotateTalosCAAnnotation], State: secrets.CARotation{Request: w.rotation}}
 	rotating := &corev1.Secret{Data: map[string][]byte{secrets.CARotationKey: fmt.Appendf(nil, `{"phase":%q}`, secrets.CADrop)}}
 
-	if rotation.Pending() && w.gate.Admits(&corev1.Secret{}, rotating) {
+	// The rotate-ca command may request one at any time.
+	if (rotation.Pending() || w.random.IntN(100) == 0) && w.gate.Admits(&corev1.Secret{}, rotating) {
 		w.disrupts("rotated", "Rotates the Talos CA.* lab")
 		w.rotation = rotation.Request
 	}
