@@ -47,7 +47,7 @@ func newImagesCommand(streams genericiooptions.IOStreams) *cobra.Command {
 		Use:   "images [-f FILE...]",
 		Short: "List the container images that the machines need, for an air-gapped mirror",
 		Long: `List the container images that the machines need: the Talos installer, Kubernetes, etcd, CoreDNS, the pause image, Flannel,
-and the images of static pods and inline manifests. Warnings name what cannot be listed.
+the canary pod, and the images of static pods and inline manifests. Warnings name what cannot be listed.
 
 The list covers every hop of an upgrade path. With files, --from specifies the versions at which the path begins.
 
@@ -156,6 +156,10 @@ func (o *imagesOptions) add(list images.List, checker *images.Checker, subject *
 		for option, warning := range schematic.QuotedOptions(&config.Spec.Talos) {
 			list.Warnings.Insert(fmt.Sprintf("TalosClusterConfig %s/%s: %s: %s", config.Namespace, config.Name, option, warning))
 		}
+	}
+
+	if tcp := subject.ControlPlane; tcp != nil {
+		own.Images.Insert(nodeops.CanarySettingsOf(tcp.Spec.NodeOperations.CanaryPod).Image).Delete("")
 	}
 
 	list.Images.Insert(own.Images.UnsortedList()...)

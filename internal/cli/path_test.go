@@ -71,3 +71,12 @@ func TestImagesListsEveryHopOfTheUpgradePath(t *testing.T) {
 		MatchRegexp(`metal-installer/\w+:v1.13.9\n`), MatchRegexp(`metal-installer/\w+:v1.14.1\n`), ContainSubstring("etcd:v3.6.12\n"),
 		ContainSubstring("kube-apiserver:v1.36.3\n"), ContainSubstring("kubelet:v1.36.3\n"), ContainSubstring("kubelet:v1.37.0\n")))
 }
+
+func TestImagesListsTheCanaryPodUnlessItIsDisabled(t *testing.T) {
+	g := NewWithT(t)
+
+	g.Expect(acrossMinors(t, "images", "", "v1.35.2")).To(ContainSubstring("docker.io/library/busybox:1.37\n"))
+	g.Expect(acrossMinors(t, "images", "  nodeOperations: {canaryPod: {image: example.com/box:1}}\n", "v1.35.2")).To(ContainSubstring("example.com/box:1\n"))
+	g.Expect(acrossMinors(t, "images", "  nodeOperations: {canaryPod: {mode: Disabled}}\n", "v1.35.2")).To(
+		And(ContainSubstring("kubelet:"), Not(ContainSubstring("busybox"))))
+}

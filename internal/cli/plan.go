@@ -121,7 +121,13 @@ func writePlan(out io.Writer, p *analysis.ClusterPlan) error {
 		text += "Upgrade path: " + prose.InLine(path) + "\n"
 	}
 
-	lines := []string{text, "MACHINE\tNODE\tCURRENT\tTARGET\tOPERATION\tSTEP\tBLOCKER"}
+	lines := []string{strings.TrimSuffix(text, "\n")}
+
+	for _, warning := range p.Warnings {
+		lines = append(lines, "Warning: "+prose.InLine(warning))
+	}
+
+	lines = append(lines, "", "MACHINE\tNODE\tCURRENT\tTARGET\tOPERATION\tSTEP\tBLOCKER")
 
 	for _, row := range p.Nodes {
 		cells := []string{row.Machine, row.Node, row.Current.String(), row.Target.String(), string(row.Operation), string(row.Step), row.Message}

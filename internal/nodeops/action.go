@@ -44,6 +44,12 @@ type (
 
 	// StopHook deletes the Job of HookBeforeDrain and its Pods.
 	StopHook struct{}
+
+	// StartCanary creates the missing Jobs of the canary's current run.
+	StartCanary struct{ WithoutPeer bool }
+
+	// StopCanary deletes them.
+	StopCanary struct{}
 )
 
 // These actions must not be repeated. The executor stores the Decision's state first, and only the manager whose write succeeds calls
@@ -73,6 +79,8 @@ func (SyncManifests) isAction() {}
 func (Restore) isAction()       {}
 func (StartHook) isAction()     {}
 func (StopHook) isAction()      {}
+func (StartCanary) isAction()   {}
+func (StopCanary) isAction()    {}
 func (Install) isAction()       {}
 func (Reboot) isAction()        {}
 func (Try) isAction()           {}

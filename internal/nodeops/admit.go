@@ -165,8 +165,10 @@ type class struct {
 	reboot bool
 }
 
-// proof states that a worker of a pool is healthy with a change.
-type proof struct{ pool, signature string }
+// Proof returns the proof that the Machine gives once it is healthy with a change.
+func (m *Machine) Proof(signature string) Proof {
+	return ProofOf(m.ControlPlane, &m.Settings, signature)
+}
 
 // usage counts the workers of the cluster or of a pool.
 type usage struct {
@@ -195,7 +197,10 @@ type scheduler struct {
 
 	// verified holds the signatures that any node is healthy with.
 	verified map[string]bool
-	proofs   map[proof]bool
+	proofs   map[Proof]bool
+
+	// testers names the Machine whose canary pod is to give a proof.
+	testers map[Proof]string
 
 	// slowest is the control-plane Machine that needs the earliest Kubernetes component.
 	slowest *Machine
@@ -222,7 +227,7 @@ type scheduler struct {
 func newScheduler(cluster *Cluster) *scheduler {
 	s := &scheduler{
 		Cluster: cluster, queue: make([]queued, len(cluster.Machines)), first: map[class]queued{}, stopped: map[Kind]*Machine{},
-		verified: map[string]bool{}, proofs: map[proof]bool{}, pools: map[string]*usage{}, windows: map[string]Blocker{},
+		verified: map[string]bool{}, proofs: map[Proof]bool{}, testers: map[Proof]string{}, pools: map[string]*usage{}, windows: map[string]Blocker{},
 	}
 
 	s.sole = s.soleControlPlane()
@@ -234,9 +239,7 @@ func newScheduler(cluster *Cluster) *scheduler {
 		for _, signature := range m.State.History.Verified {
 			s.verified[signature] = true
 
-			if !m.ControlPlane {
-				s.proofs[proof{m.Settings.Pool, signature}] = true
-			}
+			s.proofs[m.Proof(signature)] = true
 		}
 	}
 
@@ -266,7 +269,7 @@ func (s *scheduler) tierOf(m *Machine) int {
 	switch {
 	case m.ControlPlane:
 		return tierControlPlane
-	case s.Spec.Order.Canary == controlplanev1.CanaryPerPool && !s.proofs[proof{m.Settings.Pool, m.Work().Signature}]:
+	case s.Spec.Order.Canary == controlplanev1.CanaryPerPool && !s.proofs[m.Proof(m.Work().Signature)]:
 		return tierCanary
 	default:
 		return tierPools + m.Settings.PoolRank
@@ -342,6 +345,10 @@ func (s *scheduler) hold(m queued) {
 
 	if work.Kind == KindConfig && !m.Deleting && !m.State.Record.Stuck {
 		s.configHolder = m.Name
+	}
+
+	if s.runsCanary(m) {
+		s.testers[m.Proof(work.Signature)] = m.Name
 	}
 
 	lightAfterCanary := work.Light && m.tier != tierCanary

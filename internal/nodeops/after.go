@@ -36,6 +36,10 @@ func (o *Operation) failed(d Decision, result Result) State {
 		return o.postpone("%s", result.Error)
 	}
 
+	if _, starting := d.Action.(StartCanary); starting && o.State.Record.Step == StepCanaryBefore {
+		return o.skipCanary(result.Error)
+	}
+
 	// The confirmation needs a new connection, which a firewall may block although probes still pass. A kept config has accepted one
 	// before, and gets another attempt.
 	_, confirming := d.Action.(Confirm)
@@ -64,7 +68,7 @@ func (o *Operation) failed(d Decision, result Result) State {
 func (o *Operation) succeeded(d Decision) State {
 	switch d.Action.(type) {
 	case Pull:
-		return o.State.At(o.afterPull(o.State.Record.Work), o.Now)
+		return o.State.At(o.afterPull(&o.State.Record), o.Now)
 	case Install:
 		return o.State.installed(o.Now, true)
 	case SyncManifests:
@@ -75,7 +79,7 @@ func (o *Operation) succeeded(d Decision) State {
 		return o.State.At(o.State.Record.Step, o.Now) // each Job gets the whole timeout
 	case Reboot, Try, Rollback:
 		return o.State
-	case EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert, StopHook:
+	case EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert, StopHook, StartCanary, StopCanary:
 	}
 
 	return d.State
@@ -103,7 +107,7 @@ func (o *Operation) rejected(d Decision, result Result) (state State, final bool
 		}
 
 		return o.State.fail(o.Now, "failed to %s: %s", work.Summary, result.Error), true
-	case Pull, Install, Rollback, EvictReplicas, Drain, MoveVIP, Confirm, Undo, SyncManifests, Restore, StartHook, StopHook:
+	case Pull, Install, Rollback, EvictReplicas, Drain, MoveVIP, Confirm, Undo, SyncManifests, Restore, StartHook, StopHook, StartCanary, StopCanary:
 	}
 
 	return State{}, false

@@ -38,6 +38,7 @@ var gates = []gate{
 	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
 	{"A worker gets new Talos CAs only once every control-plane node has them.", (*scheduler).trustdUpdated},
 	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
+	{"The first node of a pool passes the canary pod before a second one starts.", (*scheduler).canaryPassed},
 	{"One control-plane node at a time, and no disruption while the control plane is degraded.", (*scheduler).controlPlaneStable},
 	{"The only control-plane node does not reboot while a worker's config change is being checked.", (*scheduler).workersReachable},
 	{"Workers that are unavailable for any reason count against maxUnavailableWorkers.", (*scheduler).withinBudget},
@@ -202,6 +203,23 @@ func (s *scheduler) provenOrAlone(m queued) Blocker {
 	}
 
 	return Blocker{}
+}
+
+func (s *scheduler) canaryPassed(m queued) Blocker {
+	if tester := s.testers[m.Proof(m.Work().Signature)]; tester != "" && !m.ControlPlane && !m.Unavailable && s.runsCanary(m) {
+		return queuedBehind("Machine %s goes first", tester)
+	}
+
+	return Blocker{}
+}
+
+// runsCanary reports whether the Machine's operation runs the canary pod, or would if it started now.
+func (s *scheduler) runsCanary(m queued) bool {
+	if m.State.Running() {
+		return m.State.Record.Canary.wanted() && !m.Deleting
+	}
+
+	return !m.Deleting && !s.proofs[m.Proof(m.Work().Signature)] && m.Settings.Canary.tests(m.Work(), &s.Verdict)
 }
 
 func (s *scheduler) controlPlaneStable(m queued) Blocker {

@@ -101,7 +101,7 @@ func (l *liveChange) decide(t *testing.T) {
 	case nodeops.MoveVIP:
 		l.HoldsVIP = false
 	case nodeops.Pull, nodeops.EvictReplicas, nodeops.Drain, nodeops.Install, nodeops.Reboot, nodeops.Rollback, nodeops.Revert,
-		nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook:
+		nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook, nodeops.StartCanary, nodeops.StopCanary:
 		t.Errorf("a live change leads to %T", action)
 	}
 

@@ -239,7 +239,8 @@ func (n *node) perform(action nodeops.Action, o *nodeops.Operation) nodeops.Resu
 		n.apply(parseConfig(o.Node.Persistent))
 	case nodeops.Revert:
 		n.apply(parseConfig(o.Assessment.Config))
-	case nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook:
+	case nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook,
+		nodeops.StartCanary, nodeops.StopCanary:
 	}
 
 	return nodeops.Result{}

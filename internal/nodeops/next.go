@@ -27,6 +27,9 @@ type Operation struct {
 	// Proven is true if another node is healthy with the same change.
 	Proven bool
 
+	// ProvenInPool is true if such a node is in the same pool.
+	ProvenInPool bool
+
 	// Verdict is the last result of Watch, and Orders its part for this Machine.
 	Verdict Verdict
 	Orders  Orders
@@ -68,6 +71,12 @@ type Operation struct {
 	// Jobs holds the Job of each hook of the record. TemplateProblem is why the hooks of the settings cannot run.
 	Jobs            map[Hook]Job
 	TemplateProblem string
+
+	// Canary is the canary's current run.
+	Canary Canary
+
+	// Workloads are the node's available ones before the drain. After it, they are those of the record that have yet to recover.
+	Workloads []Workload
 }
 
 // Decision is the next step of an operation.
@@ -309,6 +318,11 @@ func (o *Operation) start(s State, work Work) State {
 		Before: Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""},
 	}
 	s.History.Postponed = nil
+	s.History.Warning = ""
+
+	if !o.ProvenInPool && o.Settings.Canary.tests(&work, &o.Verdict) {
+		s.Record.Canary.Started = stamp(o.Now)
+	}
 
 	if !o.armed() {
 		s.History.Armed = nil
@@ -327,10 +341,18 @@ func (o *Operation) start(s State, work Work) State {
 		return s.At(StepPull, o.Now)
 	}
 
-	return s.At(o.afterPull(work), o.Now)
+	return s.At(o.afterPull(&s.Record), o.Now)
 }
 
-func (o *Operation) afterPull(work Work) Step {
+func (o *Operation) afterPull(record *Record) Step {
+	if record.Canary.wanted() {
+		return StepCanaryBefore
+	}
+
+	return o.afterCanary(record.Work)
+}
+
+func (o *Operation) afterCanary(work Work) Step {
 	switch {
 	case !work.Reboot:
 		return StepApply
@@ -369,6 +391,7 @@ func (o *Operation) abort() State {
 	s := o.State.failed("the operation was aborted at step %s", o.State.Record.Step)
 	s.Abort = false
 	s.Record.Verified = false
+	s.Record.Passed = false
 
 	switch s.Record.Step {
 	case StepTry:
@@ -389,7 +412,7 @@ func (o *Operation) abort() State {
 		}
 
 		return s.end()
-	case StepHeal:
+	case StepHeal, StepCanaryAfter, StepWorkloads:
 		return s.end()
 	case StepInstall:
 		return s.installed(o.Now, false).abandon(o.Now) // the installer may still arm the next boot

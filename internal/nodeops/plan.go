@@ -42,6 +42,9 @@ type Summary struct {
 
 	// EndpointDown is why the control-plane endpoint does not serve.
 	EndpointDown string `json:"endpointDown,omitempty"`
+
+	// Warnings name what operations could not verify.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Row reports one node.
@@ -95,6 +98,7 @@ func NewPlan(admissions []Admission) Plan {
 		}
 	}
 
+	plan.Warnings = warningsOf(admissions)
 	plan.Total = len(plan.Nodes)
 	plan.TalosVersion = oldest.String()
 	plan.Reason, plan.Message = controlplanev1.PlanUpToDateReason, "All nodes are up to date"
@@ -109,6 +113,29 @@ func NewPlan(admissions []Admission) Plan {
 	}
 
 	return plan
+}
+
+// maxWarnings keeps the plan of a large cluster readable. The Machines' events have all warnings.
+const maxWarnings = 10
+
+// warningsOf lists each warning once, with its Machines.
+func warningsOf(admissions []Admission) []string {
+	machines := map[string][]string{}
+
+	for _, admission := range admissions {
+		if m := admission.Machine; m.State.History.Warning != "" && !m.Deleting {
+			machines[m.State.History.Warning] = append(machines[m.State.History.Warning], m.Name)
+		}
+	}
+
+	var warnings []string
+	for warning, names := range machines {
+		warnings = append(warnings, "Machine "+prose.Names(names)+": "+warning)
+	}
+
+	slices.Sort(warnings)
+
+	return warnings[:min(len(warnings), maxWarnings)]
 }
 
 // urgency selects the row that a summary reports. All other reasons have the urgency 0.

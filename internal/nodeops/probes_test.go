@@ -9,6 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/configchange"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -68,6 +70,28 @@ func TestNodePressureOrANewEvictionFailsAChange(t *testing.T) {
 		"a graceful shutdown":          {calm, pod("Terminated", byKubelet, time.Second), ""},
 	} {
 		got := nodeops.Pressure(c.node, c.pods, since)
+		if got.Problem != c.want || (got.Severity == nodeops.Crashing) != (c.want != "") {
+			t.Errorf("%s: got %+v, want the problem %q", name, got, c.want)
+		}
+	}
+}
+
+func TestPodThatTheKubeletKillsFailsAChange(t *testing.T) {
+	for name, c := range map[string]struct {
+		uid          types.UID
+		reason, want string
+	}{
+		"over the pod limit":       {"ran", "OutOfpods", "its kubelet killed Pod apps/web (OutOfpods)"},
+		"with a forbidden sysctl":  {"ran", "SysctlForbidden", "its kubelet killed Pod apps/web (SysctlForbidden)"},
+		"failed before the change": {"other", "OutOfpods", ""},
+		"failed by itself":         {"ran", "", ""},
+		"past its own deadline":    {"ran", "DeadlineExceeded", ""},
+	} {
+		pod := corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "apps", Name: "web", UID: c.uid}, Status: corev1.PodStatus{Phase: corev1.PodFailed, Reason: c.reason},
+		}
+
+		got := nodeops.Killed(sets.New[types.UID]("ran"), []corev1.Pod{pod})
 		if got.Problem != c.want || (got.Severity == nodeops.Crashing) != (c.want != "") {
 			t.Errorf("%s: got %+v, want the problem %q", name, got, c.want)
 		}

@@ -61,6 +61,11 @@ type Record struct {
 	// Verified is true once the node has proved healthy with the change.
 	Verified bool `json:"verified,omitempty"`
 
+	// Passed is true once the change has passed the node's own checks. Only then do the canary and the wait for the Workloads follow.
+	Passed    bool         `json:"passed,omitempty"`
+	Canary    CanaryRecord `json:"canary,omitzero"`
+	Workloads []Workload   `json:"workloads,omitempty"`
+
 	// Storage is the state to which Longhorn must heal.
 	Storage *storage.Baseline `json:"storage,omitempty"`
 
@@ -107,6 +112,14 @@ func (r *Record) cordons() bool { return r.Cordoned || r.Work.Reboot && !r.Work.
 type Harm struct {
 	Problem  string   `json:"problem"`
 	Severity Severity `json:"severity,omitempty"`
+
+	// Probe is true if a probe found it, and the node has not been healthy since.
+	Probe bool `json:"probe,omitempty"`
+}
+
+// explains reports whether a problem is a likely effect of the harm: the first probe that fails names the cause.
+func (h Harm) explains(problem Check) bool {
+	return h.Probe && problem.Probe && problem.Severity <= h.Severity
 }
 
 // Healthy is a period in which a node has passed its checks without a restart.
@@ -177,6 +190,9 @@ type History struct {
 
 	// Trial is the last config change that the node got.
 	Trial Trial `json:"trial,omitzero"`
+
+	// Warning is what the last operation could not verify.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Retries is the number of consecutive attempts at the work with a key.
@@ -285,7 +301,7 @@ func (s State) Store(annotations map[string]string) error {
 		annotations[controlplanev1.AfterRebootHookAnnotation] = ""
 	}
 
-	suspend := s.Running() && s.Record.Step != StepHeal
+	suspend := s.Running() && !s.Record.Step.inService()
 
 	switch value, set := annotations[clusterv1.MachineSkipRemediationAnnotation]; {
 	case suspend && !set:

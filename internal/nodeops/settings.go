@@ -21,6 +21,10 @@ const (
 	defaultDrainTimeoutSeconds = 1800
 	defaultReadyTimeoutSeconds = 1200
 	defaultHookTimeoutSeconds  = 600
+
+	defaultWorkloadsTimeoutSeconds = 300
+	defaultCanaryTimeoutSeconds    = 60
+	defaultCanaryImage             = "docker.io/library/busybox:1.37"
 )
 
 // Settings are the node operation settings for one Machine, with pool overrides and defaults applied.
@@ -38,9 +42,10 @@ type Settings struct {
 	Windows       []controlplanev1.MaintenanceWindow
 	SkipSelectors []metav1.LabelSelector
 
-	DrainTimeout, ReadyTimeout time.Duration
+	DrainTimeout, WorkloadsTimeout, ReadyTimeout time.Duration
 
-	Hooks controlplanev1.RebootHooks
+	Hooks  controlplanev1.RebootHooks
+	Canary CanarySettings
 
 	Replace, ReportConfig, PowerCycle bool
 }
@@ -58,7 +63,11 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 		Replace:      pool.Strategy == controlplanev1.ReplacePool,
 		ReportConfig: cmp.Or(pool.ConfigChanges, spec.ConfigChanges) == controlplanev1.ReportConfigChanges,
 		PowerCycle:   cmp.Or(pool.RebootMode, spec.RebootMode) == controlplanev1.PowerCycleReboot,
+		Canary:       CanarySettingsOf(spec.CanaryPod),
 	}
+
+	workloadsTimeout := cmp.Or(pool.Drain.WorkloadsTimeoutSeconds, spec.Drain.WorkloadsTimeoutSeconds, new(int32(defaultWorkloadsTimeoutSeconds)))
+	s.WorkloadsTimeout = time.Duration(*workloadsTimeout) * time.Second
 
 	if err != nil {
 		s.Hold = Blocked(controlplanev1.PlanOnlyReason, "%v", err)

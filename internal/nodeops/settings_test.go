@@ -82,15 +82,19 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 	tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{
 		Name: "own", MachineSelector: &metav1.LabelSelector{MatchLabels: inPool}, Windows: weekend, ReadyTimeoutSeconds: 60,
 		Strategy: controlplanev1.ReplacePool, ConfigChanges: controlplanev1.ReportConfigChanges, RebootMode: controlplanev1.PowerCycleReboot,
+		Drain: controlplanev1.DrainSpec{WorkloadsTimeoutSeconds: new(int32(0))},
 	}}
 
 	for _, test := range []struct {
 		labels map[string]string
 		want   nodeops.Settings
 	}{
-		{nil, nodeops.Settings{PoolRank: 1, Windows: night, DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute}},
+		{nil, nodeops.Settings{
+			PoolRank: 1, Windows: night, DrainTimeout: 30 * time.Minute, WorkloadsTimeout: 5 * time.Minute, ReadyTimeout: 20 * time.Minute, Canary: defaultCanary,
+		}},
 		{inPool, nodeops.Settings{
 			Pool: "own", Windows: weekend, DrainTimeout: 30 * time.Minute, ReadyTimeout: time.Minute, Replace: true, ReportConfig: true, PowerCycle: true,
+			Canary: defaultCanary,
 		}},
 	} {
 		got := nodeops.SettingsFor(tcp, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: test.labels}})

@@ -109,6 +109,7 @@ func (o *Operation) try() Decision {
 	}
 
 	o.State.Record.ProbeFailed = time.Time{}
+	o.State.Record.Harm.Probe = false
 
 	s, longEnough := o.stayedHealthy()
 	if longEnough {
@@ -124,10 +125,13 @@ func (o *Operation) tryingWith(problem Check) Decision {
 
 	// A component that the change has yet to reach fails because of its previous config, which the change may repair.
 	causedByChange := problem.Severity != Outdated && !o.Health.outdated(problem.Name)
-	worstSoFar := s.Record.Harm == (Harm{}) || problem.Severity >= s.Record.Harm.Severity
+	cause := problem.Problem
 
-	if causedByChange && worstSoFar {
-		s.Record.Harm = Harm{Problem: s.Record.Message, Severity: problem.Severity}
+	switch harm := s.Record.Harm; {
+	case harm.explains(problem):
+		cause = harm.Problem
+	case causedByChange && (harm == Harm{} || problem.Severity >= harm.Severity):
+		s.Record.Harm = Harm{Problem: s.Record.Message, Severity: problem.Severity, Probe: problem.Probe}
 	}
 
 	// A return may be leaving a config that crashes now and then, and Talos reports such a crash for a while.
@@ -139,7 +143,7 @@ func (o *Operation) tryingWith(problem Check) Decision {
 	case o.Verdict.Insisted, mayBeOldCrash && !problem.Probe:
 		return store(s)
 	case causedByChange && problem.Severity == Crashing, probeFails:
-		return store(o.harmed(s, problem.Problem).At(StepUndo, o.Now))
+		return store(o.harmed(s, cause).At(StepUndo, o.Now))
 	default:
 		return store(s)
 	}

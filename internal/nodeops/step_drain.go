@@ -18,6 +18,7 @@ func (o *Operation) prepare() Decision {
 	}
 
 	s := o.withBaseline()
+	s.Record.Workloads = o.Workloads
 	d := o.Disruption
 
 	checksStorage := d.Storage != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone

@@ -25,7 +25,7 @@ func (o *Operation) restored() State {
 func (o *Operation) heal() Decision {
 	s := o.State
 	if o.Disruption.Storage == nil || s.Record.Storage == nil {
-		return store(s.end())
+		return store(s.conclude(o.Now))
 	}
 
 	verdict := o.Disruption.Storage.Healed(o.Disruption.Request.Node, *s.Record.Storage)
@@ -35,7 +35,9 @@ func (o *Operation) heal() Decision {
 	deletionMayHelp := o.DeletionWaits && o.elapsed() > o.Settings.ReadyTimeout
 
 	switch {
-	case verdict.OK(), o.awaitedElsewhere():
+	case verdict.OK():
+		return store(s.conclude(o.Now))
+	case o.awaitedElsewhere():
 		return store(s.end())
 	case verdict.Has(storage.ReasonDiskChanged):
 		return store(s.failed("%s", verdict.Message()).end())

@@ -36,6 +36,8 @@ func (o *Operation) revert() Decision {
 // goBack leaves the running work for the work that goes back. A drained node stays drained. For any other, the scheduler decides.
 func (o *Operation) goBack(s State) State {
 	s.Record.Verified = false
+	s.Record.Passed = false
+	s.Record.Canary = CanaryRecord{}
 
 	if !s.Record.cordons() || o.Settings.Hold.Blocks() {
 		return s.abandon(o.Now)

@@ -98,6 +98,7 @@ func (o *Operation) stayedHealthy() (State, bool) {
 
 // passed continues after a change that did no harm. It proves the change for other nodes only if this one is fully healthy.
 func (o *Operation) passed(s State) State {
+	s.Record.Passed = !s.Record.Work.Urgent
 	s.Record.Verified = len(o.health().failing()) == 0
 
 	apiReachable := !slices.ContainsFunc(o.Health, func(check Check) bool { return check.Severity == Unreadable })

@@ -10,31 +10,37 @@ type Step string
 // The steps of an operation. Install, Reboot, Try and Rollback are recorded before their call, so the call may or may not have
 // reached the node.
 const (
-	StepPull        Step = "Pull"
-	StepBeforeHook  Step = "BeforeDrainHook"
-	StepPrepare     Step = "Prepare"
-	StepEvict       Step = "EvictReplicas"
-	StepDrain       Step = "Drain"
-	StepStopStorage Step = "StopStorage"
-	StepInstall     Step = "Install"
-	StepRecheck     Step = "Recheck"
-	StepReboot      Step = "Reboot"
-	StepApply       Step = "Apply"
-	StepMoveVIP     Step = "MoveVIP"
-	StepTry         Step = "Try"
-	StepUndo        Step = "Undo"
-	StepRevert      Step = "Revert"
-	StepVerify      Step = "Verify"
-	StepRollback    Step = "Rollback"
-	StepRecover     Step = "Recover"
-	StepSync        Step = "SyncManifests"
-	StepRestore     Step = "Restore"
-	StepAfterHook   Step = "AfterRebootHook"
-	StepHeal        Step = "Heal"
+	StepPull         Step = "Pull"
+	StepCanaryBefore Step = "CanaryBefore"
+	StepBeforeHook   Step = "BeforeDrainHook"
+	StepPrepare      Step = "Prepare"
+	StepEvict        Step = "EvictReplicas"
+	StepDrain        Step = "Drain"
+	StepStopStorage  Step = "StopStorage"
+	StepInstall      Step = "Install"
+	StepRecheck      Step = "Recheck"
+	StepReboot       Step = "Reboot"
+	StepApply        Step = "Apply"
+	StepMoveVIP      Step = "MoveVIP"
+	StepTry          Step = "Try"
+	StepUndo         Step = "Undo"
+	StepRevert       Step = "Revert"
+	StepVerify       Step = "Verify"
+	StepRollback     Step = "Rollback"
+	StepRecover      Step = "Recover"
+	StepSync         Step = "SyncManifests"
+	StepRestore      Step = "Restore"
+	StepAfterHook    Step = "AfterRebootHook"
+	StepHeal         Step = "Heal"
+	StepCanaryAfter  Step = "CanaryAfter"
+	StepWorkloads    Step = "AwaitWorkloads"
 
 	// StepEnd stands for the end of the operation in Rules.Next.
 	StepEnd Step = ""
 )
+
+// inService reports whether the step only observes a node that is back in service.
+func (s Step) inService() bool { return s == StepHeal || s == StepCanaryAfter || s == StepWorkloads }
 
 // Reads is the set of things that a step decides from, beside the node's probe and assessment.
 type Reads uint
@@ -60,6 +66,12 @@ const (
 
 	// ReadsHooks is the Jobs of the record's hooks, or the templates if the record has none yet. A deleted Machine reads them too.
 	ReadsHooks
+
+	// ReadsCanary is the canary's current run.
+	ReadsCanary
+
+	// ReadsWorkloads is the availability of the node's workloads.
+	ReadsWorkloads
 )
 
 // Has reports whether the set includes another.
@@ -99,7 +111,7 @@ type Consequence struct {
 }
 
 // FirstSteps are the steps with which an operation can start.
-var FirstSteps = []Step{StepPull, StepBeforeHook, StepPrepare, StepApply, StepTry, StepRevert}
+var FirstSteps = []Step{StepPull, StepCanaryBefore, StepBeforeHook, StepPrepare, StepApply, StepTry, StepRevert}
 
 // Steps is the state machine of an operation. docs/node-operations.md is generated from it.
 var Steps = []Rules{{
@@ -107,6 +119,13 @@ var Steps = []Rules{{
 	Purpose:    "Pull the installer or the new Kubernetes images. If a pull fails or takes more than 25 minutes, the work is postponed.",
 	Cancelable: true,
 	Deadline:   pullTimeout, Overdue: postponed("the pull did not finish; check the node's access to the registry"),
+	Next: []Step{StepCanaryBefore, StepBeforeHook, StepPrepare, StepApply, StepEnd},
+}, {
+	Step: StepCanaryBefore, run: (*Operation).canaryBefore,
+	Purpose:    "On the first node of a pool, run the [canary pod](how-to/canary.md) and record what works.",
+	Reads:      ReadsCanary,
+	Cancelable: true,
+	Deadline:   canaryDeadline, Overdue: canarySkipped,
 	Next: []Step{StepBeforeHook, StepPrepare, StepApply, StepEnd},
 }, {
 	Step: StepBeforeHook, run: (*Operation).beforeDrainHook,
@@ -118,7 +137,7 @@ var Steps = []Rules{{
 }, {
 	Step: StepPrepare, run: (*Operation).prepare,
 	Purpose:    "Check etcd, the other API servers and Longhorn again, and record the state to return to.",
-	Reads:      ReadsControlPlane | ReadsStorage | ReadsHealth,
+	Reads:      ReadsControlPlane | ReadsStorage | ReadsHealth | ReadsWorkloads,
 	Cancelable: true,
 	Deadline:   noWait, Overdue: postponedBriefly,
 	Next: []Step{StepEvict, StepDrain, StepAfterHook, StepEnd},
@@ -180,7 +199,7 @@ var Steps = []Rules{{
 	Purpose:  "Apply the config in Talos' try mode, and confirm it once the node has stayed healthy.",
 	Reads:    ReadsControlPlane | ReadsHealth,
 	Deadline: confirmation, Overdue: undone,
-	Next: []Step{StepUndo, StepVerify, StepRecover, StepSync, StepRestore, StepEnd},
+	Next: []Step{StepUndo, StepVerify, StepRecover, StepSync, StepRestore, StepCanaryAfter, StepEnd},
 }, {
 	Step: StepUndo, run: (*Operation).undo,
 	Purpose:  "Put the previous config back, or wait until Talos has.",
@@ -198,7 +217,7 @@ var Steps = []Rules{{
 	Purpose:  "Wait until the node runs the target and has stayed healthy.",
 	Reads:    ReadsControlPlane | ReadsHealth,
 	Deadline: verification, Overdue: rolledBackOrStuck,
-	Next: []Step{StepSync, StepRestore, StepRollback, StepRevert, StepRecover, StepEnd},
+	Next: []Step{StepSync, StepRestore, StepRollback, StepRevert, StepRecover, StepCanaryAfter, StepEnd},
 }, {
 	Step: StepRollback, run: (*Operation).rollback,
 	Purpose:  "Boot the previous image.",
@@ -214,24 +233,36 @@ var Steps = []Rules{{
 	Step: StepSync, run: (*Operation).syncManifests,
 	Purpose:  "Update the objects of Talos' own manifests.",
 	Deadline: readyUnlessWithdrawn, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
-	Next: []Step{StepRestore, StepEnd},
+	Next: []Step{StepRestore, StepCanaryAfter, StepEnd},
 }, {
 	Step: StepRestore, run: (*Operation).restore,
 	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas.",
 	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
-	Next: []Step{StepAfterHook, StepHeal, StepRevert, StepEnd},
+	Next: []Step{StepAfterHook, StepHeal, StepCanaryAfter, StepWorkloads, StepRevert, StepEnd},
 }, {
 	Step: StepAfterHook, run: (*Operation).afterRebootHook,
 	Purpose:  "Stop the Job of `hooks.beforeDrain` if it still runs, and wait until the Job of `hooks.afterReboot` has succeeded.",
 	Reads:    ReadsHooks,
 	Deadline: hookDeadline, Overdue: hookStuck,
-	Next: []Step{StepHeal, StepRevert, StepEnd},
+	Next: []Step{StepHeal, StepCanaryAfter, StepWorkloads, StepRevert, StepEnd},
 }, {
 	Step: StepHeal, run: (*Operation).heal,
 	Purpose: "Wait until Longhorn has recovered. The Machine can be remediated again. The rollout stops if a disk has changed, " +
 		"or if the node's next change (after the retry delay) or a deletion (after `readyTimeoutSeconds`) may be what Longhorn needs.",
 	Reads:    ReadsStorage,
 	Deadline: noProgress, Overdue: stuck("Longhorn makes no progress; repair it, or abort the operation"),
+	Next: []Step{StepCanaryAfter, StepWorkloads, StepEnd},
+}, {
+	Step: StepCanaryAfter, run: (*Operation).canaryAfter,
+	Purpose:  "Run the canary pod again. If what worked before fails three times, the rollout stops, and a config change is taken back.",
+	Reads:    ReadsCanary,
+	Deadline: canaryDeadline, Overdue: stuck("Resolve that, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation"),
+	Next: []Step{StepWorkloads, StepEnd},
+}, {
+	Step: StepWorkloads, run: (*Operation).workloads,
+	Purpose:  "Wait until the workloads that had pods on the drained node are as available as before.",
+	Reads:    ReadsWorkloads,
+	Deadline: workloadsDeadline, Overdue: workloadsReported,
 	Next: []Step{StepEnd},
 }}
 

@@ -139,7 +139,7 @@ func (m *Machine) rebooting() bool {
 // busy reports whether the Machine's own operation judges its health.
 func (m *Machine) busy() bool {
 	record := &m.State.Record
-	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step == StepHeal
+	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.inService()
 
 	return m.State.Running() && !passed && !record.Stuck
 }

@@ -5,6 +5,7 @@ package nodeops
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/storage"
@@ -138,12 +139,13 @@ func (s State) failed(format string, args ...any) State {
 // abandon returns the node to service without waiting for storage to heal.
 func (s State) abandon(now time.Time) State {
 	s.Record.Storage = nil
+	s.Record.Passed = false
 
 	return s.restore(now)
 }
 
 func (s State) restore(now time.Time) State {
-	untouched := s.Record.Step == StepPull || s.Record.Step == StepBeforeHook || s.Record.Step == StepPrepare
+	untouched := slices.Contains([]Step{StepPull, StepCanaryBefore, StepBeforeHook, StepPrepare}, s.Record.Step)
 	if untouched || !s.Record.cordons() {
 		return s.finish(now)
 	}
@@ -157,7 +159,29 @@ func (s State) finish(now time.Time) State {
 		return s.At(StepAfterHook, now)
 	}
 
-	return s.end()
+	return s.conclude(now)
+}
+
+// conclude ends the operation, after testing whether a node that has passed its own checks still runs workloads. That needs the node back
+// in service, because Longhorn starts no instance manager on a cordoned Node.
+func (s State) conclude(now time.Time) State {
+	switch {
+	case !s.Record.Passed:
+		return s.end()
+	case s.Record.Canary.wanted():
+		return s.At(StepCanaryAfter, now)
+	default:
+		return s.awaitWorkloads(now)
+	}
+}
+
+// withWarning records what the operation could not verify, unless there is no detail.
+func (s State) withWarning(what, detail string) State {
+	if detail != "" {
+		s.History.Warning = prose.Shorten(joined(s.History.Warning, "; ", what+": "+detail))
+	}
+
+	return s
 }
 
 // end removes the record, after which the scheduler releases the lease entry.

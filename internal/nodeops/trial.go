@@ -104,7 +104,7 @@ func (o *Operation) Keeps(d Decision) bool {
 	switch trial := d.State.Record.Trial; d.Action.(type) {
 	case Try, Reboot:
 		return trial != nil && !trial.Final && trial.Previous == Hash(o.Node.Active)
-	case Pull, EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert, SyncManifests, Restore, Install, Rollback, StartHook, StopHook:
+	case Pull, EvictReplicas, Drain, MoveVIP, Confirm, Undo, Revert, SyncManifests, Restore, Install, Rollback, StartHook, StopHook, StartCanary, StopCanary:
 	}
 
 	return false

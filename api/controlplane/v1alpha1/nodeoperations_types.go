@@ -56,6 +56,10 @@ type NodeOperationsSpec struct {
 	// +optional
 	Hooks RebootHooks `json:"hooks,omitempty,omitzero"`
 
+	// canaryPod configures the pod that tests the first node of each pool before and after a change. It is enabled by default.
+	// +optional
+	CanaryPod CanaryPodSpec `json:"canaryPod,omitempty,omitzero"`
+
 	// drain configures the drain before a reboot.
 	// +optional
 	Drain DrainSpec `json:"drain,omitempty,omitzero"`
@@ -283,6 +287,12 @@ type DrainSpec struct {
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	TimeoutSeconds int32 `json:"timeoutSeconds,omitempty"`
+
+	// workloadsTimeoutSeconds is how long the next node waits until the Deployments and StatefulSets that had pods on a drained node are
+	// as available as before. The plan then names those that are not, and the rollout continues. 0 does not wait. Defaults to 300.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	WorkloadsTimeoutSeconds *int32 `json:"workloadsTimeoutSeconds,omitempty"`
 
 	// skipSelectors select pods that stay on the node, by their labels.
 	// +optional

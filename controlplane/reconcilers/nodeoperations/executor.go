@@ -34,6 +34,8 @@ type operation struct {
 	safety  safety
 	drain   *workload.Drain
 	pending workload.Pending
+
+	canaryRun workload.CanaryRun
 }
 
 // operate reconciles one Machine.
@@ -118,8 +120,8 @@ func (r *Reconciler) operationOf(ctx context.Context, key client.ObjectKey) (_ *
 		return nil, err
 	}
 
-	// A stale cache must neither drain a node nor cancel an operation.
-	lightAndGranted := o.State.Record.Work.Light && o.Granted == o.State.Record.ID
+	// A stale cache must neither drain a node, nor cancel an operation, nor repeat a run of the canary.
+	lightAndGranted := o.State.Record.Work.Light && o.Granted == o.State.Record.ID && !o.Reads().Has(nodeops.ReadsCanary)
 	if !o.State.Running() || lightAndGranted {
 		return o, nil
 	}

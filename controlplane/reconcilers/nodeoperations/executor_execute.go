@@ -50,7 +50,8 @@ func (o *operation) execute(ctx context.Context, decision nodeops.Decision) erro
 
 		return nil
 	case nodeops.Rollback, nodeops.MoveVIP, nodeops.Try, nodeops.Confirm, nodeops.Undo, nodeops.Revert,
-		nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook:
+		nodeops.EvictReplicas, nodeops.Drain, nodeops.SyncManifests, nodeops.Restore, nodeops.StartHook, nodeops.StopHook,
+		nodeops.StartCanary, nodeops.StopCanary:
 	}
 
 	return o.act(ctx, decision)
@@ -145,6 +146,8 @@ func (o *operation) dispatch(ctx context.Context, decision nodeops.Decision) err
 		return o.inWorkload(ctx, o.restore)
 	case nodeops.StartHook, nodeops.StopHook:
 		return o.changeJob(ctx, action)
+	case nodeops.StartCanary, nodeops.StopCanary:
+		return o.changeCanary(ctx, action)
 	}
 
 	return nil

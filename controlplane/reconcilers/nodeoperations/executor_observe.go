@@ -36,7 +36,9 @@ func (o *operation) observe(ctx context.Context) error {
 	}
 
 	o.NoRoute = o.RunsOutside && o.Unreachable != "" && hasNoRoute(o.machine)
-	o.Proven = o.verified[cmp.Or(o.State.Record.Work.Signature, o.Assessment.Work.Signature)]
+	signature := cmp.Or(o.State.Record.Work.Signature, o.Assessment.Work.Signature)
+	o.Proven = o.verified[signature]
+	o.ProvenInPool = o.proofs[nodeops.ProofOf(o.Disruption.ControlPlane, &o.Settings, signature)]
 
 	if !o.State.Running() {
 		return nil
@@ -49,7 +51,7 @@ func (o *operation) observe(ctx context.Context) error {
 	}
 
 	if o.NeedsOnlyProbe(o.State.Record.Work) {
-		reads &= nodeops.ReadsHealth
+		reads &= nodeops.ReadsHealth | nodeops.ReadsCanary
 	} else if err := o.observeDisruption(ctx, reads); err != nil {
 		return err
 	}
@@ -67,6 +69,16 @@ func (o *operation) observeStep(ctx context.Context, reads nodeops.Reads) {
 			o.drain = nil
 			o.Undrained = err.Error()
 		}
+	}
+
+	if reads.Has(nodeops.ReadsCanary) && o.Settings.Canary.Image != "" {
+		if err := o.observeCanary(ctx); err != nil {
+			o.Canary = nodeops.Canary{Obstacle: err.Error()}
+		}
+	}
+
+	if reads.Has(nodeops.ReadsWorkloads) {
+		o.observeWorkloads(ctx)
 	}
 
 	if reads.Has(nodeops.ReadsInstaller) {

@@ -3,12 +3,17 @@
 package nodeoperations
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -57,6 +62,7 @@ type probeBaseline struct {
 	token  workload.Token
 	images []string
 	routes []podRoute
+	pods   sets.Set[types.UID]
 }
 
 // probeRun is a probe with the hash of the config that was active.
@@ -234,7 +240,18 @@ func (p *prober) pressure(ctx context.Context) (nodeops.Check, error) {
 		return nodeops.Check{}, err
 	}
 
-	failed, err := server.Pods(ctx, "", "status.phase=Failed,spec.nodeName="+node.Name)
+	pods, err := server.Pods(ctx, "", "spec.nodeName="+node.Name)
 
-	return nodeops.Pressure(node, failed, p.State.Record.Since), err
+	// A reboot explains the end of the pods that the drain has left.
+	if p.before && !p.State.Record.Work.Reboot {
+		p.baseline.pods = sets.New[types.UID]()
+
+		for i := range pods {
+			if pods[i].Status.Phase == corev1.PodRunning {
+				p.baseline.pods.Insert(pods[i].UID)
+			}
+		}
+	}
+
+	return cmp.Or(nodeops.Pressure(node, pods, p.State.Record.Since), nodeops.Killed(p.baseline.pods, pods)), err
 }

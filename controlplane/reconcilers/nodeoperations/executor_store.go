@@ -146,6 +146,10 @@ func (o *operation) announce(ctx context.Context, next nodeops.State) {
 		event(corev1.EventTypeWarning, "ChecksSkipped", "Could not test all that the change may break: "+skipped)
 	}
 
+	if warning := next.History.Warning; warning != "" && warning != o.State.History.Warning {
+		event(corev1.EventTypeWarning, "WorkloadsUnverified", "Continuing, although "+warning)
+	}
+
 	// One event is enough for a change that passes at its first healthy probe.
 	endsAtOnce := next.Record.Work.Light && o.Proven
 

@@ -121,6 +121,7 @@ func (s *scope) addMachines(ctx context.Context, v *clusterView, results map[str
 
 		for _, signature := range m.State.History.Verified {
 			s.verified[signature] = true
+			s.proofs[m.Proof(signature)] = true
 		}
 
 		v.Machines = append(v.Machines, m)

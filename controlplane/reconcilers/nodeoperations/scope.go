@@ -51,6 +51,7 @@ type connection struct {
 
 	// verified holds the signatures of the changes that some node is healthy with.
 	verified map[string]bool
+	proofs   map[nodeops.Proof]bool
 
 	// leaving names the Machines that are being deleted or remediated.
 	leaving []string
@@ -131,7 +132,7 @@ func (s *scope) connect(ctx context.Context, machines []clusterv1.Machine) (*con
 		return nil, errors.New("the secrets bundle does not exist yet")
 	}
 
-	c := &connection{verified: map[string]bool{}, bundleSecret: state.Bundle}
+	c := &connection{verified: map[string]bool{}, proofs: map[nodeops.Proof]bool{}, bundleSecret: state.Bundle}
 
 	c.caRotation, err = secrets.CARotationOf(state.Bundle)
 	if err != nil {

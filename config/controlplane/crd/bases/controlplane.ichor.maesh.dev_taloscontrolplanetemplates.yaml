@@ -224,6 +224,48 @@ spec:
                               allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
                               with its sole replicas. It never covers two-member etcd or a deletion. Defaults to false.
                             type: boolean
+                          canaryPod:
+                            description: canaryPod configures the pod that tests the
+                              first node of each pool before and after a change. It
+                              is enabled by default.
+                            minProperties: 1
+                            properties:
+                              image:
+                                description: image must provide BusyBox in /bin. Defaults
+                                  to docker.io/library/busybox:1.37.
+                                maxLength: 512
+                                minLength: 1
+                                pattern: ^\S+$
+                                type: string
+                              mode:
+                                description: mode is Enabled (default) or Disabled.
+                                enum:
+                                - Enabled
+                                - Disabled
+                                type: string
+                              namespace:
+                                description: namespace is an existing namespace of
+                                  the workload cluster. Defaults to kube-system.
+                                maxLength: 63
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                                type: string
+                              storageClassName:
+                                description: |-
+                                  storageClassName names the CSI StorageClass of the volume that tests a Talos upgrade. Its reclaimPolicy must be Delete. Defaults to
+                                  such a class of Longhorn, if there is one.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              timeoutSeconds:
+                                description: timeoutSeconds is how long one run may
+                                  take. A run around a Talos upgrade gets three times
+                                  as long. Defaults to 60.
+                                format: int32
+                                maximum: 3600
+                                minimum: 10
+                                type: integer
+                            type: object
                           configChanges:
                             description: configChanges is Apply (default), which applies
                               config changes to running nodes, or Report, which only
@@ -299,6 +341,13 @@ spec:
                                   never forced. Defaults to 1800.
                                 format: int32
                                 minimum: 1
+                                type: integer
+                              workloadsTimeoutSeconds:
+                                description: |-
+                                  workloadsTimeoutSeconds is how long the next node waits until the Deployments and StatefulSets that had pods on a drained node are
+                                  as available as before. The plan then names those that are not, and the rollout continues. 0 does not wait. Defaults to 300.
+                                format: int32
+                                minimum: 0
                                 type: integer
                             type: object
                           etcdSnapshot:
@@ -709,6 +758,13 @@ spec:
                                         never forced. Defaults to 1800.
                                       format: int32
                                       minimum: 1
+                                      type: integer
+                                    workloadsTimeoutSeconds:
+                                      description: |-
+                                        workloadsTimeoutSeconds is how long the next node waits until the Deployments and StatefulSets that had pods on a drained node are
+                                        as available as before. The plan then names those that are not, and the rollout continues. 0 does not wait. Defaults to 300.
+                                      format: int32
+                                      minimum: 0
                                       type: integer
                                   type: object
                                 machineSelector:

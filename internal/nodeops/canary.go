@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"cmp"
+	"strconv"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+// Names of the canary's checks, with causes before their symptoms. They are stored in annotations: never rename one.
+const (
+	CanaryStart   = "start"
+	CanaryService = "service"
+	CanaryDNS     = "dns"
+	CanaryPeer    = "peer"
+	CanaryLog     = "log"
+	CanaryVolume  = "volume"
+	CanaryRelease = "release"
+)
+
+// CanarySettings are spec.nodeOperations.canaryPod with its defaults. The zero value is a disabled canary.
+type CanarySettings struct {
+	Image, Namespace, StorageClass string
+	Timeout                        time.Duration
+}
+
+// CanarySettingsOf applies the defaults.
+func CanarySettingsOf(spec controlplanev1.CanaryPodSpec) CanarySettings {
+	if spec.Mode == controlplanev1.CanaryPodDisabled {
+		return CanarySettings{}
+	}
+
+	return CanarySettings{
+		Image: cmp.Or(spec.Image, defaultCanaryImage), Namespace: cmp.Or(spec.Namespace, metav1.NamespaceSystem), StorageClass: spec.StorageClassName,
+		Timeout: time.Duration(cmp.Or(spec.TimeoutSeconds, defaultCanaryTimeoutSeconds)) * time.Second,
+	}
+}
+
+// tests reports whether the first node of a pool runs the canary for some work. Work that is never undone does not wait for it.
+func (c CanarySettings) tests(work *Work, verdict *Verdict) bool {
+	if c.Image == "" || work.Kind != KindConfig {
+		return c.Image != "" && work.Kind == KindUpgrade
+	}
+
+	final := work.Urgent || work.TakesBack || work.Returns && verdict.Repairing
+
+	return !final && !verdict.Insisted && !work.RotatesCA && !work.InstallerOnly
+}
+
+// Proof states that a node of a pool is healthy with a change. The control plane is a pool of its own.
+type Proof struct {
+	ControlPlane    bool
+	Pool, Signature string
+}
+
+// ProofOf returns the proof that a node gives for a change.
+func ProofOf(controlPlane bool, settings *Settings, signature string) Proof {
+	if controlPlane {
+		return Proof{ControlPlane: true, Signature: signature}
+	}
+
+	return Proof{Pool: settings.Pool, Signature: signature}
+}
+
+// CanaryRecord is the canary's part of a Record. The zero value means that no further run follows.
+type CanaryRecord struct {
+	// Started is when the operation started. It keeps the names of the runs apart from those of earlier operations.
+	Started time.Time `json:"started"`
+
+	// Runs counts the runs that have ended, including the one before the change.
+	Runs int `json:"runs,omitempty"`
+
+	// Worked names the checks that passed before the change. StorageClass is set if the volume is among them.
+	Worked       []string `json:"worked,omitempty"`
+	StorageClass string   `json:"storageClass,omitempty"`
+
+	// Result is set from the end of a run until its objects are gone.
+	Result []CanaryCheck `json:"result,omitempty"`
+
+	// Cause is what the first failed run after the change has found.
+	Cause string `json:"cause,omitempty"`
+}
+
+func (c *CanaryRecord) wanted() bool { return !c.Started.IsZero() }
+
+// CanaryName returns the name of the current run, with which the names of its Jobs begin.
+func (r *Record) CanaryName(machine string) string {
+	return "ichor-canary-" + Digest(machine, r.ID, strconv.FormatInt(r.Canary.Started.UnixMilli(), 10), strconv.Itoa(r.Canary.Runs))
+}
+
+// CanaryCheck is the result of one check. A check that was not attempted has none.
+type CanaryCheck struct {
+	Name string `json:"name"`
+
+	// Problem is empty if the check has passed.
+	Problem string `json:"problem,omitempty"`
+}
+
+// Canary is the observed state of the current run.
+type Canary struct {
+	// Obstacle is why the run cannot start, or cannot be read. The other fields are then empty.
+	Obstacle string
+
+	// Exists is true if any Job of the run does. Incomplete is true while the pod waits for its peer, whose address it needs.
+	Exists, Incomplete bool
+
+	// Done is true once waiting would not change the Checks.
+	Done   bool
+	Checks []CanaryCheck
+
+	// StorageClass is that of the run's volume. Unreleased is why that volume still exists, once the Jobs are gone.
+	StorageClass, Unreleased string
+}
