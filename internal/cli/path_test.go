@@ -3,16 +3,9 @@
 package cli_test
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
-
-	"github.com/maesh-dev/ichor/internal/cli"
 )
 
 const (
@@ -24,25 +17,10 @@ const (
 func acrossMinors(t *testing.T, command, settings, workers string) string {
 	t.Helper()
 
-	g := NewWithT(t)
-	base, err := os.ReadFile("testdata/diff/add-module/before.yaml")
-	g.Expect(err).NotTo(HaveOccurred())
+	before := editedCluster(t, "v1.13.9", "v1.12.11")
+	after := editedCluster(t, "v1.13.9", "v1.14.1", "      version: v1.35.2", "      version: "+workers, "\n  version: v1.35.2\n", "\n  version: v1.37.0\n"+settings)
 
-	write := func(replacements ...string) string {
-		name := filepath.Join(t.TempDir(), "cluster.yaml")
-		g.Expect(os.WriteFile(name, []byte(strings.NewReplacer(replacements...).Replace(string(base))), 0o600)).To(Succeed())
-
-		return name
-	}
-
-	before := write("v1.13.9", "v1.12.11")
-	after := write("v1.13.9", "v1.14.1", "      version: v1.35.2", "      version: "+workers, "\n  version: v1.35.2\n", "\n  version: v1.37.0\n"+settings)
-
-	var out bytes.Buffer
-
-	cli.Main([]string{"clusterctl-ichor", command, "--from", before, "-f", after}, "test", genericiooptions.IOStreams{Out: &out, ErrOut: &out})
-
-	return out.String()
+	return outputOf(command, "--from", before, "-f", after)
 }
 
 func TestDiffShowsTheWholeUpgradePathOnlyWithTheOptIn(t *testing.T) {

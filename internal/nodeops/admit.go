@@ -32,6 +32,9 @@ type Cluster struct {
 	// Revision identifies the inputs of the whole cluster. Insist is the revision that the user insists on, or empty.
 	Revision, Insist string
 
+	// GatesOpenAt is when the user's gates were last recorded as open, or zero.
+	GatesOpenAt time.Time
+
 	// Verdict is the result of Watch.
 	Verdict Verdict
 

@@ -104,15 +104,19 @@ func TestSchedulerStartsOnlyOperationsThatAreSafe(t *testing.T) {
 		"repairs go one at a time": {func(f *fleet) { f.each("b", func(m *nodeops.Machine) { m.Unavailable = true }) }, "b1", ""},
 		"deletion holds the lease": {func(f *fleet) { f.get("b2").Deleting, f.get("b2").Leased = true, true }, "", "other workers go first"},
 		"disconnected":             {func(f *fleet) { f.Disconnected = true }, "", "API server is unreachable"},
-		"closed gate":              {func(f *fleet) { f.Checks.Gates = blocked }, "", "the blocker"},
-		"repair passes a gate":     {func(f *fleet) { f.Checks.Gates, f.get("b1").Unavailable, f.get("b1").NodeDown = blocked, true, true }, "b1", ""},
-		"no snapshot":              {func(f *fleet) { f.needs("cp", upgrade); f.Checks.Snapshot = blocked }, "", "the blocker"},
-		"canaries":                 {(*fleet).canaries, "a1 b1", ""},
-		"one canary done":          {func(f *fleet) { f.canaries(); f.finished("a1", upgrade) }, "b1", ""},
-		"all canaries done":        {func(f *fleet) { f.canaries(); f.finished("a1", upgrade); f.finished("b1", upgrade) }, "a2 b2", ""},
-		"pool order":               {func(f *fleet) { f.allow("4"); f.each("a", func(m *nodeops.Machine) { m.Settings.PoolRank = 1 }) }, "b1 b2", ""},
-		"unproven config":          {func(f *fleet) { f.needs("a", sysctl); f.needs("b", sysctl) }, "a1", ""},
-		"proven config":            {func(f *fleet) { f.needs("", sysctl); f.finished("cp", sysctl) }, "a1 a2 b1 b2", ""},
+		"another member's etcd is too old": {func(f *fleet) {
+			f.needs("cp1", upgrade)
+			f.get("cp2").Assessment.Current.Version = "v1.13.0"
+		}, "", "Machine cp2: the etcd of Talos v1.13.0"},
+		"closed gate":          {func(f *fleet) { f.Checks.Gates = blocked }, "", "the blocker"},
+		"repair passes a gate": {func(f *fleet) { f.Checks.Gates, f.get("b1").Unavailable, f.get("b1").NodeDown = blocked, true, true }, "b1", ""},
+		"no snapshot":          {func(f *fleet) { f.needs("cp", upgrade); f.Checks.Snapshot = blocked }, "", "the blocker"},
+		"canaries":             {(*fleet).canaries, "a1 b1", ""},
+		"one canary done":      {func(f *fleet) { f.canaries(); f.finished("a1", upgrade) }, "b1", ""},
+		"all canaries done":    {func(f *fleet) { f.canaries(); f.finished("a1", upgrade); f.finished("b1", upgrade) }, "a2 b2", ""},
+		"pool order":           {func(f *fleet) { f.allow("4"); f.each("a", func(m *nodeops.Machine) { m.Settings.PoolRank = 1 }) }, "b1 b2", ""},
+		"unproven config":      {func(f *fleet) { f.needs("a", sysctl); f.needs("b", sysctl) }, "a1", ""},
+		"proven config":        {func(f *fleet) { f.needs("", sysctl); f.finished("cp", sysctl) }, "a1 a2 b1 b2", ""},
 		"pool limit": {func(f *fleet) {
 			f.allow("4")
 			f.each("a", func(m *nodeops.Machine) { m.Settings.PoolMaxUnavailable = new(intstr.FromInt32(1)) })

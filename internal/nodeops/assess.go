@@ -29,6 +29,9 @@ type Node struct {
 	// HasExtensions is true if the image has system extensions.
 	HasExtensions bool
 
+	// HasISCSI is true if ISCSIExtension is among them.
+	HasISCSI bool
+
 	BootID string
 
 	// NodeName is the name under which the kubelet registers.

@@ -21,8 +21,10 @@ func (a *assessor) upgrade() (Work, Blocker) {
 		return Work{}, Blocked(controlplanev1.ConfigInvalidReason, "%v", err)
 	}
 
+	a.UsesISCSI = a.Node.HasISCSI || UsesISCSI(settings, a.Node.Active)
+
 	// A node that waits has no goal, so that waiting neither cancels its operation nor clears its failure.
-	desired, waits := a.Path.TalosFor(a.running, settings.Version)
+	desired, waits := a.Path.TalosFor(a.running, settings.Version, a.Input.Machine.ControlPlane)
 	if waits {
 		return Work{}, Blocker{}
 	}
@@ -88,6 +90,10 @@ func (a *assessor) checkPath() (version.Talos, error) {
 	}
 
 	if err := version.CheckTalosUpgrade(a.running, target); err != nil {
+		return target, err
+	}
+
+	if err := version.CheckEtcdUpgrade(a.running, target); err != nil && a.Input.Machine.ControlPlane {
 		return target, err
 	}
 

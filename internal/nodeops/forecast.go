@@ -25,6 +25,9 @@ type Forecast struct {
 
 	// Problems are the differences that no operation can remove.
 	Problems []Blocker
+
+	// Remarks report what is known about the releases ahead, as far as it concerns the node.
+	Remarks []string
 }
 
 // ForecastOf makes the decisions of Assess for the config change and the upgrade, in the order in which they would run.
@@ -53,6 +56,12 @@ func ForecastOf(subject Subject) Forecast {
 	if a.Outdated() {
 		f.Target = a.Target
 		f.Effect = configchange.Reinstall
+	}
+
+	for _, release := range ReleasesAhead(a.Current, f.Target, a.Stops) {
+		if remark := cmp.Or(version.ISCSIProblem(release), version.ISCSIRemark(release)); remark != "" && a.UsesISCSI {
+			f.Remarks = append(f.Remarks, remark)
+		}
 	}
 
 	if len(f.Problems) > 0 {

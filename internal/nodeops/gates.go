@@ -4,6 +4,7 @@ package nodeops
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -14,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/schematic"
 	"github.com/maesh-dev/ichor/internal/text/prose"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // MaxLightOperations is how many workers apply a change at once that interrupts nothing.
@@ -34,6 +36,7 @@ var gates = []gate{
 	{"An operation that was undone is not retried at once.", (*scheduler).notPostponed},
 	{"Operations on a node that has joined start only in a maintenance window.", (*scheduler).inWindow},
 	{"The Image Factory serves an installer only for a schematic that it knows.", (*scheduler).schematicRegistered},
+	{"All etcd members are recent enough for the next minor version.", (*scheduler).etcdUpgradable},
 	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
 	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
 	{"A worker gets new Talos CAs only once every control-plane node has them.", (*scheduler).trustdUpdated},
@@ -173,6 +176,25 @@ func CheckSchematics(config *bootstrapv1.TalosClusterConfig) Blocker {
 	}
 }
 
+func (s *scheduler) etcdUpgradable(m queued) Blocker {
+	if !m.ControlPlane || m.Work().Kind != KindUpgrade {
+		return Blocker{}
+	}
+
+	target, _ := version.ParseTalos(m.Work().Target.Version) // the assessments report invalid versions
+
+	for i := range s.Machines {
+		if other := &s.Machines[i]; other.ControlPlane {
+			running, _ := version.ParseTalos(other.Assessment.Current.Version)
+			if err := version.CheckEtcdUpgrade(running, target); err != nil {
+				return Blocked(controlplanev1.UpgradeUnsupportedReason, "Machine %s: %v", other.Name, err)
+			}
+		}
+	}
+
+	return Blocker{}
+}
+
 func (s *scheduler) componentInOrder(m queued) Blocker {
 	switch {
 	case m.Work().Component == "":
@@ -186,7 +208,7 @@ func (s *scheduler) componentInOrder(m queued) Blocker {
 
 func (s *scheduler) inTurn(m queued) Blocker {
 	switch first := s.first[class{m.Work().Kind, m.Work().Reboot}]; {
-	case m.Unavailable, m.Work().TakesBack:
+	case m.Unavailable, m.Work().TakesBack, s.mayReopenGates(m):
 		return Blocker{}
 	case first.tier < m.tier:
 		return queuedBehind("Machine %s goes first", first.Name)
@@ -303,11 +325,22 @@ func (s *scheduler) gatesOpen(m queued) Blocker {
 	servesNothing := m.NodeDown || m.Unjoined
 	mayRepairLive := m.Unavailable && !m.Work().Reboot
 
-	if servesNothing || mayRepairLive || m.returnsLive() {
+	if servesNothing || mayRepairLive || m.returnsLive() || s.mayReopenGates(m) {
 		return Blocker{}
 	}
 
 	return s.Checks.Gates
+}
+
+// mayReopenGates reports whether work goes back on a node since whose change the gates have stayed closed. Other nodes still wait, because
+// the gates were open with their change, and may now be closed by this node's reboot.
+func (s *scheduler) mayReopenGates(m queued) bool {
+	return s.Checks.Gates.Blocks() && m.Work().GoesBack() && !s.GatesOpenAt.IsZero() && m.State.History.Changed.After(s.GatesOpenAt)
+}
+
+// AwaitsOpenGates reports whether a node has had a config change since the gates were last recorded as open.
+func (c *Cluster) AwaitsOpenGates() bool {
+	return len(c.Spec.Gates) > 0 && slices.ContainsFunc(c.Machines, func(m Machine) bool { return m.State.History.Changed.After(c.GatesOpenAt) })
 }
 
 func (s *scheduler) safe(m queued) Blocker {

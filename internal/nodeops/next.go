@@ -143,6 +143,12 @@ func (o *Operation) ended(previous *Record, s State) State {
 	work := previous.Work
 	s = s.watchedFrom(o.Now, work)
 
+	// A live return passes the gates anyway, and must not open them for a later stage with a reboot.
+	reachedNode := previous.Trial != nil && s.History.Applied == work.ConfigHash
+	if reachedNode && (!work.Returns || work.Reboot) {
+		s.History.Changed = stamp(o.Now)
+	}
+
 	ineffective := Hash(o.Node.Active) != work.ConfigHash && s.History.Postponed == nil
 	if previous.final() && ineffective {
 		s = s.retried(work)

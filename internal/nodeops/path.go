@@ -87,6 +87,9 @@ type Path struct {
 	talos                 version.Talos
 	controlPlane, workers version.Kubernetes
 
+	// controlPlaneLags is true while controlPlane is older than spec.version.
+	controlPlaneLags bool
+
 	stops     map[string][]Versions
 	leftShort map[string]bool
 }
@@ -107,6 +110,7 @@ func NewPath(spec *controlplanev1.TalosControlPlaneSpec, nodes []PathNode) Path 
 
 	next, err := w.next()
 	p.permit(next, nodes)
+	p.controlPlaneLags = p.ControlPlaneSpec(spec, "") != spec
 
 	for ; next.exists(); next, err = w.next() {
 		p.Hops = append(p.Hops, Hop{Talos: next.Talos.String(), Kubernetes: next.Kubernetes.String()})
@@ -127,6 +131,23 @@ func NewPath(spec *controlplanev1.TalosControlPlaneSpec, nodes []PathNode) Path 
 	}
 
 	return p
+}
+
+// CheckLateWorkers blocks a path that cannot finish if the named workers keep their Kubernetes version until its end.
+func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, nodes []PathNode, late []string) {
+	nodes = slices.Clone(nodes)
+
+	for i := range nodes {
+		if n := &nodes[i]; slices.Contains(late, n.Name) {
+			n.Wants.Kubernetes = n.Runs.Kubernetes
+		}
+	}
+
+	if actual := NewPath(spec, nodes); p.Problem == "" && actual.Problem != "" {
+		*p = actual
+		p.Problem += ". Cluster API does not upgrade all workers before the control plane has reached its spec.version, so upgrade all Machines to " +
+			"the last hop first, and continue with a second edit"
+	}
 }
 
 // permit raises the limits for the current hop, unless a node may not have finished the previous one.
@@ -162,13 +183,14 @@ func (p *Path) permit(current leg, nodes []PathNode) {
 }
 
 // TalosFor returns the Talos version that a node is to get now. waits is true if the node keeps its version until a later hop.
-func (p *Path) TalosFor(running version.Talos, desired string) (target string, waits bool) {
+func (p *Path) TalosFor(running version.Talos, desired string, controlPlane bool) (target string, waits bool) {
 	wants, _ := version.ParseTalos(desired) // an invalid version is reported by the upgrade
 	if !p.enabled || wants.Compare(running) <= 0 {
 		return desired, false
 	}
 
-	next := toward(running, wants, p.talos)
+	node := PathNode{ControlPlane: controlPlane, Runs: Versions{Talos: running}, Wants: Versions{Talos: wants}}
+	next := node.talosAfter(p.talos)
 
 	return next.String(), next.Equal(running)
 }

@@ -173,7 +173,7 @@ func (t *trip) advance(n *traveler) {
 func (t *trip) start(n *traveler) {
 	path := t.path()
 
-	if target, _ := path.TalosFor(n.Talos, t.config.Spec.Talos.Version); target != n.Talos.String() {
+	if target, _ := path.TalosFor(n.Talos, t.config.Spec.Talos.Version, !n.apiServer.IsZero()); target != n.Talos.String() {
 		talos := must(version.ParseTalos(target))
 		t.never(version.CheckTalosUpgrade(n.Talos, talos) != nil, "%s goes from Talos %s to %s", n.machine.Name, n.Talos, talos)
 

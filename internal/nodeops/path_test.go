@@ -61,6 +61,13 @@ func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 		"a begun Kubernetes hop goes first": {versions("v1.13.9", "v1.35.4"), newest, func(j *journey) {
 			j.controlPlane.Entering = must(version.ParseKubernetes("v1.36.3"))
 		}, `^Kubernetes v1.36.3 -> Talos v1.14.1 -> Kubernetes v1.37.0$`},
+		"etcd is too old for Talos 1.14": {versions("v1.13.0", "v1.33.1"), modest, nil, `^Talos v1.13.9 -> Talos v1.14.1$`},
+		"a worker has no etcd": {versions("v1.13.1", "v1.33.1"), modest, func(j *journey) {
+			j.worker.Runs = versions("v1.13.0", "v1.33.1")
+		}, `^Talos v1.14.1$`},
+		"a hop whose etcd is too old": {recent, versions("v1.14.1", "v1.35.4"), func(j *journey) {
+			j.spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.0"}
+		}, `blocked: .*talosVersions: the etcd of Talos v1.13.0`},
 		"workers catch up": {versions("v1.14.1", "v1.36.3"), newest, func(j *journey) {
 			j.worker.Runs.Kubernetes = recent.Kubernetes
 		}, `^Kubernetes v1.36.3 -> Kubernetes v1.37.0$`},
@@ -122,4 +129,35 @@ func TestNodeGetsOnlyTheInstallerOfTheCurrentHop(t *testing.T) {
 
 	j.controlPlane.TalosUnverified = true
 	g.Expect(assess("v1.13.9").Work.Pending()).To(BeFalse(), "another node has not passed its checks")
+}
+
+func TestOnlyControlPlaneNodesGetThePatchReleaseForTheirEtcd(t *testing.T) {
+	g, j := NewWithT(t), newJourney(versions("v1.13.0", "v1.35.4"), versions("v1.14.1", "v1.35.4"))
+
+	controlPlane, _ := j.path().TalosFor(j.controlPlane.Runs.Talos, "v1.14.1", true)
+	_, workerWaits := j.path().TalosFor(j.worker.Runs.Talos, "v1.14.1", false)
+
+	g.Expect(controlPlane).To(Equal("v1.13.9"))
+	g.Expect(workerWaits).To(BeTrue())
+}
+
+func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
+	g, j := NewWithT(t), newJourney(versions("v1.12.11", "v1.35.4"), versions("v1.14.1", "v1.37.0"))
+	worker := nodeops.Machine{Name: "w", Assessment: nodeops.Assessment{Current: nodeops.System{Version: "v1.12.11"}, UsesISCSI: true}}
+	warnings := func() []string { return nodeops.Plan{}.WithPath(j.path(), []nodeops.Machine{worker}).Warnings }
+
+	g.Expect(warnings()).To(BeEmpty(), "a built-in hop is known to be bad")
+
+	j.spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.8"}
+	g.Expect(warnings()).To(ConsistOf(MatchRegexp(`^Talos v1.13.8 .*no longer attach.*extensions/issues/1182`)))
+
+	worker.Assessment.UsesISCSI, worker.Unavailable = false, true
+	g.Expect(warnings()).To(ConsistOf(MatchRegexp(`To replace w now, set the Kubernetes version .* to v1.35.4,`)))
+
+	j.spec.Version = "v1.35.4"
+	g.Expect(warnings()).To(BeEmpty())
+
+	j.spec.NodeOperations.UpgradePath.Mode = ""
+	worker.Assessment.UsesISCSI, worker.Assessment.Target.Version = true, "v1.13.8"
+	g.Expect(warnings()).To(ConsistOf(HavePrefix("Talos v1.13.8")))
 }

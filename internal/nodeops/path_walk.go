@@ -45,6 +45,20 @@ func (n *PathNode) needsTalos() bool {
 	return !n.Runs.Talos.IsZero() && n.Runs.Talos.Compare(n.Wants.Talos) < 0
 }
 
+// needsPatchRelease reports whether the node's etcd is too old to leave its minor version of Talos.
+func (n *PathNode) needsPatchRelease() bool {
+	return n.ControlPlane && version.CheckEtcdUpgrade(n.Runs.Talos, n.Wants.Talos) != nil
+}
+
+// talosAfter returns the version that a Talos hop gives the node.
+func (n *PathNode) talosAfter(hop version.Talos) version.Talos {
+	if n.needsPatchRelease() && hop.Minor() == n.Runs.Talos.Minor() {
+		return hop
+	}
+
+	return toward(n.Runs.Talos, n.Wants.Talos, hop)
+}
+
 func (n *PathNode) needsKubernetes() bool {
 	return !n.Runs.Kubernetes.IsZero() && n.Runs.Kubernetes.Compare(n.Wants.Kubernetes) < 0
 }
@@ -55,7 +69,7 @@ func (n *PathNode) after(l leg) (Versions, bool) {
 
 	switch {
 	case !l.Talos.IsZero() && n.needsTalos():
-		next.Talos = toward(n.Runs.Talos, n.Wants.Talos, l.Talos)
+		next.Talos = n.talosAfter(l.Talos)
 	case l.Kubernetes.IsZero() || !n.needsKubernetes():
 	case !n.ControlPlane:
 		next.Kubernetes = toward(n.Runs.Kubernetes, n.Wants.Kubernetes, l.Kubernetes)
@@ -122,8 +136,11 @@ func (w *walk) talosLeg() (leg, error) {
 
 	for _, n := range needy {
 		passesThrough := n.Runs.Talos.Minor() < minor && minor < n.Wants.Talos.Minor()
-		if passesThrough {
-			return w.throughTalos(minor)
+		switch {
+		case passesThrough:
+			return w.throughTalos(minor, n.Wants.Talos)
+		case n.needsPatchRelease():
+			return w.throughTalos(n.Runs.Talos.Minor(), n.Wants.Talos)
 		}
 
 		if n.Wants.Talos.Minor() == minor && n.Wants.Talos.Compare(newest) > 0 {
@@ -134,10 +151,14 @@ func (w *walk) talosLeg() (leg, error) {
 	return leg{Versions: Versions{Talos: newest}}, nil
 }
 
-func (w *walk) throughTalos(minor uint64) (leg, error) {
+func (w *walk) throughTalos(minor uint64, wants version.Talos) (leg, error) {
 	talos, err := version.IntermediateTalos(minor, w.spec.NodeOperations.UpgradePath.TalosVersions)
 	if err != nil {
 		return leg{}, fmt.Errorf("%w; set one in spec.nodeOperations.upgradePath.talosVersions", err)
+	}
+
+	if err := version.CheckEtcdUpgrade(talos, wants); err != nil {
+		return leg{}, fmt.Errorf("spec.nodeOperations.upgradePath.talosVersions: %w", err)
 	}
 
 	return leg{Versions: Versions{Talos: talos}}, nil

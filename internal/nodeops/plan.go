@@ -43,7 +43,7 @@ type Summary struct {
 	// EndpointDown is why the control-plane endpoint does not serve.
 	EndpointDown string `json:"endpointDown,omitempty"`
 
-	// Warnings name what operations could not verify.
+	// Warnings name known problems ahead, and what operations could not verify.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

@@ -191,6 +191,9 @@ type History struct {
 	// Trial is the last config change that the node got.
 	Trial Trial `json:"trial,omitzero"`
 
+	// Changed is when the last operation ended that may have closed a gate by changing the config.
+	Changed time.Time `json:"changed,omitzero"`
+
 	// Warning is what the last operation could not verify.
 	Warning string `json:"warning,omitempty"`
 }

@@ -149,6 +149,9 @@ type Assessment struct {
 	TakenBack    bool
 	Irreversible string
 
+	// UsesISCSI is true if the node has, or is to get, an iSCSI initiator.
+	UsesISCSI bool
+
 	// Inputs are the objects that the desired config is rendered from.
 	Inputs []machineconfig.Source
 

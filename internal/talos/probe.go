@@ -174,6 +174,7 @@ func (s *session) readExtensions(ctx context.Context, node *nodeops.Node) error 
 				node.Schematic = metadata.Version
 			} else {
 				node.HasExtensions = true
+				node.HasISCSI = node.HasISCSI || metadata.Name == nodeops.ISCSIExtension
 			}
 		}
 

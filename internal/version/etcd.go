@@ -29,3 +29,14 @@ func CheckEtcd(talos Talos, minor int) error {
 		return nil
 	}
 }
+
+// CheckEtcdUpgrade returns an error if the etcd of one Talos release must not be upgraded to that of the next minor version. etcd 3.7
+// requires 3.6.11 on all members, and Talos v1.13.0 has 3.6.9. Source: https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/.
+func CheckEtcdUpgrade(from, to Talos) error {
+	if from.Minor() != 13 || from.version.Patch > 0 || to.Minor() < 14 {
+		return nil
+	}
+
+	return fmt.Errorf("the etcd of Talos %s is older than 3.6.11, which the etcd 3.7 of Talos %s requires of all members; "+
+		"first upgrade the control plane to a later patch release of v1.13", from, to)
+}

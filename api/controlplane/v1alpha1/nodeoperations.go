@@ -18,6 +18,9 @@ const (
 	// InsistAnnotation on a TalosControlPlane keeps a config change that Ichor would take back. Its value is the ID from the message of
 	// the failure. It ends with the next edit of any input.
 	InsistAnnotation = "controlplane.ichor.maesh.dev/insist"
+
+	// GatesOpenAnnotation on a TalosControlPlane records when the gates were last found open after a config change. Do not edit it.
+	GatesOpenAnnotation = "controlplane.ichor.maesh.dev/gates-open"
 )
 
 // NodeOperationsEnabled reports whether node operations are activated for the control plane's Cluster.

@@ -11,12 +11,10 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/talos"
-	"github.com/maesh-dev/ichor/internal/workload"
 )
 
 // restPerMachine sets the delay between two passes of the scheduler. A pass reads all Machines, so a delay that grows with their number
@@ -114,8 +112,18 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission,
 
 	v.Checks.Schematics = nodeops.CheckSchematics(config)
 
+	v.GatesOpenAt = s.gatesOpenAt()
+
 	admissions := nodeops.Admit(v.Cluster)
-	if !slices.ContainsFunc(admissions, func(a nodeops.Admission) bool { return a.Granted }) {
+	starts := slices.ContainsFunc(admissions, func(a nodeops.Admission) bool { return a.Granted })
+
+	if starts || v.AwaitsOpenGates() {
+		if err := s.readGates(ctx, v); err != nil {
+			return nil, err
+		}
+	}
+
+	if !starts {
 		return admissions, nil
 	}
 
@@ -135,7 +143,6 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission,
 		v.markManager(read.managerNode)
 	}
 
-	v.Checks.Gates = s.checkGates(ctx, v.Spec.Gates)
 	v.Checks.Safety = func(m *nodeops.Machine, disrupted []string) nodeops.Blocker {
 		return s.disruptionOf(read, v.objects[m.Name], m.Work(), disrupted).Check()
 	}
@@ -148,19 +155,6 @@ func (s *scope) admit(ctx context.Context, v *clusterView) ([]nodeops.Admission,
 	}
 
 	return admissions, nil
-}
-
-func (s *scope) checkGates(ctx context.Context, gates []controlplanev1.Gate) nodeops.Blocker {
-	if len(gates) == 0 {
-		return nodeops.Blocker{}
-	}
-
-	live, err := s.ClusterCache.GetUncachedClient(ctx, s.key)
-	if err != nil {
-		return nodeops.Blocked(controlplanev1.GateClosedReason, "gate %s is closed because the workload cluster is unreachable", gates[0].Name)
-	}
-
-	return workload.CheckGates(ctx, live, gates)
 }
 
 func grantsOf(admissions []nodeops.Admission) map[string]disruption.Entry {

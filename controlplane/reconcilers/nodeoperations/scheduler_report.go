@@ -55,7 +55,7 @@ func (s *scope) report(ctx context.Context, v *clusterView, plan nodeops.Plan) e
 		return err
 	}
 
-	plan.Path = s.path.Route
+	plan = plan.WithPath(&s.path, v.Machines)
 
 	if v.heldDeletion.Blocks() {
 		plan.Reason, plan.Message = v.heldDeletion.Reason, v.heldDeletion.Message

@@ -36,6 +36,10 @@ func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory
 		fs.warn(ref, "spec.talos", subject.Machine.Name, "cannot upgrade Talos: %v", err)
 	}
 
+	if nodeops.UsesISCSI(settings, rendered.Bytes) {
+		fs.checkISCSI(subject, rendered, settings.Version)
+	}
+
 	if subject.ControlPlane == nil {
 		return
 	}
@@ -43,6 +47,26 @@ func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory
 	if err := checkWorkerSkew(subject, subject.ControlPlane.Spec.Version); err != nil {
 		ref, path := subject.Object(machineconfig.Source{Kind: subject.Machine.Kind, Name: subject.Machine.Name, Path: "spec.version"})
 		fs.warn(ref, path, subject.Machine.Name, "%v", err)
+	}
+}
+
+// checkISCSI warns about the releases that break iSCSI, among a machine's target and the hops that its upgrade path names.
+func (fs *Findings) checkISCSI(subject *inventory.Subject, rendered inventory.Result, target string) {
+	warn := func(kind, name, path, release string) {
+		talos, _ := version.ParseTalos(release) // admission reports an invalid version
+		if problem := version.ISCSIProblem(talos); problem != "" {
+			fs.warn(manifest.Ref{Kind: kind, Namespace: subject.Ref.Namespace, Name: name}, path, subject.Machine.Name, "%s", problem)
+		}
+	}
+
+	if config := rendered.ClusterConfig; config != nil {
+		warn(machineconfig.KindTalosClusterConfig, config.Name, "spec.talos", target)
+	}
+
+	if tcp := subject.ControlPlane; tcp != nil {
+		for _, release := range tcp.Spec.NodeOperations.UpgradePath.TalosVersions {
+			warn("TalosControlPlane", tcp.Name, "spec.nodeOperations.upgradePath.talosVersions", release)
+		}
 	}
 }
 
@@ -92,6 +116,10 @@ func checkTalosStep(set *manifest.Set, subject *inventory.Subject, settings mach
 	followsPath := HasUpgradePath(subject) && target.Compare(running) > 0
 	if running.IsZero() || target.IsZero() || followsPath {
 		return nil
+	}
+
+	if err := version.CheckEtcdUpgrade(running, target); err != nil && subject.Machine.ControlPlane {
+		return err
 	}
 
 	return version.CheckTalosUpgrade(running, target)

@@ -67,7 +67,7 @@ func (s diffSide) diffFrom(object manifest.Ref, running nodeops.Subject, previou
 	forecast := nodeops.ForecastOf(running)
 	diff := MachineDiff{
 		Object: object, Effect: EffectUnchanged, Reboot: forecast.Reboot, Current: running.Node.System, Target: forecast.Target,
-		Notes: slices.Concat(s.notes, forecast.Changes.Notes()),
+		Notes: slices.Concat(s.notes, forecast.Changes.Notes(), forecast.Remarks),
 	}
 
 	if forecast.Effect != configchange.None {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -54,14 +56,17 @@ func PathsBetween(before, after *manifest.Set) Paths {
 
 	for _, tcp := range after.TalosControlPlanes {
 		if cluster := inventory.ClusterOf(after, tcp); cluster != nil && tcp.Spec.NodeOperations.UpgradePath.Enabled() {
-			paths[cluster] = new(nodeops.NewPath(&tcp.Spec, pathNodes(before, after, cluster)))
+			nodes, late := pathNodes(before, after, cluster)
+			paths[cluster] = new(nodeops.NewPath(&tcp.Spec, nodes))
+			paths[cluster].CheckLateWorkers(&tcp.Spec, nodes, late)
 		}
 	}
 
 	return paths
 }
 
-func pathNodes(before, after *manifest.Set, cluster *clusterv1.Cluster) []nodeops.PathNode {
+// pathNodes also names the nodes that do not follow the Kubernetes hops.
+func pathNodes(before, after *manifest.Set, cluster *clusterv1.Cluster) (nodes []nodeops.PathNode, late []string) {
 	// Unresolved references are reported when the machines are selected.
 	earlier, _, _ := inventory.Subjects(before)
 	later, _, _ := inventory.Subjects(after)
@@ -71,17 +76,35 @@ func pathNodes(before, after *manifest.Set, cluster *clusterv1.Cluster) []nodeop
 		runs[subject.Ref] = specifiedVersions(before, subject)
 	}
 
-	var nodes []nodeops.PathNode
-
 	for _, subject := range later {
 		if versions, exists := runs[subject.Ref]; exists && subject.Cluster == cluster {
 			nodes = append(nodes, nodeops.PathNode{
 				Name: pathName(subject), ControlPlane: subject.Machine.ControlPlane, Runs: versions, Wants: specifiedVersions(after, subject),
 			})
+
+			if !followsHops(after, subject) {
+				late = append(late, pathName(subject))
+			}
 		}
 	}
 
-	return nodes
+	return nodes, late
+}
+
+// followsHops reports whether a machine can get each Kubernetes version of the path. Cluster API starts to update at most maxUnavailable
+// Machines of a MachineDeployment in place, and creates none until the control plane has arrived.
+func followsHops(set *manifest.Set, subject *inventory.Subject) bool {
+	owner := subject.Owner()
+	if subject.Machine.ControlPlane || owner.Kind == machineconfig.KindMachine {
+		return true
+	}
+
+	return slices.ContainsFunc(set.MachineDeployments, func(d *clusterv1.MachineDeployment) bool {
+		replicas := int(ptr.Deref(d.Spec.Replicas, 1))
+		atOnce, _ := intstr.GetScaledValueFromIntOrPercent(d.Spec.Rollout.Strategy.RollingUpdate.MaxUnavailable, replicas, false) // unset gives 0
+
+		return owner == manifest.Ref{Kind: "MachineDeployment", Namespace: d.Namespace, Name: d.Name} && atOnce >= replicas
+	})
 }
 
 // specifiedVersions leaves out what is invalid, which rendering reports.
