@@ -24,6 +24,9 @@ import (
 const (
 	busyInterval = 500 * time.Millisecond
 	idleInterval = 5 * time.Second
+
+	// pollTimeout lets a run notice that etcd has failed. The API server would hold each request for a minute.
+	pollTimeout = 15 * time.Second
 )
 
 // errStopped is followed by the failure of the process, which Server.Stop returns.
@@ -112,7 +115,10 @@ func (f *follower) askAgain(ctx context.Context) error {
 }
 
 func (f *follower) poll(ctx context.Context) (finished bool, err error) {
-	s, err := f.observe(ctx)
+	reading, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+
+	s, err := f.observe(reading)
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
@@ -154,7 +160,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		f.show(s.lastConfigChange().Add(f.WatchPeriod))
 	}
 
-	if err := f.writeCredentials(ctx); err != nil {
+	if err := f.writeCredentials(reading); err != nil {
 		return false, err
 	}
 
