@@ -27,6 +27,8 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/hosts"
+	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/internal/tools/release"
 	"github.com/maesh-dev/ichor/internal/tools/release/packaging"
 	"github.com/maesh-dev/ichor/test/framework/harness"
@@ -168,6 +170,8 @@ func (l *lab) boot(role string, count int) string {
 		node, err := l.world.Start(l.t.Context(), options, nil)
 		l.Expect(err).NotTo(HaveOccurred())
 
+		// Start returns before the node listens.
+		l.Eventually(func() hosts.Mode { return talos.InspectMaintenance(l.t.Context(), site.Addresses(node)).Mode }).Should(Equal(hosts.Maintenance))
 		l.requireConsent(name, node)
 
 		l.nodes[name], nodes = node, append(nodes, node)
