@@ -163,6 +163,7 @@ func (s Set) addReset(host *infrastructurev1.TalosHost, record hosts.Record) {
 // pastDisruption are the steps from which an operation neither reboots its node nor applies its config.
 var pastDisruption = []nodeops.Step{
 	nodeops.StepVerify, nodeops.StepUndo, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepAfterHook, nodeops.StepHeal,
+	nodeops.StepCanaryAfter, nodeops.StepWorkloads,
 }
 
 // AddOperation adds what the running operation of a Machine has yet to do.
