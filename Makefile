@@ -27,8 +27,10 @@ ERASE ?= false
 REALFLAGS ?=
 # How many control-plane machines make demo begins with: 1 or 3.
 DEMO_CONTROL_PLANES ?= 1
-# How many random control-plane life cycles make test-long runs.
+# How many control planes make test-long creates under random faults.
 LIVES ?= 200
+# How many sequences make test-sequences runs, in batches of 20.
+SEQUENCES ?= 200
 # How long each fuzz target runs, and how many attempts it makes to minimize an input. Go's default spends a minute on each.
 FUZZTIME ?= 1m
 FUZZMINIMIZETIME ?= 10x
@@ -189,20 +191,22 @@ RACE_PACKAGES ?= ./bootstrap/reporting ./internal/controller/consistency ./inter
 # One line per tested package: its path, then the imports of its tests.
 LIST_TESTS = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./...
 NEEDS_TOOLS = ichor/test/(tools|e2e|sim/talossim|framework/(harness|scenario|stage|scale|clusterctl|installation))
+# The suites whose scenarios run in virtual time. On the real clock, they run only those that ask for real servers.
+VIRTUAL_PACKAGES = $(addprefix ./test/integration/,nodeoperations controlplane hosts evacuation)
 # Slow suites that test the test environment, packaging, load or chaos. make test-long runs them all.
 LONG_PACKAGES = /(framework/(harness|scenario)|sim/longhornsim|integration/(reports|hosts|up)|realtalos|stress|release/packaging)$$
 # Suites that make test leaves to make test-slow, to stay within its time budget.
-SLOW_PACKAGES = /test/(e2e|sim/talossim|framework/.*|integration/(admission|evacuation|longhorn|nodeoperations|operations|ui))$$
+SLOW_PACKAGES = /test/(e2e|sim/(talossim|kubesim)|framework/.*|integration/(admission|controlplane|longhorn|operations|ui))$$
 SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | grep -vE '$(LONG_PACKAGES)'
-# The TalosHosts scenario of make test. make test-hosts runs the others.
-HOSTS_SCENARIO = ^TestHostIsProvisionedAndReleased$$
 # Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
+TEST_TARGETS = test-unit test-integration test-slow test-virtual test-sequences test-hosts test-up
 # Trade memory for CPU time in the compiler, the linker and the servers.
-test-unit test-integration test-slow test-failures test-hosts test-up: export GOGC ?= 300
+$(TEST_TARGETS): export GOGC ?= 300
 # kubectl's libraries import kustomize, whose Go plugin support forces a slower external link.
-test-unit test-integration test-slow test-failures test-hosts test-up: export GOFLAGS := $(shell go env GOFLAGS) -tags=kustomize_disable_go_plugin_support
+TEST_TAGS = kustomize_disable_go_plugin_support
+$(TEST_TARGETS): export GOFLAGS := $(shell go env GOFLAGS) -tags=$(TEST_TAGS)
 
 .PHONY: test
 test: ## Run the unit, integration and race tests
@@ -219,10 +223,9 @@ test-integration: test-tools ## Run the suites that start servers, one at a time
 	@# Compile first, so that the compiler does not starve a running suite.
 	@go list -export -test ./... >/dev/null
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -vE '$(SLOW_PACKAGES)') $(TESTFLAGS)
-	$(GO_TEST) -timeout 15m ./test/integration/hosts -run '$(HOSTS_SCENARIO)' $(TESTFLAGS)
 
 .PHONY: test-slow
-test-slow: test-tools ## Test node operations, evacuation, admission, the installed managers, the web view and the test environment
+test-slow: test-tools ## Test the control plane on real servers, admission, the installed managers, the web view and the test environment
 	@go list -export -test ./... >/dev/null
 	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 15m $$($(SERVER_PACKAGES) | grep -E '$(SLOW_PACKAGES)') $(TESTFLAGS)
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
@@ -231,22 +234,26 @@ test-slow: test-tools ## Test node operations, evacuation, admission, the instal
 test-race: ## Run the tests of RACE_PACKAGES with the race detector
 	CGO_ENABLED=1 $(GO_TEST) -race $(RACE_PACKAGES) $(TESTFLAGS)
 
-# The scenarios of the long tier in which something fails or the manager restarts. Each name matches as a prefix.
-FAILURE_SCENARIOS = LiveChange ManagerKilled ManagerEvicted TwoManagers MoveDuring NodeNeverReturns RebootHangs CanaryNever AbortEnds UnreadableMachine \
-	RevertedSchematic NoRollback DrainAndStorageObstacles StorageNeverRecovers EvictionWithoutProgress ObstaclesAndQueue Remediation \
-	ReplacementWithoutSpareHost Harmful HooksSurround UpgradePath CARotation
-# The scenarios in which the scheduler, the executors and their background tasks run at once.
-RACE_SCENARIOS = TwoManagers MachineDeletedMidway ChangeThatCutsTheNodeOff
-tests-named = '^Test($(subst $() ,|,$(strip $(1))))'
+# With the tag faketime, the Go runtime moves the clock to the next timer whenever all goroutines wait. A second thread gains little there.
+GO_TEST_VIRTUAL = CGO_ENABLED=0 $(GO_TEST) -tags=$(TEST_TAGS),faketime -exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0'
 
-.PHONY: test-failures
-test-failures: export ICHOR_TEST_LONG = 1
-test-failures: test-tools ## Run the failure and restart scenarios of upgrades, hooks, config changes, CA rotation and evacuation
-	$(GO_TEST) $(ONE_AT_A_TIME) -timeout 30m ./test/integration/nodeoperations ./test/integration/evacuation -run $(call tests-named,$(FAILURE_SCENARIOS)) $(TESTFLAGS)
+.PHONY: test-virtual test-failures
+test-virtual: test-tools ## Run the scenarios of the control plane, node operations, evacuation and hosts in virtual time
+	@# Each suite uses one core. They all start at once, so that none runs alone at the end.
+	$(GO_TEST_VIRTUAL) -p $(words $(VIRTUAL_PACKAGES)) -timeout 80m $(VIRTUAL_PACKAGES) $(TESTFLAGS)
+
+test-failures: test-virtual
+
+.PHONY: test-sequences
+test-sequences: test-tools ## Run SEQUENCES random sequences of edits, faults and restarts on the whole system
+	@# A process keeps the logs and secrets of all its sequences, and searches them after each step. Batches bound that cost.
+	for first in $$(seq 1 20 $(SEQUENCES)); do \
+		$(GO_TEST_VIRTUAL) -timeout 0 ./test/integration/hosts -run RandomSequences -seed $$first -seeds 20 $(TESTFLAGS); \
+	done
 
 .PHONY: test-hosts
 test-hosts: test-tools ## Create, upgrade, move and release clusters on simulated TalosHosts, also with Longhorn
-	$(GO_TEST) -timeout 30m ./test/integration/hosts -skip '$(HOSTS_SCENARIO)' $(TESTFLAGS)
+	$(GO_TEST) -timeout 30m ./test/integration/hosts $(TESTFLAGS)
 	$(GO_TEST) -timeout 30m ./test/realtalos -run '^TestLonghorn' $(TESTFLAGS)
 
 .PHONY: test-up
@@ -257,16 +264,19 @@ test-up: test-tools ## Install Ichor, and create, upgrade, adopt and move cluste
 test-real: test-tools ## ERASES the Talos machines at HOSTS, and tests on them; see test/README.md
 	$(GO_TEST) -count=1 -timeout 0 -v ./test/realtalos -run TestRealTalos -hosts '$(HOSTS)' -vip '$(VIP)' -erase='$(ERASE)' $(REALFLAGS)
 
+# The scenarios in which the scheduler, the executors and their background tasks run at once.
+RACE_SCENARIOS = ^Test(TwoManagers|MachineDeletedMidway|ChangeThatCutsTheNodeOff)
+
 .PHONY: test-race-operations
 test-race-operations: export ICHOR_TEST_LONG = 1
 test-race-operations: test-tools ## Run node operations with the race detector
-	CGO_ENABLED=1 $(GO_TEST) -race -timeout 20m ./test/integration/nodeoperations -run $(call tests-named,$(RACE_SCENARIOS)) $(TESTFLAGS)
+	CGO_ENABLED=1 $(GO_TEST) -race -timeout 20m ./test/integration/nodeoperations -run '$(RACE_SCENARIOS)' $(TESTFLAGS)
 
 .PHONY: test-long
 test-long: export ICHOR_TEST_LONG = 1
 test-long: test-tools ## Run all tests, including chaos, many-seed and full-fidelity tests
-	$(GO_TEST) -p 1 -count=1 -timeout 0 $$(go list ./... | grep -vE '/(test/stress|reconcilers/taloscontrolplane)$$') $(TESTFLAGS)
-	$(GO_TEST) -count=1 -timeout 0 ./controlplane/reconcilers/taloscontrolplane -lives $(LIVES) $(TESTFLAGS)
+	$(GO_TEST) -p 1 -count=1 -timeout 0 $$(go list ./... | grep -v '/test/stress$$') $(TESTFLAGS)
+	$(GO_TEST_VIRTUAL) -count=1 -timeout 0 ./test/integration/controlplane -run BootstrappedOnceUnderRandomFaults -seeds $(LIVES) $(TESTFLAGS)
 	$(GO_TEST) -count=1 -timeout 0 ./test/stress -turmoil $(TURMOIL) -seeds $(SEEDS) $(TESTFLAGS)
 
 .PHONY: test-tools

@@ -28,7 +28,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-long, test-e2e, test-race-operations]
+        target: [test-long, test-e2e, test-sequences]
     steps:
       - uses: actions/checkout@v5
         with:

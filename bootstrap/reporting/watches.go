@@ -69,6 +69,11 @@ func Metadata(metadata cache.Cache, kind string, wakes handler.EventHandler, mgr
 	return source.Kind[client.Object](metadata, object, wakes, predicates.TypedResourceIsChanged[client.Object](mgr.GetScheme(), mgr.GetLogger()))
 }
 
+// Updated accepts the updates for which changed is true, and all other events. The watched objects must be of type T.
+func Updated[T client.Object](changed func(before, now T) bool) predicate.Funcs {
+	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool { return changed(e.ObjectOld.(T), e.ObjectNew.(T)) }}
+}
+
 // Own accepts resyncs and changes to spec, labels or annotations, and ignores status updates.
 func Own() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {

@@ -5,6 +5,7 @@ package setup
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -18,7 +19,7 @@ import (
 // slimmer adds the bootstrap manager's cache transforms to launch.Slimmer.
 type slimmer struct{ launch.Slimmer }
 
-// machine reduces a Machine's status to the node reference and control-plane addresses, and its annotations to the running
+// machine reduces a Machine's status to what rendering and the talosconfig need, and its annotations to the running
 // inputs and a failed operation. Conditions make up most of a Machine and change often. This is safe because the manager never writes Machines.
 func (s slimmer) machine(in any) (any, error) {
 	machine, ok := in.(*clusterv1.Machine)
@@ -52,7 +53,13 @@ func (s slimmer) machine(in any) (any, error) {
 		machine.Status.Addresses = nil
 	}
 
-	machine.Status = clusterv1.MachineStatus{Addresses: machine.Status.Addresses, NodeRef: machine.Status.NodeRef}
+	// A Machine without a version, such as an adopted worker, counts as running that of its kubelet.
+	var node *corev1.NodeSystemInfo
+	if spec.Version == "" && machine.Status.NodeInfo != nil {
+		node = &corev1.NodeSystemInfo{KubeletVersion: s.Text(machine.Status.NodeInfo.KubeletVersion)}
+	}
+
+	machine.Status = clusterv1.MachineStatus{Addresses: machine.Status.Addresses, NodeRef: machine.Status.NodeRef, NodeInfo: node}
 	machine.Status.NodeRef.Name = launch.Same(machine.Status.NodeRef.Name, machine.Name)
 
 	return machine, nil

@@ -100,3 +100,10 @@ func TestCachedTalosConfigKeepsAllUsedFields(t *testing.T) {
 	g.Expect(stripped).To(Equal(want))
 	g.Expect(cap(config.Status.Conditions)).To(BeNumerically("<", 8))
 }
+
+func TestCachedMachineWithoutAVersionKeepsThatOfItsKubelet(t *testing.T) {
+	machine := &clusterv1.Machine{Status: clusterv1.MachineStatus{NodeInfo: &corev1.NodeSystemInfo{KubeletVersion: "v1.35.4", BootID: "b"}}}
+
+	NewWithT(t).Expect(slimmer{launch.NewSlimmer()}.machine(machine)).To(
+		HaveField("Status.NodeInfo", Equal(&corev1.NodeSystemInfo{KubeletVersion: "v1.35.4"})))
+}

@@ -57,15 +57,7 @@ from this computer, with the credentials and TLS settings of the machine configs
 ` + filesHelp,
 		Example: `  clusterctl ichor images -f cluster/ > images.txt
   clusterctl ichor images -f cluster/ --check`,
-		RunE: func(command *cobra.Command, args []string) error {
-			o.complete(args)
-
-			if err := o.validate(command, args); err != nil {
-				return err
-			}
-
-			return o.run(command.Context())
-		},
+		RunE: o.runE(o.validate, o.run),
 	}
 
 	o.addTo(command)

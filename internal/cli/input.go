@@ -57,6 +57,19 @@ func (o *inputOptions) complete(args []string) {
 	}
 }
 
+// runE returns a RunE that completes and validates the options, and then runs the command.
+func (o *inputOptions) runE(validate cobra.PositionalArgs, run func(context.Context) error) func(*cobra.Command, []string) error {
+	return func(command *cobra.Command, args []string) error {
+		o.complete(args)
+
+		if err := validate(command, args); err != nil {
+			return err
+		}
+
+		return run(command.Context())
+	}
+}
+
 func (o *inputOptions) validate(command *cobra.Command, args []string) error {
 	if len(o.files) == 0 {
 		if len(args) > 0 {

@@ -4,15 +4,12 @@ package cli
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-
-	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
 // Output formats.
@@ -56,26 +53,15 @@ func (o *outputFlag) write(out io.Writer, result any, text func(io.Writer) error
 	// Buffer the output so that an error does not leave it half written.
 	var buffer bytes.Buffer
 
-	switch o.format {
-	case outputJSON:
-		encoder := json.NewEncoder(&buffer)
-		encoder.SetEscapeHTML(false)
-		encoder.SetIndent("", "  ")
-
-		if err := encoder.Encode(result); err != nil {
-			return err
-		}
-	case outputYAML:
-		data, err := yamlsyntax.Marshal(result)
+	if o.format == outputJSON || o.format == outputYAML {
+		data, err := encodeObject(o.format, result)
 		if err != nil {
 			return err
 		}
 
 		buffer.Write(data)
-	default:
-		if err := text(&buffer); err != nil {
-			return err
-		}
+	} else if err := text(&buffer); err != nil {
+		return err
 	}
 
 	if _, err := out.Write(buffer.Bytes()); err != nil {

@@ -23,6 +23,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/consent"
+	"github.com/maesh-dev/ichor/internal/cli/local"
 	"github.com/maesh-dev/ichor/internal/cli/remedy"
 )
 
@@ -53,6 +54,30 @@ func TestEveryCommandThatAMessageNamesWorksOnAFolder(t *testing.T) {
 		g.Expect(command.Annotations).To(HaveKey(writesAnnotation), name)
 		g.Expect(command.Flag("dir")).NotTo(BeNil(), name)
 	}
+}
+
+// The API server of a command that only reads has no webhooks, and would reject the request.
+func TestARemedyNamesTheCommandThatHoldsTheState(t *testing.T) {
+	const cluster = `apiVersion: cluster.x-k8s.io/v1beta2
+kind: Cluster
+metadata: {name: lab}
+`
+
+	t.Chdir(t.TempDir())
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+
+	g := NewWithT(t)
+	state, err := local.Find(&clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "lab"}}, "")
+	g.Expect(errors.Join(err, os.WriteFile("cluster.yaml", []byte(cluster), 0o600), state.Lock("ui"))).To(Succeed())
+
+	defer state.Unlock()
+
+	state.Created = true
+	g.Expect(errors.Join(state.Save(), state.Write(local.ManagementKubeconfigFile, []byte("unusable")))).To(Succeed())
+
+	code, _, errOut := runCLI("retry", "--dir", ".")
+	g.Expect(code).To(Equal(ExitUsage))
+	g.Expect(errOut).To(ContainSubstring("is in use by 'ui'"))
 }
 
 func TestRemedyCommandsStoreWhatTheControllersActOn(t *testing.T) {

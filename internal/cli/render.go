@@ -74,15 +74,7 @@ func newRenderCommand(streams genericiooptions.IOStreams) *cobra.Command {
 Without the cluster's secrets bundle (Secret CLUSTER-talos) in the input, a throwaway bundle is generated and a note is printed.`,
 		Example: `  clusterctl ichor render -f cluster/ --machine worker-1
   clusterctl ichor render --context management -n fleet --machine worker-1`,
-		RunE: func(command *cobra.Command, args []string) error {
-			o.complete(args)
-
-			if err := o.validate(command, args); err != nil {
-				return err
-			}
-
-			return o.run(command.Context())
-		},
+		RunE: o.runE(o.validate, o.run),
 	}
 
 	o.addTo(command)

@@ -50,15 +50,7 @@ which are always masked.
 		Example: `  clusterctl ichor ui -n fleet
   clusterctl ichor ui -A --listen 127.0.0.1:8080
   clusterctl ichor ui -f cluster/ --storage-dump supportbundle.zip`,
-		RunE: func(command *cobra.Command, args []string) error {
-			o.complete(args)
-
-			if err := o.validate(command, args); err != nil {
-				return err
-			}
-
-			return o.run(command.Context())
-		},
+		RunE: o.runE(o.validate, o.run),
 	}
 
 	o.addTo(command)

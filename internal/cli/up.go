@@ -94,7 +94,7 @@ func (o *upOptions) complete(ctx context.Context, directory string) (err error) 
 		return err
 	}
 
-	result := analysis.Validate(set, o.notes())
+	result := analysis.ValidateBeforeApply(set, o.notes())
 	o.run.Warn = func() {
 		for _, finding := range result.Findings {
 			o.tell(string(finding.Severity), finding.String())

@@ -78,7 +78,7 @@ func (c *localConnection) runE(command *cobra.Command, args []string) error {
 		defer state.Unlock()
 
 		return c.runAlone(command, args, state, cluster.Namespace)
-	case !errors.As(err, &holder) || c.needsManagers && holder.Command != up.Command:
+	case !errors.As(err, &holder) || (c.needsManagers || c.writes) && holder.Command != up.Command:
 		return err
 	}
 

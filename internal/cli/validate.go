@@ -36,15 +36,7 @@ rendered and checked. Cluster API's own objects are only read: its webhooks may 
 are often added later. So are an installer image that contradicts spec.talos, and a version that a machine cannot reach. To check the
 version steps between two sets of files, use diff.`,
 		Example: `  clusterctl ichor validate -f cluster/ -o json`,
-		RunE: func(command *cobra.Command, args []string) error {
-			o.complete(args)
-
-			if err := o.validate(command, args); err != nil {
-				return err
-			}
-
-			return o.run(command.Context())
-		},
+		RunE:    o.runE(o.validate, o.run),
 	}
 
 	o.addTo(command)

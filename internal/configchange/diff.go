@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
@@ -64,16 +65,7 @@ func (c Change) String() string {
 	return location
 }
 
-var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
-
-func (c Change) pointer() string {
-	var pointer strings.Builder
-	for _, key := range c.Path {
-		pointer.WriteString("/" + pointerEscapes.Replace(key))
-	}
-
-	return pointer.String()
-}
+func (c Change) pointer() string { return merge.JoinPointer(c.Path) }
 
 // under reports whether the change is at or below one of the locations. A location is a document kind, a kind with a pointer, or a
 // pointer into the v1alpha1 document. An asterisk stands for any key.

@@ -24,8 +24,8 @@ func TestMembersAreMatchedToMachines(t *testing.T) {
 	}
 	empty := etcd.View{Answered: true, Data: etcd.DataAbsent}
 
-	forgotten := func(hosts []etcd.Host, name string) []etcd.Host {
-		return edited(silent(hosts, name), name, func(h *etcd.Host) { h.Recorded = nil })
+	unrecorded := func(hosts []etcd.Host, name string) []etcd.Host {
+		return edited(unreachable(hosts, name), name, func(h *etcd.Host) { h.Recorded = nil })
 	}
 
 	cases := map[string]struct {
@@ -33,47 +33,47 @@ func TestMembersAreMatchedToMachines(t *testing.T) {
 		id    etcd.MemberID
 		want  match
 	}{
-		"its own word":                 {world(3), 3, match{"cp3", etcd.BySelf}},
-		"its earlier word":             {silent(world(3), "cp3"), 3, match{"cp3", etcd.ByRecord}},
-		"its name and address":         {forgotten(world(3), "cp3"), 3, match{"cp3", etcd.ByNameAndAddress}},
-		"address of an unnamed member": {append(with(world(3), unstarted(4)), etcd.Host{Name: "cp4", Addresses: []string{"10.0.0.4"}}), 4, match{"cp4", etcd.ByNameAndAddress}},
-		"its name only": {
-			edited(forgotten(world(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"10.0.0.33"} }), 3, match{"cp3", etcd.ByNameOrAddress},
+		"the node reports the ID":                        {healthy(3), 3, match{"cp3", etcd.BySelf}},
+		"the node is unreachable and the ID is recorded": {unreachable(healthy(3), "cp3"), 3, match{"cp3", etcd.ByRecord}},
+		"name and address match":                         {unrecorded(healthy(3), "cp3"), 3, match{"cp3", etcd.ByNameAndAddress}},
+		"address of an unnamed member":                   {append(withMember(healthy(3), unstarted(4)), etcd.Host{Name: "cp4", Addresses: []string{"10.0.0.4"}}), 4, match{"cp4", etcd.ByNameAndAddress}},
+		"only the name matches": {
+			edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"10.0.0.33"} }), 3, match{"cp3", etcd.ByNameOrAddress},
 		},
-		"its address only": {
-			edited(forgotten(world(3), "cp3"), "cp3", func(h *etcd.Host) { h.NodeName = "other"; h.Name = "other" }), 3, match{"other", etcd.ByNameOrAddress},
+		"only the address matches": {
+			edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.NodeName = "other"; h.Name = "other" }), 3, match{"other", etcd.ByNameOrAddress},
 		},
-		"names that differ behind the first dot are two": {
-			edited(forgotten(world(3), "cp3"), "cp3", func(h *etcd.Host) { h.Name, h.NodeName, h.Addresses = "m", "cp3.example.com", nil }), 3, match{"", etcd.NoEvidence},
+		"names that differ after the first dot do not match": {
+			edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Name, h.NodeName, h.Addresses = "m", "cp3.example.com", nil }), 3, match{"", etcd.NoEvidence},
 		},
 		"an address that two machines have": {
-			append(forgotten(world(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}}), 3, match{"cp3", etcd.ByNameOrAddress},
+			append(unrecorded(healthy(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}}), 3, match{"cp3", etcd.ByNameOrAddress},
 		},
 		"an ID that two machines recorded": {
-			append(silent(world(3), "cp3"), etcd.Host{Name: "twin", Recorded: []etcd.MemberID{3}}), 3, match{"cp3", etcd.ByNameOrAddress},
+			append(unreachable(healthy(3), "cp3"), etcd.Host{Name: "twin", Recorded: []etcd.MemberID{3}}), 3, match{"cp3", etcd.ByNameOrAddress},
 		},
 		"an address written in IPv6": {
-			edited(forgotten(world(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"::ffff:10.0.0.3"} }), 3, match{"cp3", etcd.ByNameAndAddress},
+			edited(unrecorded(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Addresses = []string{"::ffff:10.0.0.3"} }), 3, match{"cp3", etcd.ByNameAndAddress},
 		},
 		"reinstalled node": {
-			edited(with(world(3), member(4)), "cp3", func(h *etcd.Host) { h.View.Self = 4 }), 3, match{"cp3", etcd.ByRecord},
+			edited(withMember(healthy(3), member(4)), "cp3", func(h *etcd.Host) { h.View.Self = 4 }), 3, match{"cp3", etcd.ByRecord},
 		},
-		"address of a new, unreachable machine":     {reused(world(3), etcd.View{}), 3, match{"new", etcd.ByNameOrAddress}},
-		"the address of a new machine without data": {reused(world(3), empty), 3, match{"", etcd.NoEvidence}},
+		"address of a new, unreachable machine":     {reused(healthy(3), etcd.View{}), 3, match{"new", etcd.ByNameOrAddress}},
+		"the address of a new machine without data": {reused(healthy(3), empty), 3, match{"", etcd.NoEvidence}},
 		"address of a new machine with another member": {
-			reused(world(3), etcd.View{Answered: true, Data: etcd.DataPresent, Self: 9}), 3, match{"", etcd.NoEvidence},
+			reused(healthy(3), etcd.View{Answered: true, Data: etcd.DataPresent, Self: 9}), 3, match{"", etcd.NoEvidence},
 		},
 		"address of a new machine without data, for an unstarted member": {
-			reused(with(world(2), unstarted(3)), empty), 3, match{"new", etcd.ByNameAndAddress},
+			reused(withMember(healthy(2), unstarted(3)), empty), 3, match{"new", etcd.ByNameAndAddress},
 		},
-		"the name of a node that has started since": {
-			edited(with(world(2), learner(3)), "cp2", func(h *etcd.Host) { h.Name, h.NodeName, h.Recorded, h.View = "cp3", "cp3", nil, empty }), 3,
+		"name of a node without data, for a learner": {
+			edited(withMember(healthy(2), learner(3)), "cp2", func(h *etcd.Host) { h.Name, h.NodeName, h.Recorded, h.View = "cp3", "cp3", nil, empty }), 3,
 			match{"cp3", etcd.ByNameOrAddress},
 		},
-		"its node has lost its data": {
-			edited(world(3), "cp3", func(h *etcd.Host) { h.View = empty }), 3, match{"cp3", etcd.ByRecord},
+		"the node has lost its data": {
+			edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = empty }), 3, match{"cp3", etcd.ByRecord},
 		},
-		"nobody's": {with(world(3), member(9)), 9, match{"", etcd.NoEvidence}},
+		"no machine matches": {withMember(healthy(3), member(9)), 9, match{"", etcd.NoEvidence}},
 	}
 
 	for name, tc := range cases {
@@ -100,11 +100,11 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 		hosts           []etcd.Host
 		orphan, pending bool
 	}{
-		"member of a machine":             {world(3), false, false},
-		"nobody's":                        {world(3)[:2], true, false},
-		"an unreachable machine's":        {silent(world(3), "cp3"), false, false},
-		"member whose node lost its data": {edited(world(3), "cp3", func(h *etcd.Host) { h.View = empty }), true, false},
-		"member that was just added":      {append(with(world(2), unstarted(3)), etcd.Host{Name: "cp3", Addresses: []string{"10.0.0.3"}, View: empty}), false, true},
+		"member of a machine":              {healthy(3), false, false},
+		"no machine matches":               {healthy(3)[:2], true, false},
+		"member of an unreachable machine": {unreachable(healthy(3), "cp3"), false, false},
+		"member whose node lost its data":  {edited(healthy(3), "cp3", func(h *etcd.Host) { h.View = empty }), true, false},
+		"member that was just added":       {append(withMember(healthy(2), unstarted(3)), etcd.Host{Name: "cp3", Addresses: []string{"10.0.0.3"}, View: empty}), false, true},
 	}
 
 	for name, tc := range cases {
@@ -120,7 +120,7 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 
 	// An etcd member that matches two Machines is assigned to neither. Both are listed as candidates, so that the member is not removed
 	// while either Machine exists.
-	m, _ := etcd.Assess(append(edited(silent(world(3), "cp3"), "cp3", func(h *etcd.Host) { h.Recorded = nil }), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(3)
+	m, _ := etcd.Assess(append(edited(unreachable(healthy(3), "cp3"), "cp3", func(h *etcd.Host) { h.Recorded = nil }), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(3)
 	if diff := cmp.Diff([]string{"cp3", "twin"}, m.Candidates); diff != "" {
 		t.Error(diff)
 	}
@@ -133,16 +133,16 @@ func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 		host etcd.Host
 		want bool
 	}{
-		"a member":                             {host(1, nil), true},
-		"no data":                              {etcd.Host{Name: "new", View: etcd.View{Answered: true, Data: etcd.DataAbsent}}, true},
-		"data that it cannot tell of":          {etcd.Host{Name: "new", View: etcd.View{Answered: true}}, false},
-		"no answer":                            {etcd.Host{Name: "new"}, false},
-		"unreachable, though it had no data":   {etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, false},
-		"a member that it was, and is no more": {etcd.Host{Name: "old", Recorded: []etcd.MemberID{77}}, true},
-		"a member that it was, and another that may be its own": {
+		"a member":                           {host(1, nil), true},
+		"no data":                            {etcd.Host{Name: "new", View: etcd.View{Answered: true, Data: etcd.DataAbsent}}, true},
+		"unknown whether it has data":        {etcd.Host{Name: "new", View: etcd.View{Answered: true}}, false},
+		"unreachable":                        {etcd.Host{Name: "new"}, false},
+		"unreachable, though it had no data": {etcd.Host{Name: "new", View: etcd.View{Data: etcd.DataAbsent}}, false},
+		"its recorded member was removed":    {etcd.Host{Name: "old", Recorded: []etcd.MemberID{77}}, true},
+		"its recorded member was removed, and another has its name": {
 			etcd.Host{Name: "lost", Recorded: []etcd.MemberID{77}}, false,
 		},
-		"no data, and one that has just been added may be its own": {
+		"no data, and a new learner has its name": {
 			etcd.Host{Name: "fresh", View: etcd.View{Answered: true, Data: etcd.DataAbsent}}, false,
 		},
 	}
@@ -151,18 +151,18 @@ func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			hosts := world(3)
+			hosts := healthy(3)
 			if name == "a member" {
 				hosts = hosts[1:]
-				tc.host = world(3)[0]
+				tc.host = healthy(3)[0]
 			}
 
 			if tc.host.Name == "lost" { // its node has joined again with another address
-				hosts = with(hosts, etcd.Member{ID: 4, Name: "lost", PeerURLs: []string{"https://10.0.0.44:2380"}})
+				hosts = withMember(hosts, etcd.Member{ID: 4, Name: "lost", PeerURLs: []string{"https://10.0.0.44:2380"}})
 			}
 
 			if tc.host.Name == "fresh" {
-				hosts = with(hosts, etcd.Member{ID: 4, Name: "fresh", PeerURLs: []string{"https://10.0.0.44:2380"}, Learner: true})
+				hosts = withMember(hosts, etcd.Member{ID: 4, Name: "fresh", PeerURLs: []string{"https://10.0.0.44:2380"}, Learner: true})
 			}
 
 			if accounted := etcd.Assess(append(hosts, tc.host)).Accounted(tc.host.Name); accounted != tc.want {
@@ -171,8 +171,8 @@ func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 		})
 	}
 
-	if etcd.Assess(world(3)).Accounted("nobody") {
-		t.Error("a machine that is not there is accounted for")
+	if etcd.Assess(healthy(3)).Accounted("unknown") {
+		t.Error("an unknown machine is accounted for")
 	}
 }
 
@@ -185,7 +185,7 @@ func TestParseMemberIDAcceptsOnlyHexIDs(t *testing.T) {
 
 	for _, bad := range []string{"", "0", "x", "-1", "18e9e05c52164694d"} {
 		if id, err := etcd.ParseMemberID(bad); err == nil {
-			t.Errorf("%q is taken for %s", bad, id)
+			t.Errorf("%q was parsed as %s", bad, id)
 		}
 	}
 }

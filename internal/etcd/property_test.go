@@ -18,24 +18,24 @@ func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 	for seed := range uint64(20_000) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		n := 1 + rng.IntN(7)
-		hosts := world(n)
-		well := map[etcd.MemberID]bool{}
+		hosts := healthy(n)
+		isHealthy := map[etcd.MemberID]bool{}
 
 		for i := range hosts {
 			switch rng.IntN(6) {
 			case 0:
-				silent(hosts, hosts[i].Name)
+				unreachable(hosts, hosts[i].Name)
 			case 1:
-				hosts[i].View.Errors = []string{"ill"}
+				hosts[i].View.Errors = []string{"unhealthy"}
 			default:
-				well[etcd.MemberID(i+1)] = true
+				isHealthy[etcd.MemberID(i+1)] = true
 			}
 		}
 
 		// The leader is a healthy member, if there is one.
 		for id := range etcd.MemberID(n) {
-			if well[id+1] {
-				led(hosts, id+1)
+			if isHealthy[id+1] {
+				withLeader(hosts, id+1)
 
 				break
 			}
@@ -45,13 +45,13 @@ func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 
 		cluster := etcd.Assess(hosts)
 
-		if cluster.MayAdd().OK && n > 1 && len(well) < n {
-			t.Fatalf("seed %d: with %d of %d members healthy, one more is allowed", seed, len(well), n)
+		if cluster.MayAdd().OK && n > 1 && len(isHealthy) < n {
+			t.Fatalf("seed %d: with %d of %d members healthy, one more is allowed", seed, len(isHealthy), n)
 		}
 
 		for id := range etcd.MemberID(n) {
-			left := len(well)
-			if well[id+1] {
+			left := len(isHealthy)
+			if isHealthy[id+1] {
 				left--
 			}
 
@@ -64,7 +64,7 @@ func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 				t.Fatalf("seed %d: %d of %d members stay healthy, and member %s may be removed", seed, left, n-1, id+1)
 			case cluster.MaySpare(id+1).OK && left < etcd.Quorum(n):
 				t.Fatalf("seed %d: %d of %d members stay healthy, and member %s may be taken down", seed, left, n, id+1)
-			case !verdict.OK && len(well) == n && n > 1:
+			case !verdict.OK && len(isHealthy) == n && n > 1:
 				t.Fatalf("seed %d: all %d members are healthy, and member %s may not be removed: %s", seed, n, id+1, verdict.Message)
 			case !verdict.OK && verdict.Message == "":
 				t.Fatalf("seed %d: a denial has no message", seed)
@@ -97,7 +97,7 @@ func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 			older, newer = smaller, larger
 		}
 
-		hosts := world(n)
+		hosts := healthy(n)
 		have, all := map[int]int{}, map[int]int{} // by list length: reporting voters of the newer list, and all reporting nodes
 
 		for i := range hosts {
@@ -111,7 +111,7 @@ func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 			}
 
 			if rng.IntN(4) == 0 {
-				silent(hosts, hosts[i].Name)
+				unreachable(hosts, hosts[i].Name)
 
 				continue
 			}
@@ -128,11 +128,11 @@ func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 
 		switch {
 		case cluster.Agreement == etcd.Divided:
-			t.Fatalf("seed %d: one cluster is taken for two: %s", seed, cluster.Problem)
+			t.Fatalf("seed %d: one cluster is reported as two: %s", seed, cluster.Problem)
 		case committed && cluster.Agreement == etcd.Agreed && len(cluster.Members) != len(newer):
 			t.Fatalf("seed %d: a quorum has the newer list, and the older one is agreed upon", seed)
 		case cluster.Agreement == etcd.Agreed && all[len(older)] > 0 && all[len(newer)] > 0:
-			t.Fatalf("seed %d: nodes have both lists, and all is agreed", seed)
+			t.Fatalf("seed %d: nodes have both lists, but agreement is reported", seed)
 		case committed && all[len(older)] == 0 && cluster.Agreement != etcd.Agreed:
 			t.Fatalf("seed %d: a quorum has the newer list and no voter has another, but it is not agreed on: %s", seed, cluster.Problem)
 		}
@@ -140,7 +140,7 @@ func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 
 	for _, agreement := range []etcd.Agreement{etcd.NoQuorum, etcd.Unsettled, etcd.Agreed} {
 		if seen[agreement] < 100 {
-			t.Errorf("%d draws were %d: too few to tell anything", seen[agreement], agreement)
+			t.Errorf("only %d seeds gave agreement %d: too few to test it", seen[agreement], agreement)
 		}
 	}
 }

@@ -133,9 +133,9 @@ func (c Cluster) HasQuorum() Verdict {
 	return Verdict{OK: true, Reason: OK, Message: fmt.Sprintf("%d of %d voting etcd members are healthy", c.Healthy(), c.Voters())}
 }
 
-// Heirs returns the healthy voters that can take over leadership from a member. Those on preferred machines come first, in
+// LeaderCandidates returns the healthy voters that can take over leadership from a member. Those on preferred machines come first, in
 // that order, then the rest by highest applied index.
-func (c Cluster) Heirs(of MemberID, preferred []string) []MemberState {
+func (c Cluster) LeaderCandidates(of MemberID, preferred []string) []MemberState {
 	rank := func(m MemberState) int {
 		if at := slices.Index(preferred, m.Host); at >= 0 {
 			return at

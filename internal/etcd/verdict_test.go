@@ -25,8 +25,8 @@ func unstarted(i int) etcd.Member {
 	return m
 }
 
-// repeated returns an alarm as etcd reports it: in the alarm list and in every member's status.
-func repeated(hosts []etcd.Host, alarm etcd.Alarm) []etcd.Host {
+// withAlarm returns an alarm as etcd reports it: in the alarm list and in every member's status.
+func withAlarm(hosts []etcd.Host, alarm etcd.Alarm) []etcd.Host {
 	for i := range hosts {
 		hosts[i].View.Alarms = []etcd.Alarm{alarm}
 		hosts[i].View.Errors = []string{fmt.Sprintf("memberID:%d alarm:%s ", alarm.Member, alarm.Type)}
@@ -61,78 +61,78 @@ func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 		id    etcd.MemberID
 		want  want
 	}{
-		"one of three":    {world(3), 2, want{reason: etcd.OK}},
-		"one of two":      {world(2), 2, want{reason: etcd.OK}},
-		"the last member": {world(1), 1, want{etcd.LastMember, "1 (Machine cp1) is the last etcd member"}},
-		"the leader":      {world(3), 1, want{reason: etcd.OK}},
-		"nobody":          {world(3), 9, want{etcd.NotMember, "9 is not an etcd member"}},
-		"the dead one of three": {
-			silent(world(3), "cp3"), 3, want{reason: etcd.OK},
+		"one of three":      {healthy(3), 2, want{reason: etcd.OK}},
+		"one of two":        {healthy(2), 2, want{reason: etcd.OK}},
+		"the last member":   {healthy(1), 1, want{etcd.LastMember, "1 (Machine cp1) is the last etcd member"}},
+		"the leader":        {healthy(3), 1, want{reason: etcd.OK}},
+		"an unknown member": {healthy(3), 9, want{etcd.NotMember, "9 is not an etcd member"}},
+		"the unreachable one of three": {
+			unreachable(healthy(3), "cp3"), 3, want{reason: etcd.OK},
 		},
-		"a live one of three with another dead": {
-			silent(world(3), "cp3"), 2,
+		"a healthy one of three with another unreachable": {
+			unreachable(healthy(3), "cp3"), 2,
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) is " +
 				"on a node that reports no etcd status: connection refused"},
 		},
-		"a live one of five with another dead": {silent(world(5), "cp5"), 2, want{reason: etcd.OK}},
-		"a live one of five with two dead": {
-			silent(world(5), "cp4", "cp5"), 2,
+		"a healthy one of five with another unreachable": {unreachable(healthy(5), "cp5"), 2, want{reason: etcd.OK}},
+		"a healthy one of five with two unreachable": {
+			unreachable(healthy(5), "cp4", "cp5"), 2,
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 2 of 4 voting members would be healthy and 3 are needed: 4 (Machine cp4) is " +
 				"on a node that reports no etcd status: connection refused, 5 (Machine cp5) is on a node that reports no etcd status: connection refused"},
 		},
-		"one of two with the other dead": {
-			silent(world(2), "cp1"), 2,
+		"one of two with the other unreachable": {
+			unreachable(healthy(2), "cp1"), 2,
 			want{etcd.MembersUnknown, "1 of 2 voting etcd members agree on the member list and the leader, 2 are needed"},
 		},
-		"two of three dead": {
-			silent(world(3), "cp2", "cp3"), 2,
+		"two of three are unreachable": {
+			unreachable(healthy(3), "cp2", "cp3"), 2,
 			want{etcd.MembersUnknown, "1 of 3 voting etcd members agree on the member list and the leader, 2 are needed"},
 		},
-		"no response": {silent(world(3), "cp1", "cp2", "cp3"), 1, want{etcd.MembersUnknown, "no node reports etcd members"}},
+		"no response": {unreachable(healthy(3), "cp1", "cp2", "cp3"), 1, want{etcd.MembersUnknown, "no node reports etcd members"}},
 		"no machines": {nil, 1, want{etcd.MembersUnknown, "no node reports etcd members"}},
-		"while another learns": {
-			with(world(3), learner(4)), 2, want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`},
+		"while another is a learner": {
+			withMember(healthy(3), learner(4)), 2, want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`},
 		},
-		"the learner": {with(world(3), learner(4)), 4, want{reason: etcd.OK}},
+		"the learner": {withMember(healthy(3), learner(4)), 4, want{reason: etcd.OK}},
 		"while another has not started": {
-			with(world(3), unstarted(4)), 2, want{etcd.MembersChanging, "etcd member 4 (never started) is still joining"},
+			withMember(healthy(3), unstarted(4)), 2, want{etcd.MembersChanging, "etcd member 4 (never started) is still joining"},
 		},
-		"the one that has not started": {with(world(3), unstarted(4)), 4, want{reason: etcd.OK}},
+		"the one that has not started": {withMember(healthy(3), unstarted(4)), 4, want{reason: etcd.OK}},
 		"one voter has the old list": {
-			edited(with(world(3), learner(4)), "cp3", func(h *etcd.Host) { h.View.Members = h.View.Members[:3] }), 4,
+			edited(withMember(healthy(3), learner(4)), "cp3", func(h *etcd.Host) { h.View.Members = h.View.Members[:3] }), 4,
 			want{etcd.MembersChanging, "the etcd members of cp3 report a different member list than the quorum"},
 		},
 		"two clusters": {
-			append(world(1), led([]etcd.Host{host(7, []etcd.Member{member(7)})}, 7)...), 1,
+			append(healthy(1), withLeader([]etcd.Host{host(7, []etcd.Member{member(7)})}, 7)...), 1,
 			want{etcd.MembersUnknown, "found two separate etcd clusters, each with its own quorum: one on cp1 and one on cp7"},
 		},
-		"no leader": {led(world(3), 0), 2, want{etcd.MembersUnknown, "0 of 3 voting etcd members agree on the member list and the leader, 2 are needed"}},
-		"a leader that is no member": {
-			led(world(3), 9), 2, want{etcd.MembersUnknown, "0 of 3 voting etcd members agree on the member list and the leader, 2 are needed"},
+		"no leader": {withLeader(healthy(3), 0), 2, want{etcd.MembersUnknown, "0 of 3 voting etcd members agree on the member list and the leader, 2 are needed"}},
+		"the leader is not a member": {
+			withLeader(healthy(3), 9), 2, want{etcd.MembersUnknown, "0 of 3 voting etcd members agree on the member list and the leader, 2 are needed"},
 		},
 		"another is corrupt": {
-			edited(world(3), "cp1", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }), 2,
+			edited(healthy(3), "cp1", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }), 2,
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) has the alarm " + etcd.Alarm{Member: 3, Type: "CORRUPT"}.String()},
 		},
 		"the corrupt one": {
-			edited(world(3), "cp1", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }), 3, want{reason: etcd.OK},
+			edited(healthy(3), "cp1", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }), 3, want{reason: etcd.OK},
 		},
-		"another is far behind": {
-			edited(world(3), "cp3", func(h *etcd.Host) { h.View.Applied = 0; h.View.Leader = 1 }), 2, want{reason: etcd.OK},
+		"another lags within the limit": {
+			edited(healthy(3), "cp3", func(h *etcd.Host) { h.View.Applied = 0; h.View.Leader = 1 }), 2, want{reason: etcd.OK},
 		},
-		"another is too far behind": {
-			edited(world(3), "cp1", func(h *etcd.Host) { h.View.Applied = 20_000 }), 1,
+		"another lags beyond the limit": {
+			edited(healthy(3), "cp1", func(h *etcd.Host) { h.View.Applied = 20_000 }), 1,
 			want{etcd.QuorumAtRisk, "without etcd member 1 (Machine cp1), 0 of 2 voting members would be healthy and 2 are needed: 2 (Machine cp2) is more than 10000 entries behind, 3 (Machine cp3) is more than 10000 entries behind"},
 		},
 		"an alarm that every member's status repeats": {
-			repeated(world(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), 3, want{reason: etcd.OK},
+			withAlarm(healthy(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), 3, want{reason: etcd.OK},
 		},
 		"a healthy one while another has that alarm": {
-			repeated(world(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), 2,
+			withAlarm(healthy(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), 2,
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) has the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
 		},
 		"another has errors": {
-			edited(world(3), "cp3", func(h *etcd.Host) { h.View.Errors = []string{"etcdserver: no leader"} }), 2,
+			edited(healthy(3), "cp3", func(h *etcd.Host) { h.View.Errors = []string{"etcdserver: no leader"} }), 2,
 			want{etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) reports: etcdserver: no leader"},
 		},
 	}
@@ -156,42 +156,42 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 		hosts []etcd.Host
 		want  want
 	}{
-		"to one":   {world(1), want{reason: etcd.OK}},
-		"to two":   {world(2), want{reason: etcd.OK}},
-		"to three": {world(3), want{reason: etcd.OK}},
-		"to four of five": {
-			silent(world(5), "cp5"),
+		"one healthy member":    {healthy(1), want{reason: etcd.OK}},
+		"two healthy members":   {healthy(2), want{reason: etcd.OK}},
+		"three healthy members": {healthy(3), want{reason: etcd.OK}},
+		"four of five are healthy": {
+			unreachable(healthy(5), "cp5"),
 			want{etcd.QuorumAtRisk, "etcd accepts a new member only when all voting members are healthy, and 4 of 5 are: 5 (Machine cp5) is on a node " +
 				"that reports no etcd status: connection refused"},
 		},
-		"to three of five": {silent(world(5), "cp4", "cp5"), want{etcd.QuorumAtRisk, "etcd accepts a new member only when all voting members are " +
+		"three of five are healthy": {unreachable(healthy(5), "cp4", "cp5"), want{etcd.QuorumAtRisk, "etcd accepts a new member only when all voting members are " +
 			"healthy, and 3 of 5 are: 4 (Machine cp4) is on a node that reports no etcd status: connection refused, 5 (Machine cp5) is on " +
 			"a node that reports no etcd status: connection refused"}},
-		"to two of three": {
-			silent(world(3), "cp3"),
+		"two of three are healthy": {
+			unreachable(healthy(3), "cp3"),
 			want{etcd.QuorumAtRisk, "etcd accepts a new member only when all voting members are healthy, and 2 of 3 are: 3 (Machine cp3) is on a node " +
 				"that reports no etcd status: connection refused"},
 		},
-		"while a learner exists": {with(world(3), learner(4)), want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`}},
-		"no space": {
-			edited(world(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 2, Type: "NOSPACE"}} }),
+		"while a learner exists": {withMember(healthy(3), learner(4)), want{etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`}},
+		"a NOSPACE alarm": {
+			edited(healthy(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 2, Type: "NOSPACE"}} }),
 			want{etcd.AlarmRaised, "etcd member 2 has the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
 		},
 		"alarm without a member ID": {
-			edited(world(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Type: "CORRUPT"}} }),
+			edited(healthy(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Type: "CORRUPT"}} }),
 			want{etcd.AlarmRaised, "etcd has the alarm CORRUPT (its members' data differ, and etcd cannot tell whose is wrong: compare a snapshot of each member (talosctl etcd snapshot) " +
 				"and delete the Machine of the one that is wrong; when its member has left, run talosctl etcd alarm disarm)"},
 		},
 		"several alarms": {
-			edited(edited(world(3), "cp1", func(h *etcd.Host) {
+			edited(edited(healthy(3), "cp1", func(h *etcd.Host) {
 				h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "NOSPACE"}, {Member: 2, Type: "NOSPACE"}}
 			}),
 				"cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }),
 			want{etcd.AlarmRaised, "etcd member 2 has the alarm " + etcd.Alarm{Member: 2, Type: "NOSPACE"}.String() + "; etcd member 3 has the alarm " +
 				etcd.Alarm{Member: 3, Type: "CORRUPT"}.String() + "; etcd member 3 has the alarm " + etcd.Alarm{Member: 3, Type: "NOSPACE"}.String()},
 		},
-		"more alarms than anybody reads": {
-			edited(world(3), "cp1", func(h *etcd.Host) {
+		"a long list of alarms is capped": {
+			edited(healthy(3), "cp1", func(h *etcd.Host) {
 				for i := range 9 {
 					h.View.Alarms = append(h.View.Alarms, etcd.Alarm{Member: etcd.MemberID(i + 1), Type: "X"})
 				}
@@ -200,14 +200,14 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 				"etcd member 5 has the alarm X; and 4 more"},
 		},
 		"the alarm of a member that has left": {
-			edited(world(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 9, Type: "CORRUPT"}} }),
+			edited(healthy(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 9, Type: "CORRUPT"}} }),
 			want{etcd.AlarmRaised, "etcd member 9 has the alarm CORRUPT (its data differs from the other members': delete its Machine; when its member has left, run talosctl etcd alarm disarm)"},
 		},
 		"alarm that only an unmatched member reports": {
-			append(world(3), etcd.Host{Name: "x", View: etcd.View{Answered: true, Self: 99, Alarms: []etcd.Alarm{{Member: 1, Type: "NOSPACE"}}}}),
+			append(healthy(3), etcd.Host{Name: "x", View: etcd.View{Answered: true, Self: 99, Alarms: []etcd.Alarm{{Member: 1, Type: "NOSPACE"}}}}),
 			want{reason: etcd.OK},
 		},
-		"to an empty cluster": {nil, want{etcd.MembersUnknown, "no node reports etcd members"}},
+		"no machines": {nil, want{etcd.MembersUnknown, "no node reports etcd members"}},
 	}
 
 	for name, tc := range cases {
@@ -225,17 +225,17 @@ func TestTakingAMemberDownRequiresEnoughHealthyMembers(t *testing.T) {
 	t.Parallel()
 
 	// orphaned returns n healthy hosts whose etcd also lists member 9, which matches no machine.
-	orphaned := func(n int) []etcd.Host { return with(world(n), member(9)) }
+	orphaned := func(n int) []etcd.Host { return withMember(healthy(n), member(9)) }
 
 	cases := map[string]struct {
 		hosts []etcd.Host
 		want  want
 	}{
-		"a fourth beside three":                          {orphaned(3), want{reason: etcd.OK}},
-		"a third beside two":                             {orphaned(2), want{reason: etcd.OK}},
-		"a second beside one":                            {orphaned(1), want{etcd.MembersUnknown, "1 of 2 voting etcd members agree on the member list and the leader, 2 are needed"}},
-		"a fourth beside three, one of them unreachable": {silent(orphaned(3), "cp3"), want{etcd.MembersUnknown, "2 of 4 voting etcd members agree on the member list and the leader, 3 are needed"}},
-		"a sixth beside four of five":                    {silent(orphaned(5), "cp5"), want{reason: etcd.OK}},
+		"three of four are healthy": {orphaned(3), want{reason: etcd.OK}},
+		"two of three are healthy":  {orphaned(2), want{reason: etcd.OK}},
+		"one of two is healthy":     {orphaned(1), want{etcd.MembersUnknown, "1 of 2 voting etcd members agree on the member list and the leader, 2 are needed"}},
+		"two of four are healthy":   {unreachable(orphaned(3), "cp3"), want{etcd.MembersUnknown, "2 of 4 voting etcd members agree on the member list and the leader, 3 are needed"}},
+		"four of six are healthy":   {unreachable(orphaned(5), "cp5"), want{reason: etcd.OK}},
 	}
 
 	for name, tc := range cases {
@@ -261,23 +261,23 @@ func TestLeaderCandidatesAreHealthyVotersByPreferenceThenAppliedIndex(t *testing
 		preferred []string
 		want      []string
 	}{
-		"the one that has applied most": {ahead(world(3)), nil, []string{"cp3", "cp2"}},
-		"the preferred":                 {ahead(world(4)), []string{"cp4", "cp2"}, []string{"cp4", "cp2", "cp3"}},
-		"no unhealthy member":           {silent(world(3), "cp2"), []string{"cp2"}, []string{"cp3"}},
-		"no learner":                    {with(world(2), learner(3)), nil, []string{"cp2"}},
-		"nobody":                        {world(1), nil, nil},
+		"highest applied index first":     {ahead(healthy(3)), nil, []string{"cp3", "cp2"}},
+		"preferred members first":         {ahead(healthy(4)), []string{"cp4", "cp2"}, []string{"cp4", "cp2", "cp3"}},
+		"an unhealthy member is excluded": {unreachable(healthy(3), "cp2"), []string{"cp2"}, []string{"cp3"}},
+		"a learner is excluded":           {withMember(healthy(2), learner(3)), nil, []string{"cp2"}},
+		"the only member":                 {healthy(1), nil, nil},
 	}
 
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			var heirs []string
-			for _, m := range etcd.Assess(tc.hosts).Heirs(1, tc.preferred) {
-				heirs = append(heirs, m.Host)
+			var candidates []string
+			for _, m := range etcd.Assess(tc.hosts).LeaderCandidates(1, tc.preferred) {
+				candidates = append(candidates, m.Host)
 			}
 
-			if diff := cmp.Diff(tc.want, heirs); diff != "" {
+			if diff := cmp.Diff(tc.want, candidates); diff != "" {
 				t.Error(diff)
 			}
 		})

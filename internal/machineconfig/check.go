@@ -126,7 +126,8 @@ func (r *render) allowedWithPort(found rules.Finding) bool {
 	return false
 }
 
-// withoutInUse drops the enforced findings whose cause other nodes already run, so that a running cluster can still replace its machines.
+// withoutInUse drops the enforced findings whose cause other nodes run or may have run, so that a running cluster can still replace its
+// machines.
 func (r *render) withoutInUse(findings []rules.Finding) []rules.Finding {
 	if len(r.in.InUse) == 0 {
 		return findings
@@ -140,7 +141,8 @@ func (r *render) withoutInUse(findings []rules.Finding) []rules.Finding {
 			cause = ObjectKey{Kind: r.steps[culprit].source.Kind, Name: r.steps[culprit].source.Name}
 		}
 
-		if inUse := findings[i].Enforced && r.in.InUse[cause] && r.worksElsewhere(findings[i]); !inUse {
+		inUse := findings[i].Enforced && r.in.InUse[cause] && r.worksElsewhere(findings[i])
+		if !inUse && !r.mayHaveRun(findings[i], cause) {
 			kept = append(kept, findings[i])
 		}
 	}

@@ -7,8 +7,10 @@ import (
 
 	. "github.com/onsi/gomega"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 )
 
 // newHost returns the input for the first install of a control-plane machine on a TalosHost.
@@ -130,4 +132,45 @@ func TestSmallPodSubnetWorksWithASmallerNodeMask(t *testing.T) {
 	in = withPatch(t, in, "", legacySpec("cluster: {controllerManager: {extraArgs: {node-cidr-mask-size-ipv4: ['27']}}}"))
 
 	NewWithT(t).Expect(renderWarnings(t, in)).NotTo(ContainSubstring("cluster-subnets"))
+}
+
+func TestNewerRuleOnlyWarnsIfNoNodeCanShowThatASettingIsNew(t *testing.T) {
+	t.Parallel()
+
+	const rule = "kubelet-sysctl"
+
+	worker := input(t, "v1.13", false)
+	worker.FirstInstall = true
+	worker.Patches = []*machineconfig.Patch{patch(t, "{metadata: {name: harm}, spec: {layer: Role, clusterName: c1, role: Worker, "+
+		legacySpec("machine: {sysctls: {vm.overcommit_memory: '2'}}")+"}}")}
+
+	controlPlane := machineconfig.Peer{Machine: input(t, "v1.13", true).Machine, TalosConfig: worker.TalosConfig}
+	otherWorker := machineconfig.Peer{Machine: worker.Machine, TalosConfig: worker.TalosConfig}
+	poolInstance := machineconfig.Peer{Machine: worker.Machine, TalosConfig: &bootstrapv1.TalosConfig{}}
+
+	for name, tc := range map[string]struct {
+		knownRules string
+		joined     []machineconfig.Peer
+		rejected   bool
+	}{
+		"no worker is left":                  {"", []machineconfig.Peer{controlPlane}, false},
+		"the workers are of a MachinePool":   {"", []machineconfig.Peer{controlPlane, poolInstance}, false},
+		"the cluster knew only another rule": {"firewall", []machineconfig.Peer{controlPlane}, false},
+		"the cluster knew the rule":          {rules.ForNewMachines(), []machineconfig.Peer{controlPlane}, true},
+		"a worker does not run the patch":    {"", []machineconfig.Peer{controlPlane, otherWorker}, true},
+		"the cluster has no node":            {"", nil, true},
+	} {
+		in := worker
+		in.NewerRules, in.Joined = rules.NewerThan(tc.knownRules), tc.joined
+
+		if len(tc.joined) > 0 {
+			in.InUse = map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindCluster, Name: "c1"}: true}
+		}
+
+		if config, err := machineconfig.Render(in); tc.rejected {
+			NewWithT(t).Expect(err).To(MatchError(ofRule(rule)), name)
+		} else {
+			NewWithT(t).Expect(config, err).To(HaveField("Warnings", ContainElement(ofRule(rule))), name)
+		}
+	}
 }

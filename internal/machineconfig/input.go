@@ -7,6 +7,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -76,6 +77,9 @@ type Input struct {
 
 	// Joined are the machines that have a Node. An install rule is no error if one of them works with the same finding.
 	Joined []Peer
+
+	// NewerRules are the rules that the cluster predates. They are no error in an object that applies to none of Joined.
+	NewerRules []rules.ID
 
 	// ControlPlanes are the cluster's control-plane machines, for rules that span machines. They do not affect the rendered bytes.
 	ControlPlanes []Peer

@@ -84,12 +84,37 @@ func (r *render) worksElsewhere(finding rules.Finding) bool {
 	})
 }
 
-// configOf returns nil if the machine's config does not merge.
-func (r *render) configOf(peer Peer) []config.Document {
+// mayHaveRun reports whether machines that are gone may have run the cause of a finding before its rule existed. Only a node to which the
+// cause applies could show otherwise. There is none for a pool at zero, a sole worker that is replaced without surge, or a MachinePool,
+// whose instances have no TalosConfig.
+func (r *render) mayHaveRun(finding rules.Finding, cause ObjectKey) bool {
+	if !finding.Enforced || finding.Rule == rules.DuplicateHostname || !slices.Contains(r.in.NewerRules, finding.Rule) {
+		return false
+	}
+
+	isCause := func(source Source) bool { return source.Kind == cause.Kind && source.Name == cause.Name }
+
+	return !slices.ContainsFunc(r.in.Joined, func(peer Peer) bool {
+		if peer.TalosConfig.Name == "" {
+			return false
+		}
+
+		other, err := r.prepareFor(peer)
+
+		return err != nil || slices.ContainsFunc(other.inputs(), isCause)
+	})
+}
+
+func (r *render) prepareFor(peer Peer) (*render, error) {
 	in := r.inputOf(peer)
 	in.Patches = withoutUnresolved(&in)
 
-	other, err := prepare(&in)
+	return prepare(&in)
+}
+
+// configOf returns nil if the machine's config does not merge.
+func (r *render) configOf(peer Peer) []config.Document {
+	other, err := r.prepareFor(peer)
 	if err != nil {
 		return nil
 	}

@@ -5,10 +5,8 @@ package management
 import (
 	"context"
 	"errors"
-	"net"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -79,7 +77,7 @@ type Cluster struct {
 // this process exits.
 func Start(ctx context.Context, options Options) (*Cluster, error) {
 	if options.FreePort == nil {
-		options.FreePort = func() (int, error) { return CheckPort(0) }
+		options.FreePort = reservePort
 	}
 
 	c := &Cluster{options: options, aggregatesRoles: options.Existing != nil}
@@ -163,16 +161,3 @@ func (c *Cluster) Stop() error {
 func (c *Cluster) LogDir() string { return c.options.LogDir }
 
 func (c *Cluster) path(name string) string { return filepath.Join(c.options.Dir, name) }
-
-// CheckPort returns a loopback port if it is free. For 0, it returns any free port.
-func CheckPort(port int) (int, error) {
-	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.ParseIP(Loopback), Port: port})
-	if err != nil {
-		return 0, err
-	}
-
-	return listener.Addr().(*net.TCPAddr).Port, listener.Close()
-}
-
-// Address returns the loopback address with a port.
-func Address(port int) string { return net.JoinHostPort(Loopback, strconv.Itoa(port)) }

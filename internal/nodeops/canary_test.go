@@ -15,6 +15,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/internal/storage"
 )
 
 var (
@@ -167,6 +168,23 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 				g.Expect(n.State.History.Warning).To(cmp.Or(map[bool]OmegaMatcher{true: BeEmpty()}[test.warning == ""], ContainSubstring(test.warning)))
 			}
 		})
+	}
+}
+
+func TestCordonedLonghornNodeNeitherFailsNorProvesAnUpgrade(t *testing.T) {
+	for _, cordoned := range []bool{true, false} {
+		g, n := NewWithT(t), newCanaryNode(upgrade, "", "volume")
+		n.before = func(n *canaryNode) {
+			if n.State.Record.Step == nodeops.StepDrain {
+				n.State.Record.Storage = &storage.Baseline{Ready: true, Cordoned: cordoned}
+			}
+		}
+		n.run(g)
+
+		g.Expect(n.State.Running()).To(BeFalse())
+		g.Expect(n.State.Failed()).To(Equal(!cordoned), n.State.Failure.Message)
+		g.Expect(n.State.History.Verified).To(BeEmpty(), "the pool's next node would run no canary")
+		g.Expect(strings.Contains(n.State.History.Warning, "cordoned Node")).To(Equal(cordoned))
 	}
 }
 

@@ -77,6 +77,9 @@ func (o *Operation) canaryAfter() Decision {
 	canary := &s.Record.Canary
 	pausing := canary.Cause != "" && canary.Result == nil && !o.Canary.Exists && o.elapsed() < o.Timing.Tolerance
 
+	// Longhorn starts no instance manager on a Node that the user keeps cordoned, so no volume attaches there after the reboot.
+	cannotAttach := s.Record.Work.Kind == KindUpgrade && s.Record.Storage != nil && s.Record.Storage.Cordoned
+
 	switch {
 	case o.awaitedElsewhere(), o.superseded():
 		s.Record.Verified = false
@@ -84,6 +87,10 @@ func (o *Operation) canaryAfter() Decision {
 		return store(s.end())
 	case !o.Settings.Canary.tests(&s.Record.Work, &o.Verdict):
 		return store(s.awaitWorkloads(o.Now))
+	case cannotAttach:
+		s.Record.Verified = false
+
+		return store(s.withWarning("the canary pod is left to the pool's next node", "Longhorn attaches no volume on a cordoned Node").awaitWorkloads(o.Now))
 	case o.Canary.Obstacle != "":
 		return o.wait("the canary pod cannot run: %s", o.Canary.Obstacle)
 	case pausing:

@@ -27,7 +27,7 @@ func TestAdoptionWaitsUntilEveryEtcdMemberHasAMachine(t *testing.T) {
 		"has not responded":    func(s *rollout.Snapshot) { s.Machines[1].Etcd = etcd.View{Problem: "no route"} },
 		"has no Node yet":      func(s *rollout.Snapshot) { s.Machines[1].NodeName = "" },
 		"does not own":         func(s *rollout.Snapshot) { s.Machines[1].Ours = false },
-		"is being deleted":     func(s *rollout.Snapshot) { leaving(s, 1, stages[atHook]) },
+		"is being deleted":     func(s *rollout.Snapshot) { markDeleting(s, 1, stages[atHook]) },
 		"spec.replicas is 5":   func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = new(int32(5)) },
 		"spec.replicas is 1":   func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = nil },
 		"the bundle is absent": func(s *rollout.Snapshot) { s.ControlPlane.SecretsProblem = "the bundle is absent" },

@@ -9,10 +9,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// apply performs a planned action on the model and records any invariant that it violates. If half is true, the controller is killed
+// apply performs a planned action on the model and records any invariant that it violates. If interrupted is true, the controller is killed
 // between the action's two writes.
-func (w *world) apply(action rollout.Action, half bool) {
-	had := w.quorum(0)
+func (w *world) apply(action rollout.Action, interrupted bool) {
+	hadQuorum := w.quorum(0)
 
 	switch a := action.(type) {
 	case rollout.Rest, rollout.Wait:
@@ -22,13 +22,13 @@ func (w *world) apply(action rollout.Action, half bool) {
 		n.Ours, n.Orphan = true, false
 	case rollout.AddHook:
 		if n := w.node(a.Machine); n.released {
-			w.against("%s gets the hook back that was just taken off", a.Machine)
+			w.violation("%s has its hook restored right after its release", a.Machine)
 		} else {
 			n.Hook = true
 		}
 	case rollout.RecordAddress:
 		if n := w.node(a.Machine); !n.provisioned || n.AddressRecorded {
-			w.against("an address is recorded for %s, which has none or already has it recorded", a.Machine)
+			w.violation("an address is recorded for %s, which has none or already has it recorded", a.Machine)
 		} else {
 			n.AddressRecorded = true
 		}
@@ -37,15 +37,15 @@ func (w *world) apply(action rollout.Action, half bool) {
 		n.RecordedMembers = append(n.RecordedMembers, a.Member)
 	case rollout.RecordBootstrap:
 		w.bundle = rollout.BootstrapMark{Set: true, Record: a.Record}
-		if !half {
+		if !interrupted {
 			w.own = w.bundle
 		}
 	case rollout.RecordAdoption:
-		w.against("a control plane that is not being adopted is recorded as adopted")
+		w.violation("a control plane that is not being adopted is recorded as adopted")
 	case rollout.RecordServing:
 		w.recordServing()
 	case rollout.Bootstrap:
-		w.bootstrap(a.Machine, half)
+		w.bootstrap(a.Machine, interrupted)
 	case rollout.CreateMachine:
 		w.create(a)
 	case rollout.DeleteMachine:
@@ -65,127 +65,127 @@ func (w *world) apply(action rollout.Action, half bool) {
 	case rollout.ReleaseHook:
 		w.release(a.Machine)
 	case rollout.ReleaseHooks:
-		w.whole()
+		w.checkControlPlaneDeletion()
 
 		for _, name := range a.Machines {
 			w.node(name).Hook = false
 		}
 	case rollout.DeleteMachines:
-		w.whole()
+		w.checkControlPlaneDeletion()
 
 		for _, name := range a.Machines {
 			w.userDeletes(w.node(name))
 		}
 	case rollout.ReleaseControlPlane:
-		w.whole()
+		w.checkControlPlaneDeletion()
 
 		if len(w.nodes) > 0 {
-			w.against("the control plane's finalizer is removed while Machines remain")
+			w.violation("the control plane's finalizer is removed while Machines remain")
 		}
 
 		w.gone = true
 	}
 
-	if had && !w.quorum(0) && !w.deleting {
-		w.against("%s costs the quorum", rollout.Name(action))
+	if hadQuorum && !w.quorum(0) && !w.deleting {
+		w.violation("%s breaks quorum", rollout.Name(action))
 	}
 
 	w.elect()
 
 	for _, n := range w.nodes {
-		n.earlier = nil // the controller observes again after acting
+		n.staleView = nil // the controller observes again after acting
 	}
 }
 
-func (w *world) whole() {
+func (w *world) checkControlPlaneDeletion() {
 	if !w.deleting || (!w.clusterGone && len(w.workers) > 0) {
-		w.against("the whole control plane is deleted too early")
+		w.violation("the whole control plane is deleted too early")
 	}
 }
 
-// bootstrap makes a node start a single-member cluster some ticks later, or never if the call is lost. half kills the controller before the
-// call.
-func (w *world) bootstrap(machine string, half bool) {
+// bootstrap makes a node start a single-member cluster some ticks later, or never if the call is lost. interrupted kills the controller
+// before the call.
+func (w *world) bootstrap(machine string, interrupted bool) {
 	if w.own.Record.Machine != machine || w.bundle.Record.Machine != machine {
-		w.against("etcd is bootstrapped on %s without a record in both places", machine)
+		w.violation("etcd is bootstrapped on %s without a record in both places", machine)
 	}
 
 	for _, n := range w.nodes {
 		if n.data {
-			w.against("etcd is bootstrapped on %s, and %s has data", machine, n.Name)
+			w.violation("etcd is bootstrapped on %s, and %s has data", machine, n.Name)
 		}
 	}
 
-	if half {
+	if interrupted {
 		return
 	}
 
 	n := w.node(machine)
 
 	if called := n.BootstrapCalled; !called.IsZero() && w.now.Before(called.Add(rollout.BootstrapWait)) {
-		w.against("Bootstrap is called on %s at %s, and again at %s", machine, called, w.now)
+		w.violation("Bootstrap is called on %s at %s, and again at %s", machine, called, w.now)
 	}
 
-	n.BootstrapCalled, n.starting = w.now, 2
+	n.BootstrapCalled, n.etcdStartTicks = w.now, 2
 
 	switch {
 	case w.rng != nil && w.rng.IntN(8) == 0, n.startFails:
-		n.starting = 0
+		n.etcdStartTicks = 0
 	case w.rng != nil:
-		n.starting = 1 + w.rng.IntN(6)
+		n.etcdStartTicks = 1 + w.rng.IntN(6)
 	}
 }
 
 // start brings up etcd on a bootstrapped node.
 func (w *world) start(n *node) {
-	if n.starting--; n.starting > 0 {
+	if n.etcdStartTicks--; n.etcdStartTicks > 0 {
 		return
 	}
 
 	if w.bootstraps++; w.bootstraps > 1 {
-		w.against("etcd is bootstrapped a second time")
+		w.violation("etcd is bootstrapped a second time")
 	}
 
-	n.member, n.data, n.earlier = w.add(n), true, nil // the controller observes before it bootstraps
+	n.member, n.data, n.staleView = w.add(n), true, nil // the controller observes before it bootstraps
 
 	m := w.memberBy(n.member)
 	m.learner, m.started = false, true
 }
 
 func (w *world) create(a rollout.CreateMachine) {
-	live, leaving := 0, 0
+	live, deleting := 0, 0
 
-	for _, n := range w.here() {
+	for _, n := range w.localNodes() {
 		if n.stage == 0 {
 			live++
 		} else {
-			leaving++
+			deleting++
 		}
 	}
 
 	if live > int(*w.spec.Replicas) {
-		w.against("a machine is created in addition to %d, and replicas is %d", live, *w.spec.Replicas)
+		w.violation("a machine is created in addition to %d, and replicas is %d", live, *w.spec.Replicas)
 	}
 
-	if leaving > 0 && live > 0 {
-		w.against("a machine is created while another is being deleted")
+	if deleting > 0 && live > 0 {
+		w.violation("a machine is created while another is being deleted")
 	}
 
 	// Creating a machine is a violation while an etcd voter is down, because the voter may stay down. A learner soon finishes joining, so
 	// it is not counted.
 	if up, all := w.voters(0); up < all && len(w.nodes) > 0 {
-		w.against("a machine is created while %d of %d voters are down: etcd may reject it", all-up, all)
+		w.violation("a machine is created while %d of %d voters are down: etcd may reject it", all-up, all)
 	}
 
-	if live+leaving == 0 && w.elsewhere() && !w.initialized && !w.own.Record.Done && !w.bundle.Record.Done {
-		w.against("a first machine is created while another control plane of this cluster is running")
+	if live+deleting == 0 && w.hasForeignNodes() && !w.initialized && !w.own.Record.Done && !w.bundle.Record.Done {
+		w.violation("a first machine is created while another control plane of this cluster is running")
 	}
 
 	n := w.machine()
 	n.FailureDomain, n.RemediationFor = a.FailureDomain, a.Remediation
 
 	if w.rng != nil && w.rng.IntN(3) == 0 {
-		n.pulling = w.rng.IntN(8)
+		n.pullTicks = w.rng.IntN(8)
 	}
 
 	if w.rng != nil && len(w.freed) > 0 && w.rng.IntN(2) == 0 {
@@ -195,9 +195,9 @@ func (w *world) create(a rollout.CreateMachine) {
 }
 
 // busy is true while an in-place operation runs on another machine.
-func (w *world) busy(beside *node) bool {
+func (w *world) busy(except *node) bool {
 	for _, n := range w.nodes {
-		if n != beside && n.Operation != "" {
+		if n != except && n.Operation != "" {
 			return true
 		}
 	}
@@ -211,20 +211,20 @@ func (w *world) delete(machine string) {
 	for _, other := range w.nodes {
 		// A dead machine may be deleted while another deletion is in progress, to unblock it.
 		if other.stage > 0 && (n.up || other.stage < atHook || !other.Hook) {
-			w.against("%s is deleted while %s is being deleted", machine, other.Name)
+			w.violation("%s is deleted while %s is being deleted", machine, other.Name)
 		}
 	}
 
 	if !n.Hook {
-		w.against("%s is deleted without our hook", machine)
+		w.violation("%s is deleted without the etcd hook", machine)
 	}
 
 	if !w.quorum(n.member) && w.initialized {
-		w.against("%s is deleted, and the others are no quorum", machine)
+		w.violation("%s is deleted although the other members do not form a quorum", machine)
 	}
 
 	if w.busy(n) && n.up && n.reachable {
-		w.against("%s is deleted during an operation in place", machine)
+		w.violation("%s is deleted during an in-place operation", machine)
 	}
 
 	w.userDeletes(n)
@@ -241,31 +241,31 @@ func (w *world) remediate(record rollout.RemediationRecord) {
 
 		m := w.memberBy(w.node(record.Machine).member)
 		waits := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.stage == atHook }) // for a new machine
-		if !replaced && ((m == nil && !waits) || (m != nil && w.runs(m) && w.showed(record.Machine))) {
-			w.against("%s is replaced before there is a machine in place of %s", record.Machine, last.Machine)
+		if !replaced && ((m == nil && !waits) || (m != nil && w.runs(m) && w.respondedToLastPoll(record.Machine))) {
+			w.violation("%s is remediated before %s has a replacement", record.Machine, last.Machine)
 		}
 
 		if !replaced && record.RetryCount < last.RetryCount {
-			w.against("%d retries are forgotten", last.RetryCount)
+			w.violation("the retry count of %d is lost", last.RetryCount)
 		}
 	}
 
 	w.remediation = &record
 }
 
-// showed is true if the node responded when the controller last probed it.
-func (w *world) showed(machine string) bool {
-	return slices.ContainsFunc(w.shown, func(m rollout.Machine) bool { return m.Name == machine && m.Etcd.Answered })
+// respondedToLastPoll is true if the node responded when the controller last probed it.
+func (w *world) respondedToLastPoll(machine string) bool {
+	return slices.ContainsFunc(w.observed, func(m rollout.Machine) bool { return m.Name == machine && m.Etcd.Answered })
 }
 
 // forward transfers leadership to the first other running voter. Like Talos, it takes no target.
 func (w *world) forward(a rollout.ForwardLeadership) {
 	if a.From != w.leader {
-		w.against("leadership is forwarded by %s, which does not lead", a.Machine)
+		w.violation("leadership is forwarded by %s, which is not the leader", a.Machine)
 	}
 
-	if heir := w.memberBy(a.To); heir == nil || heir.learner || !w.runs(heir) {
-		w.against("leadership is meant for a member that cannot take it")
+	if candidate := w.memberBy(a.To); candidate == nil || candidate.learner || !w.runs(candidate) {
+		w.violation("leadership is forwarded to a member that is not a running voter")
 	}
 
 	if n := w.node(a.Machine); n.forwardFails {
@@ -286,15 +286,15 @@ func (w *world) forward(a rollout.ForwardLeadership) {
 func (w *world) leave(a rollout.LeaveEtcd) {
 	n := w.node(a.Machine)
 	if n.stage != atHook {
-		w.against("the member of %s leaves before it is drained", a.Machine)
+		w.violation("the member of %s leaves before it is drained", a.Machine)
 	}
 
-	if w.leader == a.Member && !n.ForwardFailed && n.earlier == nil {
-		w.against("the leader leaves")
+	if w.leader == a.Member && !n.ForwardFailed && n.staleView == nil {
+		w.violation("the leader leaves etcd without forwarding leadership")
 	}
 
 	if w.busy(n) {
-		w.against("the member of %s leaves during an operation in place on another machine", a.Machine)
+		w.violation("the member of %s leaves during an in-place operation on another machine", a.Machine)
 	}
 
 	if n.leaveFails {
@@ -314,18 +314,18 @@ const noMember = etcd.MemberID(1 << 60)
 
 func (w *world) remove(a rollout.RemoveEtcdMember) {
 	if through := w.node(a.Through); through == nil || !through.up || !through.reachable || w.memberBy(through.member) == nil || through.member == a.Member {
-		w.against("member %s is removed through %s, which cannot do it", a.Member, a.Through)
+		w.violation("member %s is removed through %s, which is not another reachable member", a.Member, a.Through)
 	}
 
 	m := w.memberBy(a.Member)
 	if m == nil {
-		w.against("member %s is removed and is none", a.Member)
+		w.violation("member %s is removed but does not exist", a.Member)
 
 		return
 	}
 
 	if a.Machine == "" {
-		w.sparing(a.Member)
+		w.checkOrphanRemoval(a.Member)
 	}
 
 	n := w.node(m.host)
@@ -333,15 +333,15 @@ func (w *world) remove(a rollout.RemoveEtcdMember) {
 	switch {
 	case n == nil || n.stage >= atHook:
 	case !n.foreign:
-		w.against("the member of %s is removed, and the Machine stays", m.host)
-	case w.noted:
-		w.against("the member of %s is removed, whose Machine has not been brought", m.host)
+		w.violation("the member of %s is removed although its Machine has not reached the hook", m.host)
+	case w.servingRecorded:
+		w.violation("the member of %s is removed although its Machine has not been restored yet", m.host)
 	}
 
 	// Removing a live member during an in-place operation on another machine is a violation. It is allowed if the member looks dead to the
 	// controller, even if only because a probe result is stale.
-	if w.busy(n) && n != nil && n.up && n.reachable && n.earlier == nil && n.member == a.Member && !n.foreign && m.started {
-		w.against("live member %s is removed during an operation in place on another machine", a.Member)
+	if w.busy(n) && n != nil && n.up && n.reachable && n.staleView == nil && n.member == a.Member && !n.foreign && m.started {
+		w.violation("live member %s is removed during an in-place operation on another machine", a.Member)
 	}
 
 	w.drop(a.Member)
@@ -350,29 +350,29 @@ func (w *world) remove(a rollout.RemoveEtcdMember) {
 func (w *world) release(machine string) {
 	n := w.node(machine)
 	if n.stage != atHook {
-		w.against("the hook of %s is removed before its turn", machine)
+		w.violation("the hook of %s is removed before the deletion reaches it", machine)
 	}
 
 	// Releasing the hook is a violation only if the machine is a voting member. A learner has no vote, and the controller cannot tell
 	// whether it will ever finish joining.
 	m := w.memberBy(n.member)
 	if m != nil && !m.learner && w.initialized {
-		w.against("the hook of %s is removed while it is a voting member of etcd", machine)
+		w.violation("the hook of %s is removed while it is a voting member of etcd", machine)
 	}
 
 	if w.initialized && !w.quorum(0) {
-		w.against("the hook of %s is removed without a quorum", machine)
+		w.violation("the hook of %s is removed without a quorum", machine)
 	}
 
 	for _, other := range w.nodes {
 		if other != n && other.stage > 0 && !other.Hook {
-			w.against("the hook of %s is removed while %s is being deleted", machine, other.Name)
+			w.violation("the hook of %s is removed while %s is being deleted", machine, other.Name)
 		}
 	}
 
 	n.Hook, n.released = false, m == nil
 
 	if w.rng != nil {
-		n.lingers = w.rng.IntN(4)
+		n.deletionTicks = w.rng.IntN(4)
 	}
 }

@@ -16,7 +16,7 @@ import (
 func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T) {
 	t.Parallel()
 
-	silent := func(i int) func(*rollout.Snapshot) {
+	unreachable := func(i int) func(*rollout.Snapshot) {
 		return func(s *rollout.Snapshot) { s.Machines[i].Etcd = etcd.View{Problem: "no answer"} }
 	}
 
@@ -29,11 +29,11 @@ func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T)
 		released string
 	}{
 		"nothing is recorded yet":                {false, nil, ""},
-		"about to be called":                     {true, nil, ""},
+		"Bootstrap is about to be called":        {true, nil, ""},
 		"called":                                 {true, []func(*rollout.Snapshot){called}, ""},
-		"called, and unreachable since":          {true, []func(*rollout.Snapshot){called, silent(1)}, ""},
-		"the call waits for the deleted machine": {true, []func(*rollout.Snapshot){silent(1)}, "cp02"},
-		"both are unreachable and being deleted": {false, []func(*rollout.Snapshot){silent(0), silent(1), deleted}, "cp01"},
+		"called, and unreachable since":          {true, []func(*rollout.Snapshot){called, unreachable(1)}, ""},
+		"the call waits for the deleted machine": {true, []func(*rollout.Snapshot){unreachable(1)}, "cp02"},
+		"both are unreachable and being deleted": {false, []func(*rollout.Snapshot){unreachable(0), unreachable(1), deleted}, "cp01"},
 	}
 
 	for name, tc := range cases {
@@ -48,7 +48,7 @@ func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T)
 			}
 
 			for i := range s.Machines {
-				strange(&s, i)
+				clearEtcdState(&s, i)
 				s.Machines[i].AddressRecorded = true
 			}
 
@@ -97,7 +97,7 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 			mark := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp01"}}
 			s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
 			s.Machines[0].Hook, s.Machines[0].NodeName = false, "cp01"
-			leaving(&s, 0, stages[atHook])
+			markDeleting(&s, 0, stages[atHook])
 			tc.change(&s)
 
 			if d := rollout.Plan(s); rollout.Name(d.Action) != tc.name {
@@ -118,7 +118,7 @@ func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {
 		return func(s *rollout.Snapshot) { s.Machines[0].BootstrapCalled = s.Now.Add(-ago) }
 	}
 
-	going := func(hook bool) func(*rollout.Snapshot) {
+	deleting := func(hook bool) func(*rollout.Snapshot) {
 		return func(s *rollout.Snapshot) {
 			s.Machines[1].Hook, s.Machines[1].Deletion = hook, &rollout.Deletion{Since: s.Now, AtHook: hook}
 		}
@@ -149,9 +149,9 @@ func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {
 		"the machine is gone, removed from the Secret":         {true, false, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
 		"the machine is gone, removed from the controlplane":   {false, true, vanished, "Wait", controlplanev1.PlanBootstrapMachineGoneReason},
 		"the machine is gone, removed from both":               {false, false, vanished, "RecordBootstrap", controlplanev1.PlanRecordingReason},
-		"another is deleted, and leaves etcd if it has joined": {true, true, going(true), "Bootstrap", controlplanev1.PlanBootstrappingReason},
-		"another is deleted, and nothing holds it":             {true, true, going(false), "Wait", controlplanev1.PlanMachineDeletingReason},
-		"no record, another is deleted, and nothing holds it":  {false, false, going(false), "Wait", controlplanev1.PlanMachineDeletingReason},
+		"another is deleted, and leaves etcd if it has joined": {true, true, deleting(true), "Bootstrap", controlplanev1.PlanBootstrappingReason},
+		"another is deleted without the hook":                  {true, true, deleting(false), "Wait", controlplanev1.PlanMachineDeletingReason},
+		"no record, and another is deleted without the hook":   {false, false, deleting(false), "Wait", controlplanev1.PlanMachineDeletingReason},
 	}
 
 	for name, tc := range cases {
@@ -171,7 +171,7 @@ func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {
 			}
 
 			for i := range s.Machines {
-				strange(&s, i)
+				clearEtcdState(&s, i)
 				s.Machines[i].AddressRecorded = true
 			}
 

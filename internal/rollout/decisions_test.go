@@ -38,7 +38,7 @@ func settled(n int32) rollout.Snapshot {
 	for i := range int(n) {
 		w.create(rollout.CreateMachine{})
 		m := w.nodes[i]
-		m.up, m.provisioned, m.joined, m.Addresses, m.NodeName, m.coming = true, true, true, []string{m.address}, m.Name, 0
+		m.up, m.provisioned, m.joined, m.Addresses, m.NodeName, m.bootTicks = true, true, true, []string{m.address}, m.Name, 0
 		m.member, m.data = w.add(m), true
 		m.RecordedMembers = []etcd.MemberID{m.member}
 		w.members[i].learner, w.members[i].started = false, true
@@ -47,14 +47,14 @@ func settled(n int32) rollout.Snapshot {
 	w.leader = 1
 
 	for _, m := range w.nodes {
-		s.Machines = append(s.Machines, w.show(m))
+		s.Machines = append(s.Machines, w.observe(m))
 	}
 
 	return s
 }
 
-// ill makes a machine's node unreachable and marks the machine for remediation.
-func ill(m *rollout.Machine) {
+// markForRemediation makes a machine's node unreachable and marks the machine for remediation.
+func markForRemediation(m *rollout.Machine) {
 	m.Etcd = etcd.View{Problem: "no answer"}
 	m.Conditions = slices.Clone(m.Conditions)
 
@@ -73,23 +73,23 @@ func outdated(s *rollout.Snapshot, machines ...int) {
 	}
 }
 
-// ails makes Talos unhealthy on the machines, while etcd and Kubernetes stay healthy.
-func ails(s *rollout.Snapshot, machines ...int) {
+// makeTalosUnhealthy makes Talos unhealthy on the machines, while etcd and Kubernetes stay healthy.
+func makeTalosUnhealthy(s *rollout.Snapshot, machines ...int) {
 	for _, i := range machines {
-		s.Machines[i].Conditions = ailing
+		s.Machines[i].Conditions = onlyTalosUnhealthy
 	}
 }
 
-// unscheduled makes only the scheduler unhealthy on the machines.
-func unscheduled(s *rollout.Snapshot, machines ...int) {
+// makeSchedulerUnhealthy makes only the scheduler unhealthy on the machines.
+func makeSchedulerUnhealthy(s *rollout.Snapshot, machines ...int) {
 	for _, i := range machines {
 		s.Machines[i].Conditions = slices.Clone(s.Machines[i].Conditions)
 		s.Machines[i].Conditions[2].Status = metav1.ConditionFalse
 	}
 }
 
-// strange makes a Machine's node report no etcd data, and removes the Machine's recorded member and address.
-func strange(s *rollout.Snapshot, i int) {
+// clearEtcdState makes a Machine's node report no etcd data, and removes the Machine's recorded member and address.
+func clearEtcdState(s *rollout.Snapshot, i int) {
 	m := &s.Machines[i]
 	m.Etcd, m.RecordedMembers, m.HadAddress = etcd.View{Answered: true, Data: etcd.DataAbsent}, nil, true
 }
@@ -104,18 +104,19 @@ func joining(since time.Duration) func(*rollout.Snapshot) {
 		}
 
 		for i := 2; i < 4; i++ {
-			strange(s, i)
+			clearEtcdState(s, i)
 			s.Machines[i].AddressRecorded, s.Machines[i].NodeName = true, ""
 		}
 
-		leaving(s, 3, stages[4])
+		markDeleting(s, 3, stages[4])
 		s.Machines[3].Hook, s.Machines[3].Etcd = false, etcd.View{Problem: "no answer"}
 		s.Orphans = map[etcd.MemberID]time.Time{3: s.Now.Add(-since)}
 	}
 }
 
-// after sets the rollout strategy, and marks the second Machine as outdated because it was created before spec.rollout.after.
-func after(s *rollout.Snapshot, strategy controlplanev1.RolloutStrategyType) {
+// outdatedByRolloutAfter sets the rollout strategy, and marks the second Machine as outdated because it was created before
+// spec.rollout.after.
+func outdatedByRolloutAfter(s *rollout.Snapshot, strategy controlplanev1.RolloutStrategyType) {
 	s.ControlPlane.Spec.Rollout.Strategy.Type = strategy
 	s.Machines[1].Differences = []rollout.Difference{{Field: "rollout.after", Message: "Created before spec.rollout.after"}}
 }
@@ -135,7 +136,7 @@ type planCase struct {
 	want     decision
 }
 
-func decides(t *testing.T, cases map[string]planCase) {
+func checkDecisions(t *testing.T, cases map[string]planCase) {
 	t.Helper()
 
 	for name, tc := range cases {
@@ -151,7 +152,7 @@ func decides(t *testing.T, cases map[string]planCase) {
 			}
 
 			if _, waits := d.Action.(rollout.Wait); waits && (d.RetryAfter <= 0 || d.Message == "") {
-				t.Errorf("it waits without a word or without looking again: %+v", d)
+				t.Errorf("the wait has no message or no requeue delay: %+v", d)
 			}
 		})
 	}
@@ -162,18 +163,18 @@ func decides(t *testing.T, cases map[string]planCase) {
 // contract: orphans are adopted, and the hook is restored.
 func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T) {
 	t.Parallel()
-	decides(t, map[string]planCase{
-		"at rest":       {3, func(*rollout.Snapshot) {}, decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason}},
-		"no Cluster":    {3, func(s *rollout.Snapshot) { s.Cluster = nil }, wait(controlplanev1.PlanClusterMissingReason)},
-		"paused":        {3, func(s *rollout.Snapshot) { s.Cluster.Paused = true }, wait(controlplanev1.PlanPausedReason)},
-		"paused itself": {3, func(s *rollout.Snapshot) { s.ControlPlane.Paused, s.ControlPlane.Deleting = true, true }, wait(controlplanev1.PlanPausedReason)},
+	checkDecisions(t, map[string]planCase{
+		"steady state":                {3, func(*rollout.Snapshot) {}, decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason}},
+		"no Cluster":                  {3, func(s *rollout.Snapshot) { s.Cluster = nil }, wait(controlplanev1.PlanClusterMissingReason)},
+		"paused":                      {3, func(s *rollout.Snapshot) { s.Cluster.Paused = true }, wait(controlplanev1.PlanPausedReason)},
+		"the control plane is paused": {3, func(s *rollout.Snapshot) { s.ControlPlane.Paused, s.ControlPlane.Deleting = true, true }, wait(controlplanev1.PlanPausedReason)},
 		"a Machine without an owner": {
 			3, func(s *rollout.Snapshot) { s.Machines[1].Ours, s.Machines[1].Orphan = false, true },
 			decision{rollout.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
 		},
 		"a deleting Machine without an owner waits for its hook": {
 			3, func(s *rollout.Snapshot) {
-				leaving(s, 1, stages[3])
+				markDeleting(s, 1, stages[3])
 				s.Machines[1].Ours, s.Machines[1].Orphan = false, true
 			},
 			decision{rollout.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
@@ -185,7 +186,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 		"the control plane is deleted without its Machines, along with the workers that need it": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Deleting, s.ControlPlane.Orphaning, s.Workers = true, true, []string{"w-1"}
-				leaving(s, 1, stages[3])
+				markDeleting(s, 1, stages[3])
 			},
 			wait(controlplanev1.PlanDeletingReason),
 		},
@@ -225,7 +226,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			},
 			decision{rollout.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
-		"a Machine without our hook": {
+		"a Machine without the etcd hook": {
 			3, func(s *rollout.Snapshot) { s.Machines[1].Hook = false }, decision{rollout.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
 		},
 		"a member that is not recorded": {
@@ -257,11 +258,11 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 
 				uninitialized(s)
 				s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark("cp01"), mark("cp02")
-				leaving(s, 2, stages[3])
+				markDeleting(s, 2, stages[3])
 			},
 			wait(controlplanev1.PlanBootstrapRecordInvalidReason),
 		},
-		"half a record, and the Secret for the other half is gone": {
+		"only the control plane has the record, and the Secret is gone": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.BundleBootstrap = rollout.BootstrapMark{}
 				s.ControlPlane.SecretsProblem = "no bundle"
@@ -269,14 +270,14 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			decision{rollout.Rest{}, controlplanev1.PlanUpToDateReason},
 		},
 		"an address that is not recorded": {
-			3, func(s *rollout.Snapshot) { strange(s, 1) }, decision{rollout.RecordAddress{Machine: "cp02"}, controlplanev1.PlanRecordingReason},
+			3, func(s *rollout.Snapshot) { clearEtcdState(s, 1) }, decision{rollout.RecordAddress{Machine: "cp02"}, controlplanev1.PlanRecordingReason},
 		},
 		"not bootstrapped, and a machine that had an address before a move is unreachable": {
 			2, func(s *rollout.Snapshot) {
 				uninitialized(s)
 
 				for i := range s.Machines {
-					strange(s, i)
+					clearEtcdState(s, i)
 					s.Machines[i].AddressRecorded, s.Machines[i].HadAddress = true, true
 				}
 
@@ -289,7 +290,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 				uninitialized(s)
 
 				for i := range s.Machines {
-					strange(s, i)
+					clearEtcdState(s, i)
 					s.Machines[i].AddressRecorded = true
 				}
 
@@ -300,7 +301,7 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 		"not bootstrapped, and the secrets are gone": {
 			1, func(s *rollout.Snapshot) {
 				uninitialized(s)
-				strange(s, 0)
+				clearEtcdState(s, 0)
 				s.Machines[0].AddressRecorded, s.ControlPlane.SecretsProblem = true, "no bundle"
 			},
 			wait(controlplanev1.PlanWaitingForSecretsReason),
@@ -308,28 +309,28 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 		"hook removed before initialization, with etcd data": {
 			1, func(s *rollout.Snapshot) {
 				uninitialized(s)
-				leaving(s, 0, stages[3])
+				markDeleting(s, 0, stages[3])
 				s.Machines[0].Hook = false
 			},
 			wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"hook removed by a user while it is a member": {
 			3, func(s *rollout.Snapshot) {
-				leaving(s, 1, stages[3])
+				markDeleting(s, 1, stages[3])
 				s.Machines[1].Hook = false
 			},
 			decision{rollout.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
 		},
 		"hook removed without a member, and its node joins while its infrastructure is deleted": {
 			2, func(s *rollout.Snapshot) {
-				leaving(s, 1, stages[4])
+				markDeleting(s, 1, stages[4])
 				s.Machines[1].Hook, s.Machines[1].RecordedMembers, s.Machines[1].AddressRecorded = false, nil, false
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp02", Member: 2, Through: "cp01"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"hook removed without a member, and its unreachable node has joined under another name": {
 			3, func(s *rollout.Snapshot) {
-				leaving(s, 2, stages[4])
+				markDeleting(s, 2, stages[4])
 				s.Machines[2].Hook, s.Machines[2].RecordedMembers, s.Machines[2].Etcd = false, nil, etcd.View{Problem: "no answer"}
 
 				for i := range 2 {
@@ -349,14 +350,14 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 			4, func(s *rollout.Snapshot) {
 				joining(0)(s)
 				s.Machines[3].Hook = true
-				leaving(s, 3, stages[atHook])
+				markDeleting(s, 3, stages[atHook])
 			},
 			wait(controlplanev1.PlanEtcdUnaccountedReason),
 		},
 		"an unreachable machine is deleted, and a member may belong to another that is draining": {
 			4, func(s *rollout.Snapshot) {
 				for i := 2; i < 4; i++ {
-					strange(s, i)
+					clearEtcdState(s, i)
 					s.Machines[i].AddressRecorded, s.Machines[i].Etcd = true, etcd.View{Problem: "no answer"}
 				}
 
@@ -365,15 +366,15 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 					s.Machines[i].Etcd.Members[2].Name = "talos-b"
 				}
 
-				leaving(s, 2, stages[2])
-				leaving(s, 3, stages[atHook])
+				markDeleting(s, 2, stages[2])
+				markDeleting(s, 3, stages[atHook])
 			},
 			wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"two hooks are removed, and the second node has joined since": {
 			4, func(s *rollout.Snapshot) {
 				for i := range 2 {
-					leaving(s, i+2, stages[4])
+					markDeleting(s, i+2, stages[4])
 					s.Machines[i+2].Hook, s.Machines[i+2].RecordedMembers, s.Machines[i+2].AddressRecorded = false, nil, false
 				}
 
@@ -381,45 +382,45 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 					s.Machines[i].Etcd.Members = slices.Delete(slices.Clone(s.Machines[i].Etcd.Members), 2, 3)
 				}
 
-				strange(s, 2)
+				clearEtcdState(s, 2)
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp04", Member: 4, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"the leader is deleted": {
-			3, func(s *rollout.Snapshot) { leaving(s, 0, stages[3]) },
+			3, func(s *rollout.Snapshot) { markDeleting(s, 0, stages[3]) },
 			decision{rollout.ForwardLeadership{Machine: "cp01", From: 1, To: 3}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"a deleted leader cannot transfer leadership": {
 			3, func(s *rollout.Snapshot) {
-				leaving(s, 0, stages[3])
+				markDeleting(s, 0, stages[3])
 				s.Machines[0].ForwardFailed = true
 			},
 			decision{rollout.LeaveEtcd{Machine: "cp01", Member: 1}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"a deleted leader can neither transfer leadership nor leave": {
 			3, func(s *rollout.Snapshot) {
-				leaving(s, 0, stages[3])
+				markDeleting(s, 0, stages[3])
 				s.Machines[0].ForwardFailed, s.Machines[0].LeaveFailed = true, true
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp01", Member: 1, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"one is deleted during an operation on another": {
 			3, func(s *rollout.Snapshot) {
-				leaving(s, 1, stages[3])
+				markDeleting(s, 1, stages[3])
 				s.Machines[2].Operation = "reboot"
 			},
 			wait(controlplanev1.PlanOperationRunningReason),
 		},
 		"one is deleted during its own operation": {
 			3, func(s *rollout.Snapshot) {
-				leaving(s, 1, stages[3])
+				markDeleting(s, 1, stages[3])
 				s.Machines[1].Operation = "reboot"
 			},
 			decision{rollout.LeaveEtcd{Machine: "cp02", Member: 2}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"one that has left etcd is deleted during an operation on another": {
 			3, func(s *rollout.Snapshot) {
-				leaving(s, 1, stages[3])
+				markDeleting(s, 1, stages[3])
 				s.Machines[2].Operation = "reboot"
 				s.Machines[1].Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent}
 
@@ -431,13 +432,13 @@ func TestAdoptionHooksAndEtcdBootstrapPrecedeScalingAndReplacement(t *testing.T)
 		},
 		"a deleted machine was reset, rejoined with another address, and is unreachable": {
 			3, func(s *rollout.Snapshot) {
-				unanswered("no answer within 10s")(s)
-				everywhere(s, func(m *etcd.Member) { m.ID, m.PeerURLs = 4, []string{"https://10.0.0.44:2380"} })
-				leaving(s, 2, stages[3])
+				unreachableWith("no answer within 10s")(s)
+				changeMember3(s, func(m *etcd.Member) { m.ID, m.PeerURLs = 4, []string{"https://10.0.0.44:2380"} })
+				markDeleting(s, 2, stages[3])
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp03", Member: 4, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"an orphan that can be spared, during an operation": {
+		"an unmatched member is not needed for quorum, during an operation": {
 			4, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
 				s.Machines = s.Machines[:3]

@@ -117,7 +117,7 @@ func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) 
 		"the default wipe, set explicitly":     {func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Wipe = new(bool) }, nil},
 		"the pinned contract, set explicitly":  {func(s *storedObjects) { s.Spec.TalosConfigSpec.ConfigContract = "v1.14" }, nil},
 		"an empty list of arguments":           {func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.ExtraKernelArgs = []string{} }, nil},
-		"an empty list where none was":         {func(s *storedObjects) { s.Config.Spec.Install.ExtraKernelArgs = []string{} }, nil},
+		"an empty list instead of nil":         {func(s *storedObjects) { s.Config.Spec.Install.ExtraKernelArgs = []string{} }, nil},
 		"no hostname": {
 			func(s *storedObjects) { s.Spec.TalosConfigSpec.Hostname = bootstrapv1.HostnameSpec{} },
 			[]rollout.Difference{{Field: "talosConfigSpec.hostname.source", Message: "TalosConfig differs in hostname.source"}},
@@ -261,10 +261,10 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 	for annotation, value := range map[string]string{
 		controlplanev1.EtcdMembersAnnotation: "8e9e,x", controlplanev1.RemediationForAnnotation: "{}",
 	} {
-		spoilt := s.Machine.DeepCopy()
-		spoilt.Annotations[annotation] = value
+		invalid := s.Machine.DeepCopy()
+		invalid.Annotations[annotation] = value
 
-		if _, err = rollout.MachineOf(&s.Spec, "another", rollout.Stored{Machine: spoilt}, now); err == nil || !strings.Contains(err.Error(), annotation) {
+		if _, err = rollout.MachineOf(&s.Spec, "another", rollout.Stored{Machine: invalid}, now); err == nil || !strings.Contains(err.Error(), annotation) {
 			t.Errorf("%s: %s: got %v, want an error that names it", annotation, value, err)
 		}
 	}
@@ -287,6 +287,6 @@ func TestOnlyTheLatestEightEtcdMemberIDsAreRecorded(t *testing.T) {
 	}
 
 	if value := rollout.FormatMembers([]etcd.MemberID{1, 2, 3}, 1); value != "2,3,1" {
-		t.Errorf("a member of before is %q, want it last and once", value)
+		t.Errorf("recording a known member again gives %q, want it listed once, at the end", value)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 func TestDeletionsRespectStorageSafety(t *testing.T) {
 	waitsForNode := func(s *rollout.Snapshot) {
-		leaving(s, 1, stages[1])
+		markDeleting(s, 1, stages[1])
 		s.Machines[1].StorageBlocker, s.Machines[1].NeedsStorageNode = "1 volume blocks node cp02", true
 	}
 
@@ -20,27 +20,27 @@ func TestDeletionsRespectStorageSafety(t *testing.T) {
 		waitsForNode(s)
 
 		surge := settled(4).Machines[3]
-		ill(&surge)
+		markForRemediation(&surge)
 		surge.NodeName, surge.RecordedMembers, surge.AddressRecorded, surge.Etcd = "", nil, true, etcd.View{}
 		s.Machines = append(s.Machines, surge)
 		s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: surge.Name}
 	}
 
-	decides(t, map[string]planCase{
+	checkDecisions(t, map[string]planCase{
 		"a surge Machine that never joins is remediated": {
 			3, failedSurge, decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanRemediatingReason},
 		},
 		"it is not remediated without quorum": {
 			3, func(s *rollout.Snapshot) {
 				failedSurge(s)
-				silent(0, 2)(s)
+				unreachable(0, 2)(s)
 			},
 			wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"a Machine with a healthy member is not remediated": {
 			4, func(s *rollout.Snapshot) {
 				waitsForNode(s)
-				ill(&s.Machines[3])
+				markForRemediation(&s.Machines[3])
 				s.Machines[3].Etcd, s.ControlPlane.Spec.Replicas = settled(4).Machines[3].Etcd, new(int32(3))
 			},
 			wait(controlplanev1.PlanMachineDeletingReason),
@@ -70,8 +70,8 @@ func TestDeletionsRespectStorageSafety(t *testing.T) {
 		},
 		"a dead member is removed during an operation on another Machine": {
 			3, func(s *rollout.Snapshot) {
-				silent(1)(s)
-				leaving(s, 1, stages[3])
+				unreachable(1)(s)
+				markDeleting(s, 1, stages[3])
 				s.Machines[0].Operation = "reboot"
 			},
 			decision{rollout.RemoveEtcdMember{Machine: "cp02", Member: 2, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},

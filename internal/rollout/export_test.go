@@ -7,11 +7,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// PlanNoting passes the etcd members that match no Machine to see, which may record them in s.Orphans, and then returns the plan. Unlike
-// calling Orphans and Plan, it evaluates etcd only once.
-func PlanNoting(s Snapshot, see func([]etcd.MemberID)) Decision {
+// PlanRecordingOrphans passes the etcd members that match no Machine to record, which may store them in s.Orphans, and then returns the
+// plan. Unlike calling Orphans and Plan, it evaluates etcd only once.
+func PlanRecordingOrphans(s Snapshot, record func([]etcd.MemberID)) Decision {
 	p := newPlanner(&s)
-	see(orphansOf(p.etcd))
+	record(orphansOf(p.etcd))
 
 	return p.plan()
 }

@@ -24,7 +24,7 @@ func (w *world) foreignControlPlane() {
 
 	for range members {
 		n := w.machine()
-		n.foreign, n.up, n.provisioned, n.joined, n.data, n.coming = true, true, true, true, true, 0
+		n.foreign, n.up, n.provisioned, n.joined, n.data, n.bootTicks = true, true, true, true, true, 0
 		n.member = w.add(n)
 
 		m := w.memberBy(n.member)
@@ -40,59 +40,60 @@ func (w *world) foreignControlPlane() {
 
 // machine adds a new local machine to the model.
 func (w *world) machine() *node {
-	w.made++
+	w.created++
 
 	n := &node{
-		Machine: rollout.Machine{Name: fmt.Sprintf("cp%02d", w.made), Created: w.now, Ours: true, Hook: true},
-		version: w.spec.Version, template: w.template, address: fmt.Sprintf("10.0.0.%d", w.made), reachable: true, coming: 2,
+		Machine: rollout.Machine{Name: fmt.Sprintf("cp%02d", w.created), Created: w.now, Ours: true, Hook: true},
+		version: w.spec.Version, template: w.template, address: fmt.Sprintf("10.0.0.%d", w.created), reachable: true, bootTicks: 2,
 	}
 	w.nodes = append(w.nodes, n)
 
 	return n
 }
 
-// here returns the nodes whose Machines are in this management cluster.
-func (w *world) here() []*node {
+// localNodes returns the nodes whose Machines are in this management cluster.
+func (w *world) localNodes() []*node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.foreign })
 }
 
-// elsewhere is true while a control plane of this cluster runs without Machines in this management cluster.
-func (w *world) elsewhere() bool {
+// hasForeignNodes is true while a control plane of this cluster runs without Machines in this management cluster.
+func (w *world) hasForeignNodes() bool {
 	return slices.ContainsFunc(w.nodes, func(n *node) bool { return n.foreign })
 }
 
 // serves reports whether the foreign control plane's API server responds at the cluster's endpoint. This does not depend on whether its
 // Machines have been restored here.
 func (w *world) serves() bool {
-	return !w.outOfReach && w.quorum(0) && slices.ContainsFunc(w.nodes, func(n *node) bool { return n.joined && n.up })
+	return !w.foreignUnreachable && w.quorum(0) && slices.ContainsFunc(w.nodes, func(n *node) bool { return n.joined && n.up })
 }
 
 // recordServing records that the API server responded.
 func (w *world) recordServing() {
 	if !w.serves() {
-		w.against("a responding API server is recorded, but none responds")
+		w.violation("a responding API server is recorded, but none responds")
 	}
 
-	w.noted = true
+	w.servingRecorded = true
 }
 
-// bring restores the foreign control plane's Machines as from a backup, without status or owner. It may leave some for later.
-func (w *world) bring(some bool) {
+// restoreForeignMachines restores the foreign control plane's Machines as from a backup, without status or owner. It may leave some for
+// later.
+func (w *world) restoreForeignMachines(partial bool) {
 	for _, n := range w.nodes {
-		if n.foreign && (!some || w.rng.IntN(2) == 0) {
-			n.foreign, n.Ours, n.Orphan, n.forgotten = false, false, true, w.rng.IntN(5)
+		if n.foreign && (!partial || w.rng.IntN(2) == 0) {
+			n.foreign, n.Ours, n.Orphan, n.noStatusTicks = false, false, true, w.rng.IntN(5)
 		}
 	}
 }
 
-// lose destroys the foreign control plane, unless a local machine has joined its etcd. That etcd then belongs to this control plane, and
-// only a backup could recover it.
-func (w *world) lose() bool {
-	if w.initialized || w.own.Record.Done || w.bundle.Record.Done || slices.ContainsFunc(w.here(), func(n *node) bool { return n.data }) {
+// loseForeignControlPlane destroys the foreign control plane, unless a local machine has joined its etcd. That etcd then belongs to this
+// control plane, and only a backup could recover it.
+func (w *world) loseForeignControlPlane() bool {
+	if w.initialized || w.own.Record.Done || w.bundle.Record.Done || slices.ContainsFunc(w.localNodes(), func(n *node) bool { return n.data }) {
 		return false
 	}
 
-	w.nodes, w.members, w.list, w.leader, w.bootstraps = w.here(), nil, nil, 0, 0
+	w.nodes, w.members, w.list, w.leader, w.bootstraps = w.localNodes(), nil, nil, 0, 0
 
 	return true
 }
@@ -102,44 +103,44 @@ func (w *world) lose() bool {
 func (w *world) foreignEvent(h *history) {
 	switch w.rng.IntN(5) {
 	case 0, 1:
-		w.outOfReach = !w.outOfReach && w.noted
-		h.add("the foreign control plane is unreachable: %t", w.outOfReach)
+		w.foreignUnreachable = !w.foreignUnreachable && w.servingRecorded
+		h.add("the foreign control plane is unreachable: %t", w.foreignUnreachable)
 	case 2:
-		some := w.rng.IntN(2) == 0
-		h.add("the Machines of the foreign control plane are brought: %s", map[bool]string{true: "some of them", false: "all"}[some])
-		w.bring(some)
+		partial := w.rng.IntN(2) == 0
+		h.add("the Machines of the foreign control plane are restored: %s", map[bool]string{true: "some of them", false: "all"}[partial])
+		w.restoreForeignMachines(partial)
 	case 3:
-		if n := w.nodes[w.rng.IntN(len(w.nodes))]; n.foreign && n.up && w.spare(n) {
+		if n := w.nodes[w.rng.IntN(len(w.nodes))]; n.foreign && n.up && w.canLose(n) {
 			h.add("%s dies unobserved", n.Name)
 			w.kill(n)
 		}
 	default:
-		if w.lose() {
+		if w.loseForeignControlPlane() {
 			h.add("the foreign control plane is lost, and a user confirms it")
 
-			w.noted = false
+			w.servingRecorded = false
 		}
 	}
 }
 
-// foreignEnds restores or destroys the foreign control plane, and the user confirms that no part of it runs elsewhere.
-func (w *world) foreignEnds(h *history) {
-	if w.elsewhere() && (w.rng.IntN(2) == 0 || !w.lose()) {
-		w.bring(false)
+// resolveForeignControlPlane restores or destroys the foreign control plane, and the user confirms that no part of it runs elsewhere.
+func (w *world) resolveForeignControlPlane(h *history) {
+	if w.hasForeignNodes() && (w.rng.IntN(2) == 0 || !w.loseForeignControlPlane()) {
+		w.restoreForeignMachines(false)
 	}
 
-	h.add("nothing is elsewhere any more")
+	h.add("no foreign control plane remains")
 
-	w.outOfReach, w.noted = false, false
+	w.foreignUnreachable, w.servingRecorded = false, false
 }
 
-// sparing checks that it was safe to remove the etcd member orphan, which matches no Machine. The orphan's health is unknown, so the other
-// responding voters must form a quorum of the full membership.
-func (w *world) sparing(orphan etcd.MemberID) {
-	voters, answer := map[etcd.MemberID]bool{}, 0
+// checkOrphanRemoval checks that it was safe to remove the etcd member orphan, which matches no Machine. The orphan's health is unknown, so
+// the other responding voters must form a quorum of the full membership.
+func (w *world) checkOrphanRemoval(orphan etcd.MemberID) {
+	voters, responding := map[etcd.MemberID]bool{}, 0
 
-	for i := range w.shown {
-		for _, m := range w.shown[i].Etcd.Members {
+	for i := range w.observed {
+		for _, m := range w.observed[i].Etcd.Members {
 			voters[m.ID] = voters[m.ID] || !m.Learner
 		}
 	}
@@ -152,13 +153,13 @@ func (w *world) sparing(orphan etcd.MemberID) {
 		}
 	}
 
-	for i := range w.shown {
-		if self := w.shown[i].Etcd.Self; w.shown[i].Etcd.Answered && self != orphan && voters[self] && len(w.shown[i].Etcd.Errors) == 0 {
-			answer++
+	for i := range w.observed {
+		if self := w.observed[i].Etcd.Self; w.observed[i].Etcd.Answered && self != orphan && voters[self] && len(w.observed[i].Etcd.Errors) == 0 {
+			responding++
 		}
 	}
 
-	if answer < etcd.Quorum(all) {
-		w.against("unmatched member %s is removed while %d of %d other voters respond", orphan, answer, all)
+	if responding < etcd.Quorum(all) {
+		w.violation("unmatched member %s is removed while %d of %d other voters respond", orphan, responding, all)
 	}
 }

@@ -20,7 +20,7 @@ import (
 // gateCase is a change to a snapshot that passes a safety gate, and the gate's expected result.
 type gateCase struct {
 	change func(*rollout.Snapshot)
-	want   string // empty: it stays open
+	want   string // the blocking reason, or empty if the check passes
 }
 
 const (
@@ -28,7 +28,7 @@ const (
 	cannot   = controlplanev1.MachineCannotBeRemediatedReason
 )
 
-func silent(i ...int) func(*rollout.Snapshot) {
+func unreachable(i ...int) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		for _, at := range i {
 			s.Machines[at].Etcd = etcd.View{Problem: "no answer"}
@@ -36,7 +36,7 @@ func silent(i ...int) func(*rollout.Snapshot) {
 	}
 }
 
-func leaving(s *rollout.Snapshot, i int, stage string) {
+func markDeleting(s *rollout.Snapshot, i int, stage string) {
 	s.Machines[i].Deletion = &rollout.Deletion{Since: s.Now, Stage: stage, AtHook: stage == stages[3]}
 }
 
@@ -48,18 +48,18 @@ func uninitialized(s *rollout.Snapshot) {
 }
 
 var (
-	gone    = func(s *rollout.Snapshot) { s.Cluster.Deleting = true }
-	ahead   = func(s *rollout.Snapshot) { s.Cluster.TopologyVersion = "v1.37.0" }
-	operate = func(s *rollout.Snapshot) { s.Machines[1].Operation = "reboot" }
-	goes    = func(s *rollout.Snapshot) { leaving(s, 0, stages[1]) }
-	unwell  = func(s *rollout.Snapshot) { s.Machines[1].Conditions = unknown }
+	clusterDeleting = func(s *rollout.Snapshot) { s.Cluster.Deleting = true }
+	topologyAhead   = func(s *rollout.Snapshot) { s.Cluster.TopologyVersion = "v1.37.0" }
+	rebooting       = func(s *rollout.Snapshot) { s.Machines[1].Operation = "reboot" }
+	machineDeleting = func(s *rollout.Snapshot) { markDeleting(s, 0, stages[1]) }
+	healthUnknown   = func(s *rollout.Snapshot) { s.Machines[1].Conditions = allUnknown }
 
 	noSecrets  = func(s *rollout.Snapshot) { s.ControlPlane.SecretsProblem = "no bundle" }
 	noTemplate = func(s *rollout.Snapshot) { s.ControlPlane.TemplateProblem = "SimMachineTemplate t2 does not exist" }
 )
 
-var before = map[string]gateCase{
-	"A cluster that is being deleted gets no new machine.":     {gone, controlplanev1.PlanClusterDeletingReason},
+var preconditionCases = map[string]gateCase{
+	"A cluster that is being deleted gets no new machine.":     {clusterDeleting, controlplanev1.PlanClusterDeletingReason},
 	"A machine needs the cluster's network and load balancer.": {func(s *rollout.Snapshot) { s.Cluster.InfrastructureProvisioned = false }, controlplanev1.PlanWaitingForInfrastructureReason},
 	"The machine config contains the endpoint.":                {func(s *rollout.Snapshot) { s.Cluster.Endpoint = false }, controlplanev1.PlanWaitingForEndpointReason},
 	"The machine config contains the cluster's secrets.":       {noSecrets, controlplanev1.PlanWaitingForSecretsReason},
@@ -69,82 +69,82 @@ var before = map[string]gateCase{
 // gateCases holds the cases that make each safety gate block, keyed by the gate's list in rollout.Gates and then by its description. A case
 // whose key has a suffix after "|" must pass the gate instead.
 var gateCases = map[string]map[string]gateCase{
-	"first machine": before,
-	"creation": with(before, map[string]gateCase{
-		"A pending topology version change would make the new Machine outdated immediately.":                                     {ahead, controlplanev1.PlanWaitingForTopologyReason},
-		"A pending topology version change would make the new Machine outdated immediately. | it is at the step of this version": {func(s *rollout.Snapshot) { ahead(s); s.Cluster.UpgradeStep = "v1.36.1" }, ""},
-		"No Machine is created during a deletion, except to replace the last one.":                                               {goes, controlplanev1.PlanMachineDeletingReason},
-		"No Machine is created during a deletion, except to replace the last one. | the last": {func(s *rollout.Snapshot) {
+	"first machine": preconditionCases,
+	"creation": mergeCases(preconditionCases, map[string]gateCase{
+		"A pending topology version change would make the new Machine outdated immediately.":                                     {topologyAhead, controlplanev1.PlanWaitingForTopologyReason},
+		"A pending topology version change would make the new Machine outdated immediately. | it is at the step of this version": {func(s *rollout.Snapshot) { topologyAhead(s); s.Cluster.UpgradeStep = "v1.36.1" }, ""},
+		"No Machine is created during a deletion, except to replace the last one.":                                               {machineDeleting, controlplanev1.PlanMachineDeletingReason},
+		"No Machine is created during a deletion, except to replace the last one. | the only Machine is deleted": {func(s *rollout.Snapshot) {
 			*s = settled(1)
-			leaving(s, 0, stages[1])
+			markDeleting(s, 0, stages[1])
 		}, ""},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.": {unwell, controlplanev1.PlanMachineUnhealthyReason},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | for one that is gone": {func(s *rollout.Snapshot) {
-			unwell(s)
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.": {healthUnknown, controlplanev1.PlanMachineUnhealthyReason},
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | replacing a remediated Machine": {func(s *rollout.Snapshot) {
+			healthUnknown(s)
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, ""},
 		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | Talos is unhealthy on all": {func(s *rollout.Snapshot) {
-			ails(s, 0, 1, 2, 3, 4)
+			makeTalosUnhealthy(s, 0, 1, 2, 3, 4)
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, ""},
-		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | none has one": {func(s *rollout.Snapshot) {
+		"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane. | no complete control plane": {func(s *rollout.Snapshot) {
 			for i := range s.Machines {
-				s.Machines[i].Conditions = unknown
+				s.Machines[i].Conditions = allUnknown
 			}
 
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, controlplanev1.PlanMachineUnhealthyReason},
 		"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.":            {func(s *rollout.Snapshot) { s.Machines = nil }, controlplanev1.PlanControlPlaneLostReason},
-		"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.": {silent(1), controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.": {unreachable(1), controlplanev1.PlanEtcdQuorumAtRiskReason},
 	}),
 	"removal": {
 		"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {func(s *rollout.Snapshot) {
 			s.Machines[4].StorageBlocker = "1 volume blocks node cp05"
 		}, controlplanev1.StorageUnsafeReason},
-		"Cluster deletion takes precedence.":                                    {gone, controlplanev1.PlanClusterDeletingReason},
-		"A pending topology version change would cause a needless replacement.": {ahead, controlplanev1.PlanWaitingForTopologyReason},
-		"One machine at a time.":                                                {goes, controlplanev1.PlanMachineDeletingReason},
-		"An in-place operation already disrupts one node.":                      {operate, controlplanev1.PlanOperationRunningReason},
+		"Cluster deletion takes precedence.":                                    {clusterDeleting, controlplanev1.PlanClusterDeletingReason},
+		"A pending topology version change would cause a needless replacement.": {topologyAhead, controlplanev1.PlanWaitingForTopologyReason},
+		"One machine at a time.":                                                {machineDeleting, controlplanev1.PlanMachineDeletingReason},
+		"An in-place operation already disrupts one node.":                      {rebooting, controlplanev1.PlanOperationRunningReason},
 		"A Machine is deleted only if its replacement can be created.":          {noTemplate, controlplanev1.PlanWaitingForTemplateReason},
-		"A Machine is deleted only if its replacement can be created. | there are too many": {func(s *rollout.Snapshot) {
+		"A Machine is deleted only if its replacement can be created. | scaling down": {func(s *rollout.Snapshot) {
 			noTemplate(s)
 			s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
 		}, ""},
-		"Each remaining Machine must have a Node and true health conditions; Unknown does not count.": {unwell, controlplanev1.PlanMachineUnhealthyReason},
-		"The remaining members must form a quorum.":                                                   {silent(0, 1), controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"The remaining members must form a quorum. | the deleted one is unreachable":                  {silent(4), ""},
+		"Each remaining Machine must have a Node and true health conditions; Unknown does not count.": {healthUnknown, controlplanev1.PlanMachineUnhealthyReason},
+		"The remaining members must form a quorum.":                                                   {unreachable(0, 1), controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"The remaining members must form a quorum. | the deleted one is unreachable":                  {unreachable(4), ""},
 	},
 	"remediation": {
-		"Cluster deletion takes precedence.":                                                 {gone, deferred},
-		"A pending topology version change would make the replacement outdated immediately.": {ahead, deferred},
+		"Cluster deletion takes precedence.":                                                 {clusterDeleting, deferred},
+		"A pending topology version change would make the replacement outdated immediately.": {topologyAhead, deferred},
 		"A node that Ichor is rebooting is not unhealthy.":                                   {func(s *rollout.Snapshot) { s.Machines[4].Operation = "reboot" }, deferred},
 		"A Machine is remediated only if its replacement can be created.":                    {noSecrets, deferred},
 		"Another replacement will not fix a failure that recurs on each one.": {func(s *rollout.Snapshot) {
 			s.ControlPlane.Spec.Remediation.MaxRetry = ptr.To[int32](1)
 			s.Machines[4].RemediationFor = &rollout.RemediationRecord{Machine: "gone", Timestamp: s.Now.Add(-time.Minute), RetryCount: 1}
 		}, cannot},
-		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.": {goes, deferred},
-		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose. | that": {func(s *rollout.Snapshot) {
-			silent(3)(s)
-			leaving(s, 0, stages[3])
+		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.": {machineDeleting, deferred},
+		"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose. | an unhealthy member blocks the deletion": {func(s *rollout.Snapshot) {
+			unreachable(3)(s)
+			markDeleting(s, 0, stages[3])
 		}, ""},
 		"The previous replacement is created first, unless this Machine or a pending deletion blocks it.": {func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 			s.Machines[4].Etcd = settled(5).Machines[4].Etcd
 		}, deferred},
-		"The previous replacement is created first, unless this Machine or a pending deletion blocks it. | this one's is dead": {func(s *rollout.Snapshot) {
+		"The previous replacement is created first, unless this Machine or a pending deletion blocks it. | its member is dead": {func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
 		}, ""},
 		"Before initialization, the bootstrap Machine may hold the only copy of etcd.": {func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[4].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
 		}, cannot},
-		"Before initialization, the bootstrap Machine may hold the only copy of etcd. | it may be": {func(s *rollout.Snapshot) {
+		"Before initialization, the bootstrap Machine may hold the only copy of etcd. | the record names it": {func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.ControlPlane.Bootstrap = rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp05"}}
 		}, cannot},
-		"Before initialization, the bootstrap Machine may hold the only copy of etcd. | another": {uninitialized, ""},
-		"The only machine has all the data.":                                                     {func(s *rollout.Snapshot) { s.Machines = s.Machines[4:] }, cannot},
+		"Before initialization, the bootstrap Machine may hold the only copy of etcd. | it is another Machine": {uninitialized, ""},
+		"The only machine has all the data.": {func(s *rollout.Snapshot) { s.Machines = s.Machines[4:] }, cannot},
 		"A starting Machine may restore health, unless this one prevents it from joining etcd.": {func(s *rollout.Snapshot) {
 			s.Machines[0].NodeName = ""
 		}, deferred},
@@ -153,24 +153,24 @@ var gateCases = map[string]map[string]gateCase{
 		}, ""},
 		"Another machine must have a whole Kubernetes control plane, or no replacement can join.": {func(s *rollout.Snapshot) {
 			for i := range s.Machines[:4] {
-				s.Machines[i].Conditions = unknown
+				s.Machines[i].Conditions = allUnknown
 			}
 		}, cannot},
-		"The remaining members must form a quorum.":                              {silent(0, 1), deferred},
-		"The remaining members must form a quorum. | the deleted one is healthy": {func(s *rollout.Snapshot) { silent(0, 1)(s); s.Machines[4].Etcd = settled(5).Machines[4].Etcd }, cannot},
+		"The remaining members must form a quorum.":                              {unreachable(0, 1), deferred},
+		"The remaining members must form a quorum. | the deleted one is healthy": {func(s *rollout.Snapshot) { unreachable(0, 1)(s); s.Machines[4].Etcd = settled(5).Machines[4].Etcd }, cannot},
 	},
 }
 
-func with(some, more map[string]gateCase) map[string]gateCase {
+func mergeCases(some, more map[string]gateCase) map[string]gateCase {
 	out := maps.Clone(some)
 	maps.Copy(out, more)
 
 	return out
 }
 
-// open returns a snapshot that passes every safety gate in the named list of rollout.Gates, and the Machine to evaluate the gates for, if
-// any.
-func open(list string) (rollout.Snapshot, string) {
+// passingSnapshot returns a snapshot that passes every safety gate in the named list of rollout.Gates, and the Machine to evaluate the
+// gates for, if any.
+func passingSnapshot(list string) (rollout.Snapshot, string) {
 	s := settled(5)
 
 	switch list {
@@ -182,7 +182,7 @@ func open(list string) (rollout.Snapshot, string) {
 	case "creation":
 		return s, ""
 	case "remediation":
-		ill(&s.Machines[4])
+		markForRemediation(&s.Machines[4])
 	}
 
 	return s, "cp05"
@@ -213,30 +213,30 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%d", list, i+1), func(t *testing.T) {
 				t.Parallel()
 
-				s, machine := open(list)
+				s, machine := passingSnapshot(list)
 				if reason := rollout.GateOf(list, i, s, machine); reason != "" {
 					t.Errorf("%q: reports %s, but nothing is wrong", why, reason)
 				}
 
-				closes := false
+				blocks := false
 
 				for key, tc := range gateCases[list] {
 					if of, _, _ := strings.Cut(key, " | "); of != why {
 						continue
 					}
 
-					s, machine = open(list)
+					s, machine = passingSnapshot(list)
 					tc.change(&s)
 
 					if reason := rollout.GateOf(list, i, s, machine); reason != tc.want {
 						t.Errorf("%q: reports %q, want %q", key, reason, tc.want)
 					}
 
-					closes = closes || tc.want != ""
+					blocks = blocks || tc.want != ""
 				}
 
-				if !closes {
-					t.Errorf("%q: nothing closes it", why)
+				if !blocks {
+					t.Errorf("%q: no case makes it block", why)
 				}
 			})
 		}
@@ -246,10 +246,10 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 func TestPlanMessageNamesOnlyOneOfSeveralUnhealthyMachines(t *testing.T) {
 	t.Parallel()
 
-	s, _ := open("creation")
+	s, _ := passingSnapshot("creation")
 	s.ControlPlane.Spec.Replicas = new(int32(len(s.Machines) + 2))
 	s.Machines[0].NodeName = ""
-	s.Machines[1].Conditions, s.Machines[2].Conditions = unknown, unknown
+	s.Machines[1].Conditions, s.Machines[2].Conditions = allUnknown, allUnknown
 
 	if d := rollout.Plan(s); d.Reason != controlplanev1.PlanMachineUnhealthyReason || strings.Count(d.Message, "Machine cp") != 1 {
 		t.Errorf("got %s: %s", d.Reason, d.Message)

@@ -52,7 +52,7 @@ type transcript struct {
 	last string
 }
 
-func (s *transcript) say(format string, args ...any) {
+func (s *transcript) note(format string, args ...any) {
 	fmt.Fprintf(&s.text, "%s  ## %s\n", s.now.Format(time.TimeOnly), fmt.Sprintf(format, args...))
 	s.last = ""
 }
@@ -68,8 +68,8 @@ func (s *transcript) step() rollout.Decision {
 
 	s.apply(d.Action, false)
 
-	if len(s.broken) > 0 {
-		s.t.Fatalf("%s\n%s", strings.Join(s.broken, "; "), &s.text)
+	if len(s.violations) > 0 {
+		s.t.Fatalf("%s\n%s", strings.Join(s.violations, "; "), &s.text)
 	}
 
 	s.tick()
@@ -96,7 +96,7 @@ func (s *transcript) untilAction(name string) {
 		}
 	}
 
-	s.t.Fatalf("it never does %s\n%s", name, &s.text)
+	s.t.Fatalf("the plan never has the action %s\n%s", name, &s.text)
 }
 
 func (s *transcript) steps(n int) {
@@ -125,47 +125,47 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 		"three machines from nothing": {3, rolling, func(s *transcript) { s.until(upToDate) }},
 		"scale from three to one and back": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("a user wants 1 replica")
+			s.note("a user wants 1 replica")
 			*s.spec.Replicas = 1
 			s.until(upToDate)
-			s.say("a user wants 3 replicas")
+			s.note("a user wants 3 replicas")
 			*s.spec.Replicas = 3
 			s.until(upToDate)
 		}},
 		"a new version, one more machine at a time": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("a user wants v1.36.1")
+			s.note("a user wants v1.36.1")
 			s.spec.Version = "v1.36.1"
 			s.until(upToDate)
 		}},
 		"a new template, one machine fewer at a time": {3, rolling, func(s *transcript) {
 			s.spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
 			s.until(upToDate)
-			s.say("a user wants template t2")
+			s.note("a user wants template t2")
 			s.template = "t2"
 			s.until(upToDate)
 		}},
 		"changes in place are left alone": {3, inPlace, func(s *transcript) {
 			s.until(upToDate)
-			s.say("a user wants v1.36.1")
+			s.note("a user wants v1.36.1")
 			s.spec.Version = "v1.36.1"
 			s.steps(2)
-			s.say("a user wants template t2")
+			s.note("a user wants template t2")
 			s.template = "t2"
 			s.steps(2)
-			s.say("a user allows the fallback")
+			s.note("a user allows the fallback")
 			s.spec.Rollout.Strategy.InPlace.Fallback = controlplanev1.ReplaceFallback
 			s.steps(3)
 		}},
 		"machines are replaced when they are deleted": {3, onDelete, func(s *transcript) {
 			s.until(upToDate)
-			s.say("a user wants v1.36.1")
+			s.note("a user wants v1.36.1")
 			s.spec.Version = "v1.36.1"
 			s.steps(2)
 
 			for range 3 {
 				name := s.oldestOutdated()
-				s.say("a user deletes Machine %s", name)
+				s.note("a user deletes Machine %s", name)
 				s.userDeletes(s.node(name))
 				s.until(controlplanev1.PlanScalingUpReason)
 				s.steps(8)
@@ -173,54 +173,54 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 		}},
 		"a user deletes a machine": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("a user deletes Machine cp01, the leader")
+			s.note("a user deletes Machine cp01, the leader")
 			s.userDeletes(s.node("cp01"))
 			s.until(upToDate)
 		}},
 		"a user deletes the only machine": {1, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("a user deletes Machine cp01")
+			s.note("a user deletes Machine cp01")
 			s.userDeletes(s.node("cp01"))
 			s.until(upToDate)
 		}},
 		"a machine that comes up is deleted": {3, rolling, func(s *transcript) {
 			s.untilAction("RecordAddress")
 			s.until(controlplanev1.PlanScalingUpReason)
-			s.node("cp02").pulling = 20
+			s.node("cp02").pullTicks = 20
 			s.untilAction("RecordAddress")
-			s.say("a user deletes Machine cp02, whose node has not joined etcd yet")
+			s.note("a user deletes Machine cp02, whose node has not joined etcd yet")
 			s.userDeletes(s.node("cp02"))
 			s.until(upToDate)
 		}},
 		"a member that does not leave": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("a user deletes Machine cp02, whose member cannot leave")
+			s.note("a user deletes Machine cp02, whose member cannot leave")
 			s.node("cp02").leaveFails = true
 			s.userDeletes(s.node("cp02"))
 			s.until(upToDate)
 		}},
 		"a machine dies": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("Machine cp03 dies")
+			s.note("Machine cp03 dies")
 			s.kill(s.node("cp03"))
 			s.until(upToDate)
 		}},
 		"a machine dies and another is to go": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("Machine cp03 dies, and a user deletes Machine cp02")
+			s.note("Machine cp03 dies, and a user deletes Machine cp02")
 			s.kill(s.node("cp03"))
 			s.userDeletes(s.node("cp02"))
 			s.until(upToDate)
 		}},
 		"a Machine is torn out and its member stays": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("Machine cp03 is torn out with its infrastructure")
+			s.note("Machine cp03 is torn out with its infrastructure")
 			s.destroy(s.node("cp03"))
 			s.until(upToDate)
 		}},
 		"status is lost and no node responds": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("a move loses status, and all nodes become unreachable")
+			s.note("a move loses status, and all nodes become unreachable")
 			s.move(func() int { return 3 })
 
 			for _, n := range s.nodes {
@@ -228,34 +228,34 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			}
 
 			s.steps(2)
-			s.say("the records are lost too")
+			s.note("the records are lost too")
 			s.own, s.bundle = rollout.BootstrapMark{}, rollout.BootstrapMark{}
 			s.steps(3)
-			s.say("one node responds: it has data")
+			s.note("one node responds: it has data")
 			s.node("cp02").reachable = true
 			s.steps(4)
 		}},
 		"killed between the record and the call": {1, rolling, func(s *transcript) {
 			s.untilAction("RecordBootstrap")
-			s.say("the controller is killed before the call, and the record on the control plane is lost")
+			s.note("the controller is killed before the call, and the record on the control plane is lost")
 			s.own = rollout.BootstrapMark{}
 			s.until(upToDate)
 		}},
 		"the machine of the record is gone": {1, rolling, func(s *transcript) {
 			s.untilAction("RecordBootstrap")
-			s.say("a user deletes Machine cp01 before etcd is bootstrapped on it")
+			s.note("a user deletes Machine cp01 before etcd is bootstrapped on it")
 			s.userDeletes(s.node("cp01"))
 			s.until(controlplanev1.PlanBootstrapMachineGoneReason)
-			s.say("the user removes the record from the control plane")
+			s.note("the user removes the record from the control plane")
 			s.own = rollout.BootstrapMark{}
 			s.steps(3)
-			s.say("and then the one from the Secret")
+			s.note("and then the one from the Secret")
 			s.bundle = rollout.BootstrapMark{}
 			s.until(upToDate)
 		}},
 		"everything is lost": {3, rolling, func(s *transcript) {
 			s.until(upToDate)
-			s.say("all machines die, and their Machines are torn out")
+			s.note("all machines die, and their Machines are torn out")
 
 			for _, n := range slices.Clone(s.nodes) {
 				s.kill(n)
@@ -266,23 +266,23 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			}
 
 			s.until(controlplanev1.PlanControlPlaneLostReason)
-			s.say("a user names another machine")
-			s.lost = "cp02"
+			s.note("a user names another machine")
+			s.etcdLostOn = "cp02"
 			s.steps(2)
-			s.say("a user follows the message's advice")
-			s.beginAnew("cp01")
+			s.note("a user follows the message's advice")
+			s.declareEtcdLost("cp01")
 			s.until(upToDate)
-			s.say("status is lost")
+			s.note("status is lost")
 			s.move(func() int { return 0 })
 			s.until(upToDate)
 		}},
 		"etcd does not start after it was bootstrapped": {1, rolling, func(s *transcript) {
 			s.step()
 			s.node("cp01").startFails = true
-			s.say("what Machine cp01 does after Bootstrap will be lost")
+			s.note("what Machine cp01 does after Bootstrap will be lost")
 			s.untilAction("Bootstrap")
 			s.steps(4)
-			s.say("the next time it will not")
+			s.note("the next time it will not")
 			s.node("cp01").startFails = false
 			s.until(upToDate)
 		}},
@@ -290,14 +290,14 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.until(upToDate)
 			s.workers = []string{"w-2", "w-1"}
 			s.deleting = true
-			s.say("the control plane is deleted; no node responds")
+			s.note("the control plane is deleted; no node responds")
 
 			for _, n := range s.nodes {
 				n.reachable = false
 			}
 
 			s.steps(2)
-			s.say("the workers are gone")
+			s.note("the workers are gone")
 			s.workers = nil
 
 			for !s.gone {
@@ -306,7 +306,7 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 		}},
 		"deleted before anything came up": {1, rolling, func(s *transcript) {
 			s.steps(2)
-			s.say("the control plane is deleted, and its Cluster does not exist any more")
+			s.note("the control plane is deleted, and its Cluster does not exist any more")
 			s.deleting, s.clusterGone = true, true
 
 			for !s.gone {
@@ -317,10 +317,10 @@ func TestTranscriptsMatchGoldenFiles(t *testing.T) {
 			s.until(upToDate)
 			s.spec.Version = "v1.36.1"
 			s.step()
-			s.say("paused")
+			s.note("paused")
 			s.paused = true
 			s.steps(3)
-			s.say("resumed")
+			s.note("resumed")
 			s.paused = false
 			s.until(upToDate)
 		}},

@@ -34,7 +34,7 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 		"recreated control plane":                 {rollout.BootstrapMark{}, mark("cp01", true), 0, "cp01", "CreateMachine"},
 		"without a record, the control plane":     {rollout.BootstrapMark{}, rollout.BootstrapMark{}, 0, "demo", "CreateMachine"},
 		"without a record, a machine":             {rollout.BootstrapMark{}, rollout.BootstrapMark{}, 0, "cp01", "Wait"},
-		"half of the next record":                 {mark("cp01", true), mark("cp02", false), 0, "cp01", "CreateMachine"},
+		"the next record is only on the Secret":   {mark("cp01", true), mark("cp02", false), 0, "cp01", "CreateMachine"},
 		"the next machine exists and is lost too": {mark("cp02", true), mark("cp02", true), 0, "cp01", "Wait"},
 		"unreadable record":                       {rollout.BootstrapMark{Set: true, Problem: "no JSON"}, mark("cp01", true), 0, "cp01", "Wait"},
 		"the machine exists and is healthy":       {mark("cp01", true), mark("cp01", true), 1, "cp01", "None"},
@@ -60,8 +60,8 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 			}
 
 			// The annotation that the message suggests must unblock the plan.
-			if _, asked, ok := strings.Cut(d.Message, controlplanev1.EtcdLostAnnotation+" of TalosControlPlane demo to "); ok {
-				s.LoseEtcd(strings.Split(asked, ":")[0])
+			if _, suggested, ok := strings.Cut(d.Message, controlplanev1.EtcdLostAnnotation+" of TalosControlPlane demo to "); ok {
+				s.LoseEtcd(strings.Split(suggested, ":")[0])
 
 				if d := rollout.Plan(s); rollout.Name(d.Action) != "CreateMachine" {
 					t.Errorf("after following the advice: %s %s: %s", rollout.Name(d.Action), d.Reason, d.Message)

@@ -205,7 +205,7 @@ func (p *planner) removeMember(m *Machine, member etcd.MemberState) *Decision {
 
 // leaderCandidate returns the best remaining member. One exists whenever the removal is allowed.
 func (p *planner) leaderCandidate(of etcd.MemberID) etcd.MemberState {
-	return p.etcd.Heirs(of, namesOf(p.leaderCandidates()))[0]
+	return p.etcd.LeaderCandidates(of, namesOf(p.leaderCandidates()))[0]
 }
 
 // leaderCandidates ranks the remaining Machines for leadership: up-to-date first, then newest.

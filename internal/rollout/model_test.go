@@ -22,7 +22,7 @@ import (
 type world struct {
 	now      time.Time
 	spec     controlplanev1.TalosControlPlaneSpec
-	template string // what infrastructureRef names
+	template string // the name in infrastructureRef
 
 	// rng decides which probe results are stale and which addresses are reused. If it is nil, all results are fresh and no address is
 	// reused.
@@ -38,33 +38,33 @@ type world struct {
 	deleting, gone bool // of the control plane
 	workers        []string
 
-	initialized      bool // status
-	own, bundle      rollout.BootstrapMark
-	remediation      *rollout.RemediationRecord
-	nodes            []*node   // by name
-	members          []*member // by ID
-	list             []etcd.Member
-	leader           etcd.MemberID
-	lastID           etcd.MemberID
-	made, bootstraps int
-	orphans          map[etcd.MemberID]time.Time
-	freed            []string // addresses
+	initialized         bool // status
+	own, bundle         rollout.BootstrapMark
+	remediation         *rollout.RemediationRecord
+	nodes               []*node   // by name
+	members             []*member // by ID
+	list                []etcd.Member
+	leader              etcd.MemberID
+	lastID              etcd.MemberID
+	created, bootstraps int
+	orphans             map[etcd.MemberID]time.Time
+	freed               []string // addresses
 
-	// hostnames is true if node hostnames differ from Machine names. apart is true if etcd members use peer addresses that the Machines do
-	// not list.
-	hostnames, apart bool
+	// hostnames is true if node hostnames differ from Machine names. separatePeerNetwork is true if etcd members use peer addresses that
+	// the Machines do not list.
+	hostnames, separatePeerNetwork bool
 
-	lost string // the machine whose etcd the user declared lost
+	etcdLostOn string // the machine whose etcd the user declared lost
 
 	// State of the foreign control plane: whether it is unreachable, whether its response is recorded, and whether local nodes discover and
 	// join its etcd.
-	outOfReach, noted, discovers bool
+	foreignUnreachable, servingRecorded, discovers bool
 
-	shown      []rollout.Machine
-	shownNodes []rollout.Node
+	observed      []rollout.Machine
+	observedNodes []rollout.Node
 
-	// broken lists the invariant violations caused by the applied actions.
-	broken []string
+	// violations lists the invariant violations caused by the applied actions.
+	violations []string
 }
 
 // node is a Machine and what runs on it.
@@ -72,35 +72,35 @@ type node struct {
 	rollout.Machine
 
 	version, template string
-	differ            [4]string // the inputs of Differences
+	differenceInputs  [4]string // the inputs of Differences
 	address           string
 	stage             int // deletion stage, 0 if not deleting
 	up                bool
 	reachable         bool
 	dead              bool // its disk is lost
-	coming            int  // ticks until it is up
-	pulling           int  // ticks after that until it can join etcd
-	halting           int  // ticks until it is down after a shutdown request
-	away              int  // ticks until an in-place operation ends
-	forgotten         int  // ticks until its Machine has a status again
+	bootTicks         int  // ticks until it is up
+	pullTicks         int  // ticks after that until it can join etcd
+	shutdownTicks     int  // ticks until it is down after a shutdown request
+	operationTicks    int  // ticks until an in-place operation ends
+	noStatusTicks     int  // ticks until its Machine has a status again
 	provisioned       bool // it has been up, so its infrastructure machine knows its address
 	joined            bool // it has a Node
 	released          bool // its hook was removed
-	lingers           int  // ticks that deletion takes after the last hook
+	deletionTicks     int  // ticks that deletion takes after the last hook
 	data              bool
 	member            etcd.MemberID
 	leaveFails        bool
 	forwardFails      bool
 	startFails        bool // Bootstrap succeeds but has no effect
-	starting          int  // ticks until the bootstrapped etcd has data
-	ill               int  // ticks since it was last healthy
-	ails              bool // Talos is unhealthy; etcd and Kubernetes are healthy
-	suffers           bool // a MachineHealthCheck remediates it if it ails
+	etcdStartTicks    int  // ticks until the bootstrapped etcd has data
+	unhealthyTicks    int  // ticks since it was last healthy
+	talosUnhealthy    bool // Talos is unhealthy; etcd and Kubernetes are healthy
+	healthChecked     bool // a MachineHealthCheck remediates it if Talos is unhealthy
 	foreign           bool // its Machine is in another management cluster
 
-	// earlier is the node's probe response from before the last tick. Any action clears it.
-	earlier *etcd.View
-	kept    etcd.View
+	// staleView is the node's probe response from before the last tick. Any action clears it.
+	staleView *etcd.View
+	savedView etcd.View
 }
 
 type member struct {
@@ -165,10 +165,10 @@ func (w *world) runs(m *member) bool {
 	return n != nil && n.up && n.member == m.id
 }
 
-// voters returns the number of running etcd voters and of all etcd voters. Neither count includes the member beside.
-func (w *world) voters(beside etcd.MemberID) (up, all int) {
+// voters returns the number of running etcd voters and of all etcd voters. Both counts omit the member with the given ID.
+func (w *world) voters(except etcd.MemberID) (up, all int) {
 	for _, m := range w.members {
-		if m.learner || m.id == beside {
+		if m.learner || m.id == except {
 			continue
 		}
 
@@ -183,14 +183,14 @@ func (w *world) voters(beside etcd.MemberID) (up, all int) {
 }
 
 // quorum reports whether etcd really has quorum without the given member.
-func (w *world) quorum(beside etcd.MemberID) bool {
-	up, all := w.voters(beside)
+func (w *world) quorum(except etcd.MemberID) bool {
+	up, all := w.voters(except)
 
 	return all > 0 && up >= etcd.Quorum(all)
 }
 
-// takesIn reports whether etcd would accept another member.
-func (w *world) takesIn() bool {
+// acceptsMember reports whether etcd would accept another member.
+func (w *world) acceptsMember() bool {
 	up, all := w.voters(0)
 	if slices.ContainsFunc(w.members, func(m *member) bool { return m.learner }) || !w.quorum(0) {
 		return false
@@ -226,8 +226,8 @@ func (w *world) tick() {
 
 	if w.rng != nil {
 		for _, n := range w.nodes {
-			n.kept = w.view(n)
-			n.earlier = &n.kept
+			n.savedView = w.view(n)
+			n.staleView = &n.savedView
 		}
 	}
 
@@ -237,7 +237,7 @@ func (w *world) tick() {
 
 	w.elect()
 
-	for _, n := range w.here() {
+	for _, n := range w.localNodes() {
 		if n.up && n.reachable && n.NodeName != "" && (n.stage == 0 || n.Hook) {
 			w.initialized = true
 		}
@@ -251,9 +251,9 @@ func (w *world) tickNode(n *node) {
 
 	w.tickOperation(n)
 
-	if n.coming > 0 {
-		n.coming--
-		if n.coming == 0 && !n.dead {
+	if n.bootTicks > 0 {
+		n.bootTicks--
+		if n.bootTicks == 0 && !n.dead {
 			n.up, n.provisioned = true, true
 		}
 	}
@@ -262,11 +262,11 @@ func (w *world) tickNode(n *node) {
 		w.tickUp(n)
 	}
 
-	if n.forgotten > 0 {
-		n.forgotten--
+	if n.noStatusTicks > 0 {
+		n.noStatusTicks--
 	}
 
-	if n.forgotten == 0 {
+	if n.noStatusTicks == 0 {
 		if n.provisioned && n.Addresses == nil {
 			n.Addresses = []string{n.address}
 		}
@@ -277,9 +277,9 @@ func (w *world) tickNode(n *node) {
 	}
 
 	if n.up && n.reachable {
-		n.ill = 0
+		n.unhealthyTicks = 0
 	} else {
-		n.ill++
+		n.unhealthyTicks++
 	}
 }
 
@@ -291,12 +291,12 @@ func (w *world) tickDeletion(n *node) bool {
 	case n.stage < atHook:
 		n.stage++
 	case n.stage == atHook && (n.Hook || len(n.OtherHooks) > 0):
-	case n.lingers == 0:
+	case n.deletionTicks == 0:
 		w.destroy(n)
 
 		return true
 	default:
-		n.lingers--
+		n.deletionTicks--
 
 		if w.rng.IntN(3) > 0 {
 			n.stage = atHook + 1
@@ -311,13 +311,13 @@ func (w *world) tickOperation(n *node) {
 	switch {
 	case n.Operation == "":
 	case n.dead:
-		n.Operation, n.away = "", 0
-	case n.away > 0:
-		if n.away--; n.away == 0 {
+		n.Operation, n.operationTicks = "", 0
+	case n.operationTicks > 0:
+		if n.operationTicks--; n.operationTicks == 0 {
 			n.Operation, n.up = "", true
 		}
-	case n.up && w.spare(n):
-		n.up, n.away, n.earlier = false, 2, nil
+	case n.up && w.canLose(n):
+		n.up, n.operationTicks, n.staleView = false, 2, nil
 	}
 }
 
@@ -327,8 +327,8 @@ func (w *world) join(n *node) {
 	m := w.memberBy(n.member)
 
 	switch {
-	case n.member == 0 && !n.foreign && w.elsewhere() && !w.discovers:
-	case n.member == 0 && !n.data && w.takesIn() && !w.addressTaken(n.address):
+	case n.member == 0 && !n.foreign && w.hasForeignNodes() && !w.discovers:
+	case n.member == 0 && !n.data && w.acceptsMember() && !w.addressTaken(n.address):
 		n.member, n.data = w.add(n), true
 	case m == nil:
 	case m.learner && !m.started:
@@ -347,7 +347,7 @@ func (w *world) addressTaken(address string) bool {
 }
 
 func (w *world) peer(address string) string {
-	if w.apart {
+	if w.separatePeerNetwork {
 		address = strings.Replace(address, "10.0.0.", "172.16.0.", 1)
 	}
 
@@ -371,11 +371,11 @@ func (w *world) drop(id etcd.MemberID) {
 
 // destroy deletes the infrastructure and then the Machine, as Cluster API does after the last hook.
 func (w *world) destroy(n *node) {
-	done, had := w.initialized || w.own.Record.Done || w.bundle.Record.Done, w.quorum(0)
+	done, hadQuorum := w.initialized || w.own.Record.Done || w.bundle.Record.Done, w.quorum(0)
 
 	w.nodes = slices.DeleteFunc(w.nodes, func(other *node) bool { return other == n })
-	if done && had && !w.deleting && !w.quorum(0) {
-		w.against("%s takes the quorum with it", n.Name)
+	if done && hadQuorum && !w.deleting && !w.quorum(0) {
+		w.violation("deleting %s breaks quorum", n.Name)
 	}
 
 	w.freed = append(w.freed, n.address)
@@ -384,7 +384,7 @@ func (w *world) destroy(n *node) {
 
 // kill destroys a node permanently. Its Machine remains.
 func (w *world) kill(n *node) {
-	n.up, n.dead, n.coming, n.earlier = false, true, 0, nil
+	n.up, n.dead, n.bootTicks, n.staleView = false, true, 0, nil
 	w.elect()
 }
 
@@ -394,15 +394,15 @@ func (w *world) move(ticks func() int) {
 	clear(w.orphans)
 
 	for _, n := range w.nodes {
-		n.NodeName, n.Addresses, n.earlier = "", nil, nil
+		n.NodeName, n.Addresses, n.staleView = "", nil, nil
 		n.LeaveFailed, n.ForwardFailed, n.BootstrapCalled, n.ShutdownCalled = false, false, time.Time{}, time.Time{}
-		n.forgotten = ticks()
+		n.noStatusTicks = ticks()
 	}
 }
 
-// beginAnew simulates a user who declares the etcd bootstrapped on a machine lost.
-func (w *world) beginAnew(machine string) {
-	w.lost = machine
+// declareEtcdLost simulates a user who declares the etcd bootstrapped on a machine lost.
+func (w *world) declareEtcdLost(machine string) {
+	w.etcdLostOn = machine
 	w.members, w.list, w.leader, w.bootstraps = nil, nil, 0, 0
 }
 
@@ -413,12 +413,12 @@ func (w *world) userDeletes(n *node) {
 	}
 }
 
-func (w *world) against(format string, args ...any) {
-	w.broken = append(w.broken, fmt.Sprintf(format, args...))
+func (w *world) violation(format string, args ...any) {
+	w.violations = append(w.violations, fmt.Sprintf(format, args...))
 }
 
-// spare is true if etcd keeps quorum without the machine.
-func (w *world) spare(n *node) bool {
+// canLose is true if etcd keeps quorum without the machine.
+func (w *world) canLose(n *node) bool {
 	m := w.memberBy(n.member)
 
 	switch {
@@ -434,8 +434,8 @@ func (w *world) spare(n *node) bool {
 	}
 }
 
-// seeOrphans simulates the reconciler recording the etcd members that match no Machine.
-func (w *world) seeOrphans(found []etcd.MemberID) {
+// recordOrphans simulates the reconciler recording the etcd members that match no Machine.
+func (w *world) recordOrphans(found []etcd.MemberID) {
 	maps.DeleteFunc(w.orphans, func(id etcd.MemberID, _ time.Time) bool { return !slices.Contains(found, id) })
 
 	for _, id := range found {

@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// left adds voting etcd members that match no Machine to every node's list, first seen the given time ago.
-func left(since time.Duration, members ...etcd.MemberID) func(*rollout.Snapshot) {
+// withOrphans adds voting etcd members that match no Machine to every node's list, first seen the given time ago.
+func withOrphans(since time.Duration, members ...etcd.MemberID) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		s.Orphans = map[etcd.MemberID]time.Time{}
 
@@ -36,10 +36,10 @@ func left(since time.Duration, members ...etcd.MemberID) func(*rollout.Snapshot)
 func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 	t.Parallel()
 
-	silent := func(i int) func(*rollout.Snapshot) {
+	unreachable := func(i int) func(*rollout.Snapshot) {
 		return func(s *rollout.Snapshot) { s.Machines[i].Etcd = etcd.View{Problem: "no answer"} }
 	}
-	behind := func(i int) func(*rollout.Snapshot) {
+	lagging := func(i int) func(*rollout.Snapshot) {
 		return func(s *rollout.Snapshot) {
 			for j := range s.Machines {
 				s.Machines[j].Etcd.Applied = 250_000
@@ -60,29 +60,29 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 		removed  etcd.MemberID
 		waits    string
 	}{
-		"long enough":         {3, []func(*rollout.Snapshot){left(long, 9)}, 9, ""},
-		"one after the other": {3, []func(*rollout.Snapshot){left(long, 9, 8)}, 8, ""},
-		"a joining member is removed first": {3, []func(*rollout.Snapshot){left(long, 9, 8), func(s *rollout.Snapshot) {
+		"grace period over":             {3, []func(*rollout.Snapshot){withOrphans(long, 9)}, 9, ""},
+		"two are removed one at a time": {3, []func(*rollout.Snapshot){withOrphans(long, 9, 8)}, 8, ""},
+		"a joining member is removed first": {3, []func(*rollout.Snapshot){withOrphans(long, 9, 8), func(s *rollout.Snapshot) {
 			for i := range s.Machines {
 				s.Machines[i].Etcd.Members[3].Learner = true // 9
 			}
 		}}, 9, ""},
-		"it has just been seen":            {3, []func(*rollout.Snapshot){left(0, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
-		"not long enough":                  {3, []func(*rollout.Snapshot){left(long-time.Second, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
-		"no first-seen time":               {3, []func(*rollout.Snapshot){left(long, 9), func(s *rollout.Snapshot) { s.Orphans = nil }}, 0, controlplanev1.PlanRemovingOrphanReason},
-		"two of four report it":            {3, []func(*rollout.Snapshot){left(long, 9), silent(2)}, 0, controlplanev1.PlanEtcdUnknownReason},
-		"four of six are healthy":          {5, []func(*rollout.Snapshot){left(long, 9), silent(4)}, 9, ""},
-		"three of six are healthy":         {5, []func(*rollout.Snapshot){left(long, 9), silent(4), behind(3)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"three of five, and two to remove": {3, []func(*rollout.Snapshot){left(long, 9, 8), behind(2)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
-		"the Nodes cannot be read":         {3, []func(*rollout.Snapshot){left(long, 9), node(rollout.Nodes{})}, 0, controlplanev1.PlanEtcdUnaccountedReason},
-		"a Node without a Machine has its address": {3, []func(*rollout.Snapshot){left(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
+		"it has just been seen":            {3, []func(*rollout.Snapshot){withOrphans(0, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
+		"within the grace period":          {3, []func(*rollout.Snapshot){withOrphans(long-time.Second, 9)}, 0, controlplanev1.PlanRemovingOrphanReason},
+		"no first-seen time":               {3, []func(*rollout.Snapshot){withOrphans(long, 9), func(s *rollout.Snapshot) { s.Orphans = nil }}, 0, controlplanev1.PlanRemovingOrphanReason},
+		"two of four report it":            {3, []func(*rollout.Snapshot){withOrphans(long, 9), unreachable(2)}, 0, controlplanev1.PlanEtcdUnknownReason},
+		"four of six are healthy":          {5, []func(*rollout.Snapshot){withOrphans(long, 9), unreachable(4)}, 9, ""},
+		"three of six are healthy":         {5, []func(*rollout.Snapshot){withOrphans(long, 9), unreachable(4), lagging(3)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"three of five, and two to remove": {3, []func(*rollout.Snapshot){withOrphans(long, 9, 8), lagging(2)}, 0, controlplanev1.PlanEtcdQuorumAtRiskReason},
+		"the Nodes cannot be read":         {3, []func(*rollout.Snapshot){withOrphans(long, 9), node(rollout.Nodes{})}, 0, controlplanev1.PlanEtcdUnaccountedReason},
+		"a Node without a Machine has its address": {3, []func(*rollout.Snapshot){withOrphans(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
 			{Name: "kube-9", Addresses: []string{"10.9.9.9"}, Ready: true},
 		}})}, 0, controlplanev1.PlanEtcdUnaccountedReason},
-		"a Node that is not ready has its address": {3, []func(*rollout.Snapshot){left(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
+		"a Node that is not ready has its address": {3, []func(*rollout.Snapshot){withOrphans(long, 9), node(rollout.Nodes{Known: true, Items: []rollout.Node{
 			{Name: "kube-9", Addresses: []string{"10.9.9.9"}},
 		}})}, 9, ""},
-		"during an operation": {3, []func(*rollout.Snapshot){left(long, 9), func(s *rollout.Snapshot) { s.Machines[0].Operation = "Upgrade" }}, 9, ""},
-		"a machine's etcd membership is unknown": {3, []func(*rollout.Snapshot){left(long, 9), silent(2), func(s *rollout.Snapshot) {
+		"during an operation": {3, []func(*rollout.Snapshot){withOrphans(long, 9), func(s *rollout.Snapshot) { s.Machines[0].Operation = "Upgrade" }}, 9, ""},
+		"a machine's etcd membership is unknown": {3, []func(*rollout.Snapshot){withOrphans(long, 9), unreachable(2), func(s *rollout.Snapshot) {
 			s.Machines = append(s.Machines, s.Machines[2])
 			s.Machines[3].Name, s.Machines[3].RecordedMembers, s.Machines[3].Addresses, s.Machines[3].AddressRecorded = "cp04", nil, []string{"10.0.0.44"}, true
 			s.ControlPlane.Spec.Replicas = ptr.To[int32](4)
@@ -119,7 +119,7 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 // A Machine that never had an address is deleted while an etcd member matches no Machine. That member's node may only be rebooting, so the
 // member is removed only after the usual timeout. A member that has the Machine's name needs no timeout. A member that is still joining is
 // removed while it has no vote.
-func TestDeletingUnprovisionedMachineSparesUnmatchedMembers(t *testing.T) {
+func TestDeletingUnprovisionedMachineWaitsBeforeRemovingUnmatchedMembers(t *testing.T) {
 	t.Parallel()
 
 	removal := rollout.RemoveEtcdMember{Machine: "cp04", Member: 9, Through: "cp03"}
@@ -141,11 +141,11 @@ func TestDeletingUnprovisionedMachineSparesUnmatchedMembers(t *testing.T) {
 		changes []func(*rollout.Snapshot)
 		want    rollout.Action
 	}{
-		"just seen":         {[]func(*rollout.Snapshot){left(0, 9)}, rollout.Wait{}},
-		"not long enough":   {[]func(*rollout.Snapshot){left(rollout.OrphanGrace-time.Second, 9)}, rollout.Wait{}},
-		"long enough":       {[]func(*rollout.Snapshot){left(rollout.OrphanGrace, 9)}, removal},
-		"joining member":    {[]func(*rollout.Snapshot){left(0, 9), joins}, removal},
-		"the Machine's own": {[]func(*rollout.Snapshot){left(0, 9), own}, removal},
+		"just seen":                         {[]func(*rollout.Snapshot){withOrphans(0, 9)}, rollout.Wait{}},
+		"within the grace period":           {[]func(*rollout.Snapshot){withOrphans(rollout.OrphanGrace-time.Second, 9)}, rollout.Wait{}},
+		"grace period over":                 {[]func(*rollout.Snapshot){withOrphans(rollout.OrphanGrace, 9)}, removal},
+		"joining member":                    {[]func(*rollout.Snapshot){withOrphans(0, 9), joins}, removal},
+		"the member has the Machine's name": {[]func(*rollout.Snapshot){withOrphans(0, 9), own}, removal},
 	}
 
 	for name, tc := range cases {

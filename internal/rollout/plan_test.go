@@ -27,11 +27,11 @@ func TestEveryDecisionHasTheExpectedRequeueDelay(t *testing.T) {
 		change func(*rollout.Snapshot)
 		want   time.Duration
 	}{
-		"at rest":                            {func(*rollout.Snapshot) {}, 5 * time.Minute},
+		"steady state":                       {func(*rollout.Snapshot) {}, 5 * time.Minute},
 		"steady, and a rollout is due soon":  {due(time.Minute), time.Minute},
 		"steady, and a rollout is due later": {due(time.Hour), 5 * time.Minute},
-		"after an action":                    {func(s *rollout.Snapshot) { leaving(s, 1, stages[3]) }, 2 * time.Second},
-		"waiting":                            {func(s *rollout.Snapshot) { leaving(s, 1, stages[1]) }, 20 * time.Second},
+		"after an action":                    {func(s *rollout.Snapshot) { markDeleting(s, 1, stages[3]) }, 2 * time.Second},
+		"waiting":                            {func(s *rollout.Snapshot) { markDeleting(s, 1, stages[1]) }, 20 * time.Second},
 		"paused":                             {func(s *rollout.Snapshot) { s.Cluster.Paused = true }, 20 * time.Second},
 		"no infrastructure yet": {func(s *rollout.Snapshot) {
 			uninitialized(s)
@@ -67,7 +67,7 @@ func TestMessageFitsIntoThePlanStatus(t *testing.T) {
 
 	s.Machines[6].Etcd = etcd.View{Problem: long}
 	s.ControlPlane.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
-	ill(&s.Machines[5])
+	markForRemediation(&s.Machines[5])
 
 	d := rollout.Plan(s)
 	if n := utf8.RuneCountInString(d.Message); n > 8192 || n < 1000 || !utf8.ValidString(d.Message) {
@@ -75,7 +75,7 @@ func TestMessageFitsIntoThePlanStatus(t *testing.T) {
 	}
 
 	if d.Remediation == nil || len(d.Remediation.Message) > 32768 {
-		t.Errorf("the note on the machine: %+v", d.Remediation)
+		t.Errorf("the remediation message is missing or too long: %+v", d.Remediation)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestPlanSuggestsRecreatingAMissingClusterToFinishMachineDeletion(t *testing
 	s.ControlPlane.Deleting = true
 
 	for i := range s.Machines {
-		leaving(&s, i, stages[1])
+		markDeleting(&s, i, stages[1])
 		s.Machines[i].Hook = false
 	}
 

@@ -21,17 +21,17 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("seeds", tier.Pick[uint64](1000, 10_000), "how many interleavings of events to draw")
-	oneSeed = flag.Uint64("seed", 0, "draw only this one, and print what happens")
+	seeds   = flag.Uint64("seeds", tier.Pick[uint64](1000, 10_000), "number of random event sequences to run")
+	oneSeed = flag.Uint64("seed", 0, "run only the sequence with this seed, and print its events")
 )
 
-// maxAsked is how many of 1,000 random runs may end waiting for a decision that only a user can make.
-const maxAsked = 2
+// maxWaitingForUser is how many of 1,000 random runs may end waiting for a decision that only a user can make.
+const maxWaitingForUser = 2
 
 // history records a model's events for the failure message. Repeats are recorded once. A nil history records nothing.
-type history []happened
+type history []historyEntry
 
-type happened struct {
+type historyEntry struct {
 	at       time.Time
 	event    string
 	decision rollout.Decision
@@ -39,7 +39,7 @@ type happened struct {
 
 func (h *history) add(event string, args ...any) {
 	if h != nil {
-		*h = append(*h, happened{event: fmt.Sprintf(event, args...)})
+		*h = append(*h, historyEntry{event: fmt.Sprintf(event, args...)})
 	}
 }
 
@@ -49,7 +49,7 @@ func (h *history) decided(at time.Time, d rollout.Decision) {
 	}
 
 	if n := len(*h); n == 0 || (*h)[n-1].event != "" || rollout.Name((*h)[n-1].decision.Action) != rollout.Name(d.Action) || (*h)[n-1].decision.Message != d.Message {
-		*h = append(*h, happened{at: at, decision: d})
+		*h = append(*h, historyEntry{at: at, decision: d})
 	}
 }
 
@@ -84,11 +84,11 @@ func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {
 	if *oneSeed != 0 {
 		var h history
 
-		ending, fault := interleave(*oneSeed, &h)
+		ending, violation := interleave(*oneSeed, &h)
 		t.Logf("%s\n%s", &h, ending)
 
-		if fault != "" {
-			t.Errorf("%s", fault)
+		if violation != "" {
+			t.Errorf("%s", violation)
 		}
 
 		return
@@ -105,14 +105,14 @@ func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {
 
 		group.Go(func() {
 			for seed := shard + 1; seed <= *seeds && !t.Failed(); seed += shards {
-				ending, fault := interleave(seed, nil)
+				ending, violation := interleave(seed, nil)
 				endings[shard][ending]++
 
-				if fault != "" {
+				if violation != "" {
 					var h history // replay with recording
 
 					interleave(seed, &h)
-					t.Errorf("-seed %d: %s\n%s", seed, fault, &h)
+					t.Errorf("-seed %d: %s\n%s", seed, violation, &h)
 				}
 			}
 		})
@@ -131,13 +131,13 @@ func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {
 		t.Logf("%6d %s", all[ending], ending)
 	}
 
-	if asked := *seeds - all[upToDate]; !t.Failed() && asked*1000 > *seeds*maxAsked+999 {
-		t.Errorf("%d of %d interleavings end waiting for the user, want at most %d of 1000", asked, *seeds, maxAsked)
+	if waiting := *seeds - all[upToDate]; !t.Failed() && waiting*1000 > *seeds*maxWaitingForUser+999 {
+		t.Errorf("%d of %d interleavings end waiting for the user, want at most %d of 1000", waiting, *seeds, maxWaitingForUser)
 	}
 }
 
 // interleave runs one random event sequence. It returns the last decision's reason and any violation.
-func interleave(seed uint64, h *history) (ending, fault string) {
+func interleave(seed uint64, h *history) (ending, violation string) {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	w := newWorld([]int32{1, 3, 3, 3, 5, 5}[rng.IntN(6)], controlplanev1.RollingUpdateRollout)
 	w.rng, w.strict, w.hostnames = rng, rng.IntN(2) == 0, seed%2 == 1
@@ -148,16 +148,16 @@ func interleave(seed uint64, h *history) (ending, fault string) {
 
 	if rng.IntN(6) == 0 {
 		w.foreignControlPlane()
-		h.add("a control plane of this cluster lives elsewhere, with %d machines", len(w.nodes)-len(w.here()))
+		h.add("a control plane of this cluster runs elsewhere, with %d machines", len(w.nodes)-len(w.localNodes()))
 	} else {
-		w.apart = seed%4 > 1
+		w.separatePeerNetwork = seed%4 > 1
 	}
 
-	step := func(half bool) rollout.Decision {
+	step := func(interrupted bool) rollout.Decision {
 		d := w.decide()
 
 		h.decided(w.now, d)
-		w.apply(d.Action, half)
+		w.apply(d.Action, interrupted)
 
 		return d
 	}
@@ -171,27 +171,27 @@ func interleave(seed uint64, h *history) (ending, fault string) {
 			step(rng.IntN(10) == 0)
 		}
 
-		if w.tick(); len(w.broken) > 0 {
-			return "", strings.Join(w.broken, "; ")
+		if w.tick(); len(w.violations) > 0 {
+			return "", strings.Join(w.violations, "; ")
 		}
 	}
 
 	w.heal(h)
 
-	questions := 0
+	waits := 0
 
 	for range 750 {
 		d := step(false)
 
 		switch {
 		case d.Action == (rollout.Rest{}):
-			w.settled()
+			w.checkConverged()
 
-			return d.Reason, strings.Join(w.broken, "; ")
-		case d.Reason == controlplanev1.PlanBootstrapMachineGoneReason && w.nothingLeft():
+			return d.Reason, strings.Join(w.violations, "; ")
+		case d.Reason == controlplanev1.PlanBootstrapMachineGoneReason && w.noEtcdDataLeft():
 			if seed%3 == 0 {
 				h.add("a user follows the message's advice")
-				w.beginAnew(cmp.Or(w.own.Record.Machine, w.bundle.Record.Machine))
+				w.declareEtcdLost(cmp.Or(w.own.Record.Machine, w.bundle.Record.Machine))
 
 				break
 			}
@@ -207,37 +207,37 @@ func interleave(seed uint64, h *history) (ending, fault string) {
 			if !w.own.Set && !w.bundle.Set { // deleting the only machine while its etcd starts begins a new bootstrap
 				w.members, w.list, w.leader, w.bootstraps = nil, nil, 0, 0
 			}
-		case !asked(d):
-			questions = 0
+		case !needsUser(d):
+			waits = 0
 		default:
-			if questions++; questions == 30 { // after 30 minutes, nothing will change
+			if waits++; waits == 30 { // after 30 minutes, nothing will change
 				// Skip the final invariant checks if the bootstrap Machine is gone. A user deleted it before the controller saw etcd start,
 				// so losing etcd was unavoidable.
 				if d.Reason != controlplanev1.PlanBootstrapMachineGoneReason {
-					w.kept()
+					w.checkInvariants()
 				}
 
-				return d.Reason, strings.Join(w.broken, "; ")
+				return d.Reason, strings.Join(w.violations, "; ")
 			}
 		}
 
 		w.tick()
 
-		if w.tick(); len(w.broken) > 0 {
-			return "", strings.Join(w.broken, "; ")
+		if w.tick(); len(w.violations) > 0 {
+			return "", strings.Join(w.violations, "; ")
 		}
 	}
 
-	return "", "it does not end"
+	return "", "the plan does not converge"
 }
 
-// nothingLeft is true if no machine has data of a bootstrapped etcd.
-func (w *world) nothingLeft() bool {
+// noEtcdDataLeft is true if no machine has data of a bootstrapped etcd.
+func (w *world) noEtcdDataLeft() bool {
 	return !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.data })
 }
 
-// asked reports whether the decision has a reason that only the user can resolve.
-func asked(d rollout.Decision) bool {
+// needsUser reports whether the decision has a reason that only the user can resolve.
+func needsUser(d rollout.Decision) bool {
 	return slices.Contains([]string{
 		controlplanev1.PlanBootstrapMachineGoneReason, controlplanev1.PlanBootstrapRecordInvalidReason, controlplanev1.PlanOnDeleteReason,
 		controlplanev1.PlanControlPlaneLostReason, controlplanev1.PlanInPlaceReason, controlplanev1.PlanInPlaceImpossibleReason, controlplanev1.PlanCannotBeRemediatedReason,
@@ -246,28 +246,28 @@ func asked(d rollout.Decision) bool {
 
 // event injects an external event. It never breaks quorum, so any loss of quorum is caused by a decision.
 func (w *world) event(h *history) {
-	rng, here := w.rng, w.here()
+	rng, local := w.rng, w.localNodes()
 
-	if w.elsewhere() && rng.IntN(4) == 0 {
+	if w.hasForeignNodes() && rng.IntN(4) == 0 {
 		w.foreignEvent(h)
 
 		return
 	}
 
-	if len(here) == 0 {
+	if len(local) == 0 {
 		return
 	}
 
-	n := here[rng.IntN(len(here))]
+	n := local[rng.IntN(len(local))]
 
 	switch rng.IntN(22) {
 	case 0, 1:
-		if n.up && w.spare(n) {
+		if n.up && w.canLose(n) {
 			h.add("%s dies", n.Name)
 			w.kill(n)
 		}
 	case 2, 3:
-		n.reachable, n.earlier = !n.reachable, nil
+		n.reachable, n.staleView = !n.reachable, nil
 		h.add("%s reachable: %t", n.Name, n.reachable)
 	case 4:
 		h.add("a user deletes %s", n.Name)
@@ -301,33 +301,33 @@ func (w *world) event(h *history) {
 		h.add("failure domains %v", w.cluster.FailureDomains)
 	case 13:
 		n.DeleteRequested = true
-		h.add("a user wants %s to go first", n.Name)
+		h.add("a user marks %s for deletion", n.Name)
 	case 14:
-		if n.stage > 0 && w.spare(n) && w.initialized {
-			h.add("the Machine %s is torn out", n.Name)
+		if n.stage > 0 && w.canLose(n) && w.initialized {
+			h.add("Machine %s is force-deleted", n.Name)
 			w.destroy(n)
 		}
 	case 15:
-		if !n.up && !n.dead && n.coming > 0 {
+		if !n.up && !n.dead && n.bootTicks > 0 {
 			h.add("%s never comes up", n.Name)
 			w.kill(n)
 		}
 	case 16, 17:
-		n.ails = !n.ails
-		h.add("the Talos of %s ails: %t", n.Name, n.ails)
+		n.talosUnhealthy = !n.talosUnhealthy
+		h.add("Talos is unhealthy on %s: %t", n.Name, n.talosUnhealthy)
 	case 18:
-		h.add("the Talos of all machines ails")
+		h.add("Talos is unhealthy on all machines")
 
 		for _, n := range w.nodes {
-			n.ails = true
+			n.talosUnhealthy = true
 		}
 	case 19:
-		n.suffers = !n.suffers
-		h.add("a MachineHealthCheck covers Talos health on %s: %t", n.Name, n.suffers)
+		n.healthChecked = !n.healthChecked
+		h.add("a MachineHealthCheck covers Talos health on %s: %t", n.Name, n.healthChecked)
 	default:
-		if n.up && n.stage == 0 && n.joined && !w.busy(nil) && w.spare(n) {
+		if n.up && n.stage == 0 && n.joined && !w.busy(nil) && w.canLose(n) {
 			n.Operation = "upgrade to Talos v1.14.1"
-			h.add("an operation in place begins on %s", n.Name)
+			h.add("an in-place operation begins on %s", n.Name)
 		}
 	}
 }
@@ -337,46 +337,46 @@ func (w *world) heal(h *history) {
 	h.add("all fixable faults are fixed")
 
 	w.paused = false
-	w.foreignEnds(h)
+	w.resolveForeignControlPlane(h)
 
 	for _, n := range w.nodes {
-		n.reachable, n.earlier = true, nil
+		n.reachable, n.staleView = true, nil
 
-		if n.ails {
+		if n.talosUnhealthy {
 			w.template = "fixed"
 		}
 	}
 }
 
-// kept checks the invariants at the end of a run: etcd was bootstrapped at most once and has quorum, and every Machine that is not being
-// deleted has its pre-terminate hook.
-func (w *world) kept() {
+// checkInvariants checks the invariants at the end of a run: etcd was bootstrapped at most once and has quorum, and every Machine that is
+// not being deleted has its pre-terminate hook.
+func (w *world) checkInvariants() {
 	if w.bootstraps > 1 || (w.bootstraps == 1 && !w.quorum(0)) {
-		w.against("%d bootstraps, quorum: %t", w.bootstraps, w.quorum(0))
+		w.violation("%d bootstraps, quorum: %t", w.bootstraps, w.quorum(0))
 	}
 
 	for _, n := range w.nodes {
 		if n.stage == 0 && !n.Hook {
-			w.against("%s has no hook", n.Name)
+			w.violation("%s has no hook", n.Name)
 		}
 	}
 }
 
-// settled checks the expected final state once nothing is left to do.
-func (w *world) settled() {
-	w.kept()
+// checkConverged checks the expected final state once nothing is left to do.
+func (w *world) checkConverged() {
+	w.checkInvariants()
 
 	for _, n := range w.nodes {
 		if n.stage > 0 || n.version != w.spec.Version || n.template != w.template || !n.up || w.memberBy(n.member) == nil {
-			w.against("%s is not as it should be", n.Name)
+			w.violation("%s is deleting, outdated, down or not an etcd member", n.Name)
 		}
 	}
 
 	if len(w.nodes) != int(*w.spec.Replicas) || len(w.members) != len(w.nodes) {
-		w.against("%d machines and %d members, and replicas is %d", len(w.nodes), len(w.members), *w.spec.Replicas)
+		w.violation("%d machines and %d members, and replicas is %d", len(w.nodes), len(w.members), *w.spec.Replicas)
 	}
 
 	if w.remediation != nil || w.bootstraps != 1 {
-		w.against("remediation %v, %d bootstraps", w.remediation, w.bootstraps)
+		w.violation("remediation %v, %d bootstraps", w.remediation, w.bootstraps)
 	}
 }

@@ -33,7 +33,7 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 		"the only one":      {1, func(*rollout.Snapshot) {}, controlplanev1.MachineCannotBeRemediatedReason, 0},
 		"a second of three": {3, func(s *rollout.Snapshot) { s.Machines[1].Etcd = etcd.View{} }, controlplanev1.MachineRemediationDeferredReason, 0},
 		"one of two":        {2, func(*rollout.Snapshot) {}, controlplanev1.MachineRemediationDeferredReason, 0},
-		"the others would be no quorum": {5, func(s *rollout.Snapshot) {
+		"the others would not form a quorum": {5, func(s *rollout.Snapshot) {
 			s.Machines[3].Etcd.Applied, s.Machines[4].Etcd.Applied = 250_000, 250_000 // the second and the third are far behind
 		}, controlplanev1.MachineCannotBeRemediatedReason, 0},
 		"no other machine serves":  {3, func(s *rollout.Snapshot) { s.Machines[1].Conditions, s.Machines[2].Conditions = nil, nil }, controlplanev1.MachineCannotBeRemediatedReason, 0},
@@ -51,7 +51,7 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &rollout.RemediationRecord{Machine: "gone"}, ptr.To[int32](3)
 			s.Machines[0].RecordedMembers, s.Machines[0].AddressRecorded, s.Machines[0].NodeName = nil, true, ""
 			s.Machines[1].Etcd.Members = s.Machines[1].Etcd.Members[1:]
-			leaving(s, 1, stages[atHook])
+			markDeleting(s, 1, stages[atHook])
 		}, "", 0},
 		"first replacement is not created, and the blocking member may be its own": {3, func(s *rollout.Snapshot) {
 			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &rollout.RemediationRecord{Machine: "gone", RetryCount: 3}, ptr.To[int32](4)
@@ -62,13 +62,13 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 				s.Machines[i].Etcd.Members[0] = etcd.Member{ID: 1, PeerURLs: []string{"https://172.16.0.1:2380"}, Learner: true}
 			}
 		}, "", 3},
-		"again":                     {3, func(s *rollout.Snapshot) { s.Machines[0].RemediationFor = last(time.Minute, 1) }, "", 2},
-		"again after a healthy day": {3, func(s *rollout.Snapshot) { s.Machines[0].RemediationFor = last(24*time.Hour, 1) }, "", 0},
-		"again too soon": {3, func(s *rollout.Snapshot) {
+		"a repeated remediation":       {3, func(s *rollout.Snapshot) { s.Machines[0].RemediationFor = last(time.Minute, 1) }, "", 2},
+		"repeated after a healthy day": {3, func(s *rollout.Snapshot) { s.Machines[0].RemediationFor = last(24*time.Hour, 1) }, "", 0},
+		"repeated within the retry period": {3, func(s *rollout.Snapshot) {
 			s.ControlPlane.Spec.Remediation.RetryPeriodSeconds = ptr.To[int32](600)
 			s.Machines[0].RemediationFor = last(time.Minute, 1)
 		}, controlplanev1.MachineRemediationDeferredReason, 0},
-		"again too often": {3, func(s *rollout.Snapshot) {
+		"repeated beyond maxRetry": {3, func(s *rollout.Snapshot) {
 			s.ControlPlane.Spec.Remediation.MaxRetry = ptr.To[int32](2)
 			s.Machines[0].RemediationFor = last(time.Minute, 2)
 		}, controlplanev1.MachineCannotBeRemediatedReason, 0},
@@ -93,7 +93,7 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 			t.Parallel()
 
 			s := settled(tc.replicas)
-			ill(&s.Machines[0])
+			markForRemediation(&s.Machines[0])
 
 			// The first Machine is now unreachable, so make the responding nodes report the last member as the etcd leader.
 			for i := range s.Machines {
@@ -137,8 +137,8 @@ func TestMachineWhoseDeadEtcdMemberBlocksAReplacementIsRemediatedFirst(t *testin
 	s := settled(5)
 	s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &rollout.RemediationRecord{Machine: "gone"}, ptr.To[int32](7)
 
-	ill(&s.Machines[0])
-	ill(&s.Machines[1])
+	markForRemediation(&s.Machines[0])
+	markForRemediation(&s.Machines[1])
 
 	s.Machines[0].RemediateRequested, s.Machines[0].Etcd = true, settled(5).Machines[0].Etcd
 

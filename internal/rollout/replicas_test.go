@@ -17,7 +17,7 @@ import (
 // contract: the delete-machine annotation is respected, and failure domains are balanced.
 func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 	t.Parallel()
-	decides(t, map[string]planCase{
+	checkDecisions(t, map[string]planCase{
 		"too few, and the infrastructure is gone": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
@@ -81,7 +81,7 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 			3, func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = ptr.To[int32](5); s.Cluster.Deleting = true },
 			wait(controlplanev1.PlanClusterDeletingReason),
 		},
-		"the emptiest failure domain": {
+		"the failure domain with the fewest Machines": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
 				s.Cluster.FailureDomains = []string{"c", "b", "a"}
@@ -89,14 +89,14 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 			},
 			decision{rollout.CreateMachine{FailureDomain: "c"}, controlplanev1.PlanScalingUpReason},
 		},
-		"too many: the one that a user wants gone": {
+		"too many: the one with the delete-machine annotation": {
 			5, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
 				s.Machines[3].DeleteRequested = true
 			},
 			decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanScalingDownReason},
 		},
-		"too many: one in a domain that is none for control planes": {
+		"too many: the one outside the control-plane failure domains": {
 			5, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
 				s.Cluster.FailureDomains = []string{"a"}
@@ -113,16 +113,16 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 			5, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
 				s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "cp04"}
-				ill(&s.Machines[3])
+				markForRemediation(&s.Machines[3])
 			},
 			decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanRemediatingReason},
 		},
-		"too many: the dead one, whatever is outdated": {
+		"too many: the dead one before an outdated one": {
 			5, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
-				ill(&s.Machines[3])
+				markForRemediation(&s.Machines[3])
 				s.Machines[3].Conditions = s.Machines[3].Conditions[:5]
-				after(s, controlplanev1.OnDeleteRollout)
+				outdatedByRolloutAfter(s, controlplanev1.OnDeleteRollout)
 			},
 			decision{rollout.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanScalingDownReason},
 		},
@@ -131,7 +131,7 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](3)
 
 				for _, i := range []int{2, 3} {
-					ill(&s.Machines[i])
+					markForRemediation(&s.Machines[i])
 					s.Machines[i].Conditions = s.Machines[i].Conditions[:5]
 				}
 			},
@@ -140,8 +140,8 @@ func TestScalingChoosesWhichMachineToAddOrDelete(t *testing.T) {
 	})
 }
 
-// idle sets every health condition of a Machine to unhealthy, with the given reason.
-func idle(m *rollout.Machine, created time.Time, reason string) {
+// failAllConditions sets every health condition of a Machine to unhealthy, with the given reason.
+func failAllConditions(m *rollout.Machine, created time.Time, reason string) {
 	m.Created, m.Conditions = created, conditionsOf(metav1.ConditionFalse, "It is not")
 	for i := range m.Conditions {
 		m.Conditions[i].Reason = reason
@@ -150,18 +150,18 @@ func idle(m *rollout.Machine, created time.Time, reason string) {
 
 func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 	t.Parallel()
-	decides(t, map[string]planCase{
+	checkDecisions(t, map[string]planCase{
 		"created before spec.rollout.after, in place": {
-			3, func(s *rollout.Snapshot) { after(s, controlplanev1.InPlaceRollout) },
+			3, func(s *rollout.Snapshot) { outdatedByRolloutAfter(s, controlplanev1.InPlaceRollout) },
 			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"created before spec.rollout.after, on deletion": {
-			3, func(s *rollout.Snapshot) { after(s, controlplanev1.OnDeleteRollout) }, wait(controlplanev1.PlanOnDeleteReason),
+			3, func(s *rollout.Snapshot) { outdatedByRolloutAfter(s, controlplanev1.OnDeleteRollout) }, wait(controlplanev1.PlanOnDeleteReason),
 		},
-		"outdated: first a new one": {
+		"outdated: a new Machine is created first": {
 			3, func(s *rollout.Snapshot) { outdated(s, 0, 1, 2) }, decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
-		"outdated, one machine fewer at a time, and the template is missing": {
+		"outdated, maxSurge is 0, and the template is missing": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
 				noTemplate(s)
@@ -174,14 +174,14 @@ func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
 				noTemplate(s)
-				ails(s, 1)
+				makeTalosUnhealthy(s, 1)
 			},
 			wait(controlplanev1.PlanWaitingForTemplateReason),
 		},
 		"unhealthy, and the template is missing": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "cp02"}
-				ill(&s.Machines[1])
+				markForRemediation(&s.Machines[1])
 				noTemplate(s)
 			},
 			wait(controlplanev1.MachineRemediationDeferredReason),
@@ -189,7 +189,7 @@ func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 		"outdated and unhealthy, with the others healthy: it is replaced first": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 1)
-				ill(&s.Machines[1])
+				markForRemediation(&s.Machines[1])
 				s.Machines[1].Conditions = s.Machines[1].Conditions[:5]
 			},
 			decision{rollout.DeleteMachine{Machine: "cp02"}, controlplanev1.PlanRollingOutReason},
@@ -197,28 +197,28 @@ func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 		"the only one is outdated, and its Talos is unhealthy": {
 			1, func(s *rollout.Snapshot) {
 				outdated(s, 0)
-				ails(s, 0)
+				makeTalosUnhealthy(s, 0)
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"the only one is deleted, and its Talos is unhealthy": {
 			1, func(s *rollout.Snapshot) {
-				leaving(s, 0, stages[3])
-				ails(s, 0)
+				markDeleting(s, 0, stages[3])
+				makeTalosUnhealthy(s, 0)
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
 		"all outdated, and Talos is unhealthy on all": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
-				ails(s, 0, 1, 2)
+				makeTalosUnhealthy(s, 0, 1, 2)
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"all outdated, Talos is unhealthy on all, and maxSurge is 0": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
-				ails(s, 0, 1, 2)
+				makeTalosUnhealthy(s, 0, 1, 2)
 
 				s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
 			},
@@ -227,7 +227,7 @@ func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 		"all outdated, Talos is unhealthy on all, and one is shutting down": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
-				ails(s, 0, 1, 2)
+				makeTalosUnhealthy(s, 0, 1, 2)
 
 				s.Machines[1].Steady = false
 			},
@@ -236,44 +236,44 @@ func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 		"outdated, and Talos is unhealthy on an up-to-date one": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1)
-				ails(s, 2)
+				makeTalosUnhealthy(s, 2)
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"the only one outdated, and without a scheduler": {
 			1, func(s *rollout.Snapshot) {
 				outdated(s, 0)
-				unscheduled(s, 0)
+				makeSchedulerUnhealthy(s, 0)
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
 		"the only one is deleted, and has no scheduler": {
 			1, func(s *rollout.Snapshot) {
-				leaving(s, 0, stages[3])
-				unscheduled(s, 0)
+				markDeleting(s, 0, stages[3])
+				makeSchedulerUnhealthy(s, 0)
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
 		"all outdated, and none has a scheduler": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
-				unscheduled(s, 0, 1, 2)
+				makeSchedulerUnhealthy(s, 0, 1, 2)
 			},
 			decision{rollout.CreateMachine{}, controlplanev1.PlanRollingOutReason},
 		},
-		"all outdated, none has a scheduler, and one machine fewer at a time": {
+		"all outdated, none has a scheduler, and maxSurge is 0": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
-				unscheduled(s, 0, 1, 2)
+				makeSchedulerUnhealthy(s, 0, 1, 2)
 
 				s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
 			},
 			decision{rollout.DeleteMachine{Machine: "cp01"}, controlplanev1.PlanRollingOutReason},
 		},
-		"all outdated, and a user wants the one gone first that has the only scheduler": {
+		"all outdated, and the one with the only scheduler is marked for deletion": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 0, 1, 2)
-				unscheduled(s, 0, 1)
+				makeSchedulerUnhealthy(s, 0, 1)
 
 				s.Machines[2].DeleteRequested = true
 				s.ControlPlane.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32)
@@ -283,39 +283,41 @@ func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 		"none has a scheduler, and all are up to date": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				unscheduled(s, 0, 1, 2)
+				makeSchedulerUnhealthy(s, 0, 1, 2)
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"too few, and one has a Node and runs no control plane": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				idle(&s.Machines[2], s.Now.Add(-rollout.StartWait), controlplanev1.MachineComponentMissingReason)
+				failAllConditions(&s.Machines[2], s.Now.Add(-rollout.StartWait), controlplanev1.MachineComponentMissingReason)
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"too few, and the control plane of a new one does not start": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				idle(&s.Machines[2], s.Now, controlplanev1.MachineComponentNotReadyReason)
+				failAllConditions(&s.Machines[2], s.Now, controlplanev1.MachineComponentNotReadyReason)
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
 		"enough, and one has a Node and runs no control plane yet": {
-			3, func(s *rollout.Snapshot) { idle(&s.Machines[2], s.Now, controlplanev1.MachineComponentMissingReason) },
+			3, func(s *rollout.Snapshot) {
+				failAllConditions(&s.Machines[2], s.Now, controlplanev1.MachineComponentMissingReason)
+			},
 			wait(controlplanev1.PlanWaitingForMachineReason),
 		},
 		"too few, and one has a Node and runs no control plane yet": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				idle(&s.Machines[2], s.Now.Add(time.Second-rollout.StartWait), controlplanev1.MachineComponentMissingReason)
+				failAllConditions(&s.Machines[2], s.Now.Add(time.Second-rollout.StartWait), controlplanev1.MachineComponentMissingReason)
 			},
 			wait(controlplanev1.PlanWaitingForMachineReason),
 		},
 		"too few, and Talos is unhealthy on one": {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
-				ails(s, 1)
+				makeTalosUnhealthy(s, 1)
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),
 		},
@@ -323,14 +325,14 @@ func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 			3, func(s *rollout.Snapshot) {
 				s.ControlPlane.Spec.Replicas = ptr.To[int32](5)
 				s.ControlPlane.Remediation = &rollout.RemediationRecord{Machine: "gone"}
-				ails(s, 0, 1, 2)
+				makeTalosUnhealthy(s, 0, 1, 2)
 			},
 			decision{rollout.CreateMachine{Remediation: &rollout.RemediationRecord{Machine: "gone"}}, controlplanev1.PlanRemediatingReason},
 		},
 		"outdated, and another is unhealthy": {
 			3, func(s *rollout.Snapshot) {
 				outdated(s, 1)
-				ill(&s.Machines[2])
+				markForRemediation(&s.Machines[2])
 				s.Machines[2].Conditions = s.Machines[2].Conditions[:5]
 			},
 			wait(controlplanev1.PlanMachineUnhealthyReason),

@@ -25,7 +25,7 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 		uninitialized(&s)
 
 		for i := range s.Machines {
-			strange(&s, i)
+			clearEtcdState(&s, i)
 			s.Machines[i].AddressRecorded = true
 		}
 
@@ -44,10 +44,10 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 	}
 
 	cases := map[string]struct {
-		machines int32
-		change   func(*rollout.Snapshot)
-		begins   string
-		ends     string // the annotation that the user removes to override
+		machines   int32
+		change     func(*rollout.Snapshot)
+		action     string
+		annotation string // the annotation that the user removes to override
 	}{
 		"no machine":            {0, func(*rollout.Snapshot) {}, "CreateMachine", controlplanev1.ServedElsewhereAnnotation},
 		"an empty machine":      {1, func(*rollout.Snapshot) {}, "RecordBootstrap", controlplanev1.ServedElsewhereAnnotation},
@@ -55,7 +55,7 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 		"a call without effect": {2, recorded(time.Hour), "Bootstrap", controlplanev1.ServedElsewhereAnnotation},
 		"the only machine is deleted and unreachable": {1, func(s *rollout.Snapshot) {
 			s.Machines[0].Etcd = etcd.View{Problem: "no answer"}
-			leaving(s, 0, stages[atHook])
+			markDeleting(s, 0, stages[atHook])
 		}, "ReleaseHook", controlplanev1.PreTerminateHookAnnotation},
 	}
 
@@ -66,8 +66,8 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 			s := empty(tc.machines)
 			tc.change(&s)
 
-			if d := rollout.Plan(s); rollout.Name(d.Action) != tc.begins || !rollout.Begins(s) {
-				t.Fatalf("without a response: %s, want %s: %s; begins: %t", rollout.Name(d.Action), tc.begins, d.Message, rollout.Begins(s))
+			if d := rollout.Plan(s); rollout.Name(d.Action) != tc.action || !rollout.Begins(s) {
+				t.Fatalf("without a response: %s, want %s: %s; begins: %t", rollout.Name(d.Action), tc.action, d.Message, rollout.Begins(s))
 			}
 
 			s.ControlPlane.Serving = true
@@ -79,7 +79,7 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 			s.ControlPlane.Serving, s.ControlPlane.ServedElsewhere = false, true
 
 			d := rollout.Plan(s)
-			if d.Action != (rollout.Wait{}) || d.Reason != controlplanev1.PlanServedElsewhereReason || !strings.Contains(d.Message, tc.ends) {
+			if d.Action != (rollout.Wait{}) || d.Reason != controlplanev1.PlanServedElsewhereReason || !strings.Contains(d.Message, tc.annotation) {
 				t.Errorf("the API server responded only earlier: %s %s: %s", rollout.Name(d.Action), d.Reason, d.Message)
 			}
 
@@ -103,28 +103,28 @@ func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing
 		"its Machines are restored": {3, uninitialized, "RecordBootstrap", controlplanev1.PlanRecordingReason},
 		"the empty one is deleted": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
-			strange(s, 0)
+			clearEtcdState(s, 0)
 			s.Machines[0].AddressRecorded = true
-			leaving(s, 0, stages[atHook])
+			markDeleting(s, 0, stages[atHook])
 		}, "ReleaseHook", controlplanev1.PlanReleasingReason},
 		"one that never had an address is deleted": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[0] = rollout.Machine{Name: "cp01", Ours: true, Hook: true, Created: s.Now}
-			leaving(s, 0, stages[atHook])
+			markDeleting(s, 0, stages[atHook])
 		}, "ReleaseHook", controlplanev1.PlanReleasingReason},
 		"the machine chosen for bootstrap is deleted and unreachable": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
-			strange(s, 0)
+			clearEtcdState(s, 0)
 			s.Machines[0].Etcd, s.Machines[0].AddressRecorded = etcd.View{Problem: "no answer"}, true
 			mark := rollout.BootstrapMark{Set: true, Record: rollout.BootstrapRecord{Machine: "cp01"}}
 			s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = mark, mark
-			leaving(s, 0, stages[atHook])
+			markDeleting(s, 0, stages[atHook])
 		}, "ReleaseHook", controlplanev1.PlanReleasingReason},
 		"the only restored machine has data, but its etcd is down": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
 			s.Machines[0].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
 			s.Machines[0].RecordedMembers, s.Machines[0].AddressRecorded = nil, true
-			leaving(s, 0, stages[atHook])
+			markDeleting(s, 0, stages[atHook])
 		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
 		"the only restored machine is unreachable": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
@@ -132,7 +132,7 @@ func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing
 		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
 		"the only restored machine is deleted": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
-			leaving(s, 0, stages[atHook])
+			markDeleting(s, 0, stages[atHook])
 		}, "RecordBootstrap", controlplanev1.PlanRecordingReason},
 		"the whole control plane is deleted": {1, func(s *rollout.Snapshot) {
 			uninitialized(s)
@@ -145,7 +145,7 @@ func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing
 		}, "Wait", controlplanev1.PlanServedElsewhereReason},
 		"an unreachable machine is deleted, and a member may be its own": {3, func(s *rollout.Snapshot) {
 			situations["it is unreachable, and its member matches only by address"](s)
-			leaving(s, 2, stages[atHook])
+			markDeleting(s, 2, stages[atHook])
 		}, "Wait", controlplanev1.PlanServedElsewhereReason},
 		"all are healthy": {3, func(*rollout.Snapshot) {}, "None", controlplanev1.PlanUpToDateReason},
 	}

@@ -16,10 +16,10 @@ import (
 // decide takes a snapshot of the model and returns the planner's decision.
 func (w *world) decide() rollout.Decision {
 	s := w.snapshot()
-	s.ControlPlane.ServedElsewhere = w.noted
+	s.ControlPlane.ServedElsewhere = w.servingRecorded
 	s.ControlPlane.Serving = rollout.Begins(s) && w.serves()
 
-	return rollout.PlanNoting(s, w.seeOrphans)
+	return rollout.PlanRecordingOrphans(s, w.recordOrphans)
 }
 
 // snapshot returns what a controller sees. It is valid until the next call.
@@ -38,27 +38,27 @@ func (w *world) snapshot() rollout.Snapshot {
 		s.Cluster = &w.cluster
 	}
 
-	w.shown, w.shownNodes = w.shown[:0], w.shownNodes[:0]
+	w.observed, w.observedNodes = w.observed[:0], w.observedNodes[:0]
 
 	for _, n := range w.nodes {
 		if !n.foreign {
-			w.shown = append(w.shown, w.show(n))
+			w.observed = append(w.observed, w.observe(n))
 		}
 
 		if n.joined {
-			w.shownNodes = append(w.shownNodes, rollout.Node{Name: w.hostname(n.Name), Addresses: n.Addresses, Ready: n.up})
+			w.observedNodes = append(w.observedNodes, rollout.Node{Name: w.hostname(n.Name), Addresses: n.Addresses, Ready: n.up})
 		}
 	}
 
-	s.Machines, s.Nodes = w.shown, rollout.Nodes{Known: w.quorum(0), Items: w.shownNodes}
-	s.LoseEtcd(w.lost)
+	s.Machines, s.Nodes = w.observed, rollout.Nodes{Known: w.quorum(0), Items: w.observedNodes}
+	s.LoseEtcd(w.etcdLostOn)
 
 	return s
 }
 
-func (w *world) show(n *node) rollout.Machine {
-	if made := [4]string{n.version, w.spec.Version, n.template, w.template}; n.differ != made {
-		n.differ, n.Differences = made, differences(made)
+func (w *world) observe(n *node) rollout.Machine {
+	if inputs := [4]string{n.version, w.spec.Version, n.template, w.template}; n.differenceInputs != inputs {
+		n.differenceInputs, n.Differences = inputs, differences(inputs)
 	}
 
 	m := n.Machine
@@ -70,13 +70,13 @@ func (w *world) show(n *node) rollout.Machine {
 		m.Deletion = &rollout.Deletion{Since: n.Deletion.Since, Stage: stages[n.stage], AtHook: n.stage == atHook}
 	}
 
-	m.Conditions, m.Steady = w.conditions(n), n.up && n.reachable && n.halting == 0
+	m.Conditions, m.Steady = w.conditions(n), n.up && n.reachable && n.shutdownTicks == 0
 
 	switch {
 	case len(n.Addresses) == 0:
 		m.Etcd = etcd.View{}
-	case n.earlier != nil && w.rng.IntN(2) == 0:
-		m.Etcd = *n.earlier
+	case n.staleView != nil && w.rng.IntN(2) == 0:
+		m.Etcd = *n.staleView
 	default:
 		m.Etcd = w.view(n)
 	}
@@ -84,14 +84,14 @@ func (w *world) show(n *node) rollout.Machine {
 	return m
 }
 
-func differences(made [4]string) []rollout.Difference {
+func differences(inputs [4]string) []rollout.Difference {
 	var out []rollout.Difference
 
-	if have, want := made[0], made[1]; have != want {
+	if have, want := inputs[0], inputs[1]; have != want {
 		out = append(out, rollout.Difference{Field: "version", Message: "Version " + have + ", " + want + " required", InPlace: true})
 	}
 
-	if have, want := made[2], made[3]; have != want {
+	if have, want := inputs[2], inputs[3]; have != want {
 		out = append(out, rollout.Difference{Field: "infrastructureRef", Message: "Created from " + have + ", " + want + " required"})
 	}
 
@@ -105,7 +105,7 @@ func (w *world) view(n *node) etcd.View {
 		return etcd.View{}
 	case !n.up || !n.reachable:
 		return etcd.View{Problem: "no response from its Talos API"}
-	case w.rng != nil && n.pulling > 3:
+	case w.rng != nil && n.pullTicks > 3:
 		return etcd.View{Answered: true, Problem: "its disk is not there yet"}
 	}
 
@@ -168,36 +168,37 @@ func conditionsOf(status metav1.ConditionStatus, message string) []metav1.Condit
 }
 
 var (
-	well    = conditionsOf(metav1.ConditionTrue, "")
-	unknown = conditionsOf(metav1.ConditionUnknown, "Node is unreachable")
+	allHealthy = conditionsOf(metav1.ConditionTrue, "")
+	allUnknown = conditionsOf(metav1.ConditionUnknown, "Node is unreachable")
 
-	// ailing are the conditions of a machine whose etcd and Kubernetes control plane are healthy, but another part of Talos is not.
-	ailing = append(conditionsOf(metav1.ConditionTrue, "")[:4:4], metav1.Condition{
+	// onlyTalosUnhealthy are the conditions of a machine whose etcd and Kubernetes control plane are healthy, but another part of Talos is
+	// not.
+	onlyTalosUnhealthy = append(conditionsOf(metav1.ConditionTrue, "")[:4:4], metav1.Condition{
 		Type: controlplanev1.MachineTalosHealthyCondition, Status: metav1.ConditionFalse, Reason: "Model", Message: "It waits for what it does not have",
 	})
 
-	// given are the conditions of a machine whose Talos is unhealthy and whose MachineHealthCheck has timed out.
-	given = append(slices.Clone(ailing), lost[5:]...)
+	// unhealthyTimedOut are the conditions of a machine whose Talos is unhealthy and whose MachineHealthCheck has timed out.
+	unhealthyTimedOut = append(slices.Clone(onlyTalosUnhealthy), unreachableTimedOut[5:]...)
 
-	// lost are the conditions of an unreachable machine whose MachineHealthCheck has timed out.
-	lost = append(conditionsOf(metav1.ConditionUnknown, "Node is unreachable"),
+	// unreachableTimedOut are the conditions of an unreachable machine whose MachineHealthCheck has timed out.
+	unreachableTimedOut = append(conditionsOf(metav1.ConditionUnknown, "Node is unreachable"),
 		metav1.Condition{Type: clusterv1.MachineHealthCheckSucceededCondition, Status: metav1.ConditionFalse},
 		metav1.Condition{Type: clusterv1.MachineOwnerRemediatedCondition, Status: metav1.ConditionFalse})
 )
 
 func (w *world) conditions(n *node) []metav1.Condition {
 	switch {
-	case n.forgotten > 0:
+	case n.noStatusTicks > 0:
 		return nil
-	case n.dead && n.ill > 12: // six minutes
-		return lost
+	case n.dead && n.unhealthyTicks > 12: // six minutes
+		return unreachableTimedOut
 	case !n.up || !n.reachable || n.NodeName == "" || w.memberBy(n.member) == nil:
-		return unknown
-	case n.ails && n.suffers:
-		return given
-	case n.ails:
-		return ailing
+		return allUnknown
+	case n.talosUnhealthy && n.healthChecked:
+		return unhealthyTimedOut
+	case n.talosUnhealthy:
+		return onlyTalosUnhealthy
 	default:
-		return well
+		return allHealthy
 	}
 }

@@ -15,17 +15,17 @@ import (
 // tickUp advances a running node. It pulls the etcd image before it joins, and may still join while shutting down.
 func (w *world) tickUp(n *node) {
 	switch {
-	case n.starting > 0:
+	case n.etcdStartTicks > 0:
 		w.start(n)
-	case n.pulling > 0:
-		n.pulling--
+	case n.pullTicks > 0:
+		n.pullTicks--
 	default:
 		w.join(n)
 	}
 
-	if n.halting > 0 {
-		n.halting--
-		n.up = n.halting > 0
+	if n.shutdownTicks > 0 {
+		n.shutdownTicks--
+		n.up = n.shutdownTicks > 0
 	}
 }
 
@@ -33,8 +33,8 @@ func (w *world) tickUp(n *node) {
 func (w *world) shutDown(n *node) {
 	known := w.initialized || w.own.Record.Done || w.bundle.Record.Done // status may have been lost
 
-	if n.stage != atHook || !known || n.halting > 0 {
-		w.against("%s is shut down at the wrong time", n.Name)
+	if n.stage != atHook || !known || n.shutdownTicks > 0 {
+		w.violation("%s is shut down at the wrong time", n.Name)
 	}
 
 	if n.ShutdownCalled.IsZero() {
@@ -42,16 +42,16 @@ func (w *world) shutDown(n *node) {
 	}
 
 	if w.view(n).Data == etcd.DataAbsent {
-		n.halting, n.Operation, n.away = 1, "", 0
+		n.shutdownTicks, n.Operation, n.operationTicks = 1, "", 0
 	}
 }
 
-// comingUp returns a control plane whose last machine has not joined etcd and is being deleted.
-func comingUp(change func(s *rollout.Snapshot, last *rollout.Machine)) func(*rollout.Snapshot) {
+// deletedWhileStarting returns a control plane whose last machine has not joined etcd and is being deleted.
+func deletedWhileStarting(change func(s *rollout.Snapshot, last *rollout.Machine)) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		at := len(s.Machines) - 1
-		strange(s, at)
-		leaving(s, at, stages[atHook])
+		clearEtcdState(s, at)
+		markDeleting(s, at, stages[atHook])
 
 		for i := range at {
 			s.Machines[i].Etcd.Members = s.Machines[i].Etcd.Members[:at]
@@ -69,70 +69,70 @@ func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 	t.Parallel()
 
 	var (
-		shutDown = decision{rollout.ShutDownNode{Machine: "cp02"}, controlplanev1.PlanReleasingReason}
-		letGo    = decision{rollout.ReleaseHook{Machine: "cp02"}, controlplanev1.PlanReleasingReason}
+		shutDown    = decision{rollout.ShutDownNode{Machine: "cp02"}, controlplanev1.PlanReleasingReason}
+		releaseHook = decision{rollout.ReleaseHook{Machine: "cp02"}, controlplanev1.PlanReleasingReason}
 	)
 
-	silent := func(age time.Duration) func(*rollout.Snapshot, *rollout.Machine) {
+	unreachable := func(age time.Duration) func(*rollout.Snapshot, *rollout.Machine) {
 		return func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.Etcd, last.Steady, last.Created = etcd.View{Problem: "no answer"}, false, s.Now.Add(-age)
 		}
 	}
 
-	decides(t, map[string]planCase{
-		"it comes up": {2, comingUp(func(*rollout.Snapshot, *rollout.Machine) {}), shutDown},
-		"shutdown was requested, and it keeps running": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+	checkDecisions(t, map[string]planCase{
+		"it is starting": {2, deletedWhileStarting(func(*rollout.Snapshot, *rollout.Machine) {}), shutDown},
+		"shutdown was requested, and it keeps running": {2, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.ShutdownCalled = s.Now.Add(-rollout.ShutdownWait / 2)
 		}), shutDown},
-		"shutdown was requested, and it is shutting down": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"shutdown was requested, and it is shutting down": {2, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.ShutdownCalled, last.Steady = s.Now.Add(-time.Second), false
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"shutdown was requested a minute ago, and it keeps running": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"shutdown was requested a minute ago, and it keeps running": {2, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.ShutdownCalled = s.Now.Add(-rollout.ShutdownWait)
-		}), letGo},
-		"shutdown was requested a minute ago, and it is still shutting down": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		}), releaseHook},
+		"shutdown was requested a minute ago, and it is still shutting down": {2, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.ShutdownCalled, last.Steady = s.Now.Add(-rollout.ShutdownWait), false
-		}), letGo},
-		"it is shutting down without a recorded request": {2, comingUp(func(_ *rollout.Snapshot, last *rollout.Machine) { last.Steady = false }), letGo},
-		"it is down":                             {2, comingUp(silent(rollout.StartWait)), letGo},
-		"it is unreachable, and may be starting": {2, comingUp(silent(rollout.StartWait - 1)), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable, and was created when a clock was a year ahead": {2, comingUp(silent(-365 * 24 * time.Hour)), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable, was created when a clock was a year ahead, and was deleted a while ago": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
-			silent(-365*24*time.Hour)(s, last)
+		}), releaseHook},
+		"it is shutting down without a recorded request": {2, deletedWhileStarting(func(_ *rollout.Snapshot, last *rollout.Machine) { last.Steady = false }), releaseHook},
+		"it is down":                             {2, deletedWhileStarting(unreachable(rollout.StartWait)), releaseHook},
+		"it is unreachable, and may be starting": {2, deletedWhileStarting(unreachable(rollout.StartWait - 1)), wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, and was created when a clock was a year ahead": {2, deletedWhileStarting(unreachable(-365 * 24 * time.Hour)), wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, was created when a clock was a year ahead, and was deleted a while ago": {2, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
+			unreachable(-365*24*time.Hour)(s, last)
 			last.Deletion.Since = s.Now.Add(-rollout.StartWait)
-		}), letGo},
-		"it reports no data, and a member of another name has just been added": {2, comingUp(func(s *rollout.Snapshot, _ *rollout.Machine) {
+		}), releaseHook},
+		"it reports no data, and a member of another name has just been added": {2, deletedWhileStarting(func(s *rollout.Snapshot, _ *rollout.Machine) {
 			s.Machines[0].Etcd.Members = append(slices.Clone(s.Machines[0].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
 		}), wait(controlplanev1.PlanRemovingOrphanReason)},
-		"it reports no data, and a member of another name was added long ago": {2, comingUp(func(s *rollout.Snapshot, _ *rollout.Machine) {
+		"it reports no data, and a member of another name was added long ago": {2, deletedWhileStarting(func(s *rollout.Snapshot, _ *rollout.Machine) {
 			s.Machines[0].Etcd.Members = append(slices.Clone(s.Machines[0].Etcd.Members), etcd.Member{ID: 2, Name: "talos-b", Learner: true})
 			s.Orphans = map[etcd.MemberID]time.Time{2: s.Now.Add(-rollout.OrphanGrace)}
 		}), decision{rollout.RemoveEtcdMember{Member: 2, Through: "cp01"}, controlplanev1.PlanRemovingOrphanReason}},
-		"it responds, but cannot report yet whether it has data": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"it responds, but cannot report yet whether it has data": {2, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.Etcd, last.Created = etcd.View{Answered: true, Problem: "service etcd is Waiting"}, s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"it responds, and runs a member that the other did not list yet": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"it responds, and runs a member that the other did not list yet": {2, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.Etcd, last.Created = etcd.View{Answered: true, Data: etcd.DataPresent, Self: 2}, s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable after a shutdown request": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
-			silent(0)(s, last)
+		"it is unreachable after a shutdown request": {2, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
+			unreachable(0)(s, last)
 			last.ShutdownCalled = s.Now.Add(-time.Second)
-		}), letGo},
-		"it is unreachable, and was never provisioned": {2, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
-			silent(0)(s, last)
+		}), releaseHook},
+		"it is unreachable, and was never provisioned": {2, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
+			unreachable(0)(s, last)
 			last.Addresses, last.NodeName, last.HadAddress, last.AddressRecorded = nil, "", false, false
-		}), letGo},
-		"it is unreachable, and two are in etcd without it": {3, comingUp(silent(0)), decision{rollout.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
-		"it was a member, and has left": {2, comingUp(func(_ *rollout.Snapshot, last *rollout.Machine) {
+		}), releaseHook},
+		"it is unreachable, and etcd has two other members": {3, deletedWhileStarting(unreachable(0)), decision{rollout.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
+		"it was a member, and has left": {2, deletedWhileStarting(func(_ *rollout.Snapshot, last *rollout.Machine) {
 			last.RecordedMembers = []etcd.MemberID{2}
-		}), letGo},
-		"it comes up during an operation on another": {2, comingUp(func(s *rollout.Snapshot, _ *rollout.Machine) {
+		}), releaseHook},
+		"it is starting during an operation on another": {2, deletedWhileStarting(func(s *rollout.Snapshot, _ *rollout.Machine) {
 			s.Machines[0].Operation = "reboot"
 		}), wait(controlplanev1.PlanOperationRunningReason)},
-		"it comes up, and a member is on no machine": {4, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"it is starting, and a member matches no Machine": {4, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
 			s.Machines = append(s.Machines[:2], *last)
 		}), decision{rollout.ReleaseHook{Machine: "cp04"}, controlplanev1.PlanReleasingReason}},
-		"it is down, and a member is on no machine": {4, comingUp(func(s *rollout.Snapshot, last *rollout.Machine) {
+		"it is down, and a member matches no Machine": {4, deletedWhileStarting(func(s *rollout.Snapshot, last *rollout.Machine) {
 			last.Etcd, last.Steady = etcd.View{Problem: "no answer"}, false
 			s.Machines = append(s.Machines[:2], *last)
 		}), decision{rollout.RemoveEtcdMember{Machine: "cp04", Member: 3, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason}},

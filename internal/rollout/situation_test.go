@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// everywhere changes etcd member 3 in the member list of every node.
-func everywhere(s *rollout.Snapshot, change func(*etcd.Member)) {
+// changeMember3 changes etcd member 3 in the member list of every node.
+func changeMember3(s *rollout.Snapshot, change func(*etcd.Member)) {
 	for i := range s.Machines {
 		members := slices.Clone(s.Machines[i].Etcd.Members)
 		for j := range members {
@@ -32,15 +32,15 @@ func everywhere(s *rollout.Snapshot, change func(*etcd.Member)) {
 	}
 }
 
-// unanswered makes the node of cp03 unresponsive.
-func unanswered(problem string) func(*rollout.Snapshot) {
+// unreachableWith makes the node of cp03 unresponsive.
+func unreachableWith(problem string) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
-		s.Machines[2].Etcd, s.Machines[2].Conditions = etcd.View{Problem: problem}, unknown
+		s.Machines[2].Etcd, s.Machines[2].Conditions = etcd.View{Problem: problem}, allUnknown
 	}
 }
 
-// unmade leaves cp03 unprovisioned, with a reason from Cluster API and no node address.
-func unmade(condition, message string) func(*rollout.Snapshot) {
+// unprovisioned leaves cp03 unprovisioned, with a reason from Cluster API and no node address.
+func unprovisioned(condition, message string) func(*rollout.Snapshot) {
 	return func(s *rollout.Snapshot) {
 		s.Machines[2] = rollout.Machine{
 			Name: "cp03", Ours: true, Hook: true, Created: s.Now, Etcd: etcd.View{Problem: "it has no address yet (does the guest agent run?)"},
@@ -56,28 +56,28 @@ func unmade(condition, message string) func(*rollout.Snapshot) {
 var situations = map[string]func(*rollout.Snapshot){
 	"all are healthy": func(*rollout.Snapshot) {},
 	"its node has another hostname": func(s *rollout.Snapshot) {
-		everywhere(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
+		changeMember3(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
 		s.Machines[2].NodeName = "talos-w9x-yz1"
 	},
 	"its node has another hostname, is unreachable, and its member was never recorded": func(s *rollout.Snapshot) {
-		unanswered("no answer within 10s")(s)
-		everywhere(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
+		unreachableWith("no answer within 10s")(s)
+		changeMember3(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
 		s.Machines[2].RecordedMembers, s.Machines[2].AddressRecorded, s.Machines[2].NodeName = nil, true, "kube-3"
 	},
 	"a VIP is among its addresses, and among those of another": func(s *rollout.Snapshot) {
 		s.Machines[0].Addresses = append(s.Machines[0].Addresses, "10.0.0.100")
 		s.Machines[2].Addresses = append(s.Machines[2].Addresses, "10.0.0.100")
 	},
-	"another machine's node responds at its address": unanswered("the node that answers at 10.0.0.3 is that of another machine"),
-	"its node has a certificate from another CA": unanswered(
+	"another machine's node responds at its address": unreachableWith("the node that answers at 10.0.0.3 is that of another machine"),
+	"its node has a certificate from another CA": unreachableWith(
 		"the node that answers has a certificate of another authority: it is not a node of this cluster"),
 	"it is unreachable, and its member matches only by address": func(s *rollout.Snapshot) {
-		unanswered("no answer within 10s")(s)
-		everywhere(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
+		unreachableWith("no answer within 10s")(s)
+		changeMember3(s, func(m *etcd.Member) { m.Name = "talos-w9x-yz1" })
 		s.Machines[2].RecordedMembers, s.Machines[2].AddressRecorded, s.Machines[2].NodeName = nil, true, ""
 	},
 	"it has no address any more": func(s *rollout.Snapshot) {
-		s.Machines[2].Etcd, s.Machines[2].Conditions, s.Machines[2].Addresses = etcd.View{Problem: "the Machine has no address"}, unknown, nil
+		s.Machines[2].Etcd, s.Machines[2].Conditions, s.Machines[2].Addresses = etcd.View{Problem: "the Machine has no address"}, allUnknown, nil
 	},
 	"it never had an address": func(s *rollout.Snapshot) {
 		s.Machines[2] = rollout.Machine{Name: "cp03", Ours: true, Hook: true, Created: s.Now}
@@ -85,17 +85,17 @@ var situations = map[string]func(*rollout.Snapshot){
 			s.Machines[i].Etcd.Members = s.Machines[i].Etcd.Members[:2]
 		}
 	},
-	"its config does not render": unmade(clusterv1.MachineBootstrapConfigReadyCondition, `* TalosConfigPatch registry: Secret "pull"
+	"its config does not render": unprovisioned(clusterv1.MachineBootstrapConfigReadyCondition, `* TalosConfigPatch registry: Secret "pull"
   does not exist`),
-	"its infrastructure cannot be created": unmade(clusterv1.MachineInfrastructureReadyCondition, "the quota of virtual machines is used up"),
+	"its infrastructure cannot be created": unprovisioned(clusterv1.MachineInfrastructureReadyCondition, "the quota of virtual machines is used up"),
 	"its member is a learner": func(s *rollout.Snapshot) {
-		everywhere(s, func(m *etcd.Member) { m.Learner = true })
-		s.Machines[2].Etcd.Members, s.Machines[2].Conditions, s.Machines[2].NodeName = nil, unknown, ""
+		changeMember3(s, func(m *etcd.Member) { m.Learner = true })
+		s.Machines[2].Etcd.Members, s.Machines[2].Conditions, s.Machines[2].NodeName = nil, allUnknown, ""
 	},
 	"its member has not started": func(s *rollout.Snapshot) {
-		everywhere(s, func(m *etcd.Member) { m.Learner, m.Name = true, "" })
+		changeMember3(s, func(m *etcd.Member) { m.Learner, m.Name = true, "" })
 		s.Machines[2].Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent}
-		s.Machines[2].Conditions, s.Machines[2].NodeName, s.Machines[2].RecordedMembers, s.Machines[2].AddressRecorded = unknown, "", nil, true
+		s.Machines[2].Conditions, s.Machines[2].NodeName, s.Machines[2].RecordedMembers, s.Machines[2].AddressRecorded = allUnknown, "", nil, true
 	},
 	"its member has an alarm, which every node repeats": func(s *rollout.Snapshot) {
 		for i := range s.Machines {
@@ -106,13 +106,13 @@ var situations = map[string]func(*rollout.Snapshot){
 	"its etcd reports an error that is no alarm": func(s *rollout.Snapshot) {
 		s.Machines[2].Etcd.Errors = []string{"etcdserver: some day's new error"}
 	},
-	"its Talos waits for what it does not have": func(s *rollout.Snapshot) { ails(s, 2) },
+	"its Talos waits for what it does not have": func(s *rollout.Snapshot) { makeTalosUnhealthy(s, 2) },
 	"its Talos waits for what it does not have, and the spec is another by now": func(s *rollout.Snapshot) {
-		ails(s, 2)
+		makeTalosUnhealthy(s, 2)
 		outdated(s, 2)
 	},
-	"its clock is wrong": unanswered("the node takes our certificate for not valid yet or expired: its clock and ours differ"),
-	"its node is slow":   unanswered("connected, and no answer within 10s"),
+	"its clock is wrong": unreachableWith("the node takes our certificate for not valid yet or expired: its clock and ours differ"),
+	"its node is slow":   unreachableWith("connected, and no answer within 10s"),
 	"its member is far behind": func(s *rollout.Snapshot) {
 		for i := range 2 {
 			s.Machines[i].Etcd.Applied = 250_000
@@ -120,11 +120,11 @@ var situations = map[string]func(*rollout.Snapshot){
 	},
 	"its member is cut off from the others": func(s *rollout.Snapshot) {
 		s.Machines[2].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent, Self: 3, Applied: 100, Errors: []string{"etcdserver: no leader"}}
-		s.Machines[2].Conditions = unknown
+		s.Machines[2].Conditions = allUnknown
 	},
 	"its etcd does not run": func(s *rollout.Snapshot) {
 		s.Machines[2].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent, Problem: "service etcd is Failed"}
-		s.Machines[2].Conditions = unknown
+		s.Machines[2].Conditions = allUnknown
 	},
 	"it lost its data and runs another member": func(s *rollout.Snapshot) {
 		for i := range s.Machines {
@@ -134,9 +134,9 @@ var situations = map[string]func(*rollout.Snapshot){
 		s.Machines[2].Etcd.Self, s.Machines[2].Addresses, s.Machines[2].RecordedMembers = 4, []string{"10.0.1.3"}, []etcd.MemberID{3, 4}
 	},
 	"it is new and has the address of a member that no machine has": func(s *rollout.Snapshot) {
-		everywhere(s, func(m *etcd.Member) { m.Name = "gone" })
+		changeMember3(s, func(m *etcd.Member) { m.Name = "gone" })
 		s.Machines[2].Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent}
-		s.Machines[2].Conditions, s.Machines[2].NodeName, s.Machines[2].RecordedMembers, s.Machines[2].AddressRecorded = unknown, "", nil, true
+		s.Machines[2].Conditions, s.Machines[2].NodeName, s.Machines[2].RecordedMembers, s.Machines[2].AddressRecorded = allUnknown, "", nil, true
 	},
 }
 
@@ -148,7 +148,7 @@ func TestEtcdMemberStateDeterminesScalingAndDeletionDecisions(t *testing.T) {
 	wanted := map[string]func(*rollout.Snapshot){
 		"1. nothing is wanted":       func(*rollout.Snapshot) {},
 		"2. two more machines":       func(s *rollout.Snapshot) { s.ControlPlane.Spec.Replicas = ptr.To[int32](5) },
-		"3. a user has deleted cp03": func(s *rollout.Snapshot) { leaving(s, 2, stages[3]) },
+		"3. a user has deleted cp03": func(s *rollout.Snapshot) { markDeleting(s, 2, stages[3]) },
 	}
 
 	var b strings.Builder
@@ -162,7 +162,7 @@ func TestEtcdMemberStateDeterminesScalingAndDeletionDecisions(t *testing.T) {
 		cluster := rollout.EtcdOf(s)
 		for _, m := range cluster.Members {
 			if m.ID >= 3 || !m.Healthy() {
-				fmt.Fprintf(&b, "etcd member %s %s\n", m, word(m))
+				fmt.Fprintf(&b, "etcd member %s %s\n", m, describeHealth(m))
 			}
 		}
 
@@ -178,10 +178,10 @@ func TestEtcdMemberStateDeterminesScalingAndDeletionDecisions(t *testing.T) {
 				t.Errorf("%s: %s: no requeue", name, want)
 			}
 
-			blind := s
-			blind.Nodes = rollout.Nodes{}
+			withoutNodes := s
+			withoutNodes.Nodes = rollout.Nodes{}
 
-			if again := rollout.Plan(blind); again.Message != d.Message && !rollout.NeedsNodes(s) {
+			if again := rollout.Plan(withoutNodes); again.Message != d.Message && !rollout.NeedsNodes(s) {
 				t.Errorf("%s: %s: %q, but %q without the Nodes, which would not be read", name, want, d.Message, again.Message)
 			}
 
@@ -198,7 +198,7 @@ func TestEtcdMemberStateDeterminesScalingAndDeletionDecisions(t *testing.T) {
 	golden(t, "situations.golden", b.String())
 }
 
-func word(m etcd.MemberState) string {
+func describeHealth(m etcd.MemberState) string {
 	if m.Healthy() {
 		return "is healthy"
 	}
@@ -217,7 +217,7 @@ func TestRemovingAnEtcdMemberMatchedOnlyByAddressRequiresReadingNodes(t *testing
 	}
 
 	situations["it is unreachable, and its member matches only by address"](&s)
-	leaving(&s, 2, stages[3])
+	markDeleting(&s, 2, stages[3])
 
 	if orphans := rollout.Orphans(s); len(orphans) > 0 {
 		t.Fatalf("members %v are orphans: they match no Machine", orphans)
@@ -249,7 +249,7 @@ func TestEtcdAlarmReportedByAllMembersMarksOnlyItsOwnMemberUnhealthy(t *testing.
 		t.Errorf("%d members are healthy, want 2: %s", cluster.Healthy(), cluster.HasQuorum().Message)
 	}
 
-	leaving(&s, 2, stages[3])
+	markDeleting(&s, 2, stages[3])
 
 	if d := rollout.Plan(s); d.Reason != controlplanev1.PlanLeavingEtcdReason {
 		t.Errorf("its Machine is deleted: %s: %s", d.Reason, d.Message)

@@ -136,14 +136,14 @@ func TestUpgradingIchorCausesNoRollout(t *testing.T) {
 				}
 
 				if d := rollout.Plan(s); d.Action != (rollout.Rest{}) {
-					t.Errorf("an upgrade of Ichor: %s", line(d))
+					t.Errorf("upgrading Ichor causes an action: %s", line(d))
 				}
 
 				// The same machines are replaced or reported once the user changes the spec.
 				stored.controlPlane.Spec.TalosConfigSpec.Install.Disk = "/dev/nvme0n1"
 
 				if d := rollout.Plan(stored.snapshot(t, now)); d.Action == (rollout.Rest{}) {
-					t.Error("another disk makes no difference: the test would not see a rollout")
+					t.Error("changing the disk causes no rollout, so this test cannot detect one")
 				}
 			})
 		}

@@ -90,15 +90,7 @@ func OwnNames(cluster string) []string {
 var ownSuffixes = append(AuthorityNames(""), BundleName(""), TalosconfigName(""))
 
 // ClusterOf reports whether name has the form of a bundle, CA, key or talosconfig Secret, and for which cluster.
-func ClusterOf(name string) (string, bool) {
-	for _, suffix := range ownSuffixes {
-		if cluster, found := strings.CutSuffix(name, suffix); found && cluster != "" {
-			return cluster, true
-		}
-	}
-
-	return "", false
-}
+func ClusterOf(name string) (string, bool) { return cutAnySuffix(name, ownSuffixes) }
 
 // reservedSuffixes are the suffixes of all Secrets that Cluster API and its providers look up by cluster name.
 var reservedSuffixes = append(OwnNames(""), secret.Name("", secret.APIServerEtcdClient))
@@ -106,7 +98,11 @@ var reservedSuffixes = append(OwnNames(""), secret.Name("", secret.APIServerEtcd
 // ReservedFor returns the cluster, existing or not, that would use name for its bundle, a CA, a key, a kubeconfig or a
 // talosconfig. Bootstrap data Secrets must not use such a name.
 func ReservedFor(name string) (cluster string, reserved bool) {
-	for _, suffix := range reservedSuffixes {
+	return cutAnySuffix(name, reservedSuffixes)
+}
+
+func cutAnySuffix(name string, suffixes []string) (string, bool) {
+	for _, suffix := range suffixes {
 		if cluster, found := strings.CutSuffix(name, suffix); found && cluster != "" {
 			return cluster, true
 		}

@@ -86,7 +86,7 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 	}
 
 	made := &Cluster{
-		name: key.Name, clock: p.clock, timeout: p.timeout, fingerprint: fingerprint, authority: signs,
+		clock: p.clock, timeout: p.timeout, fingerprint: fingerprint, authority: signs,
 		connections: map[string]*connection{}, last: map[string]candidate{}, silences: map[string]silence{},
 	}
 	p.clusters[key] = made
@@ -132,7 +132,6 @@ func (p *Pool) Close() {
 
 // Cluster is the client of a cluster's nodes. Its methods may be called from several goroutines.
 type Cluster struct {
-	name        string
 	clock       clock.PassiveClock
 	timeout     time.Duration
 	fingerprint [sha256.Size]byte

@@ -31,7 +31,7 @@ func (n *Nodes) Snapshot(ctx context.Context) (io.ReadCloser, error) {
 		hosts = append(hosts, etcd.Host{Name: name, View: nodes[name].Etcd})
 	}
 
-	healthy := etcd.Assess(hosts).Heirs(0, nil)
+	healthy := etcd.Assess(hosts).LeaderCandidates(0, nil)
 	if len(healthy) == 0 {
 		return nil, errors.New("no healthy etcd member is reachable through the Talos API")
 	}

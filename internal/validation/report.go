@@ -11,6 +11,7 @@ import (
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/storage"
 )
 
@@ -66,7 +67,7 @@ func (f Fault) Path() string {
 	path.WriteString(f.Field + "." + document)
 
 	for token := range strings.SplitSeq(strings.TrimPrefix(f.Pointer, "/"), "/") {
-		token = unescape.Replace(token)
+		token = merge.UnescapePointer(token)
 		if isName(token) {
 			path.WriteString("." + token)
 		} else {
@@ -76,9 +77,6 @@ func (f Fault) Path() string {
 
 	return path.String()
 }
-
-// unescape decodes an RFC 6901 reference token.
-var unescape = strings.NewReplacer("~1", "/", "~0", "~")
 
 // isName reports whether a token is an identifier that can follow a dot in a field path.
 func isName(token string) bool {

@@ -48,7 +48,7 @@ func Nodes(ctx context.Context, clients Clients, cluster client.ObjectKey) ([]ro
 
 	out := make([]rollout.Node, len(list.Items))
 	for i := range list.Items {
-		out[i] = rollout.Node{Name: list.Items[i].Name, Addresses: addresses(&list.Items[i]), Ready: ready(&list.Items[i])}
+		out[i] = rollout.Node{Name: list.Items[i].Name, Addresses: addresses(&list.Items[i]), Ready: NodeReady(&list.Items[i])}
 	}
 
 	slices.SortFunc(out, func(a, b rollout.Node) int { return strings.Compare(a.Name, b.Name) })
@@ -69,12 +69,6 @@ func addresses(node *corev1.Node) []string {
 	slices.Sort(out)
 
 	return slices.Compact(out)
-}
-
-func ready(node *corev1.Node) bool {
-	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
 }
 
 // Answers returns nil if the cluster's API server reports ready. It uses the kubeconfig directly, because the ClusterCache

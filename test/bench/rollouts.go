@@ -62,6 +62,7 @@ func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
 	return []result{
 		informational(fmt.Sprintf("patch on %d workers", small.workers), small.patchRatio(), times, small.patchNote()),
 		limited(fmt.Sprintf("patch on %d workers", large.workers), large.patchRatio(), times, patchRatioGoal, large.patchNote()).failsAbove(patchRatioLimit),
+		informational(fmt.Sprintf("patch on %d workers, after the first node", large.workers), large.patch.Seconds(), second, ""),
 		limited(growth+"CPU time per node", float64(after.cpu)/float64(before.cpu), times, maxUpgradeGrowth,
 			fmt.Sprintf("%v and %v", before.cpu, after.cpu)),
 		limited(growth+"writes per node", after.writes/before.writes, times, maxUpgradeGrowth,

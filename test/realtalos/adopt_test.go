@@ -50,7 +50,7 @@ func (r *run) adopt() {
 	before, err := fingerprint()
 	r.Expect(err).NotTo(HaveOccurred())
 
-	r.Kubectl("apply", "-f", filepath.Join(folder, "secrets.yaml"), "-f", filepath.Join(folder, cluster))
+	r.Apply(filepath.Join(folder, "secrets.yaml"), filepath.Join(folder, cluster))
 	r.controlPlanes = 3
 	r.settle()
 	r.Plans(controlplanev1.PlanUpToDateReason)

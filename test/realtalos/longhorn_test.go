@@ -59,7 +59,7 @@ type storageSystem interface {
 
 func (r *run) createWithLonghorn() {
 	if *patches != "" {
-		r.Kubectl("apply", "-f", *patches)
+		r.Apply(*patches)
 	}
 
 	folder := r.init(r.addresses[:1], append([]string{"--longhorn", "--worker", strings.Join(r.addresses[1:5], ",")}, r.longhornInit...)...)
@@ -70,7 +70,7 @@ func (r *run) createWithLonghorn() {
 	r.spareManifest, err = os.ReadFile(spare)
 	r.Expect(err).NotTo(HaveOccurred())
 	r.Expect(os.Remove(spare)).To(Succeed())
-	r.Kubectl("apply", "-f", folder)
+	r.Apply(folder)
 
 	r.controlPlanes = 1
 	r.scaleWorkers(3)
@@ -182,7 +182,7 @@ func (r *run) evictWithoutSpace() {
 
 	file := filepath.Join(r.T.TempDir(), "spare.yaml")
 	r.Expect(os.WriteFile(file, r.spareManifest, 0o600)).To(Succeed())
-	r.Kubectl("apply", "-f", file)
+	r.Apply(file)
 	r.setDeleteStrategy(bootstrapv1.StorageStrategyEvict)
 	r.HostIs(spareWorker, infrastructurev1.HostAvailable, infrastructurev1.AvailableReason)
 	r.deletionWaits(machine, metav1.ConditionFalse, "add a storage node", "raise the replicas of a MachineDeployment")

@@ -179,5 +179,5 @@ func (r *run) applyReplacing(file string, pairs ...string) {
 
 	edited := filepath.Join(r.T.TempDir(), filepath.Base(file))
 	r.Expect(os.WriteFile(edited, []byte(strings.NewReplacer(pairs...).Replace(string(content))), 0o600)).To(Succeed())
-	r.Kubectl("apply", "-f", edited)
+	r.Apply(edited)
 }

@@ -155,10 +155,10 @@ func (r *run) init(controlPlanes []string, flags ...string) string {
 
 func (r *run) create() {
 	if *patches != "" {
-		r.Kubectl("apply", "-f", *patches)
+		r.Apply(*patches)
 	}
 
-	r.Kubectl("apply", "-f", r.init(r.addresses[:3], "--worker", r.addresses[3]))
+	r.Apply(r.init(r.addresses[:3], "--worker", r.addresses[3]))
 	r.controlPlanes = 3
 	r.settle()
 

@@ -8,6 +8,10 @@ const (
 	// ConfigContractAnnotation is the config contract of a machine config on its data Secret, for example "v1.14".
 	ConfigContractAnnotation = "bootstrap.ichor.maesh.dev/config-contract"
 
+	// KnownRulesAnnotation on a cluster's bundle Secret lists the outage and install rules that existed when the cluster was created,
+	// separated by commas. The cluster's machines may have run settings that a later rule rejects.
+	KnownRulesAnnotation = "bootstrap.ichor.maesh.dev/known-rules"
+
 	// RenderedHashAnnotation is the SHA-256 of a machine config on its data Secret, in hex; see TalosConfig's status.renderedHash.
 	RenderedHashAnnotation = "bootstrap.ichor.maesh.dev/rendered-hash"
 

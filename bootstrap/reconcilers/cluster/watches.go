@@ -172,20 +172,13 @@ func clusterNamed() predicate.Predicate {
 
 // clusterChanged accepts resyncs and Cluster updates that affect its secrets.
 func clusterChanged() predicate.Predicate {
-	return predicate.Funcs{
-		UpdateFunc: func(e event.UpdateEvent) bool {
-			before, isCluster := e.ObjectOld.(*clusterv1.Cluster)
-			now, isClusterNow := e.ObjectNew.(*clusterv1.Cluster)
+	changed := reporting.Updated(func(before, now *clusterv1.Cluster) bool {
+		return before.ResourceVersion == now.ResourceVersion || before.UID != now.UID ||
+			annotations.IsPaused(before, before) != annotations.IsPaused(now, now) || clustersecrets.Initialized(before) != clustersecrets.Initialized(now)
+	})
+	changed.DeleteFunc = func(event.DeleteEvent) bool { return false }
 
-			if !isCluster || !isClusterNow {
-				return true
-			}
-
-			return before.ResourceVersion == now.ResourceVersion || before.UID != now.UID ||
-				annotations.IsPaused(before, before) != annotations.IsPaused(now, now) || clustersecrets.Initialized(before) != clustersecrets.Initialized(now)
-		},
-		DeleteFunc: func(event.DeleteEvent) bool { return false },
-	}
+	return changed
 }
 
 // addressesChanged passes the events that change the talosconfig's endpoints. Only control-plane Machines are cached with addresses.

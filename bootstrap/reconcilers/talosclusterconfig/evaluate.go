@@ -101,7 +101,7 @@ func (r *Reconciler) judgeObject(ctx context.Context, seen observation) (objectJ
 	warnings, err := machineconfig.CheckClusterConfig(seen.config)
 	found.warnings = warnings
 
-	_, resolveErr := r.Inputs.Live(seen.config.Namespace).Credentials(ctx, seen.config)
+	_, resolveErr := r.Inputs.Live(ctx, seen.config.Namespace).Credentials(seen.config)
 	if resolveErr != nil && machineconfig.ReasonOf(resolveErr) == "" {
 		return found, resolveErr
 	}

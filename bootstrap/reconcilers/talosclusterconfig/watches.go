@@ -19,7 +19,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
-	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -75,13 +74,10 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 // clusterChanged accepts changes to a Cluster's labels, initialization and pause.
 func clusterChanged() predicate.Predicate {
-	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-		before, isCluster := e.ObjectOld.(*clusterv1.Cluster)
-		now, isClusterNow := e.ObjectNew.(*clusterv1.Cluster)
-
-		return !isCluster || !isClusterNow || !maps.Equal(before.Labels, now.Labels) ||
+	return reporting.Updated(func(before, now *clusterv1.Cluster) bool {
+		return !maps.Equal(before.Labels, now.Labels) ||
 			clustersecrets.Initialized(before) != clustersecrets.Initialized(now) || isPaused(before) != isPaused(now)
-	}}
+	})
 }
 
 // forConfig returns all TalosClusterConfigs in the namespace.
@@ -116,12 +112,9 @@ func saysNoCluster(config *bootstrapv1.TalosClusterConfig) bool {
 
 // beganToSayNoCluster accepts the transition to NoCluster, to catch a Cluster created while that status was being written.
 func beganToSayNoCluster() predicate.Predicate {
-	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-		before, isConfig := e.ObjectOld.(*bootstrapv1.TalosClusterConfig)
-		now, isConfigNow := e.ObjectNew.(*bootstrapv1.TalosClusterConfig)
-
-		return isConfig && isConfigNow && !saysNoCluster(before) && saysNoCluster(now)
-	}}
+	return reporting.Updated(func(before, now *bootstrapv1.TalosClusterConfig) bool {
+		return !saysNoCluster(before) && saysNoCluster(now)
+	})
 }
 
 // forSecret handles referenced Secrets and cluster Secrets.

@@ -193,28 +193,9 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 
 // renderConfig renders the config of resolved inputs.
 func (r *Reconciler) renderConfig(ctx context.Context, observed inputs.Observed, in renderInputs) (machineconfig.Config, error) {
-	machines, err := r.Inputs.Machines(ctx, observed)
-	if err != nil {
-		return machineconfig.Config{}, err
-	}
-
-	in.render.FirstInstall, in.render.Machines = true, machines
-
 	began := r.Clock.Now()
-	config, err := machineconfig.Render(in.render)
+	config, err := r.Inputs.RenderNew(ctx, observed, in.render)
 	metrics.RenderTook(r.Clock.Since(began))
-
-	// Settings that other nodes already run must keep working. Finding them reads every Machine, so it is done only after an error.
-	if machineconfig.ReasonOf(err) == machineconfig.ReasonValidationFailed {
-		var joinedErr error
-
-		in.render.Joined, joinedErr = r.Inputs.Joined(ctx, observed)
-		in.render.InUse, err = r.Inputs.InUse(ctx, observed)
-
-		if err = errors.Join(err, joinedErr); err == nil {
-			config, err = machineconfig.Render(in.render)
-		}
-	}
 
 	if err != nil {
 		return machineconfig.Config{}, err

@@ -7,8 +7,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -38,7 +40,7 @@ func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inp
 		return in, err
 	}
 
-	contract, bundle, opened, err := r.clusterSecrets(ctx, seen, observed.ClusterConfig)
+	contract, bundle, opened, err := r.clusterSecrets(ctx, observed)
 	if err != nil {
 		return in, err
 	}
@@ -49,8 +51,9 @@ func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inp
 	}
 
 	in.bundle = opened
-	in.render, err = r.Inputs.Live(seen.config.Namespace).Resolve(ctx, observed)
+	in.render, err = observed.Resolve(r.Inputs.Live(ctx, seen.config.Namespace))
 	in.render.Contract, in.render.Bundle, in.render.CARotation = contract, bundle, rotation
+	in.render.NewerRules = rules.NewerThan(opened.Annotations[bootstrapv1.KnownRulesAnnotation])
 
 	if err != nil || seen.owner.machine.Kind != machineconfig.KindMachinePool {
 		return in, err

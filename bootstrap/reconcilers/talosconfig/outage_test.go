@@ -4,9 +4,11 @@ package talosconfig_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -42,6 +44,30 @@ func TestOutageCausingPatchBlocksNewMachinesUnlessANodeAlreadyRunsIt(t *testing.
 
 	w.machine("w-2", worker, "")
 	w.Expect(string(w.ready("w-2").Data["value"])).To(ContainSubstring("vm.overcommit_memory"))
+}
+
+func TestNewerRuleDoesNotBlockTheOnlyWorkerOrAMachinePool(t *testing.T) {
+	w := newWorld(t)
+	w.secret("registry", map[string]string{"password": registryPassword})
+	w.cluster()
+	w.create(registryYAML)
+	w.machine("cp-1", controlPlane, "")
+	w.ready("cp-1")
+
+	machine := &clusterv1.Machine{}
+	w.changeStatus(machine, "cp-1", func() { machine.Status.NodeRef.Name = "cp-1" })
+
+	w.create(strings.Replace(overcommitYAML, "layer: Cluster", "layer: Role\n  role: Worker", 1))
+	w.machine("w-1", worker, "")
+	w.condition("w-1", bootstrapv1.TalosConfigConfigRenderedCondition, bootstrapv1.TalosConfigValidationFailedReason, ContainSubstring("[rule: kubelet-sysctl]"))
+
+	// An earlier release created the bundle without the annotation.
+	bundle := &corev1.Secret{}
+	w.change(bundle, "c-talos", func() { delete(bundle.Annotations, bootstrapv1.KnownRulesAnnotation) })
+
+	w.machine("w-2", worker, "")
+	w.Expect(string(w.ready("w-2").Data["value"])).To(ContainSubstring("vm.overcommit_memory"))
+	w.Expect(string(w.pool().Data["value"])).To(ContainSubstring("vm.overcommit_memory"))
 }
 
 func TestDuplicateHostnameBlocksRenderingUntilOnePatchIsDeleted(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 )
 
@@ -23,17 +24,10 @@ func contentChanged() predicate.Predicate {
 
 // clusterChanged accepts Cluster updates that affect a render or its preconditions.
 func clusterChanged() predicate.Predicate {
-	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-		before, isCluster := e.ObjectOld.(*clusterv1.Cluster)
-		now, isClusterNow := e.ObjectNew.(*clusterv1.Cluster)
-
-		if !isCluster || !isClusterNow {
-			return true
-		}
-
+	return reporting.Updated(func(before, now *clusterv1.Cluster) bool {
 		return before.Generation != now.Generation || !maps.Equal(before.Labels, now.Labels) ||
 			provisioned(before) != provisioned(now) || clustersecrets.Initialized(before) != clustersecrets.Initialized(now)
-	}}
+	})
 }
 
 func provisioned(cluster *clusterv1.Cluster) bool {

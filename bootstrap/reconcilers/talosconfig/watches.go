@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/lru"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -20,10 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
-	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
-	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
@@ -60,28 +56,21 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	scheme, log := mgr.GetScheme(), ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfig")
 
-	metadata := func(kind string, forObject mapFunc) source.Source {
-		object := &metav1.PartialObjectMetadata{}
-		object.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind(kind))
-
-		return source.Kind[client.Object](r.Metadata, object, r.enqueue(forObject), predicates.TypedResourceIsChanged[client.Object](scheme, log))
-	}
-
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&bootstrapv1.TalosConfig{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(scheme, log, r.WatchFilter))).
-		Watches(&corev1.Secret{}, r.enqueue(r.forLabelledSecret)).
-		Watches(&clusterv1.Machine{}, r.enqueue(r.forMachine), machineChanged()).
-		Watches(&clusterv1.MachinePool{}, r.enqueue(r.forMachinePool), machineChanged()).
-		Watches(&clusterv1.Cluster{}, r.enqueue(r.forCluster), clusterChanged()).
-		Watches(&clusterv1.Machine{}, r.enqueue(r.forCarrier), clustersecrets.CarrierChanged()).
-		Watches(&clusterv1.MachinePool{}, r.enqueue(r.forCarrier), clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosConfig{}, r.enqueue(r.forCarrier), clustersecrets.CarrierChanged()).
-		Watches(&corev1.Secret{}, r.enqueue(r.forCarrier), clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosClusterConfig{}, r.enqueue(r.forClusterConfig), contentChanged()).
-		Watches(&bootstrapv1.TalosConfigPatch{}, r.enqueue(r.forPatch), predicate.Or(contentChanged(), predicate.AnnotationChangedPredicate{})).
-		Watches(&bootstrapv1.TalosStorage{}, r.enqueue(r.forStorage), contentChanged()).
-		WatchesRawSource(metadata(machineconfig.KindSecret, r.forSecretMetadata)).
-		WatchesRawSource(metadata(machineconfig.KindConfigMap, r.forConfigMapMetadata)).
+		Watches(&corev1.Secret{}, reporting.Wake(r.forLabelledSecret)).
+		Watches(&clusterv1.Machine{}, reporting.Wake(r.forMachine), machineChanged()).
+		Watches(&clusterv1.MachinePool{}, reporting.Wake(r.forMachinePool), machineChanged()).
+		Watches(&clusterv1.Cluster{}, reporting.Wake(r.forCluster), clusterChanged()).
+		Watches(&clusterv1.Machine{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
+		Watches(&clusterv1.MachinePool{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
+		Watches(&bootstrapv1.TalosConfig{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
+		Watches(&corev1.Secret{}, reporting.Wake(r.forCarrier), clustersecrets.CarrierChanged()).
+		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(r.forClusterConfig), contentChanged()).
+		Watches(&bootstrapv1.TalosConfigPatch{}, reporting.Wake(r.forPatch), predicate.Or(contentChanged(), predicate.AnnotationChangedPredicate{})).
+		Watches(&bootstrapv1.TalosStorage{}, reporting.Wake(r.forStorage), contentChanged()).
+		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Wake(r.forSecretMetadata), mgr)).
+		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindConfigMap, reporting.Wake(r.forConfigMapMetadata), mgr)).
 		WatchesRawSource(retried.Source()).
 		WithOptions(options).
 		Build(ctx, guard)
@@ -92,26 +81,6 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	r.deferrer = guard.Deferrer(built)
 
 	return nil
-}
-
-// mapFunc maps an object to the TalosConfigs that it affects.
-type mapFunc func(context.Context, client.Object) ([]client.ObjectKey, error)
-
-// enqueue turns a mapFunc into a handler. Cache errors are logged, and the periodic resync covers missed events.
-func (r *Reconciler) enqueue(forObject mapFunc) handler.EventHandler {
-	return handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, object client.Object) []reconcile.Request {
-		keys, err := forObject(ctx, object)
-		if err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Failed to map an object to TalosConfigs", "object", client.ObjectKeyFromObject(object))
-		}
-
-		requests := make([]reconcile.Request, len(keys))
-		for i, key := range keys {
-			requests[i] = reconcile.Request{NamespacedName: key}
-		}
-
-		return requests
-	})
 }
 
 // configs returns this manager's TalosConfigs in a namespace, optionally for one cluster. They are not deep-copied, which
@@ -262,7 +231,7 @@ func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object
 	faults = append(faults, r.Client.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy))
 
 	for i := range list.Items {
-		if !refersTo(&list.Items[i], name) {
+		if !slices.Contains(inputs.ReferencedSecrets(&list.Items[i]), name) {
 			continue
 		}
 
@@ -301,9 +270,4 @@ func (r *Reconciler) forReferenced(ctx context.Context, namespace string, object
 	}
 
 	return keys, errors.Join(faults...)
-}
-
-// refersTo reports whether a render with the TalosClusterConfig reads the Secret.
-func refersTo(config *bootstrapv1.TalosClusterConfig, name string) bool {
-	return slices.Contains(inputs.ReferencedSecrets(config), name)
 }

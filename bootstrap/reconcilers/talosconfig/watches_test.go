@@ -18,6 +18,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 )
@@ -120,7 +121,7 @@ func TestWatchesEnqueueTheAffectedConfigs(t *testing.T) {
 	r := &Reconciler{Client: world, Inputs: inputs.NewReader(world, world, world)}
 
 	tests := map[string]struct {
-		forObject mapFunc
+		forObject reporting.MapFunc
 		object    client.Object
 		want      []string
 	}{

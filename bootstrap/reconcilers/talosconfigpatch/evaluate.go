@@ -46,7 +46,7 @@ func (p *pass) judge(ctx context.Context, group inputs.Group) (verdict, error) {
 		}
 	}
 
-	found, err := p.render(ctx, group.Observed, pin)
+	found, err := p.render(group.Observed, pin)
 	if err != nil {
 		return verdict{}, err
 	}
@@ -74,8 +74,8 @@ func (p *pass) pin(ctx context.Context, cluster *clusterv1.Cluster) (string, err
 	return p.pins[cluster.Name], nil
 }
 
-func (p *pass) render(ctx context.Context, seen inputs.Observed, pin string) (verdict, error) {
-	config, err := p.config(ctx, seen, pin)
+func (p *pass) render(seen inputs.Observed, pin string) (verdict, error) {
+	config, err := p.config(seen, pin)
 	if err != nil {
 		faults := machineconfig.Errors(err)
 		if len(faults) == 0 {
@@ -122,18 +122,17 @@ func (p *pass) render(ctx context.Context, seen inputs.Observed, pin string) (ve
 }
 
 // config renders with a placeholder bundle and, if needed, a placeholder endpoint. Patches can change neither.
-func (p *pass) config(ctx context.Context, seen inputs.Observed, pin string) (machineconfig.Config, error) {
+func (p *pass) config(seen inputs.Observed, pin string) (machineconfig.Config, error) {
 	if err := seen.Err(); err != nil {
 		return machineconfig.Config{}, err
 	}
 
-	contract, err := machineconfig.SelectContract(seen.TalosConfig, seen.ClusterConfig,
-		machineconfig.Pins{Machine: machineconfig.MachinePin(seen.TalosConfig, seen.Machine), Cluster: pin})
+	contract, err := seen.Contract(pin)
 	if err != nil {
 		return machineconfig.Config{}, err
 	}
 
-	in, err := p.live.Resolve(ctx, seen)
+	in, err := seen.Resolve(p.live)
 	if err != nil {
 		return machineconfig.Config{}, err
 	}

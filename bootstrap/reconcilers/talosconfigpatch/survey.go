@@ -91,7 +91,7 @@ func (r *Reconciler) make(ctx context.Context, namespace string) (*survey, error
 		made.patches[patch.Object().Name] = &findings{parsed: patch, clusters: sets.New[string]()}
 	}
 
-	pass := &pass{Reconciler: r, live: r.Inputs.Live(namespace), pins: map[string]string{}, running: map[string]map[string]int64{}}
+	pass := &pass{Reconciler: r, live: r.Inputs.Live(ctx, namespace), pins: map[string]string{}, running: map[string]map[string]int64{}}
 
 	for _, group := range groups {
 		if err := pass.look(ctx, made, group); err != nil {
@@ -106,7 +106,7 @@ func (r *Reconciler) make(ctx context.Context, namespace string) (*survey, error
 type pass struct {
 	*Reconciler
 
-	live *inputs.Live
+	live inputs.Lookup
 
 	// pins are the config contracts of Clusters, by name.
 	pins map[string]string

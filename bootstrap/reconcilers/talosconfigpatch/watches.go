@@ -101,12 +101,9 @@ func joined(object client.Object) bool {
 
 // configChanged accepts changes to a TalosConfig's spec or pinned contract.
 func configChanged() predicate.Predicate {
-	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-		before, isConfig := e.ObjectOld.(*bootstrapv1.TalosConfig)
-		now, isConfigNow := e.ObjectNew.(*bootstrapv1.TalosConfig)
-
-		return !isConfig || !isConfigNow || before.Generation != now.Generation || before.Status.ConfigContract != now.Status.ConfigContract
-	}}
+	return reporting.Updated(func(before, now *bootstrapv1.TalosConfig) bool {
+		return before.Generation != now.Generation || before.Status.ConfigContract != now.Status.ConfigContract
+	})
 }
 
 // pinChanged accepts bundle Secret events that may change the pinned contract.

@@ -7,20 +7,25 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/management"
+	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
 func watchedBy(filter string) metav1.ObjectMeta {
@@ -32,25 +37,53 @@ func watchedBy(filter string) metav1.ObjectMeta {
 	return meta
 }
 
-// reconcileFiltered reconciles an initialized Cluster with one Machine as the manager "mine", and returns the Machine.
-func reconcileFiltered(t *testing.T, clusterFilter string, objects ...client.Object) *clusterv1.Machine {
-	t.Helper()
+func newClient(objects ...client.Object) client.WithWatch {
+	scheme := management.NewScheme()
+	utilruntime.Must(bootstrapv1.AddToScheme(scheme))
+	utilruntime.Must(controlplanev1.AddToScheme(scheme))
 
-	g, scheme := NewWithT(t), runtime.NewScheme()
-	types := runtime.NewSchemeBuilder(corev1.AddToScheme, clusterv1.AddToScheme, bootstrapv1.AddToScheme, controlplanev1.AddToScheme)
-	g.Expect(types.AddToScheme(scheme)).To(Succeed())
+	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithStatusSubresource(&clusterv1.Machine{}).Build()
+}
 
-	cluster, machine := &clusterv1.Cluster{ObjectMeta: watchedBy(clusterFilter)}, &clusterv1.Machine{ObjectMeta: watchedBy("")}
+// newReconciler returns the manager "mine", for an initialized Cluster and other objects.
+func newReconciler(clusterFilter string, objects ...client.Object) *Reconciler {
+	cluster := &clusterv1.Cluster{ObjectMeta: watchedBy(clusterFilter)}
 	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Name: "c"}
 	cluster.Status.Initialization.ControlPlaneInitialized = new(true)
 
-	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(append(objects, cluster, machine)...).Build()
-	r := &Reconciler{Client: c, APIReader: c, ClusterCache: clustercache.NewFakeEmptyClusterCache(), Clock: clock.RealClock{}, WatchFilter: "mine"}
+	c := newClient(append(objects, cluster)...)
 
-	g.Expect(r.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(cluster)})).Error().NotTo(HaveOccurred())
-	g.Expect(c.Get(t.Context(), client.ObjectKeyFromObject(machine), machine)).To(Succeed())
+	return &Reconciler{
+		Client: c, APIReader: c, ClusterCache: clustercache.NewFakeEmptyClusterCache(), Recorder: events.NewFakeRecorder(9), Clock: clock.RealClock{},
+		WatchFilter: "mine", HealthInterval: time.Hour, PollInterval: time.Minute,
+	}
+}
 
-	return machine
+// reconcileMachine reconciles the Cluster, and returns its Machine and the delay until the next reconcile.
+func reconcileMachine(t *testing.T, r *Reconciler) (*clusterv1.Machine, time.Duration) {
+	t.Helper()
+
+	g, machine := NewWithT(t), &clusterv1.Machine{ObjectMeta: watchedBy("")}
+
+	result, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(machine)})
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(r.Client.Get(t.Context(), client.ObjectKeyFromObject(machine), machine)).To(Succeed())
+
+	return machine, result.RequeueAfter
+}
+
+func storageFor(cluster, filter string) *bootstrapv1.TalosStorage {
+	object := &bootstrapv1.TalosStorage{ObjectMeta: watchedBy(filter)}
+	object.Name, object.Spec.ClusterName = cluster, cluster
+
+	return object
+}
+
+func enabledControlPlane(filter string) *controlplanev1.TalosControlPlane {
+	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: watchedBy(filter)}
+	tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
+
+	return tcp
 }
 
 func TestWatchFilterAssignsEachClustersStorageToOneManager(t *testing.T) {
@@ -65,15 +98,19 @@ func TestWatchFilterAssignsEachClustersStorageToOneManager(t *testing.T) {
 		"another manager's control plane":     {controlPlane: "theirs", storage: "mine"},
 		"no label, for an unfiltered manager": {},
 	} {
-		storage := &bootstrapv1.TalosStorage{ObjectMeta: watchedBy(test.storage)}
-		storage.Spec.ClusterName = "c"
+		// The label of a TalosStorage for another Cluster does not count.
+		r := newReconciler(test.cluster, storageFor("a", "theirs"), storageFor("c", test.storage),
+			&controlplanev1.TalosControlPlane{ObjectMeta: watchedBy(test.controlPlane)}, &clusterv1.Machine{ObjectMeta: watchedBy("")})
 
-		machine := reconcileFiltered(t, test.cluster, storage, &controlplanev1.TalosControlPlane{ObjectMeta: watchedBy(test.controlPlane)})
+		machine, _ := reconcileMachine(t, r)
 		NewWithT(t).Expect(hasAnyHook(machine)).To(Equal(test.protected), name)
+
+		hasDrainRule := r.Client.Get(t.Context(), client.ObjectKey{Namespace: "team", Name: "c-longhorn"}, &clusterv1.MachineDrainRule{}) == nil
+		NewWithT(t).Expect(hasDrainRule).To(Equal(test.protected), name)
 	}
 }
 
-func TestUnlabeledClusterIsCheckedForLonghornWithoutAWatchFilter(t *testing.T) {
+func TestUnlabeledClusterIsCheckedForLonghornOncePerHealthInterval(t *testing.T) {
 	var queried atomic.Bool
 
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { queried.Store(true) }))
@@ -82,9 +119,66 @@ func TestUnlabeledClusterIsCheckedForLonghornWithoutAWatchFilter(t *testing.T) {
 	kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c-kubeconfig"}, Data: map[string][]byte{
 		"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
 	}}
-	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: watchedBy("mine")}
-	tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
+	r := newReconciler("", enabledControlPlane("mine"), kubeconfig, &clusterv1.Machine{ObjectMeta: watchedBy("")})
 
-	reconcileFiltered(t, "", tcp, kubeconfig)
-	NewWithT(t).Expect(queried.Load()).To(BeTrue())
+	for _, wantsQuery := range []bool{true, false} {
+		_, delay := reconcileMachine(t, r)
+		NewWithT(t).Expect(queried.Swap(false)).To(Equal(wantsQuery))
+		NewWithT(t).Expect(delay).To(Equal(r.HealthInterval))
+	}
+}
+
+// Without a TalosStorage, the hooks record that Longhorn was found.
+func TestHooksStayUntilProtectionEnds(t *testing.T) {
+	deleted := func(object client.Object) {
+		object.SetDeletionTimestamp(new(metav1.Now()))
+		object.SetFinalizers([]string{"test"})
+	}
+
+	for name, test := range map[string]struct {
+		change func(*controlplanev1.TalosControlPlane, *clusterv1.Machine)
+		stay   bool
+	}{
+		"nothing changes":              {func(*controlplanev1.TalosControlPlane, *clusterv1.Machine) {}, true},
+		"node operations are disabled": {func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) { tcp.Annotations = nil }, false},
+		"storage safety is off": {func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) {
+			tcp.Spec.NodeOperations.StorageSafety = controlplanev1.StorageSafetyOff
+		}, false},
+		"the control plane is deleted, for a worker": {func(tcp *controlplanev1.TalosControlPlane, _ *clusterv1.Machine) { deleted(tcp) }, true},
+		"the control plane is deleted, for its own Machine": {func(tcp *controlplanev1.TalosControlPlane, m *clusterv1.Machine) {
+			deleted(tcp)
+
+			m.Labels[clusterv1.MachineControlPlaneLabel] = ""
+		}, false},
+		"the Machine is deleted while Longhorn is unreadable": {func(_ *controlplanev1.TalosControlPlane, m *clusterv1.Machine) {
+			deleted(m)
+
+			m.Spec.ProviderID = "sim://c"
+		}, true},
+	} {
+		tcp, machine := enabledControlPlane(""), &clusterv1.Machine{ObjectMeta: watchedBy("")}
+		machine.Annotations = map[string]string{preDrainHook: ""}
+		test.change(tcp, machine)
+
+		r := newReconciler("", tcp, machine)
+		r.WatchFilter = ""
+
+		machine, delay := reconcileMachine(t, r)
+		waits := conditions.GetReason(machine, controlplanev1.MachineStorageEvacuatedCondition) == controlplanev1.StorageUnknownReason
+
+		g := NewWithT(t)
+		g.Expect(hasAnyHook(machine)).To(Equal(test.stay), name)
+		g.Expect(waits).To(Equal(!machine.DeletionTimestamp.IsZero()), name)
+		g.Expect(delay == r.PollInterval).To(Equal(waits), name)
+	}
+}
+
+// A move drops the status of the Cluster, but not the control plane's record.
+func TestBootstrapRecordShowsThatAClusterWasInitialized(t *testing.T) {
+	for record, want := range map[string]bool{
+		rollout.BootstrapRecord{Machine: "cp"}.Marshal(): false, rollout.BootstrapRecord{Machine: "cp", Done: true}.Marshal(): true, "damaged": true,
+	} {
+		tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.BootstrapAnnotation: record}}}
+		NewWithT(t).Expect(everInitialized(&clusterv1.Cluster{}, tcp)).To(Equal(want), record)
+	}
 }

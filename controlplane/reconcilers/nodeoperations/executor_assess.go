@@ -181,7 +181,7 @@ func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error
 		return err
 	}
 
-	input, resolveErr := o.inputs.Live(o.key.Namespace).Resolve(ctx, seen)
+	input, resolveErr := seen.Resolve(o.inputs.Live(ctx, o.key.Namespace))
 	if _, failed := errors.AsType[*secrets.ReadError](resolveErr); failed {
 		return resolveErr
 	}
@@ -190,7 +190,7 @@ func (o *operation) resolve(ctx context.Context, subject *nodeops.Subject) error
 
 	input.Bundle = o.bundle
 	input.CARotation = o.caRotation
-	input.Contract, err = machineconfig.SelectContract(config, seen.ClusterConfig, machineconfig.Pins{Machine: config.Status.ConfigContract})
+	input.Contract, err = seen.Contract("")
 	subject.Input = input
 	o.result.generations = seen.Generations
 

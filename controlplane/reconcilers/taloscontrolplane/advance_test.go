@@ -24,7 +24,7 @@ type presetNodes struct {
 
 	all       []string
 	responses map[string]talos.Node
-	asked     map[string]int
+	polls     map[string]int
 }
 
 func (n *presetNodes) Observe(_ context.Context, names ...string) map[string]talos.Node {
@@ -35,44 +35,44 @@ func (n *presetNodes) Observe(_ context.Context, names ...string) map[string]tal
 	out := map[string]talos.Node{}
 
 	for _, name := range names {
-		n.asked[name]++
+		n.polls[name]++
 		out[name] = n.responses[name]
 		// Advance etcd's applied index on every probe, as on a real node, so that no two responses are identical.
-		moving := out[name]
-		moving.Etcd.Applied = uint64(n.asked[name])
-		out[name] = moving
+		response := out[name]
+		response.Etcd.Applied = uint64(n.polls[name])
+		out[name] = response
 	}
 
 	return out
 }
 
-// watched is a fake control plane of three machines, the last of which is starting.
-type watched struct {
-	r     *Reconciler
-	clock *clocktesting.FakeClock
-	nodes *presetNodes
-	plane *plane
-	born  time.Time
+// startingPlane is a fake control plane of three machines, the last of which is starting.
+type startingPlane struct {
+	r       *Reconciler
+	clock   *clocktesting.FakeClock
+	nodes   *presetNodes
+	plane   *plane
+	created time.Time
 
-	// going marks the last Machine as being deleted.
-	going *rollout.Machine
+	// deleting marks the last Machine as being deleted.
+	deleting *rollout.Machine
 }
 
-func newWatched() *watched {
+func newStartingPlane() *startingPlane {
 	clock := clocktesting.NewFakeClock(time.Now())
 
-	return &watched{
+	return &startingPlane{
 		r:     &Reconciler{Clock: clock, PollInterval: pollPeriod, HealthInterval: healthPeriod},
-		clock: clock, born: clock.Now(), plane: newMemory().of(lifeKey, "uid"),
+		clock: clock, created: clock.Now(), plane: newMemory().of(planeKey, "uid"),
 		nodes: &presetNodes{
-			all: []string{"cp-0", "cp-1", "cp-2"}, asked: map[string]int{},
+			all: []string{"cp-0", "cp-1", "cp-2"}, polls: map[string]int{},
 			responses: map[string]talos.Node{"cp-0": {Stage: runningStage}, "cp-1": {Stage: runningStage}, "cp-2": {Err: errors.New("connection refused")}},
 		},
 	}
 }
 
 // reconcile runs one reconcile and advances the fake clock by its requeue delay. It reports whether all nodes were probed.
-func (w *watched) reconcile(ctx context.Context, initialized bool) bool {
+func (w *startingPlane) reconcile(ctx context.Context, initialized bool) bool {
 	seen := &observation{controlPlane: &controlplanev1.TalosControlPlane{}, plane: w.plane, nodes: w.nodes}
 	seen.snapshot.Now = w.clock.Now()
 	seen.snapshot.ControlPlane.Initialized = initialized
@@ -88,12 +88,12 @@ func (w *watched) reconcile(ctx context.Context, initialized bool) bool {
 		}
 
 		seen.machines = append(seen.machines, &machine{object: object, stored: object})
-		seen.snapshot.Machines = append(seen.snapshot.Machines, rollout.Machine{Name: name, Ours: true, Created: w.born})
+		seen.snapshot.Machines = append(seen.snapshot.Machines, rollout.Machine{Name: name, Ours: true, Created: w.created})
 	}
 
-	if w.going != nil {
+	if w.deleting != nil {
 		last := &seen.snapshot.Machines[2]
-		last.Deletion, last.Hook, last.ShutdownCalled = &rollout.Deletion{}, w.going.Hook, w.going.ShutdownCalled
+		last.Deletion, last.Hook, last.ShutdownCalled = &rollout.Deletion{}, w.deleting.Hook, w.deleting.ShutdownCalled
 	}
 
 	if w.r.due(seen) || w.r.advanced(ctx, seen) {
@@ -110,14 +110,14 @@ func (w *watched) reconcile(ctx context.Context, initialized bool) bool {
 func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 	t.Parallel()
 
-	w := newWatched()
+	w := newStartingPlane()
 
-	for w.clock.Since(w.born) < 2*time.Minute {
+	for w.clock.Since(w.created) < 2*time.Minute {
 		w.reconcile(t.Context(), true)
 	}
 
-	if well, coming := w.nodes.asked["cp-0"], w.nodes.asked["cp-2"]; well > 7 || coming < 60 {
-		t.Errorf("in two minutes a healthy node is probed %d times, and a starting one %d times", well, coming)
+	if healthy, starting := w.nodes.polls["cp-0"], w.nodes.polls["cp-2"]; healthy > 7 || starting < 60 {
+		t.Errorf("in two minutes a healthy node is probed %d times, and a starting one %d times", healthy, starting)
 	}
 
 	w.nodes.responses["cp-2"] = talos.Node{Stage: bootingStage}
@@ -134,14 +134,14 @@ func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 	}
 
 	w.clock.Step(2 * time.Hour)
-	w.nodes.asked = map[string]int{}
+	w.nodes.polls = map[string]int{}
 
 	for begin := w.clock.Now(); w.clock.Since(begin) < 10*time.Minute; {
 		w.reconcile(t.Context(), true)
 	}
 
-	if coming := w.nodes.asked["cp-2"]; coming > 31 {
-		t.Errorf("a node that has been down for two hours is probed %d times in ten minutes", coming)
+	if starting := w.nodes.polls["cp-2"]; starting > 31 {
+		t.Errorf("a node that has been down for two hours is probed %d times in ten minutes", starting)
 	}
 }
 
@@ -151,8 +151,8 @@ func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {
-		going   rollout.Machine
-		watched bool
+		deleting rollout.Machine
+		frequent bool
 	}{
 		"hook removed":  {rollout.Machine{}, true},
 		"hook held":     {rollout.Machine{Hook: true}, false},
@@ -161,31 +161,31 @@ func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			w := newWatched()
-			w.going = &test.going
+			w := newStartingPlane()
+			w.deleting = &test.deleting
 
-			for w.clock.Since(w.born) < time.Minute {
+			for w.clock.Since(w.created) < time.Minute {
 				w.reconcile(t.Context(), true)
 			}
 
-			if asked := w.nodes.asked["cp-2"]; (asked >= 30) != test.watched {
-				t.Errorf("the node is probed %d times in a minute", asked)
+			if polls := w.nodes.polls["cp-2"]; (polls >= 30) != test.frequent {
+				t.Errorf("the node is probed %d times in a minute", polls)
 			}
 
-			if alone := w.nodes.asked["cp-2"] - w.nodes.asked["cp-0"]; alone > 0 {
+			if alone := w.nodes.polls["cp-2"] - w.nodes.polls["cp-0"]; alone > 0 {
 				t.Errorf("the unreachable node is probed %d times alone, each time until the timeout", alone)
 			}
 
 			w.nodes.responses["cp-2"] = talos.Node{Stage: runningStage}
 			w.reconcile(t.Context(), true)
 
-			w.nodes.asked = map[string]int{}
+			w.nodes.polls = map[string]int{}
 			for range 10 {
 				w.reconcile(t.Context(), true)
 			}
 
-			if well := w.nodes.asked["cp-0"]; test.watched && well > 1 {
-				t.Errorf("the API server responds, but healthy nodes are probed %d times in ten seconds", well)
+			if healthy := w.nodes.polls["cp-0"]; test.frequent && healthy > 1 {
+				t.Errorf("the API server responds, but healthy nodes are probed %d times in ten seconds", healthy)
 			}
 		})
 	}
@@ -196,7 +196,7 @@ func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 func TestFirstAPIServerResponseIsNoticedQuickly(t *testing.T) {
 	t.Parallel()
 
-	w := newWatched()
+	w := newStartingPlane()
 
 	for range 10 {
 		begin := w.clock.Now()

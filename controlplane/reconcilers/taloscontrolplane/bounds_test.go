@@ -39,9 +39,9 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	}
 
 	status := definition.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"].Properties
-	ofPlan, ofCondition := status["plan"].Properties["message"].MaxLength, status["conditions"].Items.Schema.Properties["message"].MaxLength
+	planLimit, conditionLimit := status["plan"].Properties["message"].MaxLength, status["conditions"].Items.Schema.Properties["message"].MaxLength
 
-	endless := strings.Repeat("endless ", 20_000)
+	long := strings.Repeat("endless ", 20_000)
 	seen := healthyPlane()
 
 	for i := range 40 {
@@ -49,7 +49,7 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 		object := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: clusterv1.MachineSpec{ProviderID: "sim:///" + name, Version: "v1.36.1"}}
 		seen.machines = append(seen.machines, &machine{object: object, stored: object.DeepCopy()})
 		seen.snapshot.Machines = append(seen.snapshot.Machines, rollout.Machine{
-			Name: name, Ours: true, Differences: []rollout.Difference{{Message: name + endless}, {Message: endless}}, Etcd: etcd.View{Answered: true, Problem: endless},
+			Name: name, Ours: true, Differences: []rollout.Difference{{Message: name + long}, {Message: long}}, Etcd: etcd.View{Answered: true, Problem: long},
 		})
 	}
 
@@ -57,21 +57,21 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 
 	for i, m := range seen.machines {
 		m.object.UID = types.UID(m.object.Name)
-		conditions.Set(m.object, no(clusterv1.MachineHealthCheckSucceededCondition, "X", endless))
-		conditions.Set(m.object, no(controlplanev1.MachineOwnerRemediatedCondition, "X", endless))
+		conditions.Set(m.object, no(clusterv1.MachineHealthCheckSucceededCondition, "X", long))
+		conditions.Set(m.object, no(controlplanev1.MachineOwnerRemediatedCondition, "X", long))
 
 		seen.plane.views[m.object.UID] = view{at: seen.snapshot.Now, node: talos.Node{
-			Etcd: seen.snapshot.Machines[i].Etcd, Hostname: endless, PodsKnown: true, Stage: endless,
-			StaticPods: []talos.StaticPod{{Component: "kube-apiserver", Problem: endless}, {Component: "kube-scheduler", Problem: endless}},
-			Services:   []talos.Service{{ID: endless, State: endless}},
+			Etcd: seen.snapshot.Machines[i].Etcd, Hostname: long, PodsKnown: true, Stage: long,
+			StaticPods: []talos.StaticPod{{Component: "kube-apiserver", Problem: long}, {Component: "kube-scheduler", Problem: long}},
+			Services:   []talos.Service{{ID: long, State: long}},
 		}}
 	}
 
-	seen.nodes = answers{}
+	seen.nodes = bootstrapStub{}
 	(&Reconciler{}).evaluateHealth(seen)
 
 	for _, m := range seen.machines {
-		remediation(m.object, &rollout.RemediationNote{Machine: m.object.Name, Reason: "X", Message: endless})(m.object)
+		remediation(m.object, &rollout.RemediationNote{Machine: m.object.Name, Reason: "X", Message: long})(m.object)
 
 		sum := 0
 
@@ -79,8 +79,8 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 			sum += utf8.RuneCountInString(conditions.GetMessage(m.object, gate.ConditionType))
 		}
 
-		if sum == 0 || int64(2*sum) > *ofCondition {
-			t.Errorf("Machine %s: what the readiness gates say has %d characters", m.object.Name, sum)
+		if sum == 0 || int64(2*sum) > *conditionLimit {
+			t.Errorf("Machine %s: the readiness gates' messages have %d characters", m.object.Name, sum)
 		}
 
 		for _, condition := range m.object.Status.Conditions {
@@ -90,16 +90,16 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 		}
 	}
 
-	seen.secretsErr = &clustersecrets.FaultError{Reason: "Invalid", Err: errors.New(endless)}
-	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Wait{}, Reason: "X", Message: endless}, errors.New("fault "+endless))
+	seen.secretsErr = &clustersecrets.FaultError{Reason: "Invalid", Err: errors.New(long)}
+	(&Reconciler{}).setStatus(t.Context(), seen, rollout.Decision{Action: rollout.Wait{}, Reason: "X", Message: long}, errors.New("fault "+long))
 
-	if message := seen.controlPlane.Status.Plan.Message; message == "" || int64(utf8.RuneCountInString(message)) > *ofPlan {
-		t.Errorf("plan: %d characters, and it may have %d", utf8.RuneCountInString(message), *ofPlan)
+	if message := seen.controlPlane.Status.Plan.Message; message == "" || int64(utf8.RuneCountInString(message)) > *planLimit {
+		t.Errorf("plan: %d characters, want at most %d", utf8.RuneCountInString(message), *planLimit)
 	}
 
 	for _, condition := range seen.controlPlane.Status.Conditions {
-		if n := utf8.RuneCountInString(condition.Message); int64(n) > *ofCondition || n > maxMessage {
-			t.Errorf("%s: %d characters, and it may have %d", condition.Type, n, *ofCondition)
+		if n := utf8.RuneCountInString(condition.Message); int64(n) > *conditionLimit || n > maxMessage {
+			t.Errorf("%s: %d characters, want at most %d", condition.Type, n, *conditionLimit)
 		}
 	}
 }

@@ -56,8 +56,8 @@ func healthyPlane() *observation {
 	return seen
 }
 
-// says sets a condition on some of the control plane's Machines.
-func says(condition string, status metav1.ConditionStatus, message string, machines ...int) func(*observation) {
+// withCondition sets a condition on some of the control plane's Machines.
+func withCondition(condition string, status metav1.ConditionStatus, message string, machines ...int) func(*observation) {
 	return func(seen *observation) {
 		for _, i := range machines {
 			conditions.Set(seen.machines[i-1].object, metav1.Condition{Type: condition, Status: status, Reason: "X", Message: message})
@@ -65,8 +65,8 @@ func says(condition string, status metav1.ConditionStatus, message string, machi
 	}
 }
 
-// members changes the etcd member list that every node reports.
-func members(change func([]etcd.Member)) func(*observation) {
+// changeMembers changes the etcd member list that every node reports.
+func changeMembers(change func([]etcd.Member)) func(*observation) {
 	return func(seen *observation) {
 		for i := range seen.snapshot.Machines {
 			view := &seen.snapshot.Machines[i].Etcd
@@ -76,7 +76,7 @@ func members(change func([]etcd.Member)) func(*observation) {
 	}
 }
 
-func both(changes ...func(*observation)) func(*observation) {
+func combine(changes ...func(*observation)) func(*observation) {
 	return func(seen *observation) {
 		for _, change := range changes {
 			change(seen)
@@ -90,18 +90,18 @@ func both(changes ...func(*observation)) func(*observation) {
 // contract: a control plane is available while etcd has quorum, one machine serves and the certificates exist.
 func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 	const (
-		available  = controlplanev1.AvailableCondition
-		member     = controlplanev1.MachineEtcdMemberHealthyCondition
-		server     = controlplanev1.MachineAPIServerPodHealthyCondition
-		manager    = controlplanev1.MachineControllerManagerPodHealthyCondition
-		members3   = controlplanev1.EtcdClusterHealthyCondition
-		components = controlplanev1.ControlPlaneComponentsHealthyCondition
-		not, maybe = metav1.ConditionFalse, metav1.ConditionUnknown
+		available          = controlplanev1.AvailableCondition
+		member             = controlplanev1.MachineEtcdMemberHealthyCondition
+		server             = controlplanev1.MachineAPIServerPodHealthyCondition
+		manager            = controlplanev1.MachineControllerManagerPodHealthyCondition
+		etcdCluster        = controlplanev1.EtcdClusterHealthyCondition
+		components         = controlplanev1.ControlPlaneComponentsHealthyCondition
+		isFalse, isUnknown = metav1.ConditionFalse, metav1.ConditionUnknown
 	)
 
 	corrupt := etcd.Alarm{Member: 2, Type: "CORRUPT"}
 
-	silence := func(seen *observation) {
+	allUnreachable := func(seen *observation) {
 		for i := range seen.snapshot.Machines {
 			seen.snapshot.Machines[i].Etcd = etcd.View{Problem: "connection refused"}
 		}
@@ -112,85 +112,85 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 		condition string
 		want      string
 	}{
-		"healthy, available":             {both(), available, "True Available: "},
-		"healthy, etcd":                  {both(), members3, "True Healthy: "},
-		"healthy, components":            {both(), components, "True Healthy: "},
-		"one member is unhealthy":        {says(member, not, "", 3), available, "True Available: "},
-		"two members are unhealthy":      {says(member, not, "", 2, 3), available, "False NotAvailable: 1 of 3 etcd members are healthy, and 2 are needed"},
-		"two are not known":              {says(member, maybe, "", 2, 3), available, "Unknown AvailableUnknown: 1 of 3 etcd members are healthy, and 2 are needed"},
-		"one machine serves":             {says(server, not, "", 2, 3), available, "True Available: "},
-		"none serves as a whole":         {both(says(server, not, "", 1, 2), says(manager, not, "", 3)), available, "False NotAvailable: No machine has a healthy API server"},
-		"serving is unknown":             {both(says(server, not, "", 1, 2), says(manager, maybe, "", 3)), available, "Unknown AvailableUnknown: No machine has a healthy API server"},
-		"control plane is being deleted": {func(seen *observation) { seen.snapshot.ControlPlane.Deleting = true }, available, "False NotAvailable: The control plane is being deleted"},
+		"healthy, available":                    {combine(), available, "True Available: "},
+		"healthy, etcd":                         {combine(), etcdCluster, "True Healthy: "},
+		"healthy, components":                   {combine(), components, "True Healthy: "},
+		"one member is unhealthy":               {withCondition(member, isFalse, "", 3), available, "True Available: "},
+		"two members are unhealthy":             {withCondition(member, isFalse, "", 2, 3), available, "False NotAvailable: 1 of 3 etcd members are healthy, and 2 are needed"},
+		"two members are unknown":               {withCondition(member, isUnknown, "", 2, 3), available, "Unknown AvailableUnknown: 1 of 3 etcd members are healthy, and 2 are needed"},
+		"one machine serves":                    {withCondition(server, isFalse, "", 2, 3), available, "True Available: "},
+		"no machine has all components healthy": {combine(withCondition(server, isFalse, "", 1, 2), withCondition(manager, isFalse, "", 3)), available, "False NotAvailable: No machine has a healthy API server"},
+		"serving is unknown":                    {combine(withCondition(server, isFalse, "", 1, 2), withCondition(manager, isUnknown, "", 3)), available, "Unknown AvailableUnknown: No machine has a healthy API server"},
+		"control plane is being deleted":        {func(seen *observation) { seen.snapshot.ControlPlane.Deleting = true }, available, "False NotAvailable: The control plane is being deleted"},
 		"a component is unhealthy": {
-			says(server, not, "kube-apiserver is not ready", 2), components, "False NotHealthy: Machine cp-2: kube-apiserver is not ready",
+			withCondition(server, isFalse, "kube-apiserver is not ready", 2), components, "False NotHealthy: Machine cp-2: kube-apiserver is not ready",
 		},
-		"a component is unknown": {says(server, maybe, "", 2), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-2"},
+		"a component is unknown": {withCondition(server, isUnknown, "", 2), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-2"},
 		"nothing is provisioned": {func(seen *observation) {
 			for _, m := range seen.machines {
 				m.object.Spec.ProviderID = ""
 			}
 		}, components, "Unknown HealthUnknown: No machine is provisioned"},
-		"an alarm, reported once": {both(says(member, not, "", 2), func(seen *observation) {
+		"an alarm, reported once": {combine(withCondition(member, isFalse, "", 2), func(seen *observation) {
 			for i := range seen.snapshot.Machines {
 				seen.snapshot.Machines[i].Etcd.Alarms = []etcd.Alarm{corrupt}
 			}
-		}), members3, "False NotHealthy: Member 2 (Machine cp-2) has the alarm " + corrupt.String()},
-		"two alarms of a member": {both(says(member, not, "", 2), func(seen *observation) {
+		}), etcdCluster, "False NotHealthy: Member 2 (Machine cp-2) has the alarm " + corrupt.String()},
+		"two alarms of a member": {combine(withCondition(member, isFalse, "", 2), func(seen *observation) {
 			seen.snapshot.Machines[0].Etcd.Alarms = []etcd.Alarm{{Member: 2, Type: "NOSPACE"}, corrupt}
-		}), members3, "False NotHealthy: Member 2 (Machine cp-2) has the alarm " + corrupt.String() + " and the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
+		}), etcdCluster, "False NotHealthy: Member 2 (Machine cp-2) has the alarm " + corrupt.String() + " and the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
 		"alarm without a member ID": {func(seen *observation) {
 			seen.snapshot.Machines[0].Etcd.Alarms = []etcd.Alarm{{Type: "CORRUPT"}}
-		}, members3, "False NotHealthy: Etcd has the alarm CORRUPT (its members' data differ"},
-		"a learner": {both(says(member, not, "", 3), members(func(all []etcd.Member) { all[2].Learner = true }), func(seen *observation) {
+		}, etcdCluster, "False NotHealthy: Etcd has the alarm CORRUPT (its members' data differ"},
+		"a learner": {combine(withCondition(member, isFalse, "", 3), changeMembers(func(all []etcd.Member) { all[2].Learner = true }), func(seen *observation) {
 			seen.snapshot.Machines[2].Etcd.Members = nil
-		}), members3, "False NotHealthy: Member 3 (Machine cp-3) is a learner and cannot vote until it catches up"},
-		"a member that has not started": {both(says(member, not, "", 3), members(func(all []etcd.Member) { all[2].Learner, all[2].Name = true, "" }), func(seen *observation) {
+		}), etcdCluster, "False NotHealthy: Member 3 (Machine cp-3) is a learner and cannot vote until it catches up"},
+		"a member that has not started": {combine(withCondition(member, isFalse, "", 3), changeMembers(func(all []etcd.Member) { all[2].Learner, all[2].Name = true, "" }), func(seen *observation) {
 			seen.snapshot.Machines[2].Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent, Problem: "service etcd is preparing"}
-		}), members3, "False NotHealthy: Member 3 (Machine cp-3) has not started: service etcd is preparing"},
+		}), etcdCluster, "False NotHealthy: Member 3 (Machine cp-3) has not started: service etcd is preparing"},
 		"an unreachable member": {
-			both(says(member, maybe, "", 3), unheard(3)), members3, "Unknown HealthUnknown: Member 3 (Machine cp-3) is on a node that reports no etcd status: no route to host",
+			combine(withCondition(member, isUnknown, "", 3), unreachable(3)), etcdCluster, "Unknown HealthUnknown: Member 3 (Machine cp-3) is on a node that reports no etcd status: no route to host",
 		},
-		"member briefly unreachable":                {unheard(3), members3, "True Healthy: "},
-		"unreachable member that was unhealthy":     {both(says(member, not, "", 3), unheard(3)), members3, "False NotHealthy: Member 3 (Machine cp-3) is on a node that reports no etcd status"},
-		"an unreachable machine and its components": {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-3"},
-		"unreachable machine and the serving count": {both(says(member, maybe, "", 3), says(server, maybe, "", 3), unheard(3)), available, "True Available: "},
+		"member briefly unreachable":                {unreachable(3), etcdCluster, "True Healthy: "},
+		"unreachable member that was unhealthy":     {combine(withCondition(member, isFalse, "", 3), unreachable(3)), etcdCluster, "False NotHealthy: Member 3 (Machine cp-3) is on a node that reports no etcd status"},
+		"an unreachable machine and its components": {combine(withCondition(member, isUnknown, "", 3), withCondition(server, isUnknown, "", 3), unreachable(3)), components, "Unknown HealthUnknown: Component health is unknown on Machine cp-3"},
+		"unreachable machine and the serving count": {combine(withCondition(member, isUnknown, "", 3), withCondition(server, isUnknown, "", 3), unreachable(3)), available, "True Available: "},
 		"one member unreachable, another unhealthy": {
-			both(says(member, maybe, "", 3), unheard(3), says(member, not, "", 2), func(seen *observation) {
+			combine(withCondition(member, isUnknown, "", 3), unreachable(3), withCondition(member, isFalse, "", 2), func(seen *observation) {
 				seen.snapshot.Machines[1].Etcd.Self, seen.snapshot.Machines[1].Etcd.Problem = 0, "service etcd has failed"
 				seen.snapshot.Machines[1].Etcd.Members = nil
-			}), members3, "Unknown InspectionFailed: ",
+			}), etcdCluster, "Unknown InspectionFailed: ",
 		},
-		"one member unreachable, another with an alarm": {both(says(member, maybe, "", 3), unheard(3), func(seen *observation) {
+		"one member unreachable, another with an alarm": {combine(withCondition(member, isUnknown, "", 3), unreachable(3), func(seen *observation) {
 			seen.snapshot.Machines[0].Etcd.Alarms = []etcd.Alarm{{Member: 3, Type: "NOSPACE"}}
-		}), members3, "False NotHealthy: Member 3 (Machine cp-3) has the alarm NOSPACE"},
-		"member that matches no Machine": {members(func(all []etcd.Member) {
+		}), etcdCluster, "False NotHealthy: Member 3 (Machine cp-3) has the alarm NOSPACE"},
+		"member that matches no Machine": {changeMembers(func(all []etcd.Member) {
 			all[2] = etcd.Member{ID: 9, Name: "gone", PeerURLs: []string{"https://10.0.0.9:2380"}}
-		}), members3, `False NotHealthy: Member 9 ("gone") matches no Machine`},
-		"no response":                   {both(says(member, maybe, "", 1, 2, 3), silence), members3, "Unknown InspectionFailed: No node reports etcd members"},
-		"no response for a short while": {both(silence, func(seen *observation) { conditions.Set(seen.controlPlane, yes(members3, "Healthy", "")) }), members3, "True Healthy: "},
+		}), etcdCluster, `False NotHealthy: Member 9 ("gone") matches no Machine`},
+		"no response":                   {combine(withCondition(member, isUnknown, "", 1, 2, 3), allUnreachable), etcdCluster, "Unknown InspectionFailed: No node reports etcd members"},
+		"no response for a short while": {combine(allUnreachable, func(seen *observation) { conditions.Set(seen.controlPlane, yes(etcdCluster, "Healthy", "")) }), etcdCluster, "True Healthy: "},
 		"two clusters": {func(seen *observation) {
 			for i := range 3 {
 				view := &seen.snapshot.Machines[i].Etcd
 				view.Members, view.Leader = []etcd.Member{view.Members[i]}, view.Self
 			}
-		}, members3, "False NotHealthy: Found two separate etcd clusters"},
+		}, etcdCluster, "False NotHealthy: Found two separate etcd clusters"},
 		"no bundle yet":       {func(seen *observation) { seen.bundle = nil }, controlplanev1.CertificatesAvailableCondition, "False NotCreated: "},
 		"not initialized yet": {uninitialized, controlplanev1.InitializedCondition, "False NotInitialized: "},
-		"initialized":         {both(), controlplanev1.InitializedCondition, "True Initialized: "},
-		"all up to date":      {both(), controlplanev1.RollingOutCondition, "False NotRollingOut: "},
+		"initialized":         {combine(), controlplanev1.InitializedCondition, "True Initialized: "},
+		"all up to date":      {combine(), controlplanev1.RollingOutCondition, "False NotRollingOut: "},
 		"version difference comes first": {
-			says(controlplanev1.MachineUpToDateCondition, not, "* Install.disk differs\n* Version v1.35.1, v1.36.1 required", 1, 2),
+			withCondition(controlplanev1.MachineUpToDateCondition, isFalse, "* Install.disk differs\n* Version v1.35.1, v1.36.1 required", 1, 2),
 			controlplanev1.RollingOutCondition, "True RollingOut: Rolling out 2 not up-to-date replicas\n* Version v1.35.1, v1.36.1 required\n* Install.disk differs",
 		},
 		"too few machines":  {func(seen *observation) { seen.controlPlane.Spec.Replicas = new(int32(5)) }, controlplanev1.ScalingUpCondition, "True ScalingUp: Scaling up from 3 to 5 replicas is blocked because:\n* it waits"},
 		"too many machines": {func(seen *observation) { seen.controlPlane.Spec.Replicas = new(int32(1)) }, controlplanev1.ScalingDownCondition, "True ScalingDown: Scaling down from 3 to 1 replicas"},
 		"unhealthy, and to be remediated": {
-			both(says(clusterv1.MachineHealthCheckSucceededCondition, not, "", 2), says(controlplanev1.MachineOwnerRemediatedCondition, not, "it waits for etcd", 2)),
+			combine(withCondition(clusterv1.MachineHealthCheckSucceededCondition, isFalse, "", 2), withCondition(controlplanev1.MachineOwnerRemediatedCondition, isFalse, "it waits for etcd", 2)),
 			controlplanev1.RemediatingCondition, "True Remediating: Machine cp-2: it waits for etcd",
 		},
 		"unhealthy, and left alone": {
-			says(clusterv1.MachineHealthCheckSucceededCondition, not, "", 2), controlplanev1.RemediatingCondition, "False NotRemediating: Machine cp-2: unhealthy",
+			withCondition(clusterv1.MachineHealthCheckSucceededCondition, isFalse, "", 2), controlplanev1.RemediatingCondition, "False NotRemediating: Machine cp-2: unhealthy",
 		},
 	}
 
@@ -208,8 +208,8 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 	}
 }
 
-// unheard makes the nodes of some Machines unreachable.
-func unheard(machines ...int) func(*observation) {
+// unreachable makes the nodes of some Machines unreachable.
+func unreachable(machines ...int) func(*observation) {
 	return func(seen *observation) {
 		for _, i := range machines {
 			seen.snapshot.Machines[i-1].Etcd = etcd.View{Problem: "no route to host"}
@@ -235,7 +235,7 @@ func TestInitializedIsRecoveredAfterStatusLoss(t *testing.T) {
 		change func(*observation)
 		want   bool
 	}{
-		"no evidence":                     {both(), false},
+		"no evidence":                     {combine(), false},
 		"etcd bootstrapped only":          {func(seen *observation) { seen.snapshot.ControlPlane.Bootstrap.Record.Machine = "cp-1" }, false},
 		"the record on the control plane": {func(seen *observation) { seen.snapshot.ControlPlane.Bootstrap = done }, true},
 		"the record on the bundle":        {func(seen *observation) { seen.snapshot.ControlPlane.BundleBootstrap = done }, true},
@@ -324,7 +324,7 @@ func TestEveryMachineErrorIsReported(t *testing.T) {
 
 	for _, each := range []string{"a is refused", "c is refused"} {
 		if !strings.Contains(seen.controlPlane.Status.Plan.Message, each) {
-			t.Errorf("the plan does not say that %s: %s", each, seen.controlPlane.Status.Plan.Message)
+			t.Errorf("the plan does not report %q: %s", each, seen.controlPlane.Status.Plan.Message)
 		}
 	}
 }

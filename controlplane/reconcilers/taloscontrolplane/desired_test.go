@@ -40,50 +40,50 @@ func TestNewMachineHasOwnerReferencePreTerminateHookAndReadinessGates(t *testing
 	})
 	record := &rollout.RemediationRecord{Machine: "cp-old", Timestamp: time.Unix(1, 0).UTC()}
 
-	born := newMachine(tcp, "prod", "cp-1", rollout.CreateMachine{FailureDomain: "rack-1", Remediation: record})
+	created := newMachine(tcp, "prod", "cp-1", rollout.CreateMachine{FailureDomain: "rack-1", Remediation: record})
 
-	if owner := metav1.GetControllerOf(born); owner == nil || owner.UID != "plane" {
-		t.Errorf("the control plane does not control it: %v", born.OwnerReferences)
+	if owner := metav1.GetControllerOf(created); owner == nil || owner.UID != "plane" {
+		t.Errorf("the control plane does not control it: %v", created.OwnerReferences)
 	}
 
 	if diff := cmp.Diff(map[string]string{
 		controlplanev1.PreTerminateHookAnnotation: "", controlplanev1.RemediationForAnnotation: record.Marshal(),
-	}, born.Annotations); diff != "" {
+	}, created.Annotations); diff != "" {
 		t.Error(diff)
 	}
 
 	if diff := cmp.Diff(map[string]string{
 		"tier": "gold", clusterv1.ClusterNameLabel: "prod", clusterv1.MachineControlPlaneLabel: "", clusterv1.MachineControlPlaneNameLabel: "cp",
-	}, born.Labels); diff != "" {
+	}, created.Labels); diff != "" {
 		t.Error(diff)
 	}
 
-	if n := len(born.Spec.ReadinessGates); n != len(readinessGates)+1 {
-		t.Errorf("%d readiness gates: %v", n, born.Spec.ReadinessGates)
+	if n := len(created.Spec.ReadinessGates); n != len(readinessGates)+1 {
+		t.Errorf("%d readiness gates: %v", n, created.Spec.ReadinessGates)
 	}
 
 	// A new version needs a rollout, so it is not propagated to the existing Machine.
 	tcp.Spec.Version = "v1.36.2"
 	tcp.Spec.MachineTemplate.ObjectMeta.Labels = nil
-	later := machineFor(tcp, "prod", born)
+	later := machineFor(tcp, "prod", created)
 
 	if later.Spec.Version != "v1.36.1" || later.Spec.FailureDomain != "rack-1" {
-		t.Errorf("what is the machine's own has changed: %+v", later.Spec)
+		t.Errorf("the Machine's version or failure domain changed: %+v", later.Spec)
 	}
 
-	if diff := cmp.Diff(born.Annotations, later.Annotations); diff != "" {
+	if diff := cmp.Diff(created.Annotations, later.Annotations); diff != "" {
 		t.Error(diff)
 	}
 
 	if _, ok := later.Labels["tier"]; ok {
-		t.Error("a label that the template no longer has is still there")
+		t.Error("a label removed from the template remains on the Machine")
 	}
 
 	// A pre-terminate hook that the user removed is restored by a separate action, which the plan reports.
-	delete(born.Annotations, controlplanev1.PreTerminateHookAnnotation)
+	delete(created.Annotations, controlplanev1.PreTerminateHookAnnotation)
 
-	if _, ok := machineFor(tcp, "prod", born).Annotations[controlplanev1.PreTerminateHookAnnotation]; ok {
-		t.Error("the hook comes back unseen")
+	if _, ok := machineFor(tcp, "prod", created).Annotations[controlplanev1.PreTerminateHookAnnotation]; ok {
+		t.Error("the hook is restored without a planned action")
 	}
 }
 
@@ -112,7 +112,7 @@ func TestStatusVersionsAreSortedAndUseTheKubeletVersionOverTheSpec(t *testing.T)
 			[]*clusterv1.Machine{machine("v1.36.2", "v1.36.1"), machine("v1.36.2", "")},
 			[]clusterv1.StatusVersion{{Version: "v1.36.1", Replicas: 1}, {Version: "v1.36.2", Replicas: 1}},
 		},
-		"a prerelease comes before": {
+		"a prerelease sorts first": {
 			[]*clusterv1.Machine{machine("v1.36.0", ""), machine("v1.36.0-rc.1", "")},
 			[]clusterv1.StatusVersion{{Version: "v1.36.0-rc.1", Replicas: 1}, {Version: "v1.36.0", Replicas: 1}},
 		},

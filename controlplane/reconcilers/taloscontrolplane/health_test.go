@@ -44,7 +44,7 @@ func healthyNode() talos.Node {
 func TestMachineConditionsReportComponentHealth(t *testing.T) {
 	type messages map[string]string
 
-	well := messages{
+	healthy := messages{
 		controlplanev1.MachineAPIServerPodHealthyCondition:         "True Running: ",
 		controlplanev1.MachineControllerManagerPodHealthyCondition: "True Running: ",
 		controlplanev1.MachineSchedulerPodHealthyCondition:         "True Running: ",
@@ -56,8 +56,8 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 		change func(*talos.Node)
 		want   messages
 	}{
-		"well": {func(*talos.Node) {}, nil},
-		"no answer": {func(n *talos.Node) { *n = talos.Node{Err: errors.New("machine cp-1: connection refused")} }, messages{
+		"healthy": {func(*talos.Node) {}, nil},
+		"unreachable": {func(n *talos.Node) { *n = talos.Node{Err: errors.New("machine cp-1: connection refused")} }, messages{
 			controlplanev1.MachineAPIServerPodHealthyCondition:         "Unknown NotInspected: Machine cp-1: connection refused",
 			controlplanev1.MachineControllerManagerPodHealthyCondition: "Unknown NotInspected: Machine cp-1: connection refused",
 			controlplanev1.MachineSchedulerPodHealthyCondition:         "Unknown NotInspected: Machine cp-1: connection refused",
@@ -107,7 +107,7 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 			func(n *talos.Node) { n.Ready, n.Stage = false, "rebooting" },
 			messages{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The node is rebooting"},
 		},
-		"the wrong time": {
+		"time not synchronized": {
 			func(n *talos.Node) { n.TimeSynced = new(false) },
 			messages{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The time is not synchronized: check that the node can reach its time servers (talosctl get timeservers)"},
 		},
@@ -121,7 +121,7 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 			members := etcd.Assess([]etcd.Host{{Name: "cp-1", Addresses: []string{"10.0.0.1"}, NodeName: "cp-1", View: node.Etcd}})
 
 			want := messages{}
-			maps.Copy(want, well)
+			maps.Copy(want, healthy)
 			maps.Copy(want, test.want)
 
 			got := messages{}
@@ -161,11 +161,11 @@ func TestUnreachablePeersDoNotMakeAMachineUnhealthy(t *testing.T) {
 			node := healthyNode()
 			node.Etcd.Members, node.Etcd.Leader = list, test.leader
 
-			silent := etcd.View{Problem: "no answer"}
+			unreachable := etcd.View{Problem: "no answer"}
 			members := etcd.Assess([]etcd.Host{
 				{Name: "cp-1", Addresses: []string{"10.0.0.1"}, NodeName: "cp-1", View: node.Etcd},
-				{Name: "cp-2", Addresses: []string{"10.0.0.2"}, NodeName: "cp-2", View: silent},
-				{Name: "cp-3", Addresses: []string{"10.0.0.3"}, NodeName: "cp-3", View: silent},
+				{Name: "cp-2", Addresses: []string{"10.0.0.2"}, NodeName: "cp-2", View: unreachable},
+				{Name: "cp-3", Addresses: []string{"10.0.0.3"}, NodeName: "cp-3", View: unreachable},
 			})
 
 			if members.Agreement != etcd.NoQuorum || members.MayAdd().OK || members.MayRemove(2).OK {
@@ -265,10 +265,10 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 	bad := no("X", controlplanev1.MachineNotHealthyReason, "it is unhealthy")
 
 	tests := map[string]struct {
-		now    metav1.Condition
-		before *metav1.Condition
-		silent time.Duration
-		want   string
+		now         metav1.Condition
+		before      *metav1.Condition
+		unreachable time.Duration
+		want        string
 	}{
 		"a response counts immediately":    {bad, before, 0, "False NotHealthy"},
 		"briefly unreachable":              {now, before, time.Minute, "True Healthy"},
@@ -279,7 +279,7 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := r.graced(test.now, test.before, test.silent)
+			got := r.graced(test.now, test.before, test.unreachable)
 			if diff := cmp.Diff(test.want, string(got.Status)+" "+got.Reason); diff != "" {
 				t.Error(diff)
 			}
@@ -298,10 +298,10 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 	stored := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "cp-1", UID: "one"}}
 	conditions.Set(stored, yes(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineHealthyReason, ""))
 
-	evaluated := func(after time.Duration, way nodes, disconnected string) string {
+	evaluated := func(after time.Duration, connection nodes, disconnected string) string {
 		m := &machine{object: stored.DeepCopy(), stored: stored.DeepCopy()}
 		r.evaluateHealth(&observation{
-			controlPlane: planeWith(nil), machines: []*machine{m}, plane: p, nodes: way, disconnected: disconnected,
+			controlPlane: planeWith(nil), machines: []*machine{m}, plane: p, nodes: connection, disconnected: disconnected,
 			snapshot: rollout.Snapshot{Now: begin.Add(after), Machines: []rollout.Machine{{Name: "cp-1", Ours: true}}},
 		})
 
@@ -310,22 +310,22 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 		return string(c.Status) + " " + c.Reason + ": " + c.Message
 	}
 
-	well, lost := "True Healthy: ", "Unknown ConnectionDown: Cannot query the nodes: "+why
+	healthy, lost := "True Healthy: ", "Unknown ConnectionDown: Cannot query the nodes: "+why
 
 	for i, step := range []struct {
 		after        time.Duration
-		way          nodes
+		connection   nodes
 		disconnected string
 		want         string
 	}{
-		{0, nil, why, well},
-		{time.Minute, nil, why, well},
+		{0, nil, why, healthy},
+		{time.Minute, nil, why, healthy},
 		{time.Minute + 1, nil, why, lost},
-		{2 * time.Minute, answers{}, "", well}, // must be probed in this reconcile
-		{3 * time.Minute, nil, why, well},
+		{2 * time.Minute, bootstrapStub{}, "", healthy}, // must be probed in this reconcile
+		{3 * time.Minute, nil, why, healthy},
 		{4*time.Minute + 1, nil, why, lost},
 	} {
-		if diff := cmp.Diff(step.want, evaluated(step.after, step.way, step.disconnected)); diff != "" {
+		if diff := cmp.Diff(step.want, evaluated(step.after, step.connection, step.disconnected)); diff != "" {
 			t.Errorf("step %d: %s", i, diff)
 		}
 	}
@@ -333,8 +333,8 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 
 func TestUnexpectedHostnameIsReportedButHealthy(t *testing.T) {
 	tests := map[string]struct {
-		source             bootstrapv1.HostnameSource
-		machine, node, say string
+		source              bootstrapv1.HostnameSource
+		machine, node, want string
 	}{
 		"as requested":                     {bootstrapv1.HostnameSourceMachineName, "cp-1", "cp-1", ""},
 		"in a different case":              {bootstrapv1.HostnameSourceMachineName, "cp-1", "CP-1", ""},
@@ -355,7 +355,7 @@ func TestUnexpectedHostnameIsReportedButHealthy(t *testing.T) {
 			all := []metav1.Condition{talosHealth(node, true)}
 			noteHostname(all, misnamed(spec, test.machine, node))
 
-			if all[0].Status != metav1.ConditionTrue || !strings.HasPrefix(all[0].Message, test.say) || (test.say == "") != (all[0].Message == "") {
+			if all[0].Status != metav1.ConditionTrue || !strings.HasPrefix(all[0].Message, test.want) || (test.want == "") != (all[0].Message == "") {
 				t.Errorf("%s: %q", all[0].Status, all[0].Message)
 			}
 		})

@@ -26,13 +26,13 @@ import (
 
 // The rotation annotation triggers one rotation per value, and another if it is removed and set again.
 func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
-	w := newKubeconfigWorld(t)
+	w := newKubeconfigEnv(t)
 	w.ensure()
 	w.reports("KubeconfigCreated")
 
 	for _, value := range []string{"leaked", "leaked again", ""} {
 		before := w.content()
-		w.ask(value)
+		w.requestRotation(value)
 		w.ensure()
 
 		after := w.content()
@@ -40,7 +40,7 @@ func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
 			t.Fatalf("%q: the kubeconfig is the same", value)
 		}
 
-		if why := stale([]byte(after), w.cluster, w.authority, time.Now()); why != "" {
+		if why := stale([]byte(after), w.cluster, w.ca, time.Now()); why != "" {
 			t.Errorf("%q: %s", value, why)
 		}
 
@@ -59,11 +59,11 @@ func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
 	w.change(func(object *corev1.Secret) { delete(object.Annotations, controlplanev1.RotateAnnotation) })
 	w.ensure()
 
-	if _, noted := w.secret().Annotations[controlplanev1.RotatedAnnotation]; noted || w.content() != before {
-		t.Errorf("a withdrawn request: recorded %t", noted)
+	if _, recorded := w.secret().Annotations[controlplanev1.RotatedAnnotation]; recorded || w.content() != before {
+		t.Errorf("a withdrawn request: recorded %t", recorded)
 	}
 
-	w.ask("")
+	w.requestRotation("")
 	w.ensure()
 
 	if w.content() == before {
@@ -73,13 +73,13 @@ func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
 
 // The kubeconfig Secret is left unchanged, and a condition reports the remedy.
 func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
-	w := newKubeconfigWorld(t)
+	w := newKubeconfigEnv(t)
 	w.ensure()
 	w.change(func(object *corev1.Secret) { object.Immutable = new(true) })
 	w.ensure()
 
 	before := w.secret()
-	w.ask("leaked")
+	w.requestRotation("leaked")
 
 	const want = "secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation, but the Secret is immutable: delete it to regenerate it"
 
@@ -87,23 +87,23 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 		t.Errorf("immutable: %v", err)
 	}
 
-	if _, noted := w.secret().Annotations[controlplanev1.RotatedAnnotation]; noted || w.content() != string(before.Data["value"]) {
-		t.Errorf("immutable: recorded %t", noted)
+	if _, recorded := w.secret().Annotations[controlplanev1.RotatedAnnotation]; recorded || w.content() != string(before.Data["value"]) {
+		t.Errorf("immutable: recorded %t", recorded)
 	}
 
-	mine := before.DeepCopy()
-	mine.Type, mine.Immutable, mine.ResourceVersion = corev1.SecretTypeOpaque, nil, ""
-	mine.Annotations = map[string]string{controlplanev1.RotateAnnotation: "leaked"}
+	userOwned := before.DeepCopy()
+	userOwned.Type, userOwned.Immutable, userOwned.ResourceVersion = corev1.SecretTypeOpaque, nil, ""
+	userOwned.Annotations = map[string]string{controlplanev1.RotateAnnotation: "leaked"}
 
 	if err := w.Client.Delete(t.Context(), before); err != nil {
 		t.Fatal(err)
 	}
 
-	if err := w.Client.Create(t.Context(), mine); err != nil {
+	if err := w.Client.Create(t.Context(), userOwned); err != nil {
 		t.Fatal(err)
 	}
 
-	const users = "Secret prod-kubeconfig is user-managed and was not renewed, although the annotation controlplane.ichor.maesh.dev/rotate requests " +
+	const userManaged = "Secret prod-kubeconfig is user-managed and was not renewed, although the annotation controlplane.ichor.maesh.dev/rotate requests " +
 		"a rotation: delete it to regenerate it, or remove the annotation"
 
 	reports := func(want string) {
@@ -127,9 +127,9 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 		}
 	}
 
-	reports(users)
+	reports(userManaged)
 
-	if diff := cmp.Diff(mine, w.secret()); diff != "" {
+	if diff := cmp.Diff(userOwned, w.secret()); diff != "" {
 		t.Error(diff)
 	}
 
@@ -137,32 +137,32 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 	all := w.Client
 	w.Reconciler.Client = interceptor.NewClient(w.stored, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
-			if key.Name == mine.Name {
+			if key.Name == userOwned.Name {
 				return apierrors.NewNotFound(corev1.Resource("secrets"), key.Name)
 			}
 
 			return c.Get(ctx, key, object, options...)
 		},
 	})
-	reports(users)
+	reports(userManaged)
 
 	w.Reconciler.Client = all
 	w.change(func(object *corev1.Secret) { delete(object.Annotations, controlplanev1.RotateAnnotation) })
 	reports("")
 }
 
-// kubeconfigWorld is a cluster with a CA. The reconciler sees all its Secrets.
-type kubeconfigWorld struct {
+// kubeconfigEnv is a cluster with a CA. The reconciler sees all its Secrets.
+type kubeconfigEnv struct {
 	*Reconciler
 
-	t         *testing.T
-	cluster   *clusterv1.Cluster
-	authority *corev1.Secret
-	stored    client.WithWatch
-	events    *events.FakeRecorder
+	t       *testing.T
+	cluster *clusterv1.Cluster
+	ca      *corev1.Secret
+	stored  client.WithWatch
+	events  *events.FakeRecorder
 }
 
-func newKubeconfigWorld(t *testing.T) *kubeconfigWorld {
+func newKubeconfigEnv(t *testing.T) *kubeconfigEnv {
 	t.Helper()
 
 	scheme := runtime.NewScheme()
@@ -174,23 +174,23 @@ func newKubeconfigWorld(t *testing.T) *kubeconfigWorld {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "prod"},
 		Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "10.0.0.1", Port: 6443}},
 	}
-	authority := authorityOf(t, cluster)
+	ca := newCASecret(t, cluster)
 	recorder := events.NewFakeRecorder(10)
-	stored := fake.NewClientBuilder().WithScheme(scheme).WithObjects(authority.DeepCopy()).Build()
+	stored := fake.NewClientBuilder().WithScheme(scheme).WithObjects(ca.DeepCopy()).Build()
 
-	return &kubeconfigWorld{
+	return &kubeconfigEnv{
 		Reconciler: &Reconciler{
-			Client: stored, Metadata: everySecret{reader: stored}, Clock: clock.RealClock{}, deferrer: &deferring{}, Recorder: recorder,
+			Client: stored, Metadata: secretMetadataCache{reader: stored}, Clock: clock.RealClock{}, deferrer: &deferralCounter{}, Recorder: recorder,
 		},
-		t: t, cluster: cluster, authority: authority, stored: stored, events: recorder,
+		t: t, cluster: cluster, ca: ca, stored: stored, events: recorder,
 	}
 }
 
-func (w *kubeconfigWorld) seen() *observation {
+func (w *kubeconfigEnv) seen() *observation {
 	return &observation{controlPlane: planeWith(nil), cluster: w.cluster, clusterName: "prod", bundle: &corev1.Secret{}}
 }
 
-func (w *kubeconfigWorld) ensure() {
+func (w *kubeconfigEnv) ensure() {
 	w.t.Helper()
 
 	if err := w.ensureKubeconfig(w.t.Context(), w.seen()); err != nil {
@@ -198,7 +198,7 @@ func (w *kubeconfigWorld) ensure() {
 	}
 }
 
-func (w *kubeconfigWorld) secret() *corev1.Secret {
+func (w *kubeconfigEnv) secret() *corev1.Secret {
 	w.t.Helper()
 
 	object := &corev1.Secret{}
@@ -209,13 +209,13 @@ func (w *kubeconfigWorld) secret() *corev1.Secret {
 	return object
 }
 
-func (w *kubeconfigWorld) content() string {
+func (w *kubeconfigEnv) content() string {
 	w.t.Helper()
 
 	return string(w.secret().Data["value"])
 }
 
-func (w *kubeconfigWorld) change(change func(*corev1.Secret)) {
+func (w *kubeconfigEnv) change(change func(*corev1.Secret)) {
 	w.t.Helper()
 
 	object := w.secret()
@@ -226,7 +226,7 @@ func (w *kubeconfigWorld) change(change func(*corev1.Secret)) {
 	}
 }
 
-func (w *kubeconfigWorld) ask(value string) {
+func (w *kubeconfigEnv) requestRotation(value string) {
 	w.t.Helper()
 	w.change(func(object *corev1.Secret) {
 		metav1.SetMetaDataAnnotation(&object.ObjectMeta, controlplanev1.RotateAnnotation, value)
@@ -234,7 +234,7 @@ func (w *kubeconfigWorld) ask(value string) {
 }
 
 // reports checks that an event was emitted and that the next unread one contains want.
-func (w *kubeconfigWorld) reports(want string) {
+func (w *kubeconfigEnv) reports(want string) {
 	w.t.Helper()
 
 	select {

@@ -29,15 +29,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// authorityOf returns a Secret with a new Kubernetes CA.
-func authorityOf(t *testing.T, cluster *clusterv1.Cluster) *corev1.Secret {
+// newCASecret returns a Secret with a new Kubernetes CA.
+func newCASecret(t *testing.T, cluster *clusterv1.Cluster) *corev1.Secret {
 	t.Helper()
 
-	return authorityAt(t, cluster, time.Now())
+	return newCASecretAt(t, cluster, time.Now())
 }
 
-// authorityAt returns a cluster CA created at the given time.
-func authorityAt(t *testing.T, cluster *clusterv1.Cluster, then time.Time) *corev1.Secret {
+// newCASecretAt returns a cluster CA created at the given time.
+func newCASecretAt(t *testing.T, cluster *clusterv1.Cluster, then time.Time) *corev1.Secret {
 	t.Helper()
 
 	bundle, err := secrets.New(testclock.NewFakePassiveClock(then), version.Newest())
@@ -71,9 +71,9 @@ func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 
 	for name, age := range map[string]time.Duration{"its clock is ahead": -time.Hour, "half a year": year / 2, "more than a year": year * 3 / 2, "five years": 5 * year} {
 		t.Run(name, func(t *testing.T) {
-			authority := authorityAt(t, cluster, time.Now().Add(-age))
+			ca := newCASecretAt(t, cluster, time.Now().Add(-age))
 
-			content, err := newKubeconfig(cluster, authority)
+			content, err := newKubeconfig(cluster, ca)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -81,7 +81,7 @@ func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 			for after, want := range map[time.Duration]string{
 				0: "", year/2 - 24*time.Hour: "", year/2 + 24*time.Hour: "its client certificate is past half its lifetime",
 			} {
-				if diff := cmp.Diff(want, stale(content, cluster, authority, time.Now().Add(after))); diff != "" {
+				if diff := cmp.Diff(want, stale(content, cluster, ca, time.Now().Add(after))); diff != "" {
 					t.Errorf("after %s: %s", after, diff)
 				}
 			}
@@ -95,9 +95,9 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "prod"},
 		Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "fd00::1", Port: 6443}},
 	}
-	authority, other := authorityOf(t, cluster), authorityOf(t, cluster)
+	ca, other := newCASecret(t, cluster), newCASecret(t, cluster)
 
-	content, err := newKubeconfig(cluster, authority)
+	content, err := newKubeconfig(cluster, ca)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +138,7 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 		"new":                              {content, 0, ""},
 		"before half":                      {content, year/2 - 24*time.Hour, ""},
 		"after half":                       {content, year/2 + 24*time.Hour, "its client certificate is past half its lifetime"},
-		"another authority":                {foreign, 0, "the certificate authority has changed"},
+		"another CA":                       {foreign, 0, "the certificate authority has changed"},
 		"user certificate from another CA": {edited(func(c *api.Config) { c.AuthInfos = foreignConfig.AuthInfos }), 0, "the certificate authority has changed"},
 		"trusts another CA": {edited(func(c *api.Config) {
 			c.Clusters["prod"].CertificateAuthorityData = foreignConfig.Clusters["prod"].CertificateAuthorityData
@@ -147,26 +147,26 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 		"another cluster":  {edited(func(c *api.Config) { c.Clusters = map[string]*api.Cluster{"x": c.Clusters["prod"]} }), 0, "it has no entry for the cluster"},
 		"no user":          {edited(func(c *api.Config) { c.AuthInfos = nil }), 0, "it has no user"},
 		"a token":          {edited(func(c *api.Config) { c.AuthInfos = map[string]*api.AuthInfo{"a": {Token: "t"}} }), 0, "its client certificate cannot be read"},
-		"nothing":          {[]byte("{"), 0, "it cannot be read"},
+		"invalid YAML":     {[]byte("{"), 0, "it cannot be read"},
 		"no key":           {nil, 0, "it has no entry for the cluster"},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, stale(test.content, cluster, authority, time.Now().Add(test.after))); diff != "" {
+			if diff := cmp.Diff(test.want, stale(test.content, cluster, ca, time.Now().Add(test.after))); diff != "" {
 				t.Error(diff)
 			}
 		})
 	}
 }
 
-// everySecret simulates the metadata cache, which has every Secret regardless of labels.
-type everySecret struct {
+// secretMetadataCache simulates the metadata cache, which has every Secret regardless of labels.
+type secretMetadataCache struct {
 	cache.Cache
 	reader client.Reader
 }
 
-func (e everySecret) Get(ctx context.Context, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
+func (e secretMetadataCache) Get(ctx context.Context, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
 	found := &corev1.Secret{}
 	if err := e.reader.Get(ctx, key, found); err != nil {
 		return err
@@ -201,11 +201,11 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "prod"},
 		Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "10.0.0.1", Port: 6443}},
 	}
-	authority := authorityOf(t, cluster)
+	ca := newCASecret(t, cluster)
 	labelled := map[string]string{clusterv1.ClusterNameLabel: "prod"}
 	before := metav1.OwnerReference{APIVersion: controlplanev1.GroupVersion.String(), Kind: talosControlPlaneKind, Name: "cp", UID: "before", Controller: new(true)}
 
-	content, err := newKubeconfig(cluster, authority)
+	content, err := newKubeconfig(cluster, ca)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,19 +213,19 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 	tests := map[string]struct {
 		existing *corev1.Secret
 		cached   bool
-		ours     bool
+		managed  bool
 	}{
-		"none":                  {ours: true},
+		"none":                  {managed: true},
 		"user-owned, unlabeled": {existing: &corev1.Secret{Type: corev1.SecretTypeOpaque, Data: map[string][]byte{"value": []byte("mine")}}},
 		"user-owned, labeled":   {existing: &corev1.Secret{Type: corev1.SecretTypeOpaque, ObjectMeta: metav1.ObjectMeta{Labels: labelled}, Data: map[string][]byte{"value": []byte("mine")}}, cached: true},
-		"from Cluster API, for an earlier cluster": {existing: &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{Labels: labelled, OwnerReferences: []metav1.OwnerReference{before}}, Data: map[string][]byte{"value": content}}, cached: true, ours: true},
-		"from Cluster API, empty":                  {existing: &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{Labels: labelled}}, cached: true, ours: true},
+		"from Cluster API, for an earlier cluster": {existing: &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{Labels: labelled, OwnerReferences: []metav1.OwnerReference{before}}, Data: map[string][]byte{"value": content}}, cached: true, managed: true},
+		"from Cluster API, empty":                  {existing: &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{Labels: labelled}}, cached: true, managed: true},
 	}
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			key := client.ObjectKey{Namespace: "ns", Name: "prod-kubeconfig"}
-			cached := fake.NewClientBuilder().WithScheme(scheme).WithObjects(authority.DeepCopy())
+			cached := fake.NewClientBuilder().WithScheme(scheme).WithObjects(ca.DeepCopy())
 			all := fake.NewClientBuilder().WithScheme(scheme)
 
 			if test.existing != nil {
@@ -241,7 +241,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 			c := cached.Build()
 			r := &Reconciler{
 				APIReader: newFake().WithObjects(planeWith(nil)).Build(),
-				Client:    c, Metadata: everySecret{reader: all.Build()}, Clock: clock.RealClock{}, deferrer: &deferring{}, Recorder: events.NewFakeRecorder(5),
+				Client:    c, Metadata: secretMetadataCache{reader: all.Build()}, Clock: clock.RealClock{}, deferrer: &deferralCounter{}, Recorder: events.NewFakeRecorder(5),
 			}
 			seen := &observation{controlPlane: planeWith(nil), cluster: cluster, clusterName: "prod", bundle: &corev1.Secret{}}
 
@@ -252,9 +252,9 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 			got := &corev1.Secret{}
 
 			err := c.Get(t.Context(), key, got)
-			if !test.ours {
+			if !test.managed {
 				if test.cached != (err == nil) || test.cached && (string(got.Data["value"]) != "mine" || len(got.OwnerReferences) > 0) {
-					t.Errorf("the user's was touched: %v %s %v", err, got.Data["value"], got.OwnerReferences)
+					t.Errorf("the user's Secret was modified: %v %s %v", err, got.Data["value"], got.OwnerReferences)
 				}
 
 				return
@@ -272,7 +272,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 				t.Errorf("type %s, labels %v, %d keys", got.Type, got.Labels, len(got.Data))
 			}
 
-			if why := stale(got.Data["value"], cluster, authority, time.Now()); why != "" {
+			if why := stale(got.Data["value"], cluster, ca, time.Now()); why != "" {
 				t.Error(why)
 			}
 		})

@@ -3,75 +3,69 @@
 package taloscontrolplane
 
 import (
-	"strings"
+	"context"
 	"testing"
 
-	"github.com/go-logr/logr"
+	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
-// A Cluster reuses the name of one that was just deleted. The old Secrets, not yet garbage collected, record that etcd was bootstrapped.
-// They are neither used nor trusted, and once they are gone the new cluster starts normally.
+// A Cluster reuses the name of one that was just deleted. The old secrets bundle, not yet garbage collected, records that etcd was
+// bootstrapped. It is neither used nor trusted, and once it is gone the new cluster starts normally.
 func TestSecretsOfADeletedClusterAreNotTrusted(t *testing.T) {
-	ctrl.SetLogger(logr.Discard())
+	for name, cached := range map[string]bool{"in the cache": true, "not in the cache": false} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			if !cached {
+				f.r.Client = withoutSecrets(f.store)
+			}
 
-	t.Run("in the cache", func(t *testing.T) { leftover(t, true) })
-	t.Run("in no cache", func(t *testing.T) { leftover(t, false) })
+			earlier := f.cluster.DeepCopy()
+			earlier.UID = "earlier"
+
+			bundle, err := secrets.New(f.clock, version.Newest(), secrets.WithECDSAServiceAccountKey())
+			f.Expect(err).NotTo(HaveOccurred())
+
+			leftover, err := secrets.BundleSecret(earlier, bundle, version.Newest())
+			f.Expect(err).NotTo(HaveOccurred())
+
+			record := rollout.BootstrapRecord{Machine: "cp-old", Done: true}
+			metav1.SetMetaDataAnnotation(&leftover.ObjectMeta, controlplanev1.BootstrapAnnotation, record.Marshal())
+			f.create(leftover)
+			f.settle()
+
+			status := f.controlPlane().Status
+			f.Expect(f.machines()).To(BeEmpty())
+			f.Expect(status.Initialization.ControlPlaneInitialized).To(BeNil())
+			f.Expect(status.Plan.Reason).To(Equal(controlplanev1.PlanWaitingForSecretsReason))
+			f.Expect(status.Plan.Message).To(ContainSubstring("earlier Cluster"))
+
+			f.Expect(f.store.Delete(f.ctx, leftover)).To(Succeed())
+			f.settle()
+			f.Expect(f.machines()).To(HaveLen(1))
+			f.Expect(f.controlPlane().Annotations).NotTo(HaveKey(controlplanev1.BootstrapAnnotation))
+		})
+	}
 }
 
-// leftover creates a Cluster while the Secrets of a deleted Cluster with the same name still exist. If labelled is false, the old secrets
-// bundle lacks the cluster label, so the manager does not cache it.
-func leftover(t *testing.T, labelled bool) {
-	t.Helper()
-
-	l := newLife(t, 1, newLifeSecrets(t), 1)
-	defer l.end()
-
-	l.storm = false
-
-	earlier := metav1.OwnerReference{
-		APIVersion: clusterv1.GroupVersion.String(), Kind: clusterKind, Name: lifeCluster, UID: "earlier", Controller: new(true),
-	}
-
-	var left []*corev1.Secret
-
-	for _, object := range l.secrets.objects {
-		object = object.DeepCopy()
-		object.OwnerReferences = []metav1.OwnerReference{earlier}
-
-		if object.Name == secrets.BundleName(lifeCluster) {
-			metav1.SetMetaDataAnnotation(&object.ObjectMeta, controlplanev1.BootstrapAnnotation, rollout.BootstrapRecord{Machine: "cp-old", Done: true}.Marshal())
-
-			if !labelled {
-				delete(object.Labels, clusterv1.ClusterNameLabel)
+// withoutSecrets is the manager's cache if no Secret has a cluster label.
+func withoutSecrets(all client.WithWatch) client.Client {
+	return interceptor.NewClient(all, interceptor.Funcs{
+		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
+			if _, isSecret := object.(*corev1.Secret); isSecret {
+				return apierrors.NewNotFound(corev1.Resource("secrets"), key.Name)
 			}
-		}
 
-		l.create(object)
-		left = append(left, object)
-	}
-
-	for range 5 {
-		l.round()
-	}
-
-	tcp := l.controlPlane()
-	if plan := tcp.Status.Plan; len(l.machines()) > 0 || tcp.Status.Initialization.ControlPlaneInitialized != nil ||
-		plan.Reason != controlplanev1.PlanWaitingForSecretsReason || !strings.Contains(plan.Message, "earlier Cluster") {
-		t.Fatalf("%d machines are there, initialized: %v, the plan says %s %s\n%s", len(l.machines()), tcp.Status.Initialization, plan.Reason, plan.Message, l)
-	}
-
-	for _, object := range left {
-		l.must(client.IgnoreNotFound(l.store.Delete(l.ctx, object)))
-	}
-
-	l.finish(1, false)
+			return c.Get(ctx, key, object, options...)
+		},
+	})
 }

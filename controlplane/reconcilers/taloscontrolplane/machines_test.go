@@ -23,14 +23,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/rollout"
 )
 
-// deferring is a stub that counts how often the reconciler asks for its next reconcile to wait for an up-to-date cache.
-type deferring struct{ times int }
+// deferralCounter is a stub that counts how often the reconciler asks for its next reconcile to wait for an up-to-date cache.
+type deferralCounter struct{ times int }
 
-func (d *deferring) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {
+func (d *deferralCounter) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {
 	d.times++
 }
 
-func (*deferring) ClearConsistencyStore(client.ObjectKey, types.UID) {}
+func (*deferralCounter) ClearConsistencyStore(client.ObjectKey, types.UID) {}
 
 // A TalosConfig and infrastructure machine are deleted only if their Machine does not exist and never will.
 //
@@ -44,29 +44,29 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 	}
 
 	kind := schema.GroupResource{Group: clusterv1.GroupVersion.Group, Resource: "machines"}
-	refused := apierrors.NewForbidden(kind, "cp-1", errors.New("no"))
+	rejected := apierrors.NewForbidden(kind, "cp-1", errors.New("no"))
 	timeout := apierrors.NewTimeoutError("it took too long", 1)
 	proxy := apierrors.NewGenericServerResponse(http.StatusBadGateway, "patch", kind, "cp-1", "", 0, true)
 	ours := newMachine(planeWith(nil), "prod", "cp-1", rollout.CreateMachine{})
-	others := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp-1"}}
+	foreign := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp-1"}}
 
 	tests := map[string]struct {
-		fault   error
-		machine *clusterv1.Machine
-		blind   bool
-		ended   bool
-		kept    bool
-		made    bool
+		createErr error
+		machine   *clusterv1.Machine
+		readFails bool
+		canceled  bool
+		kept      bool
+		created   bool
 	}{
-		"refused":                             {fault: refused},
-		"rejected at the last moment":         {fault: refused, ended: true},
-		"rejected without details":            {fault: refused, blind: true, kept: true},
-		"rejected, name belongs to another":   {fault: refused, machine: others, kept: true},
-		"no response, and the Machine exists": {fault: timeout, machine: ours, kept: true, made: true},
-		"no response, not created":            {fault: timeout, kept: true},
-		"timed out, but created":              {fault: context.DeadlineExceeded, machine: ours, ended: true, kept: true, made: true},
-		"the time was over":                   {fault: context.DeadlineExceeded, ended: true, kept: true},
-		"error from a proxy":                  {fault: proxy, kept: true},
+		"rejected":                   {createErr: rejected},
+		"rejected, context canceled": {createErr: rejected, canceled: true},
+		"rejected, and the Machine cannot be read": {createErr: rejected, readFails: true, kept: true},
+		"rejected, name belongs to another":        {createErr: rejected, machine: foreign, kept: true},
+		"no response, and the Machine exists":      {createErr: timeout, machine: ours, kept: true, created: true},
+		"no response, not created":                 {createErr: timeout, kept: true},
+		"timed out, but created":                   {createErr: context.DeadlineExceeded, machine: ours, canceled: true, kept: true, created: true},
+		"timed out, not created":                   {createErr: context.DeadlineExceeded, canceled: true, kept: true},
+		"error from a proxy":                       {createErr: proxy, kept: true},
 	}
 
 	for name, test := range tests {
@@ -82,7 +82,7 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 			all := build.Build()
 			live := interceptor.NewClient(all, interceptor.Funcs{
 				Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
-					if test.blind {
+					if test.readFails {
 						return errors.New("no connection")
 					}
 
@@ -97,20 +97,20 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 
-			if test.ended {
+			if test.canceled {
 				cancel()
 			}
 
-			held := &deferring{}
-			r := &Reconciler{Client: all, APIReader: live, deferrer: held}
+			deferrals := &deferralCounter{}
+			r := &Reconciler{Client: all, APIReader: live, deferrer: deferrals}
 
-			err := r.handleCreateFailure(ctx, &observation{controlPlane: planeWith(nil)}, test.fault, "cp-1", config)
-			if made := err == nil; made != test.made || !made && !errors.Is(err, test.fault) {
-				t.Errorf("created: %t, %v", made, err)
+			err := r.handleCreateFailure(ctx, &observation{controlPlane: planeWith(nil)}, test.createErr, "cp-1", config)
+			if created := err == nil; created != test.created || !created && !errors.Is(err, test.createErr) {
+				t.Errorf("created: %t, %v", created, err)
 			}
 
-			if made := held.times == 1; made != test.made {
-				t.Errorf("the next reconcile was held back %d times", held.times)
+			if created := deferrals.times == 1; created != test.created {
+				t.Errorf("the next reconcile was deferred %d times", deferrals.times)
 			}
 
 			err = all.Get(t.Context(), client.ObjectKeyFromObject(config), &bootstrapv1.TalosConfig{})

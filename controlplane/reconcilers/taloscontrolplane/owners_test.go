@@ -20,34 +20,34 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// letGo is a control plane that a user deletes with --cascade=orphan after a reconcile has finished its reads.
-type letGo struct {
+// orphanedPlane is a control plane that a user deletes with --cascade=orphan after a reconcile has finished its reads.
+type orphanedPlane struct {
 	t     *testing.T
 	store *store
 	r     *Reconciler
 	seen  *observation
 }
 
-func newLetGo(t *testing.T) *letGo {
+func newOrphanedPlane(t *testing.T) *orphanedPlane {
 	t.Helper()
 
-	uids, now := 0, clocktesting.NewFakePassiveClock(time.Now())
-	s := newStore(now, &uids)
-	l := &letGo{t: t, store: s, r: &Reconciler{Client: s, APIReader: s, Clock: now, memory: newMemory(), deferrer: &deferring{}}}
+	now := clocktesting.NewFakePassiveClock(time.Now())
+	s := newStore(now)
+	l := &orphanedPlane{t: t, store: s, r: &Reconciler{Client: s, APIReader: s, Clock: now, memory: newMemory(), deferrer: &deferralCounter{}}}
 
-	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: lifeNamespace, Name: lifeCluster, Finalizers: []string{clusterv1.ClusterFinalizer}}}
+	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: testCluster, Finalizers: []string{clusterv1.ClusterFinalizer}}}
 	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{
-		Namespace: lifeNamespace, Name: lifePlane, Finalizers: []string{controlplanev1.TalosControlPlaneFinalizer},
+		Namespace: testNamespace, Name: testPlane, Finalizers: []string{controlplanev1.TalosControlPlaneFinalizer},
 	}}
 
 	l.must(s.Create(t.Context(), cluster))
 	l.must(s.Create(t.Context(), tcp))
-	l.seen = &observation{cluster: cluster, controlPlane: tcp, clusterName: lifeCluster, plane: l.r.memory.of(lifeKey, tcp.UID)}
+	l.seen = &observation{cluster: cluster, controlPlane: tcp, clusterName: testCluster, plane: l.r.memory.of(planeKey, tcp.UID)}
 
 	return l
 }
 
-func (l *letGo) must(err error) {
+func (l *orphanedPlane) must(err error) {
 	l.t.Helper()
 
 	if err != nil {
@@ -57,7 +57,7 @@ func (l *letGo) must(err error) {
 
 // orphan acts as the garbage collector: it removes the owner references and then the orphan finalizer. The owner remains because of its
 // other finalizer.
-func (l *letGo) orphan(object, owner client.Object) {
+func (l *orphanedPlane) orphan(object, owner client.Object) {
 	l.t.Helper()
 
 	l.must(l.store.Delete(l.t.Context(), owner))
@@ -70,7 +70,7 @@ func (l *letGo) orphan(object, owner client.Object) {
 }
 
 // owners returns an object's current owner references.
-func (l *letGo) owners(object client.Object) []metav1.OwnerReference {
+func (l *orphanedPlane) owners(object client.Object) []metav1.OwnerReference {
 	l.t.Helper()
 	l.must(l.store.Get(l.t.Context(), client.ObjectKeyFromObject(object), object))
 
@@ -82,32 +82,32 @@ func (l *letGo) owners(object client.Object) []metav1.OwnerReference {
 func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 	t.Parallel()
 
-	tests := map[string]func(*letGo) client.Object{
-		"a Machine": func(l *letGo) client.Object {
-			made := machineFor(l.seen.controlPlane, lifeCluster, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: lifeNamespace, Name: "cp-0"}})
-			l.must(l.store.Create(l.t.Context(), made))
+	tests := map[string]func(*orphanedPlane) client.Object{
+		"a Machine": func(l *orphanedPlane) client.Object {
+			created := machineFor(l.seen.controlPlane, testCluster, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: "cp-0"}})
+			l.must(l.store.Create(l.t.Context(), created))
 
-			l.seen.machines = []*machine{{object: made.DeepCopy(), stored: made.DeepCopy()}}
-			l.seen.snapshot.Machines = []rollout.Machine{{Name: made.Name, Ours: true}}
+			l.seen.machines = []*machine{{object: created.DeepCopy(), stored: created.DeepCopy()}}
+			l.seen.snapshot.Machines = []rollout.Machine{{Name: created.Name, Ours: true}}
 
-			l.orphan(made, l.seen.controlPlane.DeepCopy())
+			l.orphan(created, l.seen.controlPlane.DeepCopy())
 
 			if err := l.r.propagate(l.t.Context(), l.seen); err == nil {
 				l.t.Error("the concurrent change of the Machine was not reported")
 			}
 
-			return made
+			return created
 		},
-		"the kubeconfig": func(l *letGo) client.Object {
-			found := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: lifeNamespace, Name: "prod-kubeconfig"}, Type: clusterv1.ClusterSecretType}
+		"the kubeconfig": func(l *orphanedPlane) client.Object {
+			found := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: "prod-kubeconfig"}, Type: clusterv1.ClusterSecretType}
 			l.must(l.store.Create(l.t.Context(), found))
 			l.orphan(found, l.seen.controlPlane.DeepCopy())
 			l.must(l.r.renewKubeconfig(l.t.Context(), l.seen, &corev1.Secret{}, found.DeepCopy()))
 
 			return found
 		},
-		"the template": func(l *letGo) client.Object {
-			template := &infrav1.SimMachineTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: lifeNamespace, Name: lifePlane}}
+		"the template": func(l *orphanedPlane) client.Object {
+			template := &infrav1.SimMachineTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: testPlane}}
 			l.must(l.store.Create(l.t.Context(), template))
 			l.orphan(template, l.seen.cluster.DeepCopy())
 
@@ -117,10 +117,10 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 
 			return template
 		},
-		"a Machine's dependents": func(l *letGo) client.Object {
-			config := newConfig(l.seen.controlPlane, lifeCluster, "cp-0")
+		"a Machine's dependents": func(l *orphanedPlane) client.Object {
+			config := newConfig(l.seen.controlPlane, testCluster, "cp-0")
 
-			made, err := toUnstructured(storeScheme(), config)
+			created, err := toUnstructured(storeScheme(), config)
 			l.must(err)
 
 			applied := 0
@@ -135,7 +135,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 				},
 			})
 
-			if err := l.r.applyNew(l.t.Context(), l.seen, made); err == nil {
+			if err := l.r.applyNew(l.t.Context(), l.seen, created); err == nil {
 				l.t.Error("a Machine was created from objects that the control plane no longer owns")
 			}
 
@@ -147,9 +147,9 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			l := newLetGo(t)
+			l := newOrphanedPlane(t)
 			if owners := l.owners(reconcile(l)); len(owners) != 0 {
-				t.Errorf("it belongs to %v again", owners)
+				t.Errorf("the owner references were restored: %v", owners)
 			}
 		})
 	}
@@ -158,10 +158,10 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 func TestApplyingANewObjectToleratesConcurrentWritesByItsProvider(t *testing.T) {
 	t.Parallel()
 
-	l := newLetGo(t)
-	config := newConfig(l.seen.controlPlane, lifeCluster, "cp-0")
+	l := newOrphanedPlane(t)
+	config := newConfig(l.seen.controlPlane, testCluster, "cp-0")
 
-	made, err := toUnstructured(storeScheme(), config)
+	created, err := toUnstructured(storeScheme(), config)
 	l.must(err)
 
 	writes := 3
@@ -182,9 +182,9 @@ func TestApplyingANewObjectToleratesConcurrentWritesByItsProvider(t *testing.T) 
 		},
 	})
 
-	l.must(l.r.applyNew(t.Context(), l.seen, made))
+	l.must(l.r.applyNew(t.Context(), l.seen, created))
 
 	if !ownedBy(config, l.seen.controlPlane) || len(config.Finalizers) != 3 {
-		t.Errorf("it is %+v", config.ObjectMeta)
+		t.Errorf("want the control plane as owner and 3 finalizers, got %+v", config.ObjectMeta)
 	}
 }

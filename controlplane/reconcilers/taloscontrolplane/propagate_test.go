@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -44,7 +44,7 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 	const planes, machines = 500, 3
 
 	writes := &applier{}
-	r := &Reconciler{Client: writes, memory: newMemory(), deferrer: &deferring{}}
+	r := &Reconciler{Client: writes, memory: newMemory(), deferrer: &deferralCounter{}}
 
 	fleet := make([]*observation, planes)
 	for i := range fleet {
@@ -70,7 +70,7 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 	}
 
 	if got := pass(); got != 0 {
-		t.Errorf("%d objects are applied again, and nothing has changed", got)
+		t.Errorf("%d unchanged objects are applied again", got)
 	}
 
 	// A change to one control plane's template is applied only to its own objects.
@@ -82,7 +82,7 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 
 	last := fleet[0].plane
 	if last.keep(map[types.UID]bool{fleet[0].machines[1].object.UID: true}); len(last.applied) != 1 {
-		t.Errorf("%d machines are remembered, and one is there", len(last.applied))
+		t.Errorf("%d Machines are recorded, want 1", len(last.applied))
 	}
 }
 
@@ -91,37 +91,35 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 func TestTimeoutsPropagateToDeletingMachines(t *testing.T) {
 	const drain, deletion = 60, 10
 
-	l, p := grown(t)
-	m, tcp := l.machines()[0], l.controlPlane()
+	f := newFixture(t)
+	f.settle()
 
-	l.change(&m, func() { m.Spec.Deletion.NodeDeletionTimeoutSeconds = new(int32(deletion)) })
-	l.must(l.store.Delete(l.ctx, &m))
-	l.change(tcp, func() {
-		tcp.Spec.MachineTemplate.Spec.Deletion.NodeDrainTimeoutSeconds = new(int32(drain))
-		tcp.Spec.MachineTemplate.Spec.Taints = []clusterv1.MachineTaint{{Key: "example.com/busy", Effect: corev1.TaintEffectNoSchedule}}
-	})
+	m, tcp := f.machines()[0], f.controlPlane()
+	m.Finalizers = []string{clusterv1.MachineFinalizer}
+	m.Spec.Deletion.NodeDeletionTimeoutSeconds = new(int32(deletion))
+	f.Expect(f.store.Update(f.ctx, &m)).To(Succeed())
+	f.Expect(f.store.Delete(f.ctx, &m)).To(Succeed())
 
-	reconcile := func(times int) {
-		for range times {
-			p.syncCache()
-			p.reconcile()
-		}
+	tcp.Spec.MachineTemplate.Spec.Deletion.NodeDrainTimeoutSeconds = new(int32(drain))
+	tcp.Spec.MachineTemplate.Spec.Taints = []clusterv1.MachineTaint{{Key: "example.com/busy", Effect: corev1.TaintEffectNoSchedule}}
+	f.Expect(f.store.Update(f.ctx, tcp)).To(Succeed())
 
-		l.must(l.store.Get(l.ctx, client.ObjectKeyFromObject(&m), &m))
+	settled := func() *clusterv1.Machine {
+		f.settle()
+
+		current := &clusterv1.Machine{}
+		f.Expect(f.store.Get(f.ctx, client.ObjectKeyFromObject(&m), current)).To(Succeed())
+
+		return current
 	}
 
-	// Reconcile several times: the deleting Machine is the only one, so the reconciler first creates its replacement.
-	reconcile(3)
-
-	want := clusterv1.MachineDeletionSpec{NodeDrainTimeoutSeconds: new(int32(drain)), NodeDeletionTimeoutSeconds: new(int32(deletion))}
-	if diff := cmp.Diff(want, m.Spec.Deletion); diff != "" || m.DeletionTimestamp.IsZero() || len(m.Spec.Taints) != 1 {
-		t.Errorf("deleted at %v, with the taints %v and the timeouts\n%s\n%s", m.DeletionTimestamp, m.Spec.Taints, diff, l)
-	}
-
-	before := m.ResourceVersion
-	if reconcile(3); m.ResourceVersion != before {
-		t.Errorf("it is written again, and nothing has changed\n%s", l)
-	}
+	updated := settled()
+	f.Expect(updated.DeletionTimestamp).NotTo(BeNil())
+	f.Expect(updated.Spec.Taints).To(HaveLen(1))
+	f.Expect(updated.Spec.Deletion).To(Equal(clusterv1.MachineDeletionSpec{
+		NodeDrainTimeoutSeconds: new(int32(drain)), NodeDeletionTimeoutSeconds: new(int32(deletion)),
+	}))
+	f.Expect(settled().ResourceVersion).To(Equal(updated.ResourceVersion), "an unchanged Machine is not written again")
 }
 
 // settledPlane returns a control plane whose objects already have their desired labels.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/onsi/gomega"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -20,13 +21,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/talos"
 )
 
-// answers is a fake node with a preset response to the Bootstrap call.
-type answers struct {
+// bootstrapStub is a fake node with a preset response to the Bootstrap call.
+type bootstrapStub struct {
 	nodes
 	err error
 }
 
-func (a answers) Bootstrap(context.Context, string) error { return a.err }
+func (a bootstrapStub) Bootstrap(context.Context, string) error { return a.err }
 
 // The reconciler records exactly the Bootstrap calls that the node may have acted on. After an unrecorded call, a repeated call would stop
 // the etcd that the first one started. After a needlessly recorded call, the reconciler would wait for nothing.
@@ -36,9 +37,9 @@ func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 	now := time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC)
 
 	cases := map[string]struct {
-		err        error
-		remembered bool
-		fails      bool
+		err      error
+		recorded bool
+		fails    bool
 	}{
 		"accepted":                    {nil, true, false},
 		"it has data already":         {talos.ErrAlreadyExists, true, false},
@@ -65,24 +66,24 @@ func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 
 			object := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "cp-1", UID: "u1"}}
 			plane := newMemory().of(types.NamespacedName{Name: "demo"}, "u0")
-			seen := &observation{plane: plane, nodes: answers{err: err}, machines: []*machine{{object: object}}}
+			seen := &observation{plane: plane, nodes: bootstrapStub{err: err}, machines: []*machine{{object: object}}}
 			r := &Reconciler{Clock: clocktesting.NewFakePassiveClock(now)}
 
 			if got := r.callBootstrap(t.Context(), seen, "cp-1"); (got != nil) != tc.fails {
-				t.Errorf("the call gives %v", got)
+				t.Errorf("callBootstrap returned %v", got)
 			}
 
 			want := time.Time{}
-			if tc.remembered {
+			if tc.recorded {
 				want = now
 			}
 
 			if got := plane.bootstraps["u1"]; !got.Equal(want) {
-				t.Errorf("remembered is %s, want %s", got, want)
+				t.Errorf("the recorded call time is %s, want %s", got, want)
 			}
 
 			if plane.keep(map[types.UID]bool{}); len(plane.bootstraps) != 0 {
-				t.Error("a Machine that is gone is remembered")
+				t.Error("the record of a deleted Machine is kept")
 			}
 		})
 	}
@@ -90,24 +91,22 @@ func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 
 // Two managers may record etcd members for one Machine. A stale writer must not overwrite the other's record.
 func TestStaleWriteDoesNotOverwriteTheEtcdMembersAnnotation(t *testing.T) {
-	l, p := grown(t)
-	tcp, m := l.controlPlane(), l.machines()[0]
+	const first, both = "000000000000000a", "000000000000000a,000000000000000b"
 
-	first := m.Annotations[controlplanev1.EtcdMembersAnnotation]
-	if first == "" {
-		t.Fatalf("no member is recorded\n%s", l)
+	f := newFixture(t)
+	f.settle()
+
+	m := f.machines()[0]
+	record := func(members string) {
+		m.Annotations[controlplanev1.EtcdMembersAnnotation] = members
+		f.Expect(f.store.Update(f.ctx, &m)).To(Succeed())
 	}
 
-	seen := &observation{controlPlane: tcp, machines: []*machine{{object: m.DeepCopy(), stored: m.DeepCopy()}}}
+	record(first)
 
-	both := first + ",000000000000000b"
-	l.change(&m, func() { m.Annotations[controlplanev1.EtcdMembersAnnotation] = both })
+	seen := &observation{controlPlane: f.controlPlane(), machines: []*machine{{object: m.DeepCopy(), stored: m.DeepCopy()}}}
 
-	if err := p.recordMember(l.ctx, seen, rollout.RecordMember{Machine: m.Name, Member: 12}); !apierrors.IsConflict(err) {
-		t.Errorf("the other is written over: %v", err)
-	}
-
-	if noted := l.machines()[0].Annotations[controlplanev1.EtcdMembersAnnotation]; noted != both {
-		t.Errorf("recorded %s, want %s", noted, both)
-	}
+	record(both)
+	f.Expect(f.r.recordMember(f.ctx, seen, rollout.RecordMember{Machine: m.Name, Member: 12})).To(Satisfy(apierrors.IsConflict))
+	f.Expect(f.machines()[0].Annotations).To(HaveKeyWithValue(controlplanev1.EtcdMembersAnnotation, both))
 }

@@ -29,20 +29,20 @@ func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
 	const poll, health = 20 * time.Second, time.Minute
 
 	key, other := client.ObjectKey{Namespace: "ns", Name: "cp"}, client.ObjectKey{Namespace: "ns", Name: "other"}
-	fault := errors.New("the label cannot be written")
+	failure := errors.New("the label cannot be written")
 
 	tests := map[string]struct {
-		result ctrl.Result
-		fault  error
-		want   []time.Duration
+		result  ctrl.Result
+		failure error
+		want    []time.Duration
 	}{
 		"nothing failed":        {ctrl.Result{RequeueAfter: health}, nil, []time.Duration{health, health}},
-		"steady state":          {ctrl.Result{RequeueAfter: health}, fault, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
-		"sooner than the retry": {ctrl.Result{RequeueAfter: 3 * time.Second}, fault, []time.Duration{1, 2, 3, 3}},
-		"an action":             {ctrl.Result{RequeueAfter: afterAction}, fault, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
-		"nothing was seen":      {ctrl.Result{}, fault, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
+		"steady state":          {ctrl.Result{RequeueAfter: health}, failure, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
+		"sooner than the retry": {ctrl.Result{RequeueAfter: 3 * time.Second}, failure, []time.Duration{1, 2, 3, 3}},
+		"an action":             {ctrl.Result{RequeueAfter: afterAction}, failure, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
+		"no requeue requested":  {ctrl.Result{}, failure, []time.Duration{1, 2, 4, 8, 16, poll, poll}},
 		"node is not ready yet": {
-			ctrl.Result{RequeueAfter: afterAction}, &notYetError{fault}, []time.Duration{1, 2, 4, 8, 16, poll, poll},
+			ctrl.Result{RequeueAfter: afterAction}, &notYetError{failure}, []time.Duration{1, 2, 4, 8, 16, poll, poll},
 		},
 	}
 
@@ -52,27 +52,27 @@ func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
 
 			var want, got []time.Duration
 
-			for _, pause := range test.want {
-				if pause < time.Second {
-					pause *= time.Second //nolint:durationcheck // They are counted in seconds above.
+			for _, delay := range test.want {
+				if delay < time.Second {
+					delay *= time.Second //nolint:durationcheck // The table gives these delays in seconds.
 				}
 
-				want = append(want, pause)
-				got = append(got, r.nextReconcile(key, test.result, test.fault).RequeueAfter)
+				want = append(want, delay)
+				got = append(got, r.nextReconcile(key, test.result, test.failure).RequeueAfter)
 			}
 
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Error(diff)
 			}
 
-			if pause := r.nextReconcile(other, ctrl.Result{}, fault).RequeueAfter; pause != retryDelay {
-				t.Errorf("another control plane waits for %s", pause)
+			if delay := r.nextReconcile(other, ctrl.Result{}, failure).RequeueAfter; delay != retryDelay {
+				t.Errorf("another control plane waits for %s", delay)
 			}
 
 			r.nextReconcile(key, test.result, nil)
 
-			if pause := r.nextReconcile(key, ctrl.Result{}, fault).RequeueAfter; pause != retryDelay {
-				t.Errorf("the first failure after a success is retried only after %s", pause)
+			if delay := r.nextReconcile(key, ctrl.Result{}, failure).RequeueAfter; delay != retryDelay {
+				t.Errorf("the first failure after a success is retried only after %s", delay)
 			}
 		})
 	}
@@ -83,13 +83,13 @@ func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 	node := errors.New("machine cp-1: etcd cannot be bootstrapped yet: time is not in sync yet")
 
 	tests := map[string]struct {
-		fault error
-		want  int
+		failure error
+		want    int
 	}{
-		"done":     {nil, 1},
-		"failed":   {node, 1},
-		"awaited":  {fmt.Errorf("bootstrap: %w", &notYetError{node}), 0},
-		"conflict": {apierrors.NewConflict(schema.GroupResource{}, "cp", node), 0},
+		"done":          {nil, 1},
+		"failed":        {node, 1},
+		"expected wait": {fmt.Errorf("bootstrap: %w", &notYetError{node}), 0},
+		"conflict":      {apierrors.NewConflict(schema.GroupResource{}, "cp", node), 0},
 	}
 
 	for name, test := range tests {
@@ -97,10 +97,10 @@ func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 			recorder := events.NewFakeRecorder(2)
 			r := &Reconciler{Recorder: recorder}
 
-			r.recordAction(&observation{controlPlane: planeWith(nil)}, rollout.Decision{Action: rollout.Bootstrap{Machine: "cp-1"}, Reason: "X"}, test.fault)
+			r.recordAction(&observation{controlPlane: planeWith(nil)}, rollout.Decision{Action: rollout.Bootstrap{Machine: "cp-1"}, Reason: "X"}, test.failure)
 
 			if got := len(recorder.Events); got != test.want {
-				t.Errorf("%d events, %d wanted", got, test.want)
+				t.Errorf("got %d events, want %d", got, test.want)
 			}
 		})
 	}
@@ -124,16 +124,16 @@ func TestEtcdBootstrapTreatsOnlyANotReadyNodeErrorAsAWait(t *testing.T) {
 	call := func(class error) error {
 		return r.bootstrap(t.Context(), &observation{
 			controlPlane: tcp, plane: newMemory().of(client.ObjectKeyFromObject(tcp), tcp.UID),
-			nodes:    answers{err: &talos.Error{Machine: "cp-1", Class: class}},
+			nodes:    bootstrapStub{err: &talos.Error{Machine: "cp-1", Class: class}},
 			machines: []*machine{{object: &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "cp-1", UID: "u1"}}}},
 		}, "cp-1")
 	}
 
-	for class, awaited := range map[error]bool{talos.ErrNotReady: true, talos.ErrRefused: false, talos.ErrUnreachable: false} {
+	for class, isWait := range map[error]bool{talos.ErrNotReady: true, talos.ErrRefused: false, talos.ErrUnreachable: false} {
 		err := call(class)
 
-		if _, waits := errors.AsType[*notYetError](err); waits != awaited || !errors.Is(err, class) {
-			t.Errorf("%v: %v, awaited: %t", class, err, waits)
+		if _, waits := errors.AsType[*notYetError](err); waits != isWait || !errors.Is(err, class) {
+			t.Errorf("%v: %v, treated as a wait: %t", class, err, waits)
 		}
 	}
 

@@ -4,9 +4,7 @@ package taloscontrolplane
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -19,10 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/managedfields"
-	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -34,7 +30,7 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// storeScheme has only the management cluster's kinds, because every cache refresh builds a new fake client.
+// storeScheme has only the management cluster's kinds.
 var storeScheme = sync.OnceValue(func() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 
@@ -57,34 +53,25 @@ func newFake() *fake.ClientBuilder {
 		WithIndex(&infrav1.SimMachine{}, "metadata.name", func(o client.Object) []string { return []string{o.GetName()} })
 }
 
-// storedKinds has a list type for every stored kind.
-func storedKinds() []client.ObjectList {
-	return []client.ObjectList{
-		&apiextensionsv1.CustomResourceDefinitionList{}, &clusterv1.ClusterList{}, &controlplanev1.TalosControlPlaneList{}, &clusterv1.MachineList{},
-		&clusterv1.MachinePoolList{}, &bootstrapv1.TalosClusterConfigList{}, &bootstrapv1.TalosConfigList{}, &corev1.SecretList{}, &infrav1.SimMachineTemplateList{},
-		&infrav1.SimMachineList{}, &corev1.ConfigMapList{},
-	}
-}
-
 // withStatus returns the kinds that have the status subresource.
 func withStatus() []client.Object {
 	return []client.Object{&clusterv1.Cluster{}, &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}, &bootstrapv1.TalosConfig{}, &infrav1.SimMachine{}}
 }
 
 // store is a management cluster's storage: controller-runtime's fake client plus the API server behavior that matters here. Every object
-// has a creation time and a UID that is unique across stores, and UID preconditions are enforced.
+// has a creation time and a UID, and UID preconditions are enforced.
 type store struct {
 	client.WithWatch
 
 	clock clock.PassiveClock
-	uids  *int
+	uids  int
 
-	// writes counts the writes to the store, so that an up-to-date cache can skip its refresh.
+	// writes counts the writes to the store.
 	writes int
 }
 
-func newStore(now clock.PassiveClock, uids *int) *store {
-	s := &store{clock: now, uids: uids}
+func newStore(now clock.PassiveClock) *store {
+	s := &store{clock: now}
 	s.WithWatch = interceptor.NewClient(
 		newFake().WithTypeConverters(managedfields.NewDeducedTypeConverter()).Build(),
 		interceptor.Funcs{
@@ -116,8 +103,8 @@ func newStore(now clock.PassiveClock, uids *int) *store {
 }
 
 func (s *store) born(object client.Object) {
-	*s.uids++
-	object.SetUID(types.UID(fmt.Sprintf("uid-%d", *s.uids)))
+	s.uids++
+	object.SetUID(types.UID(fmt.Sprintf("uid-%d", s.uids)))
 	object.SetCreationTimestamp(metav1.NewTime(s.clock.Now().Truncate(time.Second)))
 }
 
@@ -209,125 +196,4 @@ func (s *store) remove(ctx context.Context, c client.WithWatch, object client.Ob
 	}
 
 	return c.Delete(ctx, object, options...)
-}
-
-// objects returns copies of all stored objects.
-func (s *store) objects(ctx context.Context) ([]client.Object, error) {
-	var all []client.Object
-
-	for _, list := range storedKinds() {
-		if err := s.List(ctx, list); err != nil {
-			return nil, err
-		}
-
-		items, err := meta.ExtractList(list)
-		if err != nil {
-			return nil, err
-		}
-
-		for _, item := range items {
-			object, ok := item.(client.Object)
-			if !ok {
-				return nil, fmt.Errorf("%T is no object", item)
-			}
-
-			all = append(all, object)
-		}
-	}
-
-	return all, nil
-}
-
-// seenAt returns a fake cache that is frozen at the given objects.
-func seenAt(objects []client.Object) client.WithWatch {
-	// Copy the objects, because the fake client's builder takes ownership of its arguments.
-	copies := make([]client.Object, len(objects))
-	for i, object := range objects {
-		copies[i], _ = object.DeepCopyObject().(client.Object)
-	}
-
-	// The cache is read-only, so it needs no managed fields.
-	tracker := clienttesting.NewObjectTracker(storeScheme(), serializer.NewCodecFactory(storeScheme()).UniversalDecoder())
-
-	return newFake().WithObjectTracker(tracker).WithObjects(copies...).Build()
-}
-
-// restore recreates objects in another store, like `clusterctl move` or a restore from backup: with new UIDs, updated owner references and
-// no status.
-func (s *store) restore(ctx context.Context, objects []client.Object) error {
-	uids := map[types.UID]types.UID{}
-	owners := map[client.Object][]metav1.OwnerReference{}
-
-	for _, object := range objects {
-		before := object.GetUID()
-
-		bare, err := withoutStatus(s.Scheme(), object)
-		if err != nil {
-			return err
-		}
-
-		owners[bare] = object.GetOwnerReferences()
-
-		if err := s.Create(ctx, bare); err != nil {
-			return err
-		}
-
-		uids[before] = bare.GetUID()
-	}
-
-	for object, references := range owners {
-		known := slices.DeleteFunc(slices.Clone(references), func(ref metav1.OwnerReference) bool { return uids[ref.UID] == "" })
-		for i := range known {
-			known[i].UID = uids[known[i].UID]
-		}
-
-		object.SetOwnerReferences(known)
-
-		if err := s.Update(ctx, object); err != nil {
-			return err
-		}
-	}
-
-	return nil
-}
-
-// withoutStatus returns an object as it appears in a backup.
-func withoutStatus(scheme *runtime.Scheme, object client.Object) (client.Object, error) {
-	content, err := json.Marshal(object)
-	if err != nil {
-		return nil, err
-	}
-
-	bare := map[string]any{}
-	if err := json.Unmarshal(content, &bare); err != nil {
-		return nil, err
-	}
-
-	delete(bare, "status")
-
-	kinds, _, err := scheme.ObjectKinds(object)
-	if err != nil {
-		return nil, err
-	}
-
-	out, err := scheme.New(kinds[0])
-	if err != nil {
-		return nil, err
-	}
-
-	copied, ok := out.(client.Object)
-	if !ok {
-		return nil, fmt.Errorf("%T is no object", out)
-	}
-
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(bare, copied); err != nil {
-		return nil, err
-	}
-
-	copied.SetUID("")
-	copied.SetResourceVersion("")
-	copied.SetOwnerReferences(nil)
-	copied.SetDeletionTimestamp(nil)
-
-	return copied, nil
 }

@@ -4,6 +4,7 @@ package taloscontrolplane
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -26,21 +27,24 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// sweepWorld is a control plane on a real API server with no other controllers, so only Ichor's cleanup of leftovers deletes anything.
-type sweepWorld struct {
+// errKilled is returned to every call of a killed manager.
+var errKilled = errors.New("the manager was killed")
+
+// sweepEnv is a control plane on a real API server with no other controllers, so only Ichor's cleanup of leftovers deletes anything.
+type sweepEnv struct {
 	*WithT
 
 	t       *testing.T
-	ctx     context.Context //nolint:containedctx // That of the test.
+	ctx     context.Context //nolint:containedctx // The test's context.
 	client  client.WithWatch
 	cluster *clusterv1.Cluster
 	plane   *controlplanev1.TalosControlPlane
 }
 
-func newSweepWorld(t *testing.T) *sweepWorld {
+func newSweepEnv(t *testing.T) *sweepEnv {
 	t.Helper()
 
-	w := &sweepWorld{WithT: NewWithT(t), t: t, ctx: t.Context()}
+	w := &sweepEnv{WithT: NewWithT(t), t: t, ctx: t.Context()}
 	bases := filepath.Join("..", "..", "..", "config")
 
 	crds, err := harness.ReadCRDs(filepath.Join(bases, "bootstrap", "crd", "bases"), filepath.Join(bases, "controlplane", "crd", "bases"))
@@ -74,7 +78,7 @@ func newSweepWorld(t *testing.T) *sweepWorld {
 	return w
 }
 
-func (w *sweepWorld) create(objects ...client.Object) {
+func (w *sweepEnv) create(objects ...client.Object) {
 	w.t.Helper()
 
 	for _, object := range objects {
@@ -84,10 +88,10 @@ func (w *sweepWorld) create(objects ...client.Object) {
 
 // manager returns a new Reconciler that uses the given client, and its observation of the control plane's Machines and template at time
 // now.
-func (w *sweepWorld) manager(through client.Client, now time.Time) (*Reconciler, *observation) {
+func (w *sweepEnv) manager(through client.Client, now time.Time) (*Reconciler, *observation) {
 	w.t.Helper()
 
-	r := &Reconciler{Client: through, APIReader: through, deferrer: &deferring{}}
+	r := &Reconciler{Client: through, APIReader: through, deferrer: &deferralCounter{}}
 	seen := &observation{
 		controlPlane: w.plane, cluster: w.cluster, clusterName: w.cluster.Name, plane: newMemory().of(client.ObjectKeyFromObject(w.plane), w.plane.UID),
 		snapshot: rollout.Snapshot{Now: now},
@@ -100,15 +104,15 @@ func (w *sweepWorld) manager(through client.Client, now time.Time) (*Reconciler,
 }
 
 // sweep advances the clock, and then runs a new manager's cleanup of leftover objects.
-func (w *sweepWorld) sweep(after time.Duration) {
+func (w *sweepEnv) sweep(after time.Duration) {
 	w.t.Helper()
 
 	r, seen := w.manager(w.client, time.Now().Add(after))
 	w.Expect(r.sweep(w.ctx, seen)).To(Succeed())
 }
 
-// there returns the resource versions of the TalosConfigs, infrastructure machines and Machines, by kind and name.
-func (w *sweepWorld) there() map[string]string {
+// resourceVersions returns the resource versions of the TalosConfigs, infrastructure machines and Machines, by kind and name.
+func (w *sweepEnv) resourceVersions() map[string]string {
 	w.t.Helper()
 
 	all := map[string]string{}
@@ -131,8 +135,8 @@ func (w *sweepWorld) there() map[string]string {
 	return all
 }
 
-// dying simulates a manager that is killed just before or after its nth write. None of its later requests get through.
-type dying struct {
+// killedManager simulates a manager that is killed just before or after its nth write. None of its later requests get through.
+type killedManager struct {
 	at    int
 	after bool
 
@@ -140,7 +144,7 @@ type dying struct {
 	dead   bool
 }
 
-func (d *dying) countCall() error {
+func (d *killedManager) countCall() error {
 	if d.dead {
 		return errKilled
 	}
@@ -148,7 +152,7 @@ func (d *dying) countCall() error {
 	return nil
 }
 
-func (d *dying) write(do func() error) error {
+func (d *killedManager) write(do func() error) error {
 	if err := d.countCall(); err != nil {
 		return err
 	}
@@ -167,7 +171,7 @@ func (d *dying) write(do func() error) error {
 	return d.countCall()
 }
 
-func (d *dying) through(c client.WithWatch) client.WithWatch {
+func (d *killedManager) through(c client.WithWatch) client.WithWatch {
 	return interceptor.NewClient(c, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
 			if err := d.countCall(); err != nil {
@@ -188,16 +192,16 @@ func (d *dying) through(c client.WithWatch) client.WithWatch {
 func TestCleanupDeletesOnlyLeftoversOfAnInterruptedMachineCreation(t *testing.T) {
 	t.Parallel()
 
-	w := newSweepWorld(t)
+	w := newSweepEnv(t)
 
-	t.Run("a manager that died", func(t *testing.T) { w.in(t).afterDeath() })
-	t.Run("name already taken", func(t *testing.T) { w.in(t).takesNoName() })
-	t.Run("what others own", func(t *testing.T) { w.in(t).leavesOthers() })
-	t.Run("control plane is deleted and its Machines stay", func(t *testing.T) { w.in(t).goesAlone() })
+	t.Run("manager killed during creation", func(t *testing.T) { w.in(t).checkInterruptedCreation() })
+	t.Run("name already taken", func(t *testing.T) { w.in(t).checkNameCollision() })
+	t.Run("objects with other owners", func(t *testing.T) { w.in(t).checkForeignObjectsAreKept() })
+	t.Run("control plane is deleted and its Machines stay", func(t *testing.T) { w.in(t).checkOrphaningDeletion() })
 }
 
 // in returns a copy of the test environment that reports to a subtest.
-func (w *sweepWorld) in(t *testing.T) *sweepWorld {
+func (w *sweepEnv) in(t *testing.T) *sweepEnv {
 	t.Helper()
 
 	out := *w
@@ -206,16 +210,16 @@ func (w *sweepWorld) in(t *testing.T) *sweepWorld {
 	return &out
 }
 
-// afterDeath kills the manager at each write of a machine creation. The next manager deletes the leftovers only when they are too old to
-// belong to a creation in progress, and never if the Machine exists.
-func (w *sweepWorld) afterDeath() {
+// checkInterruptedCreation kills the manager at each write of a machine creation. The next manager deletes the leftovers only when they are
+// too old to belong to a creation in progress, and never if the Machine exists.
+func (w *sweepEnv) checkInterruptedCreation() {
 	w.t.Helper()
 
-	made := 0
+	created := 0
 
 	for step := 1; ; step++ {
 		for _, after := range []bool{false, true} {
-			d := &dying{at: step, after: after}
+			d := &killedManager{at: step, after: after}
 			r, seen := w.manager(d.through(w.client), time.Now())
 			err := r.createMachine(w.ctx, seen, rollout.CreateMachine{})
 
@@ -224,13 +228,13 @@ func (w *sweepWorld) afterDeath() {
 				// machine and the TalosConfig, and one for the Machine.
 				w.Expect(err).NotTo(HaveOccurred())
 				w.Expect(step).To(Equal(8))
-				w.Expect(made).To(Equal(1))
+				w.Expect(created).To(Equal(1))
 				w.clear()
 
 				return
 			}
 
-			what := fmt.Sprintf("it ended at write %d, done: %t", step, after)
+			what := fmt.Sprintf("killed at write %d, after the write: %t", step, after)
 			w.Expect(err).To(HaveOccurred(), what)
 
 			written := step
@@ -238,39 +242,39 @@ func (w *sweepWorld) afterDeath() {
 				written--
 			}
 
-			left := w.there()
+			left := w.resourceVersions()
 			w.Expect(left).To(HaveLen((written+2)/3), what)
 			w.sweep(time.Minute)
-			w.Expect(w.there()).To(Equal(left), what+": it is swept too early")
+			w.Expect(w.resourceVersions()).To(Equal(left), what+": leftovers are deleted too early")
 			w.sweep(3 * time.Minute)
 
 			if len(left) == 3 {
-				made++
+				created++
 
-				w.Expect(w.there()).To(Equal(left), what+": what belongs to a Machine is swept")
+				w.Expect(w.resourceVersions()).To(Equal(left), what+": the objects of an existing Machine are deleted")
 				w.clear()
 
 				continue
 			}
 
-			w.Expect(w.there()).To(BeEmpty(), what)
+			w.Expect(w.resourceVersions()).To(BeEmpty(), what)
 		}
 	}
 }
 
 // clear deletes all objects that the test has created.
-func (w *sweepWorld) clear() {
+func (w *sweepEnv) clear() {
 	w.t.Helper()
 
 	for _, object := range []client.Object{&clusterv1.Machine{}, &bootstrapv1.TalosConfig{}, builder.InfrastructureMachine("ns", "any").Build()} {
 		w.Expect(w.client.DeleteAllOf(w.ctx, object, client.InNamespace("ns"))).To(Succeed())
 	}
 
-	w.Expect(w.there()).To(BeEmpty())
+	w.Expect(w.resourceVersions()).To(BeEmpty())
 }
 
-// leavesOthers checks, for each kind, that objects which only resemble leftovers or belong to someone else are kept.
-func (w *sweepWorld) leavesOthers() {
+// checkForeignObjectsAreKept checks, for each kind, that objects which only resemble leftovers or belong to someone else are kept.
+func (w *sweepEnv) checkForeignObjectsAreKept() {
 	w.t.Helper()
 
 	ours := referenceTo(w.plane)
@@ -303,12 +307,12 @@ func (w *sweepWorld) leavesOthers() {
 		},
 	}
 
-	for name, say := range objects {
+	for name, setUp := range objects {
 		for _, object := range []client.Object{&bootstrapv1.TalosConfig{}, builder.InfrastructureMachine("ns", name).Build()} {
 			object.SetNamespace("ns")
 			object.SetName(name)
 			object.SetLabels(labelsFor(w.plane, "prod"))
-			say(object)
+			setUp(object)
 			w.create(object)
 
 			if len(object.GetFinalizers()) > 0 {
@@ -318,7 +322,7 @@ func (w *sweepWorld) leavesOthers() {
 	}
 
 	// Simulate a race: a Machine becomes an owner of the object "taken-in-the-moment" just before the cleanup deletes that object.
-	taking := interceptor.NewClient(w.client, interceptor.Funcs{
+	racing := interceptor.NewClient(w.client, interceptor.Funcs{
 		Delete: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.DeleteOption) error {
 			if object.GetName() == "taken-in-the-moment" {
 				now, _ := object.DeepCopyObject().(client.Object)
@@ -330,7 +334,7 @@ func (w *sweepWorld) leavesOthers() {
 			return c.Delete(ctx, object, options...)
 		},
 	})
-	r, seen := w.manager(taking, time.Now().Add(sweepAge+time.Minute))
+	r, seen := w.manager(racing, time.Now().Add(sweepAge+time.Minute))
 
 	late := newMachine(w.plane, "prod", "of-a-late-machine", rollout.CreateMachine{})
 	late.Spec.Bootstrap.DataSecretName = new("late")
@@ -339,7 +343,7 @@ func (w *sweepWorld) leavesOthers() {
 	}
 	w.create(late)
 
-	before := w.there()
+	before := w.resourceVersions()
 
 	// A write just before the cleanup's delete causes a conflict and a requeue.
 	err := r.sweep(w.ctx, seen)
@@ -350,20 +354,20 @@ func (w *sweepWorld) leavesOthers() {
 	for name, version := range before {
 		kind, of, _ := strings.Cut(name, " ")
 
-		switch now, there := w.there()[name]; {
-		case of == "begun" && there:
-			w.t.Errorf("%s %s is there", kind, of)
-		case of != "begun" && !there:
-			w.t.Errorf("%s %s is gone", kind, of)
+		switch now, exists := w.resourceVersions()[name]; {
+		case of == "begun" && exists:
+			w.t.Errorf("%s %s was not deleted", kind, of)
+		case of != "begun" && !exists:
+			w.t.Errorf("%s %s was deleted", kind, of)
 		case of != "begun" && of != "taken-in-the-moment" && now != version:
 			w.t.Errorf("%s %s was changed", kind, of)
 		}
 	}
 }
 
-// takesNoName sets a naming template that allows only one Machine name. It checks that creating a Machine neither modifies nor deletes an
-// existing object with that name.
-func (w *sweepWorld) takesNoName() {
+// checkNameCollision sets a naming template that allows only one Machine name. It checks that creating a Machine neither modifies nor
+// deletes an existing object with that name.
+func (w *sweepEnv) checkNameCollision() {
 	w.t.Helper()
 	w.clear()
 
@@ -383,19 +387,19 @@ func (w *sweepWorld) takesNoName() {
 	for _, object := range []client.Object{machine, config, builder.InfrastructureMachine("ns", "only").Build()} {
 		w.create(object)
 
-		before := w.there()
+		before := w.resourceVersions()
 		r, seen := w.manager(w.client, time.Now())
 
 		err := r.createMachine(w.ctx, seen, rollout.CreateMachine{})
 		w.Expect(err).To(MatchError(ContainSubstring("spec.machineNaming.template generates names that are already in use")), "%T", object)
-		w.Expect(w.there()).To(Equal(before), "%T", object)
+		w.Expect(w.resourceVersions()).To(Equal(before), "%T", object)
 		w.clear()
 	}
 }
 
-// goesAlone checks that a control plane that is being deleted with --cascade=orphan does not adopt its Machine again. The test has no
-// garbage collector, so the deletion stays in progress.
-func (w *sweepWorld) goesAlone() {
+// checkOrphaningDeletion checks that a control plane that is being deleted with --cascade=orphan does not adopt its Machine again. The test
+// has no garbage collector, so the deletion stays in progress.
+func (w *sweepEnv) checkOrphaningDeletion() {
 	w.t.Helper()
 
 	plane := w.plane.DeepCopy()
@@ -436,5 +440,5 @@ func (w *sweepWorld) goesAlone() {
 	w.Expect(decide().Action).To(Equal(rollout.Wait{}))
 
 	plane.Finalizers = []string{controlplanev1.TalosControlPlaneFinalizer}
-	w.Expect(decide().Action).To(Equal(rollout.ReleaseHooks{Machines: []string{"cp-1"}}), "what is deleted in another way takes its Machines with it")
+	w.Expect(decide().Action).To(Equal(rollout.ReleaseHooks{Machines: []string{"cp-1"}}), "without the orphan finalizer, the deletion includes the Machines")
 }

@@ -20,8 +20,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-// kindsAnswering returns a fake client whose reads of CRDs succeed. For any other kind, a read returns the result of calling answer.
-func kindsAnswering(t *testing.T, answer func(ctx context.Context, kind string) error) client.Client {
+// clientResponding returns a fake client whose reads of CRDs succeed. For any other kind, a read returns the result of calling respond.
+func clientResponding(t *testing.T, respond func(ctx context.Context, kind string) error) client.Client {
 	t.Helper()
 
 	scheme := runtime.NewScheme()
@@ -38,10 +38,10 @@ func kindsAnswering(t *testing.T, answer func(ctx context.Context, kind string) 
 				return nil
 			}
 
-			return answer(ctx, kind)
+			return respond(ctx, kind)
 		},
 		List: func(ctx context.Context, _ client.WithWatch, list client.ObjectList, _ ...client.ListOption) error {
-			return answer(ctx, strings.TrimSuffix(list.GetObjectKind().GroupVersionKind().Kind, "List"))
+			return respond(ctx, strings.TrimSuffix(list.GetObjectKind().GroupVersionKind().Kind, "List"))
 		},
 	})
 }
@@ -61,7 +61,7 @@ func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 
 	synctest.Test(t, func(t *testing.T) {
 		seen := &observation{controlPlane: tcp, cluster: &clusterv1.Cluster{}}
-		r := &Reconciler{Client: kindsAnswering(t, func(ctx context.Context, _ string) error {
+		r := &Reconciler{Client: clientResponding(t, func(ctx context.Context, _ string) error {
 			<-ctx.Done()
 
 			return apierrors.NewTimeoutError("failed waiting for Informer to sync", 0)
@@ -104,12 +104,12 @@ func TestUnreadableInfrastructureKindIsReportedAndNotReadAgain(t *testing.T) {
 	resource := schema.GroupResource{Group: kind.Group, Resource: "foomachines"}
 
 	tests := map[string]struct {
-		err   error
-		ended bool
-		reads int
-		tells string
+		err      error
+		canceled bool
+		reads    int
+		want     string
 	}{
-		"there":              {nil, false, 2, ""},
+		"exists":             {nil, false, 2, ""},
 		"does not exist":     {apierrors.NewNotFound(resource, "x"), false, 2, ""},
 		"forbidden":          {apierrors.NewForbidden(resource, "x", errors.New("no")), false, 1, "Infrastructure permissions"},
 		"fails":              {errors.New("no contract"), false, 1, "no contract"},
@@ -121,7 +121,7 @@ func TestUnreadableInfrastructureKindIsReportedAndNotReadAgain(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 
-			if test.ended {
+			if test.canceled {
 				cancel()
 			}
 
@@ -138,7 +138,7 @@ func TestUnreadableInfrastructureKindIsReportedAndNotReadAgain(t *testing.T) {
 				}
 			}
 
-			if message := seen.unreadable(); reads != test.reads || !strings.Contains(message, test.tells) || (message == "") != (test.tells == "") {
+			if message := seen.unreadable(); reads != test.reads || !strings.Contains(message, test.want) || (message == "") != (test.want == "") {
 				t.Errorf("read %d times, reported: %q", reads, message)
 			}
 		})

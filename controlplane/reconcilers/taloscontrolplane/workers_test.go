@@ -3,9 +3,9 @@
 package taloscontrolplane
 
 import (
-	"strings"
 	"testing"
 
+	. "github.com/onsi/gomega"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -19,52 +19,36 @@ import (
 //
 // contract: a control plane is deleted after the worker Machines and MachinePools.
 func TestWorkersAreDeletedBeforeTheControlPlane(t *testing.T) {
-	l, p := grown(t)
-	own := l.machines()[0]
+	f := newFixture(t)
+	f.settle()
 
+	own := f.machines()[0]
 	meta := func(name, cluster string) metav1.ObjectMeta {
-		return metav1.ObjectMeta{Namespace: lifeNamespace, Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: cluster}}
+		return metav1.ObjectMeta{Namespace: testNamespace, Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: cluster}}
 	}
-	worker, pool := &clusterv1.Machine{ObjectMeta: meta("worker", lifeCluster)}, &clusterv1.MachinePool{ObjectMeta: meta("pool", lifeCluster)}
+	worker, pool := &clusterv1.Machine{ObjectMeta: meta("worker", testCluster)}, &clusterv1.MachinePool{ObjectMeta: meta("pool", testCluster)}
 
-	l.create(worker, pool, &clusterv1.Machine{ObjectMeta: meta("stranger", "other")}, &clusterv1.MachinePool{ObjectMeta: meta("strange-pool", "other")})
-	l.must(l.store.Delete(l.ctx, l.controlPlane()))
+	f.create(worker, pool, &clusterv1.Machine{ObjectMeta: meta("other", "other")}, &clusterv1.MachinePool{ObjectMeta: meta("other-pool", "other")})
 
-	serves := func(workers string) {
-		t.Helper()
+	waitsFor := func(workers string) {
+		f.settle()
 
-		for range 3 {
-			p.syncCache()
-			p.reconcile()
-		}
+		plan := f.controlPlane().Status.Plan
+		f.Expect(plan.Reason).To(Equal(controlplanev1.PlanWaitingForWorkersReason))
+		f.Expect(plan.Message).To(HaveSuffix(": " + workers + ". Delete their MachineDeployments, or delete Cluster " + testCluster))
 
-		if plan := l.controlPlane().Status.Plan; plan.Reason != controlplanev1.PlanWaitingForWorkersReason || !strings.HasSuffix(plan.Message, ": "+workers+". Delete their MachineDeployments, or delete Cluster "+lifeCluster) {
-			t.Errorf("the plan is %s: %s; it should wait for %s", plan.Reason, plan.Message, workers)
-		}
-
-		l.must(l.store.Get(l.ctx, client.ObjectKeyFromObject(&own), &own))
-
-		if _, held := own.Annotations[controlplanev1.PreTerminateHookAnnotation]; !held || !own.DeletionTimestamp.IsZero() {
-			t.Errorf("its Machine's hook was removed\n%s", l)
-		}
+		f.Expect(f.store.Get(f.ctx, client.ObjectKeyFromObject(&own), &own)).To(Succeed())
+		f.Expect(own.Annotations).To(HaveKey(controlplanev1.PreTerminateHookAnnotation))
+		f.Expect(own.DeletionTimestamp).To(BeNil())
 	}
 
-	serves("pool, worker")
-	l.must(l.store.Delete(l.ctx, worker))
-	serves("pool")
-	l.must(l.store.Delete(l.ctx, pool))
+	f.Expect(f.store.Delete(f.ctx, f.controlPlane())).To(Succeed())
+	waitsFor("pool, worker")
 
-	for range 10 {
-		if err := l.store.Get(l.ctx, lifeKey, &controlplanev1.TalosControlPlane{}); err != nil {
-			if !apierrors.IsNotFound(err) {
-				t.Error(err)
-			}
+	f.Expect(f.store.Delete(f.ctx, worker)).To(Succeed())
+	waitsFor("pool")
 
-			return
-		}
-
-		l.round()
-	}
-
-	t.Errorf("the workers are gone, and the control plane is not\n%s", l)
+	f.Expect(f.store.Delete(f.ctx, pool)).To(Succeed())
+	f.settle()
+	f.Expect(f.store.Get(f.ctx, planeKey, &controlplanev1.TalosControlPlane{})).To(Satisfy(apierrors.IsNotFound))
 }

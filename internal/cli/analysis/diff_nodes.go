@@ -5,7 +5,6 @@ package analysis
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -79,14 +78,11 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 
 // machineOf returns nil for a subject that stands for a template or a MachinePool.
 func machineOf(set *manifest.Set, subject *inventory.Subject) *clusterv1.Machine {
-	i := slices.IndexFunc(set.Machines, func(m *clusterv1.Machine) bool {
-		return subject.Ref == manifest.Ref{Kind: machineconfig.KindMachine, Namespace: m.Namespace, Name: m.Name}
-	})
-	if i < 0 {
+	if subject.Ref.Kind != machineconfig.KindMachine {
 		return nil
 	}
 
-	return set.Machines[i]
+	return manifest.Find(set.Machines, subject.Ref.Namespace, subject.Ref.Name)
 }
 
 // followControlPlane gives a Machine the spec that its control plane is about to apply in place.

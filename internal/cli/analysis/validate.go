@@ -34,7 +34,16 @@ type Notes struct {
 }
 
 // Validate runs admission's checks on every object, and renders and checks the config of every machine.
-func Validate(set *manifest.Set, notes Notes) ValidateResult {
+// It rejects a new machine if the controller would, given the nodes that the set shows.
+func Validate(set *manifest.Set, notes Notes) ValidateResult { return validate(set, notes, true) }
+
+// ValidateBeforeApply is Validate for files that are about to be applied. It only warns about what would block just a new machine,
+// because the controller knows what nodes run and the files do not.
+func ValidateBeforeApply(set *manifest.Set, notes Notes) ValidateResult {
+	return validate(set, notes, false)
+}
+
+func validate(set *manifest.Set, notes Notes, firstInstall bool) ValidateResult {
 	found := &Findings{set: set}
 	found.AddProblems()
 	found.checkObjects()
@@ -43,7 +52,7 @@ func Validate(set *manifest.Set, notes Notes) ValidateResult {
 
 	// Render only if every object is valid, to avoid follow-on errors in the objects that reference an invalid one.
 	if found.Count(SeverityError) == 0 {
-		result.Machines = renderAll(set, found, notes)
+		result.Machines = renderAll(set, found, notes, firstInstall)
 	} else if n := len(set.Machines) + len(set.MachinePools) + len(set.MachineSets) + len(set.MachineDeployments) + len(set.TalosControlPlanes); n > 0 {
 		notes.Important("machine configs are not checked until these errors are fixed")
 	}
@@ -71,7 +80,7 @@ func (fs *Findings) Subjects(ignored func(message string)) []*inventory.Subject 
 }
 
 // renderAll renders every machine and returns the names of those without errors.
-func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
+func renderAll(set *manifest.Set, found *Findings, notes Notes, firstInstall bool) []string {
 	subjects := found.Subjects(notes.Verbose)
 	complete := found.Count(SeverityError) == 0
 
@@ -81,6 +90,7 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
 
 	renderer := inventory.NewRenderer(set)
 	renderer.StandIns, renderer.Placeholders, renderer.Proposed = true, true, true
+	renderer.FirstInstall = firstInstall
 
 	for namespace, patches := range renderer.AllPatches() {
 		found.addPatches(namespace, patches)

@@ -112,7 +112,7 @@ func (s Set) AddVolumes(host *infrastructurev1.TalosHost, disks []string) {
 // AddDeletion adds the deletion of a Machine, and the reset that follows. host may be nil. teardown is true if the Cluster is deleted too.
 func (s Set) AddDeletion(m *clusterv1.Machine, host *infrastructurev1.TalosHost, teardown bool) {
 	if m.DeletionTimestamp.IsZero() {
-		s.Add(Deletes, fmt.Sprintf("%s (%s)", HostOf(m), m.Name))
+		s.Add(Deletes, describeMachine(m))
 	}
 
 	if host == nil {
@@ -121,6 +121,18 @@ func (s Set) AddDeletion(m *clusterv1.Machine, host *infrastructurev1.TalosHost,
 
 	if record, _ := hosts.RecordOf(host); record.WillBeReset(host.Spec.Release.Policy, teardown) {
 		s.addReset(host, record)
+	}
+}
+
+func describeMachine(m *clusterv1.Machine) string { return fmt.Sprintf("%s (%s)", HostOf(m), m.Name) }
+
+// AddResets adds the resets that follow the deletions in the set. They must be accepted together, because the control plane resets a
+// node that never joined etcd without a write that the Gate could reject.
+func (s Set) AddResets(machines []clusterv1.Machine, all []infrastructurev1.TalosHost, teardown bool) {
+	for i := range machines {
+		if m := &machines[i]; s.Has(Deletes, describeMachine(m)) {
+			s.AddDeletion(m, FindHost(all, HostOf(m)), teardown)
+		}
 	}
 }
 
@@ -150,9 +162,10 @@ func (s Set) addReset(host *infrastructurev1.TalosHost, record hosts.Record) {
 	for _, path := range host.Spec.Release.WipeDisks {
 		disk := path
 
+		// The status is from maintenance mode, and device paths can change at each boot.
 		for _, known := range host.Status.Disks {
 			if known.Path == path {
-				disk = hosts.DescribeDisk(known)
+				disk = "whichever disk is now " + path + "; before the install, that was " + hosts.DescribeDisk(known)
 			}
 		}
 

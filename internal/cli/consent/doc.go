@@ -4,7 +4,8 @@
 // accepted.
 //
 // Each controller stores a record before it erases, resets or reboots anything, and acts only if that succeeds. The Gate is an admission
-// webhook for those writes, and for the deletion of Machines. It therefore also binds Cluster API's controllers.
+// webhook for those writes, and for the deletion of Machines. It therefore also binds Cluster API's controllers. For the one reset
+// without a record, see Set.AddResets.
 //
 // Only the CLI imports the package.
 package consent

@@ -138,3 +138,13 @@ func TestContainersAndRetainedHostsAreNotListedAsErased(t *testing.T) {
 	disruptions.AddDeletion(&clusterv1.Machine{}, host, false)
 	g.Expect(disruptions.Subjects(consent.Resets)).To(HaveLen(1))
 }
+
+func TestADevicePathIsNotPromisedToBeTheDiskThatHadItBeforeTheInstall(t *testing.T) {
+	g := NewWithT(t)
+	host, disruptions := &infrastructurev1.TalosHost{}, consent.Set{}
+	host.Spec.Release.WipeDisks, host.Status.Disks = []string{"/dev/sdb"}, []infrastructurev1.HostDisk{{Path: "/dev/sdb", Serial: "S1"}}
+	g.Expect(hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}.Store(host)).To(Succeed())
+
+	disruptions.AddDeletion(&clusterv1.Machine{}, host, false)
+	g.Expect(disruptions.String()).To(MatchRegexp("whichever disk is now /dev/sdb; before the install, that was .*serial S1"))
+}

@@ -226,7 +226,7 @@ func (c *converter) convert(s *source) {
 	for _, each := range s.removed {
 		deletion, err := each.deletion()
 		if err != nil {
-			s.fault(each.pointer(), each.line, err.Error())
+			s.fault(each.pointer(), each.Line, err.Error())
 
 			continue
 		}
@@ -304,7 +304,7 @@ func (c *converter) checkOrder() {
 
 			if pointer, ok := each.setAgain(s); ok {
 				c.faults = append(c.faults, Fault{
-					Place: Place{File: each.place.File, Index: each.place.Index, Line: each.line, Document: each.id.String(), Pointer: each.pointer()},
+					Place: Place{File: each.place.File, Index: each.place.Index, Line: each.Line, Document: each.id.String(), Pointer: each.pointer()},
 					Message: fmt.Sprintf("is deleted here and set again (%s): a TalosConfigPatch deletes after its documents are merged, so this needs two patches: "+
 						"convert the deletion and the later documents separately, and give the second patch a higher priority", s.at(pointer)),
 				})

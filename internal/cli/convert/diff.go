@@ -21,7 +21,7 @@ import (
 
 // differ reduces a document to the patch that produces it from the corresponding base document, and collects the necessary deletions.
 type differ struct {
-	taker
+	removals
 
 	document config.Document
 }
@@ -102,7 +102,7 @@ func (d *differ) remove(at, value *yaml.Node, tokens []string) {
 	runs := textOf(at, "disabled") != "true" && textOf(at, "enabled") != "false"
 
 	for _, pointer := range pointers {
-		if pointer = (removal{tokens: tokens}).pointer() + pointer; rules.Protected(d.id, pointer) != nil || runs && path.Base(pointer) == "image" {
+		if pointer = merge.JoinPointer(tokens) + pointer; rules.Protected(d.id, pointer) != nil || runs && path.Base(pointer) == "image" {
 			if value.Kind == yaml.MappingNode {
 				d.fields(value, &yaml.Node{Kind: yaml.MappingNode, Line: at.Line}, tokens)
 			}
@@ -112,7 +112,7 @@ func (d *differ) remove(at, value *yaml.Node, tokens []string) {
 	}
 
 	if value.Kind != yaml.SequenceNode || len(value.Content) > 0 {
-		d.add(at, tokens, "", "")
+		d.add(at, tokens)
 	}
 }
 
@@ -124,7 +124,7 @@ func (d *differ) items(base, want *yaml.Node, tokens []string) {
 		if len(want.Content) > 0 && sameValue(item, want.Content[0]) {
 			want.Content, kept = want.Content[1:], kept+1
 		} else {
-			d.add(want, below(tokens, cmp.Or(item.Value, strconv.Itoa(kept))), "", "")
+			d.add(want, below(tokens, cmp.Or(item.Value, strconv.Itoa(kept))))
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (d *differ) namedItems(base, want *yaml.Node, tokens []string) {
 		name := textOf(item, "name")
 
 		if i := slices.IndexFunc(want.Content, func(each *yaml.Node) bool { return textOf(each, "name") == name }); i < 0 {
-			d.add(want, below(tokens, name), "", "")
+			d.add(want, below(tokens, name))
 		} else if !d.fields(item, want.Content[i], below(tokens, name), "name") {
 			want.Content = slices.Delete(want.Content, i, i+1)
 		}

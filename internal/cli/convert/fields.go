@@ -59,7 +59,7 @@ func refusedAt(id merge.ID, pointer string) (above, why string) {
 
 	t := member.Type
 
-	for _, token := range tokensOf(pointer) {
+	for _, token := range merge.PointerTokens(pointer) {
 		t = target(t)
 		above += "/" + merge.EscapePointer(token)
 

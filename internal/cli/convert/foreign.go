@@ -168,7 +168,7 @@ func encrypted(root *yaml.Node) string {
 
 // exampleFor returns an example document equivalent to a JSON Patch operation, without its value.
 func exampleFor(pointer, op string) string {
-	example, tokens := "...", tokensOf(pointer)
+	example, tokens := "...", merge.PointerTokens(pointer)
 
 	for i, token := range slices.Backward(tokens) {
 		inList := token == "-" || strings.Trim(token, "0123456789") == ""
@@ -207,7 +207,7 @@ func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
 	}
 
 	if unknown, ok := errors.AsType[*merge.UnknownFieldError](detail.Err); ok && unknown.Suggestion == "" && detail.Pointer != "" {
-		return fieldHint(id, tokensOf(detail.Pointer))
+		return fieldHint(id, merge.PointerTokens(detail.Pointer))
 	}
 
 	if detail.Pointer != "" || detail.ID.Kind != "" || root.Kind != yaml.MappingNode || textOf(root, "apiVersion") != "" {

@@ -34,7 +34,7 @@ func (r *Result) Find(path string) (Place, bool) {
 	case tokens[1] == "deletions" && index < len(r.deletions):
 		d := r.deletions[index]
 		place := d.place
-		place.Line, place.Document, place.Pointer = d.line, d.id.String(), d.pointer()
+		place.Line, place.Document, place.Pointer = d.Line, d.id.String(), d.pointer()
 
 		return place, true
 	case tokens[1] != "documents" || index >= len(r.documents):

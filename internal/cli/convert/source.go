@@ -170,9 +170,16 @@ func (s *source) load() bool {
 	loaded := patch.Documents()[0]
 	s.id, s.document = loaded.ID, loaded.Document
 
-	t := taker{id: s.id, place: s.place}
-	t.take(s.root)
-	s.removed = t.removed
+	deletions, err := merge.TakeDeletions(s.root)
+	if err != nil {
+		s.fault("", s.root.Line, err.Error())
+
+		return false
+	}
+
+	for _, deletion := range deletions {
+		s.removed = append(s.removed, removal{Deletion: deletion, id: s.id, place: s.place})
+	}
 
 	return true
 }
@@ -315,7 +322,7 @@ func (s *source) at(pointer string) Place {
 	place.Document, place.Pointer = s.id.String(), pointer
 	node := s.root
 
-	for _, token := range tokensOf(pointer) {
+	for _, token := range merge.PointerTokens(pointer) {
 		key, next := child(node, token)
 		if next == nil {
 			break

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 
 	"go.yaml.in/yaml/v4"
 
@@ -178,7 +177,7 @@ func child(node *yaml.Node, token string) (key, value *yaml.Node) {
 }
 
 func find(node *yaml.Node, pointer string) *yaml.Node {
-	for _, token := range tokensOf(pointer) {
+	for _, token := range merge.PointerTokens(pointer) {
 		if _, node = child(node, token); node == nil {
 			return nil
 		}
@@ -189,7 +188,7 @@ func find(node *yaml.Node, pointer string) *yaml.Node {
 
 // prune removes the value at the pointer and reports whether it existed.
 func prune(root *yaml.Node, pointer string) bool {
-	tokens := tokensOf(pointer)
+	tokens := merge.PointerTokens(pointer)
 
 	parent := root
 	for _, token := range tokens[:len(tokens)-1] {
@@ -211,20 +210,6 @@ func prune(root *yaml.Node, pointer string) bool {
 	}
 
 	return true
-}
-
-// tokensOf splits a JSON Pointer into unescaped tokens.
-func tokensOf(pointer string) []string {
-	if pointer == "" {
-		return nil
-	}
-
-	tokens := strings.Split(strings.TrimPrefix(pointer, "/"), "/")
-	for i, token := range tokens {
-		tokens[i] = strings.NewReplacer("~1", "/", "~0", "~").Replace(token)
-	}
-
-	return tokens
 }
 
 // textOf returns the value of a scalar field, or "".

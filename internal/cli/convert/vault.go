@@ -37,7 +37,7 @@ func newVault(options Options) *vault {
 
 // store adds a value and returns its key, which derives from the document and field.
 func store(values map[string]string, id merge.ID, pointer, value string) string {
-	parts := tokensOf(pointer)
+	parts := merge.PointerTokens(pointer)
 	if id.Name != "" {
 		parts = append([]string{id.Name}, parts...)
 	}

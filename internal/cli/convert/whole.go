@@ -184,7 +184,7 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 	}
 
 	for _, document := range base.Documents() {
-		d := differ{document: document, taker: taker{id: merge.IDOf(document), place: legacy.place}}
+		d := differ{document: document, removals: removals{id: merge.IDOf(document), place: legacy.place}}
 
 		switch i := slices.IndexFunc(file, func(s *source) bool { return s.id == d.id }); {
 		case c.options.Running && rules.Protected(d.id, "") != nil:
@@ -193,7 +193,7 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 				return err
 			}
 		case !c.placeholders || !rules.FromBundle(d.id, ""):
-			d.add(legacy.root, nil, "", "")
+			d.add(legacy.root, nil)
 		}
 
 		c.addRemovals(&d, provider, order)

@@ -28,6 +28,9 @@ type bundle struct {
 	// contract is the config contract that was pinned for the cluster, or unset.
 	contract version.Contract
 
+	// knownRules are the rules that existed when the cluster was created, if the input shows them.
+	knownRules string
+
 	// supplied holds the user-provided CA Secrets.
 	supplied  []*corev1.Secret
 	throwaway bool
@@ -50,7 +53,7 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 	found := &bundle{cluster: cluster}
 
 	for _, name := range secrets.AuthorityNames(cluster.Name) {
-		if secret := find(r.set.Secrets, cluster.Namespace, name); secret != nil {
+		if secret := manifest.Find(r.set.Secrets, cluster.Namespace, name); secret != nil {
 			found.supplied = append(found.supplied, secret)
 		}
 	}
@@ -74,7 +77,7 @@ func (b *bundle) rotatedFrom(other *bundle) bool {
 }
 
 func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error {
-	own := find(r.set.Secrets, b.cluster.Namespace, secrets.BundleName(b.cluster.Name))
+	own := manifest.Find(r.set.Secrets, b.cluster.Namespace, secrets.BundleName(b.cluster.Name))
 
 	users, err := r.usersBundle(config)
 	if err != nil {
@@ -96,6 +99,8 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) error
 
 		return bundleFault(users.Name, err)
 	}
+
+	b.knownRules = own.Annotations[bootstrapv1.KnownRulesAnnotation]
 
 	if b.content, b.contract, err = decode(own); err != nil {
 		return err
@@ -123,7 +128,7 @@ func userSecret(set *manifest.Set, config *bootstrapv1.TalosClusterConfig) *core
 		return nil
 	}
 
-	return find(set.Secrets, config.Namespace, config.Spec.SecretsRef.Name)
+	return manifest.Find(set.Secrets, config.Namespace, config.Spec.SecretsRef.Name)
 }
 
 // usersBundle is userSecret, and fails if the Secret is missing and may not be.

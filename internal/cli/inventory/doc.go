@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package inventory finds the machines in a set of manifests and the inputs of each machine's config, as the controllers do in a
-// management cluster.
+// Package inventory finds the machines that a set of manifests has or would create, and renders their configs. It selects and resolves
+// the inputs with package inputs, as the controllers do, and adds placeholders for what manifests often lack.
 //
 // The CLI imports it. It is not pure, because it generates secrets for clusters that have none.
 package inventory

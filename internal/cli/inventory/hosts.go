@@ -47,7 +47,7 @@ func (o origin) onHosts(set *manifest.Set, subject *Subject) []*Subject {
 
 // Host returns the TalosHost that the machine runs or would run on, or nil if the input has none.
 func (s *Subject) Host(set *manifest.Set) *infrastructurev1.TalosHost {
-	return find(set.TalosHosts, s.Ref.Namespace, s.Machine.Labels[infrastructurev1.HostLabel])
+	return manifest.Find(set.TalosHosts, s.Ref.Namespace, s.Machine.Labels[infrastructurev1.HostLabel])
 }
 
 // MatchesHost is Matches for the name of the TalosHost that a Machine has claimed.
@@ -59,7 +59,7 @@ func (s *Subject) MatchesHost(name string) bool {
 }
 
 func (o origin) matchingHosts(set *manifest.Set) []*infrastructurev1.TalosHost {
-	template := find(set.TalosHostMachineTemplates, o.ref.Namespace, o.infrastructure.Name)
+	template := manifest.Find(set.TalosHostMachineTemplates, o.ref.Namespace, o.infrastructure.Name)
 	if template == nil || o.infrastructure.Kind != infrastructurev1.TalosHostMachineTemplateKind {
 		return nil
 	}

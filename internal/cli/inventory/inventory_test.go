@@ -291,3 +291,47 @@ func TestOutputIsStableWithAGeneratedSecretsBundle(t *testing.T) {
 	g.Expect(texts[0]).To(Equal(texts[1]))
 	g.Expect(raw[0]).NotTo(Equal(raw[1]), "else there is nothing to make steady")
 }
+
+func TestNewMachineIsCheckedAsTheControllerWould(t *testing.T) {
+	t.Parallel()
+
+	const noRoom = "apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: TalosConfigPatch\nmetadata: {name: volume}\n" +
+		"spec: {layer: Cluster, clusterName: edge, documents: [{kind: UserVolumeConfig, " +
+		"userVolumeConfig: {name: a, provisioning: {diskSelector: {match: system_disk}, minSize: 1GiB}}}]}\n---\n"
+
+	spec := machineSpec("TalosConfig", "c")
+	adopted := config + machine("m", strings.Replace(spec, "bootstrap: {", "bootstrap: {dataSecretName: adopted, ", 1))
+	joined := func(inputs string) string {
+		return config + machine("m, annotations: {"+bootstrapv1.RunningInputsAnnotation+": '"+inputs+"'}", spec+"\nstatus: {nodeRef: {name: m}}")
+	}
+
+	for name, tc := range map[string]struct {
+		machines string
+		rejected bool
+	}{
+		"a new cluster":                 {"", true},
+		"a node runs the patch":         {joined(`[{"kind":"TalosConfigPatch","name":"volume"}]`), false},
+		"a node does not run the patch": {joined("[]"), true},
+		"an adopted cluster":            {adopted, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := NewWithT(t)
+
+			set := load(t, cluster+template+noRoom+owned("MachineDeployment", "md")+tc.machines)
+			subjects, _, err := inventory.Subjects(set)
+			g.Expect(err).NotTo(HaveOccurred())
+
+			renderer := inventory.NewRenderer(set)
+			renderer.FirstInstall = true
+
+			for _, subject := range subjects {
+				if result, err := renderer.Render(subject, false); tc.rejected && subject.Template != "" {
+					g.Expect(err).To(MatchError(ContainSubstring("[rule: no-room]")))
+				} else {
+					g.Expect(result, err).To(HaveField("Warnings", ContainElement(ContainSubstring("[rule: no-room]"))))
+				}
+			}
+		})
+	}
+}

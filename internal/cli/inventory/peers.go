@@ -4,10 +4,14 @@ package inventory
 
 import (
 	"cmp"
+	"slices"
 
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
@@ -68,4 +72,29 @@ func (s *Subject) peer() machineconfig.Peer {
 // isTemplate reports whether the subject stands for any number of machines.
 func (s *Subject) isTemplate() bool {
 	return s.Ref == s.owner && s.Ref.Kind != machineconfig.KindMachine
+}
+
+// membersOf returns the Machines of a cluster.
+func membersOf(set *manifest.Set, cluster *clusterv1.Cluster) []inputs.Member {
+	var members []inputs.Member
+
+	for _, machine := range set.Machines {
+		if isIn(cluster, machine) {
+			config := manifest.Find(set.TalosConfigs, machine.Namespace, machine.Spec.Bootstrap.ConfigRef.Name)
+			members = append(members, inputs.Member{Machine: machine, TalosConfig: cmp.Or(config, &bootstrapv1.TalosConfig{})})
+		}
+	}
+
+	return members
+}
+
+// showsNodes is false for the files of an adopted cluster: its Machines have nodes, but the files do not show what those run.
+func showsNodes(set *manifest.Set, cluster *clusterv1.Cluster) bool {
+	return set.Live || !slices.ContainsFunc(set.Machines, func(machine *clusterv1.Machine) bool {
+		return isIn(cluster, machine) && machine.Spec.Bootstrap.DataSecretName != nil && !machine.Status.NodeRef.IsDefined()
+	})
+}
+
+func isIn(cluster *clusterv1.Cluster, machine *clusterv1.Machine) bool {
+	return machine.Namespace == cluster.Namespace && machine.Spec.ClusterName == cluster.Name
 }

@@ -3,16 +3,13 @@
 package inventory
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
@@ -27,12 +24,8 @@ type gap struct {
 	digest string
 }
 
-// renderWithReferences looks up the Secrets and ConfigMaps that the machine's patches refer to, and renders. With StandIns, a missing
-// object gets placeholder values, or its documents are omitted if Talos rejects those.
-func (r *Renderer) renderWithReferences(input machineconfig.Input, result *Result) error {
-	values, gaps := r.resolve(input)
-	input.References = machineconfig.NewReferences(values)
-
+// renderWithGaps renders with the placeholders of missing objects, and omits the documents whose placeholders Talos rejects.
+func (r *Renderer) renderWithGaps(render func(machineconfig.Input) (machineconfig.Config, error), input machineconfig.Input, gaps []gap, result *Result) error {
 	var omitted []machineconfig.ObjectKey
 
 	if !r.Placeholders {
@@ -44,7 +37,7 @@ func (r *Renderer) renderWithReferences(input machineconfig.Input, result *Resul
 
 		var err error
 
-		result.Config, err = machineconfig.Render(result.Input)
+		result.Config, err = render(result.Input)
 		filled := slices.DeleteFunc(slices.Clone(gaps), func(each gap) bool { return slices.Contains(omitted, each.object) })
 
 		suspects := suspectsOf(filled, result.Warnings, err)
@@ -58,32 +51,81 @@ func (r *Renderer) renderWithReferences(input machineconfig.Input, result *Resul
 	}
 }
 
-// resolve returns the referenced objects. With StandIns, it adds a substitute for each missing one, and returns the references to those.
-func (r *Renderer) resolve(input machineconfig.Input) (map[machineconfig.ObjectKey]machineconfig.Object, []gap) {
-	namespace, values := input.Cluster.Namespace, map[machineconfig.ObjectKey]machineconfig.Object{}
+// resolve looks up the referenced objects. With StandIns, it substitutes each missing one, records those of the TalosClusterConfig in the
+// result, and returns the patches' references to them.
+func (r *Renderer) resolve(seen inputs.Observed, bundle *bundle, result *Result) (machineconfig.Input, []gap, error) {
+	namespace, config := seen.Cluster.Namespace, seen.ClusterConfig
 
-	var all []gap
+	if config != nil && config.Spec.SecretsRef != nil && userSecret(r.set, config) == nil {
+		key := machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: config.Spec.SecretsRef.Name}
+		result.Unread = append(result.Unread, r.unreadObject(namespace, key))
+	}
 
-	for _, object := range machineconfig.ReferencedObjects(input) {
-		if value, ok := content(r.set, namespace, object); ok {
-			values[object] = value
-		} else if r.StandIns {
-			gaps := referencesTo(object, input)
-			all = append(all, gaps...)
+	missing := map[machineconfig.ObjectKey]bool{}
 
-			if values[object], ok = content(r.counterpart, namespace, object); !ok {
-				values[object] = placeholderFor(gaps)
-			}
+	input, err := seen.Resolve(func(key machineconfig.ObjectKey) (machineconfig.Object, bool, error) {
+		if value, ok := content(r.set, namespace, key); ok || !r.StandIns {
+			return value, ok, nil
+		}
+
+		missing[key] = true
+
+		if value, ok := content(r.counterpart, namespace, key); ok {
+			return value, true, nil
+		}
+
+		return placeholder(key, seen, bundle), true, nil
+	})
+
+	for _, name := range machineconfig.SecretNames(config) {
+		if key := (machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name}); missing[key] {
+			result.Unread = append(result.Unread, r.unreadObject(namespace, key))
+			result.StandIns = append(result.StandIns, StandIn{
+				Ref:     manifest.Ref{Kind: machineconfig.KindTalosClusterConfig, Namespace: namespace, Name: config.Name},
+				Field:   "spec",
+				Message: fmt.Sprintf("refers to Secret %q, which is not in the input: its keys are not checked", name),
+			})
 		}
 	}
 
-	return values, all
-}
-
-func referencesTo(object machineconfig.ObjectKey, input machineconfig.Input) []gap {
 	var gaps []gap
 
-	patches, _ := machineconfig.SelectPatches(input) // The render reports a selection error.
+	for _, key := range machineconfig.ReferencedObjects(input) {
+		if missing[key] {
+			gaps = append(gaps, referencesTo(key, seen)...)
+		}
+	}
+
+	return input, gaps, err
+}
+
+// content returns the data of a Secret or ConfigMap.
+func content(set *manifest.Set, namespace string, object machineconfig.ObjectKey) (machineconfig.Object, bool) {
+	if set == nil {
+		return machineconfig.Object{}, false
+	}
+
+	if object.Kind == machineconfig.KindSecret {
+		secret := manifest.Find(set.Secrets, namespace, object.Name)
+		if secret == nil {
+			return machineconfig.Object{}, false
+		}
+
+		return machineconfig.SecretObject(secret), true
+	}
+
+	configMap := manifest.Find(set.ConfigMaps, namespace, object.Name)
+	if configMap == nil {
+		return machineconfig.Object{}, false
+	}
+
+	return machineconfig.ConfigMapObject(configMap), true
+}
+
+func referencesTo(object machineconfig.ObjectKey, seen inputs.Observed) []gap {
+	var gaps []gap
+
+	patches, _ := seen.Applied() // The render reports a selection error.
 
 	for _, patch := range patches {
 		spec := &patch.Object().Spec
@@ -102,35 +144,6 @@ func referencesTo(object machineconfig.ObjectKey, input machineconfig.Input) []g
 	}
 
 	return gaps
-}
-
-// placeholderFor derives each value from its reference, so that another reference shows as a change. The values are valid as passphrases,
-// tokens and WireGuard keys.
-func placeholderFor(gaps []gap) machineconfig.Object {
-	data := map[string][]byte{}
-	for _, each := range gaps {
-		data[each.key] = fmt.Appendf(nil, placeholderForm(each.field), digestOf(each.object.Name+"/"+each.key))
-	}
-
-	return machineconfig.SecretObject(&corev1.Secret{Data: data})
-}
-
-// placeholderForm keeps manifests and files parsable, so that the rest of their document can be checked.
-func placeholderForm(field string) string {
-	switch {
-	case field == "/manifest", strings.HasPrefix(field, "/cluster/inlineManifests/"):
-		return "{apiVersion: v1, kind: ConfigMap, metadata: {name: placeholder, namespace: default}, data: {digest: %q}}\n"
-	case strings.HasPrefix(field, "/machine/files/"):
-		return "# %s\n"
-	default:
-		return "%s"
-	}
-}
-
-func digestOf(text string) string {
-	sum := sha256.Sum256([]byte(text))
-
-	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
 // suspectsOf returns the references whose placeholders may have caused a warning or an error. If an error names none, all are suspects.

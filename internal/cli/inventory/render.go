@@ -3,15 +3,14 @@
 package inventory
 
 import (
-	"cmp"
-	"fmt"
-
-	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -32,6 +31,9 @@ type Renderer struct {
 
 	// Proposed treats files as a change under review; see machineconfig.Input.
 	Proposed bool
+
+	// FirstInstall checks each machine that has no bootstrap data yet as the controller would.
+	FirstInstall bool
 
 	// Placeholders keeps the documents that refer to a missing object, with a placeholder value if Talos accepts one. It needs StandIns.
 	Placeholders bool
@@ -84,6 +86,14 @@ func NewRenderer(set *manifest.Set) *Renderer {
 	return r
 }
 
+// NewPreviewRenderer returns a Renderer for objects that a cluster has accepted. It needs no Secrets.
+func NewPreviewRenderer(set *manifest.Set) *Renderer {
+	r := NewRenderer(set)
+	r.StandIns, r.Placeholders, r.Stored = true, true, true
+
+	return r
+}
+
 // Pair makes two renderers share secrets bundles and referenced objects, so that placeholders do not show up as a difference.
 func (r *Renderer) Pair(other *Renderer) {
 	r.bundles = other.bundles
@@ -95,24 +105,26 @@ func (r *Renderer) AllPatches() map[string][]*machineconfig.Patch { return r.pat
 
 // Render renders the config of one machine. Use machineconfig.Errors to inspect the error.
 func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
-	var result Result
+	namespace := subject.Ref.Namespace
+	settings := inputs.Settings{
+		ClusterConfigs: manifest.In(r.set.TalosClusterConfigs, namespace), Storages: manifest.In(r.set.TalosStorages, namespace), Patches: r.patches[namespace],
+	}
 
-	clusterConfig, err := machineconfig.SelectClusterConfig(subject.Cluster, in(r.set.TalosClusterConfigs, subject.Ref.Namespace))
+	cluster, standIns := r.cluster(subject)
+	owner := &metav1.ObjectMeta{Name: subject.Machine.Name}
+	seen := settings.Observe(inputs.Subject{TalosConfig: subject.TalosConfig, Cluster: cluster, Owner: owner, Machine: subject.Machine}, subject.controlPlanes)
+	result := Result{ClusterConfig: seen.ClusterConfig}
+
+	if err := seen.Err(); err != nil {
+		return result, err
+	}
+
+	bundle, err := r.bundleOf(subject, seen.ClusterConfig)
 	if err != nil {
 		return result, err
 	}
 
-	result.ClusterConfig = clusterConfig
-
-	bundle, err := r.bundleOf(subject, clusterConfig)
-	if err != nil {
-		return result, err
-	}
-
-	contract, err := machineconfig.SelectContract(subject.TalosConfig, clusterConfig, machineconfig.Pins{
-		Machine: machineconfig.MachinePin(subject.TalosConfig, subject.Machine),
-		Cluster: bundle.contract.String(),
-	})
+	contract, err := seen.Contract(bundle.contract.String())
 	if err != nil {
 		return result, err
 	}
@@ -123,59 +135,28 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 
 	result.ThrowawayBundle, result.bundle = bundle.throwaway, bundle.content
 
-	credentials, err := r.credentials(clusterConfig, bundle, &result)
+	input, gaps, err := r.resolve(seen, bundle, &result)
 	if err != nil {
 		return result, err
 	}
 
-	cluster, endpoint := r.cluster(subject)
-	result.StandIns = append(result.StandIns, endpoint...)
+	result.StandIns = append(result.StandIns, standIns...)
 
-	input := machineconfig.Input{
-		Cluster:       cluster,
-		Machine:       subject.Machine,
-		Bundle:        bundle.content,
-		CARotation:    bundle.rotation,
-		Contract:      contract,
-		TalosConfig:   subject.TalosConfig,
-		ClusterConfig: clusterConfig,
-		Storages:      in(r.set.TalosStorages, subject.Ref.Namespace),
-		Patches:       r.patches[subject.Ref.Namespace],
-		Credentials:   credentials,
-		Provenance:    provenance,
-		Strict:        !r.set.Live && !r.Stored,
-		Proposed:      r.Proposed && !r.set.Live,
-		Running:       subject.Running,
-		ControlPlanes: subject.controlPlanes,
-		Machines:      subject.Machines,
+	input.Bundle, input.CARotation, input.Contract = bundle.content, bundle.rotation, contract
+	input.NewerRules = rules.NewerThan(bundle.knownRules)
+	input.Provenance, input.Running, input.Machines = provenance, subject.Running, subject.Machines
+	input.Strict, input.Proposed = !r.set.Live && !r.Stored, r.Proposed && !r.set.Live
+
+	render := machineconfig.Render
+	if r.FirstInstall && subject.isNew && showsNodes(r.set, cluster) {
+		render = func(input machineconfig.Input) (machineconfig.Config, error) {
+			return seen.RenderNew(input, func() ([]inputs.Member, error) { return membersOf(r.set, cluster), nil })
+		}
 	}
 
-	err = r.renderWithReferences(input, &result)
+	err = r.renderWithGaps(render, input, gaps, &result)
 
 	return result, err
-}
-
-// content returns the data of a Secret or ConfigMap.
-func content(set *manifest.Set, namespace string, object machineconfig.ObjectKey) (machineconfig.Object, bool) {
-	if set == nil {
-		return machineconfig.Object{}, false
-	}
-
-	if object.Kind == machineconfig.KindSecret {
-		secret := find(set.Secrets, namespace, object.Name)
-		if secret == nil {
-			return machineconfig.Object{}, false
-		}
-
-		return machineconfig.SecretObject(secret), true
-	}
-
-	configMap := find(set.ConfigMaps, namespace, object.Name)
-	if configMap == nil {
-		return machineconfig.Object{}, false
-	}
-
-	return machineconfig.ConfigMapObject(configMap), true
 }
 
 // cluster returns the machine's Cluster, with a placeholder endpoint if needed and allowed.
@@ -193,85 +174,4 @@ func (r *Renderer) cluster(subject *Subject) (*clusterv1.Cluster, []StandIn) {
 		Field:   "spec.controlPlaneEndpoint",
 		Message: "is not set: machine configs are checked with a placeholder endpoint; the controller waits for the real one",
 	}}
-}
-
-// credentials reads the Secrets that a TalosClusterConfig refers to, and records the missing ones in the result.
-func (r *Renderer) credentials(config *bootstrapv1.TalosClusterConfig, bundle *bundle, result *Result) (machineconfig.Credentials, error) {
-	values := map[string]machineconfig.Object{}
-
-	if config != nil && config.Spec.SecretsRef != nil && userSecret(r.set, config) == nil {
-		key := machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: config.Spec.SecretsRef.Name}
-		result.Unread = append(result.Unread, r.unreadObject(config.Namespace, key))
-	}
-
-	for _, name := range machineconfig.SecretNames(config) {
-		if secret := find(r.set.Secrets, config.Namespace, name); secret != nil {
-			values[name] = machineconfig.SecretObject(secret)
-
-			continue
-		}
-
-		if !r.StandIns {
-			continue
-		}
-
-		key := machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name}
-		result.Unread = append(result.Unread, r.unreadObject(config.Namespace, key))
-
-		value, known := content(r.counterpart, config.Namespace, key)
-		if !known {
-			value = machineconfig.SecretObject(&corev1.Secret{Data: bundle.standIn(config, name)})
-		}
-
-		values[name] = value
-		result.StandIns = append(result.StandIns, StandIn{
-			Ref:     manifest.Ref{Kind: machineconfig.KindTalosClusterConfig, Namespace: config.Namespace, Name: config.Name},
-			Field:   "spec",
-			Message: fmt.Sprintf("refers to Secret %q, which is not in the input: its keys are not checked", name),
-		})
-	}
-
-	return machineconfig.ResolveCredentials(config, values)
-}
-
-const standInEncryption = `apiVersion: v1alpha1
-kind: KubeEtcdEncryptionConfig
-config: {resources: [{resources: [secrets], providers: [{secretbox: {keys: [{name: key2, secret: %q}]}}]}]}`
-
-// standIn returns placeholder data that satisfies the config's references to a Secret.
-func (b *bundle) standIn(config *bootstrapv1.TalosClusterConfig, name string) map[string][]byte {
-	values := map[string][]byte{}
-	named := func(ref *corev1.LocalObjectReference) bool { return ref != nil && ref.Name == name }
-
-	if named(config.Spec.AcceptedCAsSecretRef) {
-		values[bootstrapv1.KubernetesCAKey] = b.content.Certs.K8s.Crt
-	}
-
-	if named(config.Spec.KeyDocumentsSecretRef) {
-		key := cmp.Or(b.content.Secrets.SecretboxEncryptionSecret, b.content.Secrets.AESCBCEncryptionSecret)
-		values[bootstrapv1.KeyDocumentsKey] = fmt.Appendf(nil, standInEncryption, key)
-	}
-
-	for i := range config.Spec.Registries {
-		registry := &config.Spec.Registries[i]
-
-		if named(registry.AuthSecretRef) {
-			key := bootstrapv1.RegistryAuthKey
-			if registry.Username != "" {
-				key = bootstrapv1.RegistryPasswordKey
-			}
-
-			values[key] = []byte("c3RhbmQ6aW4=")
-		}
-
-		if named(registry.TLS.CASecretRef) {
-			values[bootstrapv1.CACertificateKey] = b.content.Certs.OS.Crt
-		}
-
-		if named(registry.TLS.ClientCertificateSecretRef) {
-			values[corev1.TLSCertKey], values[corev1.TLSPrivateKeyKey] = b.content.Certs.OS.Crt, b.content.Certs.OS.Key
-		}
-	}
-
-	return values
 }

@@ -64,6 +64,9 @@ type Subject struct {
 
 	controlPlanes []machineconfig.Peer
 
+	// isNew is set if the machine has yet to get the config that it boots from.
+	isNew bool
+
 	// owner is the object that has the machine's fields. It equals Ref, unless that is a TalosHost.
 	owner manifest.Ref
 }
@@ -90,6 +93,9 @@ type origin struct {
 	field       string
 	bootstrap   clusterv1.Bootstrap
 	machine     machineconfig.Machine
+
+	// installed is set for a Machine that has bootstrap data or a Node.
+	installed bool
 
 	// config is set if the owner embeds the TalosConfig spec.
 	config *bootstrapv1.TalosConfigSpec
@@ -143,7 +149,8 @@ func origins(set *manifest.Set) []origin {
 		all = append(all, origin{
 			ref:         manifest.Ref{Kind: machineconfig.KindMachine, Namespace: machine.Namespace, Name: machine.Name},
 			clusterName: machine.Spec.ClusterName, field: "spec.bootstrap.configRef", bootstrap: machine.Spec.Bootstrap,
-			machine: machineconfig.NewMachine(withDefaults),
+			machine:   machineconfig.NewMachine(withDefaults),
+			installed: machine.Spec.Bootstrap.DataSecretName != nil || machine.Status.NodeRef.IsDefined(),
 		})
 	}
 
@@ -259,35 +266,32 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 		return &MissingError{From: o.ref, Field: field, Ref: manifest.Ref{Kind: kind, Namespace: o.ref.Namespace, Name: name}}
 	}
 
-	cluster := find(set.Clusters, o.ref.Namespace, o.clusterName)
+	cluster := manifest.Find(set.Clusters, o.ref.Namespace, o.clusterName)
 	if cluster == nil {
 		return nil, missing("spec.clusterName", machineconfig.KindCluster, o.clusterName)
 	}
 
-	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster, Replicas: ptr.Deref(o.replicas, -1)}
+	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster, Replicas: ptr.Deref(o.replicas, -1), isNew: !o.installed}
 	subject.Infrastructure = o.infrastructure.Kind + "/" + o.infrastructure.Name + "/" + o.failureDomain
 	ref := o.bootstrap.ConfigRef
 
 	if controlPlane := cluster.Spec.ControlPlaneRef; isTalosControlPlane(controlPlane) {
-		subject.ControlPlane = find(set.TalosControlPlanes, cluster.Namespace, controlPlane.Name)
+		subject.ControlPlane = manifest.Find(set.TalosControlPlanes, cluster.Namespace, controlPlane.Name)
 	}
 
-	if o.config != nil {
-		subject.TalosConfig = &bootstrapv1.TalosConfig{Spec: *o.config}
-		subject.TalosConfig.Name, subject.TalosConfig.Namespace = o.machine.Name, o.ref.Namespace
-
-		return subject, nil
-	}
+	spec := o.config
 
 	if ref.Kind == KindTalosConfigTemplate {
-		template := find(set.TalosConfigTemplates, o.ref.Namespace, ref.Name)
+		template := manifest.Find(set.TalosConfigTemplates, o.ref.Namespace, ref.Name)
 		if template == nil {
 			return nil, missing(o.field, ref.Kind, ref.Name)
 		}
 
-		subject.Template = template.Name
-		subject.TalosConfig = &bootstrapv1.TalosConfig{Spec: template.Spec.Template.Spec}
-		subject.TalosConfig.Name, subject.TalosConfig.Namespace = o.machine.Name, o.ref.Namespace
+		subject.Template, spec = template.Name, &template.Spec.Template.Spec
+	}
+
+	if spec != nil {
+		subject.TalosConfig = &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: o.ref.Namespace, Name: o.machine.Name}, Spec: *spec}
 
 		return subject, nil
 	}
@@ -295,7 +299,7 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 	// A reference to any other kind in Ichor's group is unresolved, even if a TalosConfig has that name.
 	kind := cmp.Or(ref.Kind, machineconfig.KindTalosConfig)
 	if kind == machineconfig.KindTalosConfig {
-		subject.TalosConfig = find(set.TalosConfigs, o.ref.Namespace, ref.Name)
+		subject.TalosConfig = manifest.Find(set.TalosConfigs, o.ref.Namespace, ref.Name)
 	}
 
 	if subject.TalosConfig == nil {
@@ -303,35 +307,6 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 	}
 
 	return subject, nil
-}
-
-// find finds an object by namespace and name.
-func find[T metav1.Object](objects []T, namespace, name string) T {
-	for _, object := range objects {
-		if object.GetNamespace() == namespace && object.GetName() == name {
-			return object
-		}
-	}
-
-	var none T
-
-	return none
-}
-
-// in returns copies of the objects in a namespace.
-func in[S any, T interface {
-	*S
-	metav1.Object
-}](objects []T, namespace string) []S {
-	var kept []S
-
-	for _, object := range objects {
-		if object.GetNamespace() == namespace {
-			kept = append(kept, *object)
-		}
-	}
-
-	return kept
 }
 
 // Matches reports whether a command-line name selects the subject. It accepts the name of the machine or its owner,

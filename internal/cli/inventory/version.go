@@ -13,12 +13,12 @@ import (
 // versionOf returns the Kubernetes version that a Machine is to run. That is the version of its TalosControlPlane if it has none of its
 // own, and for the control-plane Machines in the files of an adopted cluster, which are applied only once.
 func versionOf(set *manifest.Set, machine *clusterv1.Machine) string {
-	cluster := find(set.Clusters, machine.Namespace, machine.Spec.ClusterName)
+	cluster := manifest.Find(set.Clusters, machine.Namespace, machine.Spec.ClusterName)
 	if cluster == nil || !isTalosControlPlane(cluster.Spec.ControlPlaneRef) {
 		return machine.Spec.Version
 	}
 
-	controlPlane := find(set.TalosControlPlanes, machine.Namespace, cluster.Spec.ControlPlaneRef.Name)
+	controlPlane := manifest.Find(set.TalosControlPlanes, machine.Namespace, cluster.Spec.ControlPlaneRef.Name)
 	_, isControlPlane := machine.Labels[clusterv1.MachineControlPlaneLabel]
 	adopted := controlPlane != nil && controlPlane.Spec.Origin == controlplanev1.OriginAdopted
 

@@ -77,11 +77,11 @@ func (c Components) path(name string) string { return filepath.Join(string(c), n
 
 // binary passes on the variables that a manager needs to reach an Image Factory or S3.
 func (c Components) binary(name string, args ...string) management.Binary {
-	// Keep the heaps small, because the computer has other work too. The API server has the largest, and would spend a third of its
-	// start collecting garbage, so it does that often only near a limit.
+	// Keep the heaps small, because the computer has other work too. The API server would then spend a third of its start collecting
+	// garbage, so it gets more room. It gets no memory limit: its heap grows during a rollout, and near a limit it would collect nonstop.
 	binary := management.Binary{Path: c.path(name), Args: args, Env: []string{"GOGC=20"}}
 	if name == management.APIServer {
-		binary.Env = []string{"GOGC=200", "GOMEMLIMIT=220MiB"}
+		binary.Env = []string{"GOGC=50"}
 	}
 
 	for _, variable := range []string{"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "NO_PROXY", "no_proxy", "SSL_CERT_FILE", "SSL_CERT_DIR"} {

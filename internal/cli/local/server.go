@@ -52,7 +52,6 @@ type Server struct {
 
 	state      *State
 	components Components
-	namespace  string
 
 	manifests     map[provider]management.Components
 	installations map[provider]management.Installation
@@ -64,7 +63,7 @@ func Start(ctx context.Context, state *State, components Components, namespace s
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 
-	s := &Server{state: state, components: components, namespace: namespace, manifests: map[provider]management.Components{}}
+	s := &Server{state: state, components: components, manifests: map[provider]management.Components{}}
 	if err := errors.Join(s.resetDirectories(), state.Save()); err != nil {
 		return nil, fmt.Errorf("prepare state %s: %w", state.Dir, err)
 	}

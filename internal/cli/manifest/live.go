@@ -67,9 +67,9 @@ func FromObjects(items []*unstructured.Unstructured) *Set {
 	for _, item := range items {
 		object := objectOf(item)
 
-		if into, _ := set.target(object); into != nil {
+		if _, relevant := kinds[object.GVK]; relevant {
 			set.objects[object.Ref] = object
-			set.decode(object, into, false)
+			set.decode(object, false)
 		}
 	}
 
@@ -87,7 +87,5 @@ func (s *Set) addLive(item *unstructured.Unstructured) {
 		return
 	}
 
-	object := objectOf(item)
-	into, _ := s.target(object)
-	s.decode(object, into, false)
+	s.decode(objectOf(item), false)
 }

@@ -98,13 +98,7 @@ func (s *Set) Ciphertext(ref Ref) string {
 
 // Failed reports whether any object has an error.
 func (s *Set) Failed() bool {
-	for i := range s.Problems {
-		if !s.Problems[i].Warning {
-			return true
-		}
-	}
-
-	return false
+	return slices.ContainsFunc(s.Problems, func(problem Problem) bool { return !problem.Warning })
 }
 
 // Load reads the files into a Set, using namespace for objects without one. Invalid objects are recorded in Set.Problems.
@@ -153,8 +147,8 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 		return nil
 	}
 
-	into, strict := s.target(object)
-	if into == nil {
+	k, relevant := kinds[object.GVK]
+	if !relevant {
 		s.other(object, rules)
 
 		return nil
@@ -168,7 +162,7 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 
 	s.objects[object.Ref] = object
 
-	if strict {
+	if k.strict {
 		findings, err := rules.Check(object.content)
 		if err != nil {
 			return err
@@ -183,7 +177,7 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 		}
 	}
 
-	s.decode(object, into, strict)
+	s.decode(object, k.strict)
 
 	return nil
 }
@@ -230,18 +224,10 @@ var kinds = map[schema.GroupVersionKind]kind{
 	corev1.SchemeGroupVersion.WithKind("ConfigMap"):                    kindIn(false, func(s *Set) *[]*corev1.ConfigMap { return &s.ConfigMaps }),
 }
 
-// target returns an empty object to decode into, or nil for an irrelevant kind. strict is true for Ichor's kinds.
-func (s *Set) target(object *Object) (into metav1.Object, strict bool) {
-	k, relevant := kinds[object.GVK]
-	if !relevant {
-		return nil, false
-	}
-
-	return k.empty(), k.strict
-}
-
 // decode converts the object to its Go type. It keeps the decoder's message only if that cannot contain a secret.
-func (s *Set) decode(object *Object, into metav1.Object, strict bool) {
+func (s *Set) decode(object *Object, strict bool) {
+	into := kinds[object.GVK].empty()
+
 	data, err := json.Marshal(object.content)
 	if err != nil {
 		s.problem(object, "", "cannot be encoded")
@@ -301,12 +287,14 @@ func mergeStringData(secret *corev1.Secret) {
 
 // other ignores irrelevant kinds and reports those with a likely wrong kind or apiVersion.
 func (s *Set) other(object *Object, rules *admission.Rules) {
+	_, known := kinds[clusterv1.GroupVersion.WithKind(object.Kind)]
+
 	switch {
 	case object.GVK.Group == bootstrapv1.GroupVersion.Group || object.GVK.Group == controlplanev1.GroupVersion.Group:
 		names, version := kindsOf(object.GVK.Group, rules)
 		s.problem(object, "kind", "%s has no kind %s in %s; the kinds are %s of %s",
 			object.GVK.Group, object.Kind, object.GVK.Version, strings.Join(names, ", "), version)
-	case object.GVK.Group == clusterv1.GroupVersion.Group && object.GVK.Version != clusterv1.GroupVersion.Version && s.known(object.Kind):
+	case object.GVK.Group == clusterv1.GroupVersion.Group && object.GVK.Version != clusterv1.GroupVersion.Version && known:
 		s.problem(object, "apiVersion", "is %s, but only %s is supported: convert the object", object.GVK.GroupVersion(), clusterv1.GroupVersion)
 	case foreign(object.GVK):
 		s.Problems = append(s.Problems, Problem{
@@ -333,10 +321,4 @@ func kindsOf(group string, rules *admission.Rules) (names []string, version stri
 	}
 
 	return names, version
-}
-
-func (s *Set) known(kind string) bool {
-	target, _ := s.target(&Object{GVK: clusterv1.GroupVersion.WithKind(kind)})
-
-	return target != nil
 }

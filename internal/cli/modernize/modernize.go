@@ -58,7 +58,7 @@ func Rewrite(original *manifest.Set, load Loader) (Result, error) {
 		}
 	}
 
-	v := &verifier{load: load, original: newRenderer(original)}
+	v := &verifier{load: load, original: inventory.NewPreviewRenderer(original)}
 
 	var err error
 	if v.configs, err = normalConfigs(original, v.original); err != nil {
@@ -111,13 +111,6 @@ func useDocuments(clusterConfig *yaml.Node) (bool, error) {
 	return changed, nil
 }
 
-func newRenderer(set *manifest.Set) *inventory.Renderer {
-	renderer := inventory.NewRenderer(set)
-	renderer.StandIns, renderer.Placeholders, renderer.Stored = true, true, true
-
-	return renderer
-}
-
 // verify returns the objects of the files if they are valid, and give each machine the settings that it had.
 func (v *verifier) verify(files Files) (*manifest.Set, error) {
 	set, err := v.load(files)
@@ -134,7 +127,7 @@ func (v *verifier) verify(files Files) (*manifest.Set, error) {
 		return nil, errors.New("spec.talos.configDocuments cannot be set: give each cluster a TalosClusterConfig that is a YAML document of its own")
 	}
 
-	renderer := newRenderer(set)
+	renderer := inventory.NewPreviewRenderer(set)
 	renderer.Pair(v.original)
 
 	configs, err := normalConfigs(set, renderer)

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
@@ -170,15 +169,13 @@ func newConfigView(r *request, explained explanation) configView {
 
 // selects searches only what the page shows, so that a search reveals nothing about a secret.
 func (v *configView) selects(value analysis.ExplainedValue) bool {
-	texts := []string{value.Document + ":" + value.Path, unescapePointer(value.Path), value.Value, originText(value.SetBy)}
+	texts := []string{value.Document + ":" + value.Path, merge.UnescapePointer(value.Path), value.Value, originText(value.SetBy)}
 	for _, covered := range value.Covered {
 		texts = append(texts, covered.Value, originText(covered.SetBy))
 	}
 
 	return (v.Layer == "" || v.Layer == value.SetBy.Layer) && matches(v.Search, texts...)
 }
-
-var unescapePointer = strings.NewReplacer("~1", "/", "~0", "~").Replace
 
 func newValueView(r *request, value analysis.ExplainedValue) valueView {
 	id := fmt.Sprintf("v%.6x", sha256.Sum256([]byte(value.Document+":"+value.Path)))

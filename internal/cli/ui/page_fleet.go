@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/nodeops"
@@ -228,7 +229,7 @@ func hostRows(r *request) []hostRow {
 			Phase: hostStatus(host.Status.Phase), Machine: link{Text: host.Status.Claim.MachineName},
 		}
 
-		if cluster := fleet.Find(r.Set.Clusters, host.Namespace, host.Status.Claim.ClusterName); cluster != nil {
+		if cluster := manifest.Find(r.Set.Clusters, host.Namespace, host.Status.Claim.ClusterName); cluster != nil {
 			row.Machine.URL = machineURL(cluster, row.Machine.Text)
 		}
 

@@ -14,6 +14,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/internal/storage"
@@ -58,7 +59,7 @@ type machine struct {
 
 func findMachine(r *request) (found machine, ok bool) {
 	name := r.PathValue("machine")
-	found.object = fleet.Find(r.MachinesOf(r.cluster), r.cluster.Namespace, name)
+	found.object = manifest.Find(r.MachinesOf(r.cluster), r.cluster.Namespace, name)
 
 	subjects, _ := r.Subjects() // explain reports unresolved references.
 

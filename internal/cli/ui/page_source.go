@@ -12,6 +12,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
 )
 
@@ -52,7 +53,7 @@ func (s *server) sourcePage(r *request) page {
 		view.Findings = findingViews(explained.findings)
 	}
 
-	if patch := fleet.Find(r.Set.TalosConfigPatches, r.cluster.Namespace, view.Name); patch != nil && view.Kind == fleet.KindPatch {
+	if patch := manifest.Find(r.Set.TalosConfigPatches, r.cluster.Namespace, view.Name); patch != nil && view.Kind == fleet.KindPatch {
 		view.Facts = patchFacts(patch)
 	}
 

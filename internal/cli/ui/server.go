@@ -164,7 +164,7 @@ func inCluster(build func(*request) page) func(*request) page {
 	return func(r *request) page {
 		namespace, name := r.PathValue("namespace"), r.PathValue("cluster")
 
-		if r.cluster = fleet.Find(r.Set.Clusters, namespace, name); r.cluster == nil {
+		if r.cluster = manifest.Find(r.Set.Clusters, namespace, name); r.cluster == nil {
 			return notFound(fmt.Sprintf("Cluster %s/%s was not found.", namespace, name), r.Notices(fleet.KindCluster))
 		}
 

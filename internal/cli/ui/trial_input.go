@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/cli/ui/form"
+	"github.com/maesh-dev/ichor/internal/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/text/yamlsyntax"
 )
 
@@ -144,7 +145,7 @@ func (t *trial) readForm(kind string) map[string]any {
 		tokens = tokens[min(4, len(tokens)):]
 
 		for _, token := range strings.Split(pointer, "/")[1:] {
-			tokens = append(tokens, unescapePointer(token))
+			tokens = append(tokens, merge.UnescapePointer(token))
 		}
 
 		return place{Input: submission.NameOf(tokens)}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/creack/pty"
 	. "github.com/onsi/gomega"
 	"github.com/onsi/gomega/gbytes"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -105,4 +106,20 @@ func TestFrameHasARowForEachHostAndTheRemainingWatch(t *testing.T) {
 	s.draw(f)
 	s.draw(frame{})
 	s.close()
+}
+
+// A disowned run gets no SIGHUP.
+func TestAClosedTerminalDoesNotEndTheRun(t *testing.T) {
+	g := NewWithT(t)
+	window, terminal, err := pty.Open()
+	g.Expect(err).NotTo(HaveOccurred())
+
+	s := newScreen(terminal)
+	s.draw(frame{rows: []string{"cp"}})
+	g.Expect(window.Close()).To(Succeed())
+	g.Eventually(func() error { _, err := s.Write(nil); return err }, time.Minute).Should(HaveOccurred())
+
+	s.draw(frame{rows: []string{"cp", "worker"}})
+	s.close()
+	g.Expect(terminal.Close()).To(Succeed())
 }

@@ -4,6 +4,7 @@ package up
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -24,6 +25,8 @@ import (
 )
 
 const fieldOwner = client.FieldOwner("ichor-up")
+
+var errUnserved = errors.New("a local management cluster has no kind")
 
 // changes compares a folder with the management cluster.
 type changes struct {
@@ -73,7 +76,8 @@ func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, err
 
 func (c *changes) addRemaining(ctx context.Context, reader client.Reader, remaining []local.Entry) error {
 	for _, entry := range remaining {
-		if err := c.read(ctx, reader, entry); err != nil {
+		// An earlier release served more kinds.
+		if err := c.read(ctx, reader, entry); err != nil && !errors.Is(err, errUnserved) {
 			return err
 		}
 
@@ -94,7 +98,7 @@ func (c *changes) read(ctx context.Context, reader client.Reader, entry local.En
 
 	switch err := reader.Get(ctx, client.ObjectKeyFromObject(stored), stored); {
 	case meta.IsNoMatchError(err):
-		return fmt.Errorf("%s: %s: a local management cluster has no kind %s of %s: move the object out of the folder", entry.File, entry.Ref, entry.Kind, entry.APIVersion)
+		return fmt.Errorf("%s: %s: %w %s of %s: move the object out of the folder", entry.File, entry.Ref, errUnserved, entry.Kind, entry.APIVersion)
 	case err == nil:
 		stored.SetManagedFields(nil)
 		c.stored[entry.Ref] = stored

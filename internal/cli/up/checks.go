@@ -15,6 +15,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/hosts"
 	"github.com/maesh-dev/ichor/internal/talos"
@@ -75,7 +76,7 @@ func (p *preview) addInstalls(ctx context.Context, inspect Inspector) {
 		all = append(all, subject.Host(p.after))
 	}
 
-	renderer := previewRenderer(p.after)
+	renderer := inventory.NewPreviewRenderer(p.after)
 
 	for i, node := range inspectAll(ctx, inspect, all) {
 		if config, err := renderer.Render(p.installs[i], false); err == nil && node.Mode == hosts.Maintenance {

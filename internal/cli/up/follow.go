@@ -100,6 +100,7 @@ func (f *follower) askAgain(ctx context.Context) error {
 	}
 
 	f.closeScreen()
+	wanted.AddResets(f.latest.machines, f.latest.hosts, f.latest.deleting())
 
 	if stored, err := manifest.LoadLive(ctx, f.client, f.Folder.Cluster.Namespace, func(string) {}); err == nil {
 		f.addVolumeDisks(ctx, wanted, stored)

@@ -74,7 +74,7 @@ func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objec
 		return
 	}
 
-	renderer := previewRenderer(objects)
+	renderer := inventory.NewPreviewRenderer(objects)
 
 	for _, subject := range analysis.NewFindings(objects).Subjects(func(string) {}) {
 		m := r.latest.machineOf(subject.Ref)
@@ -88,12 +88,4 @@ func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objec
 			disruptions.AddVolumes(host, disks)
 		}
 	}
-}
-
-// previewRenderer needs no secrets.
-func previewRenderer(objects *manifest.Set) *inventory.Renderer {
-	renderer := inventory.NewRenderer(objects)
-	renderer.StandIns, renderer.Placeholders, renderer.Stored = true, true, true
-
-	return renderer
 }

@@ -90,13 +90,18 @@ func (s *screen) draw(f frame) {
 	s.total.SetCurrent(int64(f.done))
 
 	for i := len(s.rows); i < len(f.rows); i++ {
-		s.rows = append(s.rows, s.New(0, mpb.NopStyle(), mpb.BarPriority(i), mpb.PrependDecorators(decor.Any(func(decor.Statistics) string {
+		bar, err := s.Add(0, nil, mpb.BarPriority(i), mpb.PrependDecorators(decor.Any(func(decor.Statistics) string {
 			if rows := s.frame.Load().rows; i < len(rows) {
 				return rows[i]
 			}
 
 			return ""
-		}))))
+		})))
+		if err != nil {
+			return // The terminal is closed.
+		}
+
+		s.rows = append(s.rows, bar)
 	}
 
 	for _, unused := range s.rows[len(f.rows):] {

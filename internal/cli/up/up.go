@@ -104,7 +104,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	defer o.State.Unlock()
 
-	if _, err := management.CheckPort(o.Port); err != nil {
+	if err := management.CheckPort(o.Port); err != nil {
 		return fmt.Errorf("--port %d is not available: choose another, or omit the flag: %w", o.Port, err)
 	}
 

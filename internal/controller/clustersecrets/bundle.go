@@ -9,6 +9,7 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -17,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/version"
 )
@@ -145,6 +147,8 @@ func (k *Keeper) makeOnce(ctx context.Context, cluster *clusterv1.Cluster, confi
 	if err != nil {
 		return nil, fmt.Errorf("secret %s: %w", secrets.BundleName(cluster.Name), err)
 	}
+
+	metav1.SetMetaDataAnnotation(&secret.ObjectMeta, bootstrapv1.KnownRulesAnnotation, rules.ForNewMachines())
 
 	if existing, err := k.create(ctx, secret); existing != nil || err != nil {
 		return existing, err

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
@@ -87,6 +88,11 @@ func owned(secret *corev1.Secret, cluster *clusterv1.Cluster, pin string) *corev
 
 	if pin != "" {
 		metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, secrets.ConfigContractAnnotation, pin)
+	}
+
+	// A cluster whose bundle the user or another provider created gets its first config with the first pin.
+	if pin != "" && !metav1.HasAnnotation(secret.ObjectMeta, bootstrapv1.KnownRulesAnnotation) {
+		metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, bootstrapv1.KnownRulesAnnotation, rules.ForNewMachines())
 	}
 
 	return wanted

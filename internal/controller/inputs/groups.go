@@ -44,7 +44,7 @@ func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*mach
 		return nil, nil, err
 	}
 
-	named := slices.ContainsFunc(settings.patches, parsedTouchesHostname)
+	named := slices.ContainsFunc(settings.Patches, parsedTouchesHostname)
 	slices.SortFunc(subjects, func(a, b Subject) int { return cmp.Compare(a.Machine.Name, b.Machine.Name) })
 
 	var groups []Group
@@ -61,13 +61,13 @@ func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*mach
 		if !ok {
 			i = len(groups)
 			index[key] = i
-			groups = append(groups, Group{Observed: settings.of(subject), key: key})
+			groups = append(groups, Group{Observed: settings.Observe(subject, nil), key: key})
 		}
 
 		groups[i].Owners = append(groups[i].Owners, subject.Owner)
 	}
 
-	return groups, settings.patches, nil
+	return groups, settings.Patches, nil
 }
 
 func parsedTouchesHostname(patch *machineconfig.Patch) bool { return TouchesHostname(patch.Object()) }

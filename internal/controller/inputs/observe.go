@@ -12,6 +12,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
+	"github.com/maesh-dev/ichor/internal/version"
 )
 
 // Reader reads the inputs of machine configs. It may be used by many reconcilers at once.
@@ -54,8 +55,7 @@ type Observed struct {
 	// Generations holds the generation of each potential input, except Secrets and ConfigMaps.
 	Generations map[machineconfig.ObjectKey]int64
 
-	storages      []bootstrapv1.TalosStorage
-	patches       []*machineconfig.Patch
+	settings      Settings
 	controlPlanes []machineconfig.Peer
 
 	// fault is an error that blocks rendering regardless of live reads.
@@ -69,52 +69,61 @@ func (r *Reader) Observe(ctx context.Context, subject Subject) (Observed, error)
 		return Observed{Subject: subject}, err
 	}
 
-	seen := all.of(subject)
-	seen.controlPlanes, err = r.controlPlanes(ctx, subject)
+	controlPlanes, err := r.members(ctx, subject.Cluster, client.HasLabels{clusterv1.MachineControlPlaneLabel})
 
-	return seen, err
+	return all.Observe(subject, peersOf(controlPlanes)), err
 }
 
-// settings holds the potential config inputs in a namespace.
-type settings struct {
-	configs  []bootstrapv1.TalosClusterConfig
-	storages []bootstrapv1.TalosStorage
-	patches  []*machineconfig.Patch
+// Settings holds the potential config inputs in a namespace.
+type Settings struct {
+	ClusterConfigs []bootstrapv1.TalosClusterConfig
+	Storages       []bootstrapv1.TalosStorage
+	Patches        []*machineconfig.Patch
 }
 
-func (r *Reader) settings(ctx context.Context, namespace string) (settings, error) {
+func (r *Reader) settings(ctx context.Context, namespace string) (Settings, error) {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := r.cache.List(ctx, configs, client.InNamespace(namespace)); err != nil {
-		return settings{}, fmt.Errorf("list TalosClusterConfigs: %w", err)
+		return Settings{}, fmt.Errorf("list TalosClusterConfigs: %w", err)
 	}
 
 	storages := &bootstrapv1.TalosStorageList{}
 	if err := r.cache.List(ctx, storages, client.InNamespace(namespace)); err != nil {
-		return settings{}, fmt.Errorf("list TalosStorages: %w", err)
+		return Settings{}, fmt.Errorf("list TalosStorages: %w", err)
 	}
 
 	patches, err := r.Patches(ctx, namespace)
 
-	return settings{configs.Items, storages.Items, patches}, err
+	return Settings{configs.Items, storages.Items, patches}, err
 }
 
-// of returns the inputs of one machine.
-func (s settings) of(subject Subject) Observed {
-	seen := Observed{Subject: subject, Generations: map[machineconfig.ObjectKey]int64{}, storages: s.storages, patches: s.patches}
+// Observe returns the inputs of one machine, given the control-plane machines of its cluster.
+func (s Settings) Observe(subject Subject, controlPlanes []machineconfig.Peer) Observed {
+	seen := Observed{Subject: subject, Generations: map[machineconfig.ObjectKey]int64{}, settings: s}
+
+	for _, peer := range controlPlanes {
+		// The Machines of a control plane converge on one spec, which their own TalosConfigs may not have yet.
+		if subject.Machine.ControlPlane {
+			peer.TalosConfig = subject.TalosConfig
+		}
+
+		seen.controlPlanes = append(seen.controlPlanes, peer)
+	}
+
 	seen.add(machineconfig.KindTalosConfig, subject.TalosConfig)
 	seen.add(machineconfig.KindCluster, subject.Cluster)
 	seen.add(subject.Machine.Kind, subject.Owner)
 
-	seen.ClusterConfig, seen.fault = machineconfig.SelectClusterConfig(subject.Cluster, s.configs)
+	seen.ClusterConfig, seen.fault = machineconfig.SelectClusterConfig(subject.Cluster, s.ClusterConfigs)
 	if seen.ClusterConfig != nil {
 		seen.add(machineconfig.KindTalosClusterConfig, seen.ClusterConfig)
 	}
 
-	for i := range s.storages {
-		seen.add(machineconfig.KindTalosStorage, &s.storages[i])
+	for i := range s.Storages {
+		seen.add(machineconfig.KindTalosStorage, &s.Storages[i])
 	}
 
-	for _, patch := range s.patches {
+	for _, patch := range s.Patches {
 		seen.add(machineconfig.KindTalosConfigPatch, patch.Object())
 	}
 
@@ -135,6 +144,13 @@ func (r *Reader) Patches(ctx context.Context, namespace string) ([]*machineconfi
 // selector.
 func (o Observed) Err() error { return o.fault }
 
+// Contract selects the machine's config contract. clusterPin is the contract on the Cluster's bundle Secret, if any.
+func (o Observed) Contract(clusterPin string) (version.Contract, error) {
+	pins := machineconfig.Pins{Machine: machineconfig.MachinePin(o.TalosConfig, o.Machine), Cluster: clusterPin}
+
+	return machineconfig.SelectContract(o.TalosConfig, o.ClusterConfig, pins)
+}
+
 func (o Observed) add(kind string, object metav1.Object) {
 	o.Generations[machineconfig.ObjectKey{Kind: kind, Name: object.GetName()}] = object.GetGeneration()
 }
@@ -146,8 +162,8 @@ func (o Observed) input() machineconfig.Input {
 		Machine:       o.Machine,
 		TalosConfig:   o.TalosConfig,
 		ClusterConfig: o.ClusterConfig,
-		Storages:      o.storages,
-		Patches:       o.patches,
+		Storages:      o.settings.Storages,
+		Patches:       o.settings.Patches,
 		ControlPlanes: o.controlPlanes,
 	}
 }

@@ -5,7 +5,6 @@ package inputs
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -16,129 +15,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 )
 
-// controlPlanes returns the cluster's control-plane Machines.
-func (r *Reader) controlPlanes(ctx context.Context, subject Subject) ([]machineconfig.Peer, error) {
-	machines, err := r.machines(ctx, subject.Cluster, client.HasLabels{clusterv1.MachineControlPlaneLabel})
-	if err != nil {
-		return nil, err
-	}
+// Member is a Machine of a cluster. Its contents are read-only.
+type Member struct {
+	Machine *clusterv1.Machine
 
-	peers, err := r.peers(ctx, machines)
-
-	// The Machines of a control plane converge on one spec, which their own TalosConfigs may not have yet.
-	if subject.Machine.ControlPlane {
-		for i := range peers {
-			peers[i].TalosConfig = subject.TalosConfig
-		}
-	}
-
-	return peers, err
+	// TalosConfig is empty if the Machine has none.
+	TalosConfig *bootstrapv1.TalosConfig
 }
 
-// Machines returns the cluster's Machines that could share the subject's hostname: none, unless a patch sets one.
-func (r *Reader) Machines(ctx context.Context, seen Observed) ([]machineconfig.Peer, error) {
-	// The render reports a selection error.
-	if applied, _ := seen.Applied(); !slices.ContainsFunc(applied, parsedTouchesHostname) {
-		return nil, nil
-	}
-
-	machines, err := r.machines(ctx, seen.Cluster)
-	if err != nil {
-		return nil, err
-	}
-
-	return r.peers(ctx, machines)
-}
-
-// Joined returns the cluster's Machines that have a Node. One without a version has that of its kubelet.
-func (r *Reader) Joined(ctx context.Context, seen Observed) ([]machineconfig.Peer, error) {
-	machines, err := r.machines(ctx, seen.Cluster)
-	if err != nil {
-		return nil, err
-	}
-
-	var joined []clusterv1.Machine
-
-	for _, machine := range machines {
-		if node := machine.Status.NodeInfo; node != nil {
-			machine.Spec.Version = cmp.Or(machine.Spec.Version, node.KubeletVersion)
-		}
-
-		if machine.Status.NodeRef.IsDefined() {
-			joined = append(joined, machine)
-		}
-	}
-
-	return r.peers(ctx, joined)
-}
-
-// peers skips the Machines that are being deleted, and sorts the others by name.
-func (r *Reader) peers(ctx context.Context, machines []clusterv1.Machine) ([]machineconfig.Peer, error) {
-	var peers []machineconfig.Peer
-
-	for i := range machines {
-		config, err := r.configOf(ctx, &machines[i])
-		if err != nil {
-			return nil, err
-		}
-
-		if machines[i].DeletionTimestamp.IsZero() {
-			peers = append(peers, machineconfig.Peer{Machine: machineconfig.NewMachine(&machines[i]), TalosConfig: config})
-		}
-	}
-
-	slices.SortFunc(peers, func(a, b machineconfig.Peer) int { return cmp.Compare(a.Machine.Name, b.Machine.Name) })
-
-	return peers, nil
-}
-
-// InUse returns the inputs that a node of the cluster runs in their current generation. The Cluster is in use once it has any node.
-func (r *Reader) InUse(ctx context.Context, seen Observed) (map[machineconfig.ObjectKey]bool, error) {
-	machines, err := r.machines(ctx, seen.Cluster)
-	if err != nil {
-		return nil, err
-	}
-
-	inUse := map[machineconfig.ObjectKey]bool{}
-
-	for i := range machines {
-		if !machines[i].Status.NodeRef.IsDefined() {
-			continue
-		}
-
-		running, err := r.runningInputs(ctx, &machines[i])
-		if err != nil {
-			return nil, err
-		}
-
-		inUse[machineconfig.ObjectKey{Kind: machineconfig.KindCluster, Name: seen.Cluster.Name}] = true
-
-		for _, input := range running {
-			key := machineconfig.ObjectKey{Kind: input.Kind, Name: input.Name}
-			if input.Generation == nil || *input.Generation == seen.Generations[key] {
-				inUse[key] = true
-			}
-		}
-	}
-
-	return inUse, nil
-}
-
-// runningInputs falls back to the inputs of the bootstrap data if the control-plane provider has recorded none.
-func (r *Reader) runningInputs(ctx context.Context, machine *clusterv1.Machine) ([]bootstrapv1.RenderedInput, error) {
-	var running []bootstrapv1.RenderedInput
-
-	if json.Unmarshal([]byte(machine.Annotations[bootstrapv1.RunningInputsAnnotation]), &running) == nil {
-		return running, nil
-	}
-
-	config, err := r.configOf(ctx, machine)
-
-	return config.Status.Inputs, err
-}
-
-// machines returns Machines of the cluster. They must not be changed.
-func (r *Reader) machines(ctx context.Context, cluster *clusterv1.Cluster, options ...client.ListOption) ([]clusterv1.Machine, error) {
+func (r *Reader) members(ctx context.Context, cluster *clusterv1.Cluster, options ...client.ListOption) ([]Member, error) {
 	list := &clusterv1.MachineList{}
 	options = append(options, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}, client.UnsafeDisableDeepCopy)
 
@@ -146,15 +31,38 @@ func (r *Reader) machines(ctx context.Context, cluster *clusterv1.Cluster, optio
 		return nil, fmt.Errorf("list Machines: %w", err)
 	}
 
-	return list.Items, nil
-}
+	members := make([]Member, len(list.Items))
 
-// configOf returns an empty TalosConfig if the Machine has none. It must not be changed.
-func (r *Reader) configOf(ctx context.Context, machine *clusterv1.Machine) (*bootstrapv1.TalosConfig, error) {
-	config, ref := &bootstrapv1.TalosConfig{}, machine.Spec.Bootstrap.ConfigRef
-	if ref.Kind != machineconfig.KindTalosConfig {
-		return config, nil
+	for i := range list.Items {
+		members[i] = Member{&list.Items[i], &bootstrapv1.TalosConfig{}}
+
+		if ref := list.Items[i].Spec.Bootstrap.ConfigRef; ref.Kind == machineconfig.KindTalosConfig {
+			err := r.cache.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}, members[i].TalosConfig, client.UnsafeDisableDeepCopy)
+			if client.IgnoreNotFound(err) != nil {
+				return nil, err
+			}
+		}
 	}
 
-	return config, client.IgnoreNotFound(r.cache.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: ref.Name}, config, client.UnsafeDisableDeepCopy))
+	return members, nil
+}
+
+// peersOf skips the Machines that are being deleted, and sorts the others by name. One without a version has that of its kubelet.
+func peersOf(members []Member) []machineconfig.Peer {
+	var peers []machineconfig.Peer
+
+	for _, member := range members {
+		machine := machineconfig.NewMachine(member.Machine)
+		if node := member.Machine.Status.NodeInfo; node != nil {
+			machine.KubernetesVersion = cmp.Or(machine.KubernetesVersion, node.KubeletVersion)
+		}
+
+		if member.Machine.DeletionTimestamp.IsZero() {
+			peers = append(peers, machineconfig.Peer{Machine: machine, TalosConfig: member.TalosConfig})
+		}
+	}
+
+	slices.SortFunc(peers, func(a, b machineconfig.Peer) int { return cmp.Compare(a.Machine.Name, b.Machine.Name) })
+
+	return peers
 }

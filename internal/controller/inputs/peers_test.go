@@ -26,10 +26,8 @@ func TestAJoinedMachineWithoutAVersionHasThatOfItsKubelet(t *testing.T) {
 
 	reader := &Reader{cache: fake.NewClientBuilder().WithScheme(scheme).WithObjects(machine("a", ""), machine("b", "v1.35.4")).Build()}
 
-	var seen Observed
-
-	seen.Cluster = &clusterv1.Cluster{ObjectMeta: metaOf("c", "", 1)}
-
-	g.Expect(reader.Joined(t.Context(), seen)).To(HaveExactElements(
+	members, err := reader.members(t.Context(), &clusterv1.Cluster{ObjectMeta: metaOf("c", "", 1)})
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(peersOf(members)).To(HaveExactElements(
 		HaveField("Machine.KubernetesVersion", "v1.34.3"), HaveField("Machine.KubernetesVersion", "v1.35.4")))
 }

@@ -13,42 +13,30 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
 
-// Live reads each Secret and ConfigMap of a namespace at most once, so all renders that share it see the same values.
-// Discard it after the reconcile: the values of user Secrets must not be cached.
-type Live struct {
-	reader    client.Reader
-	namespace string
-	seen      map[machineconfig.ObjectKey]found
-}
+// Lookup returns the data of a Secret or ConfigMap, and whether it exists.
+type Lookup func(machineconfig.ObjectKey) (machineconfig.Object, bool, error)
 
-// found is the result of a read. Errors are kept too, so that a failed read is not retried for each machine.
-type found struct {
-	object machineconfig.Object
-	exists bool
-	err    error
-}
-
-// Live returns a new Live.
-func (r *Reader) Live(namespace string) *Live {
-	return &Live{reader: r.live, namespace: namespace, seen: map[machineconfig.ObjectKey]found{}}
-}
-
-// Resolve reads the referenced objects and returns the render input, to which the caller adds the secrets bundle and
+// Resolve looks up the referenced objects and returns the render input, to which the caller adds the secrets bundle and
 // contract. A missing Secret or key is a machineconfig.Error if the TalosClusterConfig references it. The render reports
 // those that patches reference.
-func (l *Live) Resolve(ctx context.Context, seen Observed) (machineconfig.Input, error) {
-	in := seen.input()
+func (o Observed) Resolve(lookup Lookup) (machineconfig.Input, error) {
+	in := o.input()
 
 	var err error
-	if in.Credentials, err = l.Credentials(ctx, seen.ClusterConfig); err != nil {
+	if in.Credentials, err = lookup.Credentials(o.ClusterConfig); err != nil {
 		return in, err
 	}
 
 	objects := map[machineconfig.ObjectKey]machineconfig.Object{}
 
 	for _, key := range machineconfig.ReferencedObjects(in) {
-		if err := l.read(ctx, key, objects); err != nil {
+		object, exists, err := lookup(key)
+		if err != nil {
 			return in, err
+		}
+
+		if exists {
+			objects[key] = object
 		}
 	}
 
@@ -57,57 +45,55 @@ func (l *Live) Resolve(ctx context.Context, seen Observed) (machineconfig.Input,
 	return in, nil
 }
 
-// Credentials reads the Secrets that the TalosClusterConfig, which may be nil, refers to.
-func (l *Live) Credentials(ctx context.Context, config *bootstrapv1.TalosClusterConfig) (machineconfig.Credentials, error) {
-	objects := map[machineconfig.ObjectKey]machineconfig.Object{}
+// Credentials looks up the Secrets that the TalosClusterConfig, which may be nil, refers to.
+func (lookup Lookup) Credentials(config *bootstrapv1.TalosClusterConfig) (machineconfig.Credentials, error) {
+	values := map[string]machineconfig.Object{}
 
 	for _, name := range machineconfig.SecretNames(config) {
-		if err := l.read(ctx, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name}, objects); err != nil {
+		object, exists, err := lookup(machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name})
+		if err != nil {
 			return machineconfig.Credentials{}, err
 		}
-	}
 
-	values := make(map[string]machineconfig.Object, len(objects))
-	for key, object := range objects {
-		values[key.Name] = object
+		if exists {
+			values[name] = object
+		}
 	}
 
 	return machineconfig.ResolveCredentials(config, values)
 }
 
-// read adds the object's data to objects, if it exists.
-func (l *Live) read(ctx context.Context, key machineconfig.ObjectKey, objects map[machineconfig.ObjectKey]machineconfig.Object) error {
-	known, ok := l.seen[key]
-	if !ok {
-		object, err := l.get(ctx, key)
-		known = found{object: object, exists: err == nil}
+// Live returns a Lookup that reads each Secret and ConfigMap of a namespace at most once, so all renders that share it see the same
+// values. Discard it after the reconcile: the values of user Secrets must not be cached.
+func (r *Reader) Live(ctx context.Context, namespace string) Lookup {
+	// Errors are kept too, so that a failed read is not retried for each machine.
+	objects, errs := map[machineconfig.ObjectKey]machineconfig.Object{}, map[machineconfig.ObjectKey]error{}
 
-		if client.IgnoreNotFound(err) != nil {
-			known.err = &secrets.ReadError{Object: key.Kind + " " + key.Name, Err: err}
+	return func(key machineconfig.ObjectKey) (machineconfig.Object, bool, error) {
+		if _, read := objects[key]; !read {
+			objects[key], errs[key] = r.get(ctx, namespace, key)
 		}
 
-		l.seen[key] = known
-	}
+		if err := client.IgnoreNotFound(errs[key]); err != nil {
+			return machineconfig.Object{}, false, &secrets.ReadError{Object: key.Kind + " " + key.Name, Err: err}
+		}
 
-	if known.exists {
-		objects[key] = known.object
+		return objects[key], errs[key] == nil, nil
 	}
-
-	return known.err
 }
 
-func (l *Live) get(ctx context.Context, object machineconfig.ObjectKey) (machineconfig.Object, error) {
-	key := client.ObjectKey{Namespace: l.namespace, Name: object.Name}
+func (r *Reader) get(ctx context.Context, namespace string, object machineconfig.ObjectKey) (machineconfig.Object, error) {
+	key := client.ObjectKey{Namespace: namespace, Name: object.Name}
 
 	if object.Kind == machineconfig.KindSecret {
 		secret := &corev1.Secret{}
-		err := l.reader.Get(ctx, key, secret)
+		err := r.live.Get(ctx, key, secret)
 
 		return machineconfig.SecretObject(secret), err
 	}
 
 	configMap := &corev1.ConfigMap{}
-	err := l.reader.Get(ctx, key, configMap)
+	err := r.live.Get(ctx, key, configMap)
 
 	return machineconfig.ConfigMapObject(configMap), err
 }

@@ -26,19 +26,19 @@ func (r *Reader) Revision(ctx context.Context, namespace string) (string, []mach
 		referenced []machineconfig.ObjectKey
 	)
 
-	for i := range all.configs {
-		versions = append(versions, fmt.Sprint(specVersion(&all.configs[i])))
+	for i := range all.ClusterConfigs {
+		versions = append(versions, fmt.Sprint(specVersion(&all.ClusterConfigs[i])))
 
-		for _, name := range machineconfig.SecretNames(&all.configs[i]) {
+		for _, name := range machineconfig.SecretNames(&all.ClusterConfigs[i]) {
 			referenced = append(referenced, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name})
 		}
 	}
 
-	for i := range all.storages {
-		versions = append(versions, fmt.Sprint(specVersion(&all.storages[i])))
+	for i := range all.Storages {
+		versions = append(versions, fmt.Sprint(specVersion(&all.Storages[i])))
 	}
 
-	for _, patch := range all.patches {
+	for _, patch := range all.Patches {
 		versions = append(versions, fmt.Sprint(PatchVersion(patch.Object())))
 
 		for i := range patch.Object().Spec.Documents {

@@ -18,8 +18,8 @@ import (
 
 func itoa(i int) string { return strconv.Itoa(i) }
 
-// wanted describes the values that a primitive type accepts.
-func wanted(t reflect.Type) string {
+// describeType describes the values that a primitive type accepts.
+func describeType(t reflect.Type) string {
 	if t == durationType {
 		return `a duration such as "1m30s"`
 	}
@@ -38,8 +38,8 @@ func wanted(t reflect.Type) string {
 	}
 }
 
-// found describes a node's type. It never includes the value, which may be secret.
-func found(node *yaml.Node) string {
+// describeNode describes a node's type. It never includes the value, which may be secret.
+func describeNode(node *yaml.Node) string {
 	switch node.Kind { //nolint:exhaustive // the rest is the default
 	case yaml.MappingNode:
 		return "a map"

@@ -134,7 +134,7 @@ func TestPatchesAreMergedIntoTheBaseConfig(t *testing.T) {
 			patch: docs(doc("KubeNodeConfig", "", "labels: {a: b}"), "machine: {type: worker}"),
 			want:  docs("machine: {type: worker}", doc("KubePrismConfig", "", "port: 1"), doc("KubeNodeConfig", "", "labels: {a: b}")),
 		},
-		"names tell documents apart": {
+		"documents of one kind are distinguished by name": {
 			base:  docs(doc("LinkConfig", "eth0", "mtu: 1"), doc("LinkConfig", "eth1", "mtu: 2")),
 			patch: doc("LinkConfig", "eth1", "mtu: 3"),
 			want:  docs(doc("LinkConfig", "eth0", "mtu: 1"), doc("LinkConfig", "eth1", "mtu: 3")),
@@ -373,7 +373,7 @@ func TestListValuedArgumentsHaveAJSONPointerPerItem(t *testing.T) {
 	}
 
 	if pointers := c.ReachedPointers(ID{Kind: "KubePrismConfig"}); pointers != nil {
-		t.Errorf("pointers of a document that is not there: %v", pointers)
+		t.Errorf("pointers of a document that does not exist: %v", pointers)
 	}
 }
 
@@ -390,6 +390,6 @@ func TestConfigLookupReturnsOnlyFieldsThatAreSet(t *testing.T) {
 	}
 
 	if _, ok := c.Value(ID{Kind: "LinkConfig", Name: "eth1"}, "/mtu"); ok {
-		t.Error("a document that is not there has a value")
+		t.Error("a document that does not exist has a value")
 	}
 }

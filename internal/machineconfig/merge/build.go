@@ -32,30 +32,30 @@ func Build(docs ...config.Document) (*Patch, error) {
 			return nil, &Error{Index: i, ID: id, Err: err}
 		}
 
-		s := saidBy(v.Elem(), p)
+		s := presenceOf(v.Elem(), p)
 		if s == nil {
-			s = everything
+			s = wholeValue
 		}
 
-		patch.documents = append(patch.documents, &patchDocument{index: i, id: id, plan: p, doc: clone, said: s})
+		patch.documents = append(patch.documents, &patchDocument{index: i, id: id, plan: p, doc: clone, presence: s})
 	}
 
 	return patch, nil
 }
 
-// saidBy records the non-zero parts of a Go value as explicitly set.
-func saidBy(v reflect.Value, p *plan) *said {
+// presenceOf records the non-zero parts of a Go value as explicitly set.
+func presenceOf(v reflect.Value, p *plan) *presence {
 	switch p.shape {
 	case shapePointer:
-		return saidByPointer(v, p)
+		return pointerPresence(v, p)
 	case shapeStruct:
-		return saidByStruct(v, p)
+		return structPresence(v, p)
 	case shapeMap, shapeList:
 		if v.IsNil() {
 			return nil
 		}
 
-		return saidByParts(v, p)
+		return elementPresence(v, p)
 	case shapeScalar, shapeFreeForm:
 	}
 
@@ -63,52 +63,52 @@ func saidBy(v reflect.Value, p *plan) *said {
 		return nil
 	}
 
-	return everything
+	return wholeValue
 }
 
-// saidByPointer treats any non-nil pointer as explicitly set.
-func saidByPointer(v reflect.Value, p *plan) *said {
+// pointerPresence treats any non-nil pointer as explicitly set.
+func pointerPresence(v reflect.Value, p *plan) *presence {
 	if v.IsNil() {
 		return nil
 	}
 
-	if s := saidBy(v.Elem(), p.elem); s != nil {
+	if s := presenceOf(v.Elem(), p.elem); s != nil {
 		return s
 	}
 
-	return everything
+	return wholeValue
 }
 
-func saidByStruct(v reflect.Value, p *plan) *said {
+func structPresence(v reflect.Value, p *plan) *presence {
 	if v.IsZero() {
 		return nil
 	}
 
-	s := &said{}
+	s := &presence{}
 
 	for i := range p.fields {
-		if fs := saidBy(p.fields[i].at(v), p.fields[i].plan); fs != nil {
-			s.fields = append(s.fields, saidField{index: i, said: fs})
+		if fs := presenceOf(p.fields[i].at(v), p.fields[i].plan); fs != nil {
+			s.fields = append(s.fields, presentField{index: i, presence: fs})
 		}
 	}
 
 	return s
 }
 
-func saidByParts(v reflect.Value, p *plan) *said {
-	part := func(v reflect.Value) *said {
-		if s := saidBy(v, p.elem); s != nil {
+func elementPresence(v reflect.Value, p *plan) *presence {
+	part := func(v reflect.Value) *presence {
+		if s := presenceOf(v, p.elem); s != nil {
 			return s
 		}
 
-		return everything
+		return wholeValue
 	}
 
-	s := &said{}
+	s := &presence{}
 
 	if p.shape == shapeMap {
 		for _, key := range sortedKeys(v) {
-			s.keys = append(s.keys, saidKey{key: key.String(), said: part(v.MapIndex(key))})
+			s.keys = append(s.keys, presentKey{key: key.String(), presence: part(v.MapIndex(key))})
 		}
 
 		return s

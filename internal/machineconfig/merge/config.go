@@ -141,14 +141,14 @@ func (c *Config) applyDocument(pd *patchDocument, observe Observer) error {
 	identity := isIdentity(d.id, named)
 	src := reflect.ValueOf(pd.doc).Elem()
 
-	for _, fs := range pd.said.fields {
+	for _, fs := range pd.presence.fields {
 		f := &d.plan.fields[fs.index]
 		if identity(f.name) && d.id.Kind != LegacyKind {
 			continue
 		}
 
 		rec.push(f.name)
-		err := m.merge(f.at(d.root), f.at(src), f.plan, fs.said, f.replace)
+		err := m.merge(f.at(d.root), f.at(src), f.plan, fs.presence, f.replace)
 		rec.pop()
 
 		if err != nil {
@@ -156,7 +156,7 @@ func (c *Config) applyDocument(pd *patchDocument, observe Observer) error {
 		}
 	}
 
-	normalise(d.doc, pd)
+	normalize(d.doc, pd)
 
 	if observe != nil {
 		rec.report(d.id, before, d.flat(), observe)
@@ -212,12 +212,12 @@ func (c *Config) Delete(id ID, pointer string, observe Observer) (bool, error) {
 		return false, &Error{Index: -1, ID: id, Err: errors.New("the legacy document cannot be deleted as a whole; delete fields of it")}
 	}
 
-	done, err := c.delete(id, deletion{tokens: tokens}, observe)
+	done, err := c.delete(id, Deletion{Tokens: tokens}, observe)
 
 	return done, inDocument(-1, id, err)
 }
 
-func (c *Config) delete(id ID, del deletion, observe Observer) (bool, error) {
+func (c *Config) delete(id ID, del Deletion, observe Observer) (bool, error) {
 	d := c.find(id)
 	if d == nil {
 		return false, nil
@@ -229,7 +229,7 @@ func (c *Config) delete(id ID, del deletion, observe Observer) (bool, error) {
 
 	rec := newRecorder(observe)
 
-	if len(del.tokens) == 0 {
+	if len(del.Tokens) == 0 {
 		if observe != nil {
 			rec.report(id, d.flat(), nil, observe)
 		}
@@ -240,7 +240,7 @@ func (c *Config) delete(id ID, del deletion, observe Observer) (bool, error) {
 	}
 
 	_, named := d.doc.(config.NamedDocument)
-	if err := checkPath(d.plan, del.tokens, isIdentity(id, named)); err != nil {
+	if err := checkPath(d.plan, del.Tokens, isIdentity(id, named)); err != nil {
 		return false, err
 	}
 
@@ -249,8 +249,8 @@ func (c *Config) delete(id ID, del deletion, observe Observer) (bool, error) {
 		before = d.flat()
 	}
 
-	r := remover{rec: rec, key: del.key, value: del.value}
-	if !r.remove(d.root, d.plan, del.tokens) {
+	r := remover{rec: rec, key: del.Key, value: del.Value}
+	if !r.remove(d.root, d.plan, del.Tokens) {
 		return false, nil
 	}
 

@@ -341,6 +341,6 @@ func TestNumberInADeletionPathMatchesAVLANIDNotAListIndex(t *testing.T) {
 	}
 
 	if diff := cmp.Diff(encodeAll(t, configFrom(t, base)), encodeAll(t, c)); diff != "" {
-		t.Errorf("VLAN 1 is not there, and another one went (-want +got)\n%s", diff)
+		t.Errorf("deleting the missing VLAN 1 removed another one (-want +got)\n%s", diff)
 	}
 }

@@ -7,31 +7,27 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"go.yaml.in/yaml/v4"
 )
 
-// deletion removes the value at tokens, or the whole document if tokens is empty. If key is set, tokens refers to a list,
-// and the element whose key field equals value is removed.
-type deletion struct {
-	tokens     []string
-	key, value string
+// Deletion removes the value at Tokens, or the whole document if Tokens is empty. If Key is set, Tokens refers to a list,
+// and the element whose field Key equals Value is removed.
+type Deletion struct {
+	Tokens     []string
+	Key, Value string
+
+	// Line is the line in the source, 0 when unknown.
+	Line int
 }
 
-func (d deletion) String() string {
-	var b strings.Builder
-
-	for _, token := range d.tokens {
-		b.WriteString("/" + escapeToken(token))
+func (d Deletion) String() string {
+	if d.Key == "" {
+		return JoinPointer(d.Tokens)
 	}
 
-	if d.key != "" {
-		b.WriteString("/" + escapeToken(d.key) + "=" + escapeToken(d.value))
-	}
-
-	return b.String()
+	return JoinPointer(d.Tokens) + "/" + EscapePointer(d.Key+"="+d.Value)
 }
 
 // CheckDeletion rejects a deletion that can never apply: an unknown kind, a missing or unexpected name, an invalid path, or
@@ -64,13 +60,13 @@ func CheckDeletion(id ID, pointer string) error {
 
 	d := patchDocument{id: id, plan: p}
 
-	return inDocument(-1, id, d.checkDeletion(deletion{tokens: tokens}, empty))
+	return inDocument(-1, id, d.checkDeletion(Deletion{Tokens: tokens}, empty))
 }
 
-// takeDeletions extracts every `$patch: delete` from a document and drops the maps and lists that become empty.
-func takeDeletions(root *yaml.Node) ([]deletion, error) {
+// TakeDeletions extracts every `$patch: delete` from a document and drops the maps and lists that become empty.
+func TakeDeletions(root *yaml.Node) ([]Deletion, error) {
 	if isDelete(root) {
-		return []deletion{{}}, nil
+		return []Deletion{{Line: root.Line}}, nil
 	}
 
 	t := deletionTaker{}
@@ -79,7 +75,7 @@ func takeDeletions(root *yaml.Node) ([]deletion, error) {
 	return t.out, err
 }
 
-type deletionTaker struct{ out []deletion }
+type deletionTaker struct{ out []Deletion }
 
 // isDelete reports whether a mapping contains `$patch: delete`.
 func isDelete(node *yaml.Node) bool {
@@ -130,7 +126,7 @@ func (t *deletionTaker) walkMap(node *yaml.Node, path []string, inList bool, dep
 					"delete the element, or use a deletion with a path")))
 			}
 
-			t.out = append(t.out, deletion{tokens: sub})
+			t.out = append(t.out, Deletion{Tokens: sub, Line: key.Line})
 			node.Content = slices.Delete(node.Content, i, i+2)
 
 			continue
@@ -170,7 +166,7 @@ func (t *deletionTaker) walkList(node *yaml.Node, path []string, inList bool, de
 				return false, under(itoa(i), err)
 			}
 
-			t.out = append(t.out, deletion{tokens: slices.Clone(path), key: key, value: value})
+			t.out = append(t.out, Deletion{Tokens: slices.Clone(path), Key: key, Value: value, Line: item.Line})
 			node.Content = slices.Delete(node.Content, i, i+1)
 
 			continue
@@ -200,7 +196,7 @@ func selectorOf(node *yaml.Node) (key, value string, err error) {
 		}
 
 		if v.Kind != yaml.ScalarNode {
-			return "", "", under(k.Value, at(v, fmt.Errorf("want a value that selects the element to delete, found %s", found(v))))
+			return "", "", under(k.Value, at(v, fmt.Errorf("want a value that selects the element to delete, found %s", describeNode(v))))
 		}
 
 		return k.Value, v.Value, nil

@@ -40,13 +40,13 @@ func ElementPointer(id ID, list, key, value string) (string, error) {
 		}
 
 		if p.list != nil && slices.Contains(p.list.keys, key) && value != "" {
-			return list + "/" + escapeToken(value), nil
+			return list + "/" + EscapePointer(value), nil
 		}
 	} else if p.shape != shapeFreeForm {
 		return "", errors.New("there is no list")
 	}
 
-	return list + "/" + escapeToken(key+"="+value), nil
+	return list + "/" + EscapePointer(key+"="+value), nil
 }
 
 // target dereferences pointer plans.

@@ -27,39 +27,24 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string {
-	var b strings.Builder
+	var document []string
 
 	if e.Index >= 0 {
-		b.WriteString("document " + strconv.Itoa(e.Index))
+		document = append(document, "document "+strconv.Itoa(e.Index))
 	}
 
 	if e.ID.Kind != "" {
-		if b.Len() > 0 {
-			b.WriteString(" ")
-		}
-
-		b.WriteString("(" + e.ID.String() + ")")
+		document = append(document, "("+e.ID.String()+")")
 	}
 
-	if e.Pointer != "" {
-		if b.Len() > 0 {
-			b.WriteString(": ")
-		}
-
-		b.WriteString(e.Pointer)
-	}
-
-	if b.Len() > 0 {
-		b.WriteString(": ")
-	}
-
-	b.WriteString(e.Err.Error())
+	location := slices.DeleteFunc([]string{strings.Join(document, " "), e.Pointer}, func(part string) bool { return part == "" })
+	message := strings.Join(append(location, e.Err.Error()), ": ")
 
 	if e.Line > 0 {
-		b.WriteString(" (line " + strconv.Itoa(e.Line) + ")")
+		message += " (line " + strconv.Itoa(e.Line) + ")"
 	}
 
-	return b.String()
+	return message
 }
 
 // Unwrap returns the underlying error.
@@ -76,14 +61,10 @@ func (e *fieldError) Error() string { return e.pointer() + ": " + e.err.Error() 
 func (e *fieldError) Unwrap() error { return e.err }
 
 func (e *fieldError) pointer() string {
-	var b strings.Builder
+	tokens := slices.Clone(e.tokens)
+	slices.Reverse(tokens)
 
-	for _, v := range slices.Backward(e.tokens) {
-		b.WriteByte('/')
-		b.WriteString(escapeToken(v))
-	}
-
-	return b.String()
+	return JoinPointer(tokens)
 }
 
 // under adds a parent token to the error's path.
@@ -117,37 +98,6 @@ func inDocument(index int, id ID, err error) error {
 	}
 
 	return &Error{Index: index, ID: id, Err: err}
-}
-
-var (
-	pointerEscaper   = strings.NewReplacer("~", "~0", "/", "~1")
-	pointerUnescaper = strings.NewReplacer("~1", "/", "~0", "~")
-)
-
-func escapeToken(token string) string {
-	if !strings.ContainsAny(token, "~/") {
-		return token
-	}
-
-	return pointerEscaper.Replace(token)
-}
-
-// splitPointer returns the tokens of a JSON Pointer (RFC 6901), or nil for "".
-func splitPointer(pointer string) ([]string, error) {
-	if pointer == "" {
-		return nil, nil
-	}
-
-	if pointer[0] != '/' {
-		return nil, errors.New("a path begins with /, such as /provisioning/minSize (JSON pointer)")
-	}
-
-	tokens := strings.Split(pointer[1:], "/")
-	for i, token := range tokens {
-		tokens[i] = pointerUnescaper.Replace(token)
-	}
-
-	return tokens, nil
 }
 
 // UnknownFieldError reports a field that the document kind does not have.

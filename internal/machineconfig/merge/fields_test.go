@@ -111,9 +111,9 @@ func settleHostname(p place, doc config.Document) {
 	}
 
 	other := map[string]string{"/hostname": "ConfigAuto", "/auto": "ConfigHostname"}[p.pointer()]
-	said := reflect.ValueOf(doc).Elem().FieldByName(map[string]string{"/hostname": "ConfigHostname", "/auto": "ConfigAuto"}[p.pointer()])
+	written := reflect.ValueOf(doc).Elem().FieldByName(map[string]string{"/hostname": "ConfigHostname", "/auto": "ConfigAuto"}[p.pointer()])
 
-	if off := said.Kind() == reflect.Pointer && said.Elem().IsZero(); other != "" && !said.IsZero() && !off {
+	if off := written.Kind() == reflect.Pointer && written.Elem().IsZero(); other != "" && !written.IsZero() && !off {
 		reflect.ValueOf(doc).Elem().FieldByName(other).SetZero()
 	}
 }
@@ -211,6 +211,6 @@ func TestEveryFieldCanBeSetToZero(t *testing.T) {
 	}
 
 	if diff := cmp.Diff(want, without); diff != "" {
-		t.Errorf("types without a zero that a patch can say (-want +got)\n%s", diff)
+		t.Errorf("types without a zero that a patch can set (-want +got)\n%s", diff)
 	}
 }

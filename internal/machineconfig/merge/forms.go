@@ -50,13 +50,13 @@ var forms = map[reflect.Type]string{
 
 // wrongValue returns an error that describes the values a type accepts.
 func wrongValue(t reflect.Type, text string, err error) error {
-	words := wordsOf(t)
+	names := namesOfEnum(t)
 
 	switch {
-	case len(words) > 0 && strings.HasSuffix(text, "(0)"): // the encoder's output for an unset enum
-		return fmt.Errorf("missing value: want %s", choice(words))
-	case len(words) > 0:
-		return fmt.Errorf("invalid value %q: want %s%s", text, choice(words), meant(words, text))
+	case len(names) > 0 && strings.HasSuffix(text, "(0)"): // the encoder's output for an unset enum
+		return fmt.Errorf("missing value: want %s", choice(names))
+	case len(names) > 0:
+		return fmt.Errorf("invalid value %q: want %s%s", text, choice(names), suggestion(names, text))
 	case t == reflect.TypeFor[network.PortRange]() && isNumber(text):
 		return fmt.Errorf("invalid value %q: a single port is a number: write %s without quotes", text, text)
 	case forms[t] == formPrefix && isAddress(text):
@@ -82,38 +82,38 @@ func isAddress(text string) bool {
 	return err == nil
 }
 
-// maxWords is the number of values above which a type is not treated as an enum.
-const maxWords = 32
+// maxEnumNames is the number of values above which a type is not treated as an enum.
+const maxEnumNames = 32
 
-// enumerations caches wordsOf by type.
+// enumerations caches namesOfEnum by type.
 var enumerations sync.Map
 
-// wordsOf returns the names of an enum's values, or nil for other types. Machinery's value lists are not reachable by
-// reflection, so it probes which numbers round-trip through their names.
-func wordsOf(t reflect.Type) []string {
+// namesOfEnum returns the names of an enum's values, or nil for other types. Machinery's value lists are not reachable by
+// reflection, so it tests which numbers round-trip through their names.
+func namesOfEnum(t reflect.Type) []string {
 	if known, ok := enumerations.Load(t); ok {
-		return known.([]string) //nolint:forcetypeassert // only words are stored
+		return known.([]string) //nolint:forcetypeassert // only names are stored
 	}
 
-	var words []string
+	var names []string
 
 	if t.Kind() >= reflect.Int && t.Kind() <= reflect.Uint64 && t != reflect.TypeFor[nethelpers.RoutingTable]() {
-		words = askWords(t)
+		names = findEnumNames(t)
 	}
 
-	enumerations.Store(t, words)
+	enumerations.Store(t, names)
 
-	return words
+	return names
 }
 
-// largest bounds the enum values to probe. VLAN protocols are 16-bit EtherTypes.
-const largest = 1 << 16
+// maxEnumValue bounds the enum values to test. VLAN protocols are 16-bit EtherTypes.
+const maxEnumValue = 1 << 16
 
-func askWords(t reflect.Type) []string {
-	var words []string
+func findEnumNames(t reflect.Type) []string {
+	var names []string
 
-	for number := range int64(largest) {
-		value, again := reflect.New(t), reflect.New(t)
+	for number := range int64(maxEnumValue) {
+		value, parsed := reflect.New(t), reflect.New(t)
 
 		if t.Kind() <= reflect.Int64 {
 			value.Elem().SetInt(number)
@@ -124,36 +124,36 @@ func askWords(t reflect.Type) []string {
 		}
 
 		named, ok := reflect.TypeAssert[fmt.Stringer](value)
-		reader, reads := reflect.TypeAssert[encoding.TextUnmarshaler](again)
+		reader, reads := reflect.TypeAssert[encoding.TextUnmarshaler](parsed)
 
 		if !ok || !reads {
 			return nil
 		}
 
 		// Unnamed values print as "Type(7)".
-		word := named.String()
-		if strings.ContainsRune(word, '(') {
+		name := named.String()
+		if strings.ContainsRune(name, '(') {
 			continue
 		}
 
-		if reader.UnmarshalText([]byte(word)) != nil || again.Elem().Interface() != value.Elem().Interface() || isNumber(word) {
+		if reader.UnmarshalText([]byte(name)) != nil || parsed.Elem().Interface() != value.Elem().Interface() || isNumber(name) {
 			continue
 		}
 
-		if words = append(words, word); len(words) > maxWords {
+		if names = append(names, name); len(names) > maxEnumNames {
 			return nil
 		}
 	}
 
-	return words
+	return names
 }
 
 // choice formats a list of allowed values, quoting those that YAML would parse as booleans.
-func choice(words []string) string {
-	shown := make([]string, len(words))
-	for i, word := range words {
-		if shown[i] = word; isBoolean(word) {
-			shown[i] = strconv.Quote(word)
+func choice(names []string) string {
+	shown := make([]string, len(names))
+	for i, name := range names {
+		if shown[i] = name; isBoolean(name) {
+			shown[i] = strconv.Quote(name)
 		}
 	}
 
@@ -164,17 +164,17 @@ func choice(words []string) string {
 	return "one of " + strings.Join(shown, ", ")
 }
 
-// isBoolean reports whether Kubernetes' YAML parser reads the unquoted word as a boolean.
-func isBoolean(word string) bool {
-	return slices.Contains([]string{"on", "off", "yes", "no", "y", "n", "true", "false"}, strings.ToLower(word))
+// isBoolean reports whether Kubernetes' YAML parser reads the unquoted name as a boolean.
+func isBoolean(name string) bool {
+	return slices.Contains([]string{"on", "off", "yes", "no", "y", "n", "true", "false"}, strings.ToLower(name))
 }
 
-// meant returns a message suffix that suggests the intended value, or "".
-func meant(words []string, text string) string {
-	switch near := suggest.Nearest(text, words); {
-	case slices.ContainsFunc(words, isBoolean) && (text == "true" || text == "false"):
+// suggestion returns a message suffix that suggests the intended value, or "".
+func suggestion(names []string, text string) string {
+	switch near := suggest.Nearest(text, names); {
+	case slices.ContainsFunc(names, isBoolean) && (text == "true" || text == "false"):
 		return " (quoted, so that YAML does not read it as a boolean)"
-	case near != "" && len(words) > 1:
+	case near != "" && len(names) > 1:
 		return fmt.Sprintf("; did you mean %s?", choice([]string{near}))
 	default:
 		return ""

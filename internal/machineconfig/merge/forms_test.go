@@ -35,7 +35,7 @@ func TestEveryCustomTextFormatHasADescription(t *testing.T) {
 
 		seen[p] = true
 
-		if p.shape == shapeScalar && p.custom && !spoken[p.typ] && forms[p.typ] == "" && len(wordsOf(p.typ)) == 0 {
+		if p.shape == shapeScalar && p.custom && !spoken[p.typ] && forms[p.typ] == "" && len(namesOfEnum(p.typ)) == 0 {
 			t.Errorf("%s: what does it take?", p.typ)
 		}
 
@@ -81,7 +81,7 @@ func TestEnumDescriptionsMatchMachinery(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			if diff := cmp.Diff(test.want, wordsOf(test.typ)); diff != "" {
+			if diff := cmp.Diff(test.want, namesOfEnum(test.typ)); diff != "" {
 				t.Errorf("(-want +got)\n%s", diff)
 			}
 		})

@@ -5,7 +5,9 @@ package merge
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 )
@@ -35,7 +37,7 @@ func (m *merging) mergeFreeForm(dst, src reflect.Value, p *plan, replace bool) e
 }
 
 func (m *merging) mergeObject(base, patch map[string]any) error {
-	for _, key := range sortedStrings(patch) {
+	for _, key := range slices.Sorted(maps.Keys(patch)) {
 		m.rec.push(key)
 
 		merged, err := m.mergeAny(base[key], patch[key])

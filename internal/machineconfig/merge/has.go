@@ -22,23 +22,7 @@ func HasField(document config.Document, pointer string) bool {
 	}
 
 	for _, token := range tokens {
-		for p.shape == shapePointer {
-			p = p.elem
-		}
-
-		switch p.shape {
-		case shapeStruct:
-			f := p.field(token)
-			if f == nil {
-				return false
-			}
-
-			p = f.plan
-		case shapeMap, shapeList:
-			p = p.elem
-		case shapeFreeForm:
-			return true
-		default:
+		if p = p.below(token); p == nil {
 			return false
 		}
 	}

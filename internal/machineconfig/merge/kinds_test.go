@@ -335,7 +335,7 @@ func decodedLeaves(value any, pointer string, out map[string]bool) {
 	switch value := value.(type) {
 	case map[string]any:
 		for key, v := range value {
-			decodedLeaves(v, pointer+"/"+escapeToken(key), out)
+			decodedLeaves(v, pointer+"/"+EscapePointer(key), out)
 		}
 
 		if len(value) == 0 {

@@ -110,7 +110,7 @@ type flattener struct {
 
 func (f *flattener) leaf(text string, secrets *secretNode) {
 	// Do not mask an empty secret, because that would suggest it is set.
-	secret := text != "" && (secrets.isSecret() && !secrets.tells(text) || HasUserInfo(text) || HasCredentialQuery(text))
+	secret := text != "" && (secrets.isSecret() && !secrets.exempts(text) || HasUserInfo(text) || HasCredentialQuery(text))
 	pointer := string(f.path)
 
 	f.leaves = append(f.leaves, Leaf{
@@ -124,7 +124,7 @@ func (f *flattener) leaf(text string, secrets *secretNode) {
 func (f *flattener) under(token string, visit func()) {
 	length := len(f.path)
 	f.path = append(f.path, '/')
-	f.path = append(f.path, escapeToken(token)...)
+	f.path = append(f.path, EscapePointer(token)...)
 
 	visit()
 
@@ -220,7 +220,7 @@ func (f *flattener) any(value any, secrets *secretNode) {
 			return
 		}
 
-		for _, key := range sortedStrings(value) {
+		for _, key := range slices.Sorted(maps.Keys(value)) {
 			f.under(key, func() { f.any(value[key], secrets.element(key)) })
 		}
 	case []any:
@@ -236,8 +236,4 @@ func (f *flattener) any(value any, secrets *secretNode) {
 	default:
 		f.leaf(printAny(value), secrets)
 	}
-}
-
-func sortedStrings(m map[string]any) []string {
-	return slices.Sorted(maps.Keys(m))
 }

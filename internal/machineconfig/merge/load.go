@@ -75,7 +75,7 @@ func readDocument(node *yaml.Node, index int) (*patchDocument, error) {
 	}
 
 	if node.Kind != yaml.MappingNode {
-		return nil, &Error{Index: index, Line: node.Line, Err: fmt.Errorf("want a Talos document, found %s", found(node))}
+		return nil, &Error{Index: index, Line: node.Line, Err: fmt.Errorf("want a Talos document, found %s", describeNode(node))}
 	}
 
 	head := readHead(node)
@@ -106,7 +106,7 @@ func readDocument(node *yaml.Node, index int) (*patchDocument, error) {
 func (d *patchDocument) read(node *yaml.Node, empty config.Document) error {
 	var err error
 
-	if d.deletions, err = takeDeletions(node); err != nil {
+	if d.deletions, err = TakeDeletions(node); err != nil {
 		return err
 	}
 
@@ -122,7 +122,7 @@ func (d *patchDocument) read(node *yaml.Node, empty config.Document) error {
 
 	var r reader
 
-	if d.said, err = r.read(node, d.plan); err != nil {
+	if d.presence, err = r.read(node, d.plan); err != nil {
 		return err
 	}
 
@@ -133,7 +133,7 @@ func (d *patchDocument) read(node *yaml.Node, empty config.Document) error {
 	}
 
 	if err := node.Load(target, yaml.WithUniqueKeys(false)); err != nil {
-		return d.blame(target)
+		return d.decodeError(target)
 	}
 
 	d.doc = target

@@ -187,8 +187,8 @@ func TestUnknownMergeRuleIsRejected(t *testing.T) {
 		value any
 		want  string
 	}{
-		"custom merger":                  {value: struct{ List ownMerge }{}, want: "list: type merge.ownMerge has a merge rule of its own that is not known here"},
-		"list with a custom unmarshaler": {value: struct{ List ownRead }{}, want: "list: type merge.ownRead reads YAML by its own rule, so that how to merge it is not known here"},
+		"custom merger":                  {value: struct{ List ownMerge }{}, want: "list: type merge.ownMerge has an unknown custom merge rule"},
+		"list with a custom unmarshaler": {value: struct{ List ownRead }{}, want: "list: type merge.ownRead has a custom YAML decoder and no known merge rule"},
 		"an interface":                   {value: struct{ Any any }{}, want: "any: merging does not support the type interface {}"},
 		"keys not of strings":            {value: struct{ M map[int]string }{}, want: "m: type map[int]string has keys that are not strings, which merging does not support"},
 		"recursive type":                 {value: recursive{}, want: "next: type merge.recursive contains itself, which merging does not support"},

@@ -4,8 +4,6 @@ package merge
 
 import (
 	"reflect"
-	"slices"
-	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
@@ -39,44 +37,6 @@ func Legacy(documents []config.Document) (*v1alpha1.MachineConfig, *v1alpha1.Clu
 	}
 
 	return machine, cluster
-}
-
-// WithinAny reports whether a JSON Pointer is at or below one of the ancestors.
-func WithinAny(pointer string, ancestors []string) bool {
-	return slices.ContainsFunc(ancestors, func(ancestor string) bool { return Within(pointer, ancestor) })
-}
-
-// Within reports whether a JSON Pointer is at or below the ancestor.
-func Within(pointer, ancestor string) bool {
-	return pointer == ancestor || strings.HasPrefix(pointer, ancestor+"/")
-}
-
-// FieldPointer converts a field path such as "jwt[0].issuer.url" to a JSON Pointer. Bracketed keys may contain dots.
-func FieldPointer(path string) string {
-	if path == "" || path == "<nil>" {
-		return ""
-	}
-
-	var b strings.Builder
-
-	for path != "" {
-		end := strings.IndexAny(path, ".[")
-
-		switch {
-		case path[0] == '[':
-			key, rest, _ := strings.Cut(path[1:], "]")
-			b.WriteString("/" + EscapePointer(key))
-			path = strings.TrimPrefix(rest, ".")
-		case end < 0:
-			b.WriteString("/" + EscapePointer(path))
-			path = ""
-		default:
-			b.WriteString("/" + EscapePointer(path[:end]))
-			path = strings.TrimPrefix(path[end:], ".")
-		}
-	}
-
-	return b.String()
 }
 
 // Replaces reports whether a patch replaces the field at the path as a whole instead of merging into it.

@@ -3,6 +3,7 @@
 package merge
 
 import (
+	"maps"
 	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
@@ -36,22 +37,12 @@ func marksOf(doc config.Document, pointers []string) marks {
 	found := marks{}
 
 	for _, leaf := range LeavesOf(doc) {
-		if !leaf.Value.Secret() && within(leaf.Pointer, pointers) {
+		if !leaf.Value.Secret() && WithinAny(leaf.Pointer, pointers) {
 			found[mark{placeOf(leaf.Pointer), leaf.Value.Reveal()}] = struct{}{}
 		}
 	}
 
 	return found
-}
-
-func within(pointer string, ancestors []string) bool {
-	for _, ancestor := range ancestors {
-		if pointer == ancestor || strings.HasPrefix(pointer, ancestor+"/") {
-			return true
-		}
-	}
-
-	return false
 }
 
 // placeOf replaces every list index in a pointer with "*".
@@ -85,13 +76,8 @@ func (m marks) with(more marks) marks {
 	}
 
 	both := make(marks, len(m)+len(more))
-	for each := range m {
-		both[each] = struct{}{}
-	}
-
-	for each := range more {
-		both[each] = struct{}{}
-	}
+	maps.Copy(both, m)
+	maps.Copy(both, more)
 
 	return both
 }

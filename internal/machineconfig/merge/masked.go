@@ -84,7 +84,7 @@ func maskNode(node *yaml.Node, pointer string, secrets map[string]bool) {
 		}
 	case yaml.MappingNode:
 		for i := 0; i+1 < len(node.Content); i += 2 {
-			maskNode(node.Content[i+1], pointer+"/"+escapeToken(node.Content[i].Value), secrets)
+			maskNode(node.Content[i+1], pointer+"/"+EscapePointer(node.Content[i].Value), secrets)
 		}
 	case yaml.SequenceNode:
 		for i, child := range node.Content {

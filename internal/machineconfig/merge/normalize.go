@@ -8,9 +8,9 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
 )
 
-// normalise resolves mutually exclusive fields after a merge. The generated config has `auto: stable`, so a patch that sets
+// normalize resolves mutually exclusive fields after a merge. The generated config has `auto: stable`, so a patch that sets
 // only `hostname: w1` would otherwise produce a config that Talos rejects.
-func normalise(doc config.Document, pd *patchDocument) {
+func normalize(doc config.Document, pd *patchDocument) {
 	merged, ok := doc.(*network.HostnameConfigV1Alpha1)
 	if !ok {
 		return
@@ -21,13 +21,13 @@ func normalise(doc config.Document, pd *patchDocument) {
 		return
 	}
 
-	saysHostname := pd.said.fieldSaid(pd.plan, "hostname") && patch.ConfigHostname != ""
-	saysAuto := pd.said.fieldSaid(pd.plan, "auto") && patch.ConfigAuto != nil && *patch.ConfigAuto != nethelpers.AutoHostnameKindOff
+	setsHostname := pd.presence.hasField(pd.plan, "hostname") && patch.ConfigHostname != ""
+	setsAuto := pd.presence.hasField(pd.plan, "auto") && patch.ConfigAuto != nil && *patch.ConfigAuto != nethelpers.AutoHostnameKindOff
 
 	switch {
-	case saysHostname && !pd.said.fieldSaid(pd.plan, "auto"):
+	case setsHostname && !pd.presence.hasField(pd.plan, "auto"):
 		merged.ConfigAuto = nil
-	case saysAuto && !pd.said.fieldSaid(pd.plan, "hostname"):
+	case setsAuto && !pd.presence.hasField(pd.plan, "hostname"):
 		merged.ConfigHostname = ""
 	}
 }

@@ -77,7 +77,7 @@ func (r *recorder) push(token string) {
 	}
 
 	r.ends = append(r.ends, len(r.path))
-	r.path = append(append(r.path, '/'), escapeToken(token)...)
+	r.path = append(append(r.path, '/'), EscapePointer(token)...)
 }
 
 func (r *recorder) pop() {
@@ -160,10 +160,10 @@ func (r *recorder) report(id ID, before, after []Leaf, observe Observer) {
 		leaf := &after[i]
 		value := leaf.Value
 
-		was, there := old[leaf.Pointer]
+		was, exists := old[leaf.Pointer]
 
 		switch {
-		case !there:
+		case !exists:
 			observe(Change{Op: OpSet, ID: id, Pointer: leaf.Pointer, New: &value})
 		case was != value || r.marked(leaf.Pointer):
 			observe(Change{Op: OpSet, ID: id, Pointer: leaf.Pointer, Old: &was, New: &value})

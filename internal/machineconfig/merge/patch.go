@@ -20,9 +20,9 @@ type patchDocument struct {
 	index     int
 	id        ID
 	plan      *plan
-	deletions []deletion
+	deletions []Deletion
 	doc       config.Document // nil when there are only deletions
-	said      *said
+	presence  *presence
 	marks     marks
 }
 
@@ -54,12 +54,12 @@ func (p *Patch) Documents() []PatchDocument {
 	return out
 }
 
-func (d *patchDocument) checkDeletion(del deletion, empty config.Document) error {
+func (d *patchDocument) checkDeletion(del Deletion, empty config.Document) error {
 	_, named := empty.(config.NamedDocument)
 
 	switch {
-	case len(del.tokens) > 0:
-		return checkPath(d.plan, del.tokens, isIdentity(d.id, named))
+	case len(del.Tokens) > 0:
+		return checkPath(d.plan, del.Tokens, isIdentity(d.id, named))
 	case d.id.Kind == LegacyKind:
 		return errors.New("the legacy document cannot be deleted as a whole; delete fields of it")
 	case named && d.id.Name == "":

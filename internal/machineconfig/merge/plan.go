@@ -123,37 +123,22 @@ var listRules = map[reflect.Type]*listRule{
 	reflect.TypeFor[v1alpha1.ClusterInlineManifests](): {keys: []string{"name"}, replace: true},
 }
 
-var (
-	plansMu sync.RWMutex
-	plans   = map[reflect.Type]*plan{}
-)
+var plans sync.Map // of reflect.Type to *plan
 
 // planFor returns the plan of a type. An unknown custom merge rule is an error, so that a machinery upgrade cannot silently
 // merge incorrectly.
 func planFor(t reflect.Type) (*plan, error) {
-	plansMu.RLock()
-	p := plans[t]
-	plansMu.RUnlock()
+	known, ok := plans.Load(t)
+	if !ok {
+		p, err := buildPlan(t, nil)
+		if err != nil {
+			return nil, err
+		}
 
-	if p != nil {
-		return p, nil
+		known, _ = plans.LoadOrStore(t, p)
 	}
 
-	p, err := buildPlan(t, nil)
-	if err != nil {
-		return nil, err
-	}
-
-	plansMu.Lock()
-	defer plansMu.Unlock()
-
-	if known := plans[t]; known != nil {
-		return known, nil
-	}
-
-	plans[t] = p
-
-	return p, nil
+	return known.(*plan), nil //nolint:forcetypeassert // only plans are stored
 }
 
 func implements(t, iface reflect.Type) bool {
@@ -210,12 +195,12 @@ func (p *plan) checkKnown() error {
 	t := p.typ
 
 	if implements(t, mergerType) && p.list == nil && !wholeMergers[t] && !keyMergers[t] {
-		return fmt.Errorf("type %v has a merge rule of its own that is not known here", t)
+		return fmt.Errorf("type %v has an unknown custom merge rule", t)
 	}
 
 	composite := t.Kind() == reflect.Map || (t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8)
 	if composite && p.custom && p.list == nil && !keyMergers[t] {
-		return fmt.Errorf("type %v reads YAML by its own rule, so that how to merge it is not known here", t)
+		return fmt.Errorf("type %v has a custom YAML decoder and no known merge rule", t)
 	}
 
 	return nil

@@ -3,74 +3,95 @@
 package merge
 
 import (
-	"reflect"
+	"errors"
+	"slices"
+	"strings"
+)
 
-	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
-	"go.yaml.in/yaml/v4"
+var (
+	pointerEscaper   = strings.NewReplacer("~", "~0", "/", "~1")
+	pointerUnescaper = strings.NewReplacer("~1", "/", "~0", "~")
 )
 
 // EscapePointer escapes a key as a JSON Pointer reference token (RFC 6901).
-func EscapePointer(key string) string { return escapeToken(key) }
-
-// ReachedPointers returns the JSON Pointers of the leaves that EncodeReached writes, or nil if the document does not exist.
-// A list-valued component argument, normally one leaf, is expanded into its items ("/extraArgs/v/0"). An empty list also
-// yields item 0, because Talos versions that only support string arguments cannot read it either.
-func (c *Config) ReachedPointers(id ID) []string {
-	d := c.find(id)
-	if d == nil {
-		return nil
+func EscapePointer(key string) string {
+	if !strings.ContainsAny(key, "~/") {
+		return key
 	}
 
-	root := reflect.ValueOf(d.reachedPart()).Elem()
-
-	p, err := planFor(root.Type())
-	if err != nil {
-		return nil
-	}
-
-	f := flattener{id: id, items: true, leaves: make([]Leaf, 0, 16)}
-	f.value(root, p, nil)
-
-	pointers := make([]string, len(f.leaves))
-	for i, leaf := range f.leaves {
-		pointers[i] = leaf.Pointer
-	}
-
-	return pointers
+	return pointerEscaper.Replace(key)
 }
 
-// Value returns the value of one leaf, and false if the leaf is missing or null.
-func (c *Config) Value(id ID, pointer string) (Value, bool) {
-	d := c.find(id)
-	if d == nil {
-		return Value{}, false
+// UnescapePointer reverses EscapePointer.
+func UnescapePointer(token string) string { return pointerUnescaper.Replace(token) }
+
+// JoinPointer returns the JSON Pointer of unescaped tokens.
+func JoinPointer(tokens []string) string {
+	var b strings.Builder
+	for _, token := range tokens {
+		b.WriteString("/" + EscapePointer(token))
 	}
 
-	for _, leaf := range d.flat() {
-		if leaf.Pointer == pointer {
-			return leaf.Value, leaf.Value.text != "null"
+	return b.String()
+}
+
+// PointerTokens returns the unescaped tokens of a JSON Pointer, or nil for "".
+func PointerTokens(pointer string) []string {
+	if pointer == "" {
+		return nil
+	}
+
+	tokens := strings.Split(strings.TrimPrefix(pointer, "/"), "/")
+	for i, token := range tokens {
+		tokens[i] = UnescapePointer(token)
+	}
+
+	return tokens
+}
+
+// splitPointer is PointerTokens for user input.
+func splitPointer(pointer string) ([]string, error) {
+	if pointer != "" && pointer[0] != '/' {
+		return nil, errors.New("a path begins with /, such as /provisioning/minSize (JSON pointer)")
+	}
+
+	return PointerTokens(pointer), nil
+}
+
+// WithinAny reports whether a JSON Pointer is at or below one of the ancestors.
+func WithinAny(pointer string, ancestors []string) bool {
+	return slices.ContainsFunc(ancestors, func(ancestor string) bool { return Within(pointer, ancestor) })
+}
+
+// Within reports whether a JSON Pointer is at or below the ancestor.
+func Within(pointer, ancestor string) bool {
+	return pointer == ancestor || strings.HasPrefix(pointer, ancestor+"/")
+}
+
+// FieldPointer converts a field path such as "jwt[0].issuer.url" to a JSON Pointer. Bracketed keys may contain dots.
+func FieldPointer(path string) string {
+	if path == "" || path == "<nil>" {
+		return ""
+	}
+
+	var b strings.Builder
+
+	for path != "" {
+		end := strings.IndexAny(path, ".[")
+
+		switch {
+		case path[0] == '[':
+			key, rest, _ := strings.Cut(path[1:], "]")
+			b.WriteString("/" + EscapePointer(key))
+			path = strings.TrimPrefix(rest, ".")
+		case end < 0:
+			b.WriteString("/" + EscapePointer(path))
+			path = ""
+		default:
+			b.WriteString("/" + EscapePointer(path[:end]))
+			path = strings.TrimPrefix(path[end:], ".")
 		}
 	}
 
-	return Value{}, false
-}
-
-// argumentItems returns the length of a list-valued argument, and false for any other value.
-func argumentItems(v reflect.Value) (int, bool) {
-	argument, ok := reflect.TypeAssert[meta.ArgValue](v)
-	if !ok {
-		return 0, false
-	}
-
-	written, err := argument.MarshalYAML()
-	if err != nil {
-		return 0, false
-	}
-
-	node, ok := written.(*yaml.Node)
-	if !ok || node.Kind != yaml.SequenceNode {
-		return 0, false
-	}
-
-	return len(node.Content), true
+	return b.String()
 }

@@ -5,45 +5,37 @@ package merge
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"go.yaml.in/yaml/v4"
 )
 
-// said records which parts of a value the source explicitly set. It distinguishes an explicit zero from an omitted field.
-type said struct {
-	fields []saidField // of a struct, in the order of the source
-	keys   []saidKey   // of a map
-	items  []*said     // of a list
+// presence records which parts of a value the source explicitly set. It distinguishes an explicit zero from an omitted field.
+type presence struct {
+	fields []presentField // of a struct, in the order of the source
+	keys   []presentKey   // of a map
+	items  []*presence    // of a list
 	// node is kept for scalars and free-form values to locate decoding errors.
 	node *yaml.Node
 }
 
-type saidField struct {
-	index int // in plan.fields
-	said  *said
+type presentField struct {
+	index    int // in plan.fields
+	presence *presence
 }
 
-type saidKey struct {
-	key  string
-	said *said
+type presentKey struct {
+	key      string
+	presence *presence
 }
 
-// everything marks a value that is set as a whole.
-var everything = &said{}
+// wholeValue marks a value that is set as a whole.
+var wholeValue = &presence{}
 
-func (s *said) fieldSaid(p *plan, name string) bool {
+func (s *presence) hasField(p *plan, name string) bool {
 	i, ok := p.byName[name]
-	if !ok {
-		return false
-	}
 
-	for _, f := range s.fields {
-		if f.index == i {
-			return true
-		}
-	}
-
-	return false
+	return ok && slices.ContainsFunc(s.fields, func(f presentField) bool { return f.index == i })
 }
 
 const (
@@ -79,14 +71,14 @@ func isNull(node *yaml.Node) bool {
 }
 
 // read returns nil for a null, which sets nothing.
-func (r *reader) read(node *yaml.Node, p *plan) (*said, error) {
+func (r *reader) read(node *yaml.Node, p *plan) (*presence, error) {
 	node, err := r.enter(node)
 	if err != nil {
 		return nil, err
 	}
 
 	if isNull(node) {
-		return nil, nil //nolint:nilnil // null says nothing, and that is no error
+		return nil, nil //nolint:nilnil // null sets nothing, and that is no error
 	}
 
 	r.depth++
@@ -105,11 +97,11 @@ func (r *reader) read(node *yaml.Node, p *plan) (*said, error) {
 		return r.readFreeForm(node)
 	case shapeScalar:
 		if !p.custom && node.Kind != yaml.ScalarNode {
-			return nil, at(node, fmt.Errorf("want %s, found %s", wanted(p.typ), found(node)))
+			return nil, at(node, fmt.Errorf("want %s, found %s", describeType(p.typ), describeNode(node)))
 		}
 	}
 
-	return &said{node: node}, nil
+	return &presence{node: node}, nil
 }
 
 // pairs calls visit for each entry of a mapping. Keys must be unique scalars. YAML merge keys (<<) are expanded after the
@@ -176,7 +168,7 @@ func (r *reader) mergedPairs(node *yaml.Node, seen map[string]struct{}, visit fu
 		return nil
 	case yaml.MappingNode:
 		return r.pairs(node, func(key, value *yaml.Node) error {
-			if _, there := seen[key.Value]; there {
+			if _, exists := seen[key.Value]; exists {
 				return nil
 			}
 
@@ -189,12 +181,12 @@ func (r *reader) mergedPairs(node *yaml.Node, seen map[string]struct{}, visit fu
 	}
 }
 
-func (r *reader) readStruct(node *yaml.Node, p *plan) (*said, error) {
+func (r *reader) readStruct(node *yaml.Node, p *plan) (*presence, error) {
 	if node.Kind != yaml.MappingNode {
-		return nil, at(node, fmt.Errorf("want a map of fields, found %s", found(node)))
+		return nil, at(node, fmt.Errorf("want a map of fields, found %s", describeNode(node)))
 	}
 
-	s := &said{node: node, fields: make([]saidField, 0, len(node.Content)/2)}
+	s := &presence{node: node, fields: make([]presentField, 0, len(node.Content)/2)}
 
 	err := r.pairs(node, func(key, value *yaml.Node) error {
 		i, ok := p.byName[key.Value]
@@ -207,7 +199,7 @@ func (r *reader) readStruct(node *yaml.Node, p *plan) (*said, error) {
 			return err
 		}
 
-		s.fields = append(s.fields, saidField{index: i, said: fs})
+		s.fields = append(s.fields, presentField{index: i, presence: fs})
 
 		return nil
 	})
@@ -215,12 +207,12 @@ func (r *reader) readStruct(node *yaml.Node, p *plan) (*said, error) {
 	return s, err
 }
 
-func (r *reader) readMap(node *yaml.Node, p *plan) (*said, error) {
+func (r *reader) readMap(node *yaml.Node, p *plan) (*presence, error) {
 	if node.Kind != yaml.MappingNode {
-		return nil, at(node, fmt.Errorf("want a map, found %s", found(node)))
+		return nil, at(node, fmt.Errorf("want a map, found %s", describeNode(node)))
 	}
 
-	s := &said{node: node, keys: make([]saidKey, 0, len(node.Content)/2)}
+	s := &presence{node: node, keys: make([]presentKey, 0, len(node.Content)/2)}
 
 	err := r.pairs(node, func(key, value *yaml.Node) error {
 		ks, err := r.read(value, p.elem)
@@ -233,10 +225,10 @@ func (r *reader) readMap(node *yaml.Node, p *plan) (*said, error) {
 				return at(value, errors.New("null is not allowed here; to remove the entry use $patch: delete"))
 			}
 
-			ks = everything
+			ks = wholeValue
 		}
 
-		s.keys = append(s.keys, saidKey{key: key.Value, said: ks})
+		s.keys = append(s.keys, presentKey{key: key.Value, presence: ks})
 
 		return nil
 	})
@@ -244,12 +236,12 @@ func (r *reader) readMap(node *yaml.Node, p *plan) (*said, error) {
 	return s, err
 }
 
-func (r *reader) readList(node *yaml.Node, p *plan) (*said, error) {
+func (r *reader) readList(node *yaml.Node, p *plan) (*presence, error) {
 	if node.Kind != yaml.SequenceNode {
-		return nil, at(node, fmt.Errorf("want a list, found %s", found(node)))
+		return nil, at(node, fmt.Errorf("want a list, found %s", describeNode(node)))
 	}
 
-	s := &said{node: node, items: make([]*said, 0, len(node.Content))}
+	s := &presence{node: node, items: make([]*presence, 0, len(node.Content))}
 
 	for i, item := range node.Content {
 		is, err := r.read(item, p.elem)
@@ -258,7 +250,7 @@ func (r *reader) readList(node *yaml.Node, p *plan) (*said, error) {
 				err = at(item, errors.New("null is not allowed in this list; remove it"))
 			}
 
-			is = everything
+			is = wholeValue
 		}
 
 		if err != nil {
@@ -273,12 +265,12 @@ func (r *reader) readList(node *yaml.Node, p *plan) (*said, error) {
 
 // readFreeForm handles values that machinery cannot copy. It checks for non-string keys and reads timestamps as literal
 // strings.
-func (r *reader) readFreeForm(node *yaml.Node) (*said, error) {
+func (r *reader) readFreeForm(node *yaml.Node) (*presence, error) {
 	if node.Kind != yaml.MappingNode {
-		return nil, at(node, fmt.Errorf("want a map, found %s", found(node)))
+		return nil, at(node, fmt.Errorf("want a map, found %s", describeNode(node)))
 	}
 
-	return &said{node: node}, r.checkFreeForm(node)
+	return &presence{node: node}, r.checkFreeForm(node)
 }
 
 func (r *reader) checkFreeForm(node *yaml.Node) error {

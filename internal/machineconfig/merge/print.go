@@ -88,16 +88,10 @@ func printNode(node *yaml.Node) string {
 		return node.Value
 	}
 
-	var out strings.Builder
-	out.WriteString("[")
-
+	items := make([]string, len(node.Content))
 	for i, item := range node.Content {
-		if i > 0 {
-			out.WriteString(", ")
-		}
-
-		out.WriteString(strconv.Quote(item.Value))
+		items[i] = strconv.Quote(item.Value)
 	}
 
-	return out.String() + "]"
+	return "[" + strings.Join(items, ", ") + "]"
 }

@@ -77,7 +77,7 @@ func TestYAMLAndGoPatchesMergeIdentically(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			dropZeros(loaded.documents[0].said, loaded.documents[0].plan, reflect.ValueOf(loaded.documents[0].doc).Elem())
+			dropZeros(loaded.documents[0].presence, loaded.documents[0].plan, reflect.ValueOf(loaded.documents[0].doc).Elem())
 
 			fromText, fromGo := configOf(t, base), configOf(t, base)
 			mustApply(t, fromText, loaded, nil)
@@ -91,7 +91,7 @@ func TestYAMLAndGoPatchesMergeIdentically(t *testing.T) {
 }
 
 // dropZeros removes the zero values that Talos' encoder writes for fields without omitempty.
-func dropZeros(s *said, p *plan, v reflect.Value) {
+func dropZeros(s *presence, p *plan, v reflect.Value) {
 	for p.shape == shapePointer {
 		if v.IsNil() {
 			return
@@ -108,11 +108,11 @@ func dropZeros(s *said, p *plan, v reflect.Value) {
 
 	for _, fs := range s.fields {
 		f := &p.fields[fs.index]
-		if saidBy(f.at(v), f.plan) == nil {
+		if presenceOf(f.at(v), f.plan) == nil {
 			continue
 		}
 
-		dropZeros(fs.said, f.plan, f.at(v))
+		dropZeros(fs.presence, f.plan, f.at(v))
 		kept = append(kept, fs)
 	}
 
@@ -131,7 +131,7 @@ func TestListedValuesMatchTheEncodedConfig(t *testing.T) {
 			got := map[string]bool{}
 			for _, leaf := range LeavesOf(doc) {
 				if got[leaf.Pointer] {
-					t.Errorf("seed %d: %s is there twice", seed, leaf.Pointer)
+					t.Errorf("seed %d: %s is listed twice", seed, leaf.Pointer)
 				}
 
 				got[leaf.Pointer] = true
@@ -199,7 +199,7 @@ func deleteAll(t *testing.T, c *Config, random *rand.Rand, replayed map[string]s
 
 		after := leafMap(c.Leaves())
 		if !done && !cmp.Equal(before, after) {
-			t.Errorf("delete %s: said to do nothing, but did", pointer)
+			t.Errorf("delete %s: reported no change, but made one", pointer)
 		}
 
 		if diff := cmp.Diff(after, replayed); diff != "" {
@@ -225,8 +225,8 @@ func replay(t *testing.T, leaves map[string]string, change Change) {
 		at = change.From
 	}
 
-	old, there := leaves[at]
-	if there != (change.Old != nil) || (there && old != change.Old.Reveal()) {
+	old, exists := leaves[at]
+	if exists != (change.Old != nil) || (exists && old != change.Old.Reveal()) {
 		t.Fatalf("%s %s: the old value is %v, want %q", change.Op, change.Pointer, change.Old, old)
 	}
 

@@ -22,11 +22,7 @@ func checkPath(p *plan, tokens []string, identity func(string) bool) error {
 }
 
 func checkTokens(p *plan, tokens []string) error {
-	for p.shape == shapePointer {
-		p = p.elem
-	}
-
-	if len(tokens) == 0 || p.shape == shapeFreeForm {
+	if p = p.target(); len(tokens) == 0 || p.shape == shapeFreeForm {
 		return nil
 	}
 
@@ -171,12 +167,7 @@ func (r *remover) removeItem(v reflect.Value, p *plan, tokens []string) bool {
 
 // selected finds the element of a list whose field has the printed value.
 func selected(list reflect.Value, p *plan, key, value string) int {
-	sp := p.elem
-	for sp.shape == shapePointer {
-		sp = sp.elem
-	}
-
-	f := sp.field(key)
+	f := p.elem.target().field(key)
 	if f == nil {
 		return -1
 	}
@@ -259,8 +250,8 @@ func (r *remover) removeAny(value any, tokens []string) (any, bool) {
 			return value, false
 		}
 
-		old, there := value[tokens[0]]
-		if !there {
+		old, exists := value[tokens[0]]
+		if !exists {
 			return value, false
 		}
 
@@ -295,9 +286,9 @@ func (r *remover) removeAnyItem(list []any, tokens []string) (any, bool) {
 
 		switch {
 		case key != "":
-			field, there := object[key]
+			field, exists := object[key]
 
-			return there && printAny(field) == value
+			return exists && printAny(field) == value
 		case len(tokens) == 0 || isMap:
 			return false
 		default:

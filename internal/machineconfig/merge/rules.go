@@ -23,7 +23,7 @@ type merging struct {
 }
 
 // merge merges the parts of src recorded in s into dst, which must be settable.
-func (m *merging) merge(dst, src reflect.Value, p *plan, s *said, replace bool) error {
+func (m *merging) merge(dst, src reflect.Value, p *plan, s *presence, replace bool) error {
 	switch p.shape {
 	case shapePointer:
 		if src.IsNil() {
@@ -65,12 +65,12 @@ func (m *merging) set(dst, src reflect.Value, p *plan) {
 	m.rec.mark()
 }
 
-func (m *merging) mergeStruct(dst, src reflect.Value, p *plan, s *said) error {
+func (m *merging) mergeStruct(dst, src reflect.Value, p *plan, s *presence) error {
 	for _, fs := range s.fields {
 		f := &p.fields[fs.index]
 
 		m.rec.push(f.name)
-		err := m.merge(f.at(dst), f.at(src), f.plan, fs.said, f.replace)
+		err := m.merge(f.at(dst), f.at(src), f.plan, fs.presence, f.replace)
 		m.rec.pop()
 
 		if err != nil {
@@ -81,7 +81,7 @@ func (m *merging) mergeStruct(dst, src reflect.Value, p *plan, s *said) error {
 	return nil
 }
 
-func (m *merging) mergeMap(dst, src reflect.Value, p *plan, s *said, replace bool) error {
+func (m *merging) mergeMap(dst, src reflect.Value, p *plan, s *presence, replace bool) error {
 	if src.IsNil() {
 		return nil
 	}
@@ -101,7 +101,7 @@ func (m *merging) mergeMap(dst, src reflect.Value, p *plan, s *said, replace boo
 		}
 
 		m.rec.push(ks.key)
-		err := m.mergeEntry(dst, key, value, p.elem, ks.said)
+		err := m.mergeEntry(dst, key, value, p.elem, ks.presence)
 		m.rec.pop()
 
 		if err != nil {
@@ -112,7 +112,7 @@ func (m *merging) mergeMap(dst, src reflect.Value, p *plan, s *said, replace boo
 	return nil
 }
 
-func (m *merging) mergeEntry(dst, key, value reflect.Value, elem *plan, s *said) error {
+func (m *merging) mergeEntry(dst, key, value reflect.Value, elem *plan, s *presence) error {
 	old := dst.MapIndex(key)
 
 	if !old.IsValid() || elem.shape == shapeScalar {
@@ -134,7 +134,7 @@ func (m *merging) mergeEntry(dst, key, value reflect.Value, elem *plan, s *said)
 	return nil
 }
 
-func (m *merging) mergeList(dst, src reflect.Value, p *plan, s *said, replace bool) error {
+func (m *merging) mergeList(dst, src reflect.Value, p *plan, s *presence, replace bool) error {
 	if src.IsNil() {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (m *merging) mergeList(dst, src reflect.Value, p *plan, s *said, replace bo
 	return nil
 }
 
-func (m *merging) mergeItem(dst, item reflect.Value, p *plan, s *said, index int) error {
+func (m *merging) mergeItem(dst, item reflect.Value, p *plan, s *presence, index int) error {
 	m.rec.push(itoa(index))
 	defer m.rec.pop()
 
@@ -184,20 +184,17 @@ func (m *merging) mergeItem(dst, item reflect.Value, p *plan, s *said, index int
 	return under(itoa(index), m.merge(dst, item, p.elem, s, false))
 }
 
-func (s *said) item(i int) *said {
+func (s *presence) item(i int) *presence {
 	if i < len(s.items) {
 		return s.items[i]
 	}
 
-	return everything
+	return wholeValue
 }
 
 // find returns the index of the element with the same key as item, or -1.
 func (r *listRule) find(list, item reflect.Value, p *plan) int {
-	sp := p
-	if p.shape == shapePointer {
-		sp = p.elem
-	}
+	sp := p.target()
 
 	for _, name := range r.keys {
 		key := sp.field(name).at(reflect.Indirect(item))

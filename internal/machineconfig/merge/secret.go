@@ -26,8 +26,8 @@ var secretLeaf = &secretNode{secret: true}
 // namedLeaf marks a field that is considered secret only because of its name.
 var namedLeaf = &secretNode{secret: true}
 
-// tells reports whether a value is exempt from masking: a boolean is not secret, whatever its name suggests.
-func (n *secretNode) tells(text string) bool {
+// exempts reports whether a value is exempt from masking: a boolean is not secret, whatever its name suggests.
+func (n *secretNode) exempts(text string) bool {
 	return n == namedLeaf && (text == "true" || text == "false")
 }
 
@@ -66,15 +66,15 @@ func (n *secretNode) element(key string) *secretNode {
 		}
 	}
 
-	if soundsSecret(key) {
+	if isCredentialKey(key) {
 		return namedLeaf
 	}
 
 	return nil
 }
 
-// soundsSecret reports whether the key contains a keyword from Talos' redaction audit.
-func soundsSecret(key string) bool {
+// isCredentialKey reports whether the key contains a keyword from Talos' redaction audit.
+func isCredentialKey(key string) bool {
 	if key == "" {
 		return false
 	}

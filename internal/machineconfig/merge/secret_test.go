@@ -80,7 +80,7 @@ func TestSecretFieldsMatchTalosRedaction(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		n := &secretNode{}
 		if !n.addRedacted(reflect.TypeOf(empty)) {
-			t.Fatal("the secrets cannot be found out")
+			t.Fatal("failed to detect the secret fields")
 		}
 
 		var places []string
@@ -250,7 +250,7 @@ func plainLeaves(value any, pointer string, secrets map[string]bool, out map[str
 	switch value := value.(type) {
 	case map[string]any:
 		for key, v := range value {
-			plainLeaves(v, pointer+"/"+escapeToken(key), secrets, out)
+			plainLeaves(v, pointer+"/"+EscapePointer(key), secrets, out)
 		}
 	case []any:
 		for i, v := range value {

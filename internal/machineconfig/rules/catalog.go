@@ -155,6 +155,25 @@ func All() []ID { return slices.Sorted(maps.Keys(severities)) }
 // Severity returns the rule's severity. Talos' own validation is protected.
 func (id ID) Severity() Severity { return severities[id] }
 
+// ForNewMachines returns the outage and install rules as a comma-separated list.
+func ForNewMachines() string {
+	var names []string
+	for _, id := range NewerThan("") {
+		names = append(names, string(id))
+	}
+
+	return strings.Join(names, ",")
+}
+
+// NewerThan returns the outage and install rules that are not in the ForNewMachines of another release.
+func NewerThan(known string) []ID {
+	names := strings.Split(known, ",")
+
+	return slices.DeleteFunc(All(), func(id ID) bool {
+		return id.Severity() != SeverityOutage && id.Severity() != SeverityInstall || slices.Contains(names, string(id))
+	})
+}
+
 // Policy decides which findings are errors.
 type Policy struct {
 	// Allowed are the rules that the user has turned into warnings.

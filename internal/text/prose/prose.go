@@ -37,15 +37,18 @@ func InLine(text string) string { return strings.ReplaceAll(Printable(text), "\n
 
 // Printable escapes control characters, Unicode line separators and bidirectional controls, so that text is safe in
 // terminals and conditions. It keeps newlines and tabs.
-func Printable(text string) string {
-	if !strings.ContainsFunc(text, isControl) {
+func Printable(text string) string { return Escape(text, isControl) }
+
+// Escape replaces each selected character with its \u escape sequence.
+func Escape(text string, selected func(rune) bool) string {
+	if !strings.ContainsFunc(text, selected) {
 		return text
 	}
 
 	var b strings.Builder
 
 	for _, r := range text {
-		if isControl(r) {
+		if selected(r) {
 			fmt.Fprintf(&b, `\u%04x`, r)
 		} else {
 			b.WriteRune(r)
@@ -80,6 +83,10 @@ func list(parts []string, separator, more string) string {
 		}
 	}
 
+	return capped(each, separator, more)
+}
+
+func capped(each []string, separator, more string) string {
 	if rest := len(each) - maxNamed; rest > 0 {
 		return strings.Join(each[:maxNamed], separator) + fmt.Sprintf(more, rest)
 	}
@@ -113,11 +120,7 @@ func (f *Findings) String() string {
 
 	slices.Sort(parts)
 
-	if rest := len(parts) - maxNamed; rest > 0 {
-		return fmt.Sprintf("%s; and %d more", strings.Join(parts[:maxNamed], "; "), rest)
-	}
-
-	return strings.Join(parts, "; ")
+	return capped(parts, "; ", "; and %d more")
 }
 
 // Plural formats a count of a noun whose plural ends in "s": "1 host", "2 hosts".

@@ -4,10 +4,10 @@ package yamlsyntax
 
 import (
 	"encoding/json"
-	"fmt"
-	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/text/prose"
 )
 
 // Marshal encodes an object as YAML via JSON, like sigs.k8s.io/yaml, but preserves every character. That package rejects
@@ -18,26 +18,8 @@ func Marshal(object any) ([]byte, error) {
 		return nil, err
 	}
 
-	return yaml.JSONToYAML([]byte(escaped(string(data))))
-}
-
-// escaped escapes the unprintable characters in a JSON document, where they can occur only inside strings.
-func escaped(text string) string {
-	if !strings.ContainsFunc(text, unprintable) {
-		return text
-	}
-
-	var b strings.Builder
-
-	for _, r := range text {
-		if unprintable(r) {
-			fmt.Fprintf(&b, `\u%04x`, r)
-		} else {
-			b.WriteRune(r)
-		}
-	}
-
-	return b.String()
+	// In JSON, unprintable characters can occur only inside strings.
+	return yaml.JSONToYAML([]byte(prose.Escape(string(data), unprintable)))
 }
 
 // unprintable reports whether r is NEL, a byte order mark, or a non-printable YAML character from DEL upward. JSON already

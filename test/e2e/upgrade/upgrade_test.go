@@ -39,6 +39,7 @@ func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.
 	for revision := range strings.SplitSeq(*from, ",") {
 		t.Run(revision, func(t *testing.T) {
 			c := newCluster(t, checkout(t, revision))
+			c.createEmptyPool()
 
 			// Choose the scenario by whether the old release supports node operations. If it does, it has enabled them on the cluster that
 			// it just created.
@@ -57,6 +58,9 @@ func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.
 			for name, node := range c.nodes(c) {
 				c.Expect(node).To(And(HaveField("Machine", before[name].Machine), HaveField("BootID", before[name].BootID)), name)
 			}
+
+			t.Log("Scale up the pool whose patch a newer rule rejects")
+			c.scaleUpEmptyPool()
 		})
 	}
 }

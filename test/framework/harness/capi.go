@@ -22,10 +22,10 @@ func (mc *ManagementCluster) IdleCAPICore(ctx context.Context) error {
 	if err := mc.coreProcess.Stop(); err != nil {
 		return err
 	}
-	return mc.startCAPICore(ctx, "--namespace="+mc.core.Namespace)
+	return mc.startCAPIProcess(ctx, "--namespace="+mc.core.Namespace)
 }
 
-func (mc *ManagementCluster) startCAPICore(ctx context.Context, args ...string) (err error) {
+func (mc *ManagementCluster) startCAPIProcess(ctx context.Context, args ...string) (err error) {
 	mc.coreProcess, err = mc.StartManager(ctx, management.Manager{Name: tools.CAPICore, Installation: mc.core, Binary: management.Binary{
 		Path: mc.paths[tools.CAPICoreFastRetry],
 		Args: append(args, "--feature-gates="+featureGates(mc.options.CAPIFeatureGates)),

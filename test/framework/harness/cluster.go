@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/process"
 	"github.com/maesh-dev/ichor/test/framework/loopback"
 	"github.com/maesh-dev/ichor/test/framework/scratch"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/pods"
 	"github.com/maesh-dev/ichor/test/tools"
 )
@@ -145,6 +146,12 @@ func (mc *ManagementCluster) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if tier.Virtual {
+		if mc.options.Existing, err = mc.serveFromMemory(); err != nil {
+			return err
+		}
+	}
+
 	audit, err := mc.auditArguments()
 	if err != nil {
 		return err

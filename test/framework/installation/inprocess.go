@@ -4,13 +4,10 @@ package installation
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
 	ctrl "sigs.k8s.io/controller-runtime"
 
@@ -24,13 +21,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/test/framework/graceful"
 	"github.com/maesh-dev/ichor/test/framework/harness"
-)
-
-const (
-	// syncTimeout bounds the wait for the manager's cache and webhooks.
-	syncTimeout = time.Minute
-	// webhookInterval is the poll interval for webhook readiness.
-	webhookInterval = 20 * time.Millisecond
 )
 
 // Speedup is how many times faster than real nodes the simulated nodes must run to finish within the timeouts in OperationTiming. See
@@ -114,46 +104,17 @@ func (c Components) Start(ctx context.Context, cluster *harness.ManagementCluste
 		config.Wrap(wrap)
 	}
 
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	ctx = context.WithoutCancel(ctx)
 
 	mgr, err := c.provider.newManager(ctx, config, !c.DefaultTiming, func(o *launch.Options) { quiet(o, installed.Webhooks) }, func(o *ctrl.Options) {
 		// Skip the check for unique controller names, because one test process may run managers for several management clusters.
 		o.Controller.SkipNameValidation = new(true)
 	})
 	if err != nil {
-		cancel()
-
 		return nil, err
 	}
 
-	ended := make(chan error, 1)
-	go func() { ended <- graceful.Run(ctx, mgr) }()
-
-	stop := func() error {
-		cancel()
-
-		return <-ended
-	}
-
-	synced, done := context.WithTimeout(ctx, syncTimeout)
-	defer done()
-
-	if !mgr.GetCache().WaitForCacheSync(synced) {
-		return nil, errors.Join(fmt.Errorf("the cache of %s does not fill", c.provider.Account), stop())
-	}
-
-	if len(c.Webhooks()) == 0 {
-		return stop, nil
-	}
-
-	serves := mgr.GetWebhookServer().StartedChecker()
-	if err := wait.PollUntilContextCancel(synced, webhookInterval, true, func(context.Context) (bool, error) {
-		return serves(nil) == nil, nil
-	}); err != nil {
-		return nil, errors.Join(fmt.Errorf("the webhooks of %s do not answer: %w", c.provider.Account, err), stop())
-	}
-
-	return stop, nil
+	return graceful.Start(ctx, mgr, len(c.Webhooks()) > 0)
 }
 
 // StartProcess installs the components, runs a binary from harness.BuildProvider and waits until it is ready.

@@ -3,18 +3,12 @@
 package scenario
 
 import (
-	"bytes"
-	"encoding/json"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 
 	. "github.com/onsi/gomega"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/kubeconfig"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -22,7 +16,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
-	"github.com/maesh-dev/ichor/test/tools"
 )
 
 // Bootstrap bootstraps etcd on the first control-plane node, as an administrator does with talosctl.
@@ -72,29 +65,16 @@ func (s *Scenario) VotersOf(g Gomega, machine clusterv1.Machine) int {
 	return voters
 }
 
-// NodesAreReady waits until kubectl lists count Nodes. The named Nodes must be unready and all others ready.
+// NodesAreReady waits until the cluster has count Nodes. The named Nodes must be unready and all others ready.
 func (s *Scenario) NodesAreReady(count int, but ...string) {
 	s.t.Helper()
 
-	content, err := kubeconfig.FromSecret(s.Ctx, s.Client, s.Key(Cluster))
-	s.Expect(err).NotTo(HaveOccurred())
-
-	file := filepath.Join(s.t.TempDir(), "kubeconfig")
-	s.Expect(os.WriteFile(file, content, 0o600)).To(Succeed())
-
-	kubectl, err := tools.Path(s.Ctx, tools.Kubectl)
-	s.Expect(err).NotTo(HaveOccurred())
-
 	s.Eventually(func(g Gomega) {
-		var output, faults bytes.Buffer
-
-		// The in-memory Kubernetes API does not support table output.
-		command := exec.CommandContext(s.Ctx, kubectl, "--kubeconfig", file, "get", "nodes", "--output", "json")
-		command.Stdout, command.Stderr = &output, &faults
-		g.Expect(command.Run()).To(Succeed(), faults.String())
+		kubernetes, err := stage.Kubernetes(s.Ctx, s.Client, s.Key(Cluster))
+		g.Expect(err).NotTo(HaveOccurred())
 
 		nodes := &corev1.NodeList{}
-		g.Expect(json.Unmarshal(output.Bytes(), nodes)).To(Succeed())
+		g.Expect(kubernetes.List(s.Ctx, nodes)).To(Succeed())
 		g.Expect(nodes.Items).To(HaveLen(count))
 
 		unready := slices.Clone(but)

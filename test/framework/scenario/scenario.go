@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -57,6 +58,7 @@ type Scenario struct {
 // New starts a scenario with default timeouts. Its invariants are checked until the test ends.
 func (s *Suite) New(t *testing.T) *Scenario {
 	t.Helper()
+	tier.Select(t)
 
 	c := &Scenario{Suite: s, Ctx: t.Context(), t: t}
 	c.WithT = c.newGomega(t)
@@ -64,6 +66,10 @@ func (s *Suite) New(t *testing.T) *Scenario {
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "scenario-"}}
 	c.Expect(s.Client.Create(c.Ctx, namespace)).To(Succeed())
 	c.Namespace = namespace.Name
+
+	if tier.Virtual {
+		t.Cleanup(c.purge)
+	}
 
 	c.Watch = invariants.Start(c.Ctx, invariants.Options{
 		Client: s.watching, Namespace: c.Namespace, Nodes: c.nodes, Transcript: c.transcript, Bootstraps: c.Bootstraps,
@@ -88,6 +94,10 @@ func (s *Scenario) For(t *testing.T) *Scenario {
 func (s *Scenario) At(other *stage.Stage) *Scenario {
 	there := s.For(s.t)
 	there.Suite = &Suite{Stage: other, Managers: s.Managers}
+
+	if tier.Virtual {
+		s.t.Cleanup(there.purge)
+	}
 
 	return there
 }

@@ -51,12 +51,18 @@ func Main(m *testing.M, suite **Suite, options stage.Options) {
 }
 
 func run(m *testing.M, suite **Suite, options stage.Options) (code int, err error) {
-	// Choose how many tests run in parallel: 12 for the fast scenarios, which run no Kubernetes and mostly wait, but only one per CPU with
-	// the slow ones, which each run several real API servers.
+	// Scenarios mostly wait on the real clock. With the slow tests, each runs several real API servers or keeps a CPU busy.
 	flag.Parse()
 
-	if err := harness.Parallel(tier.Pick(12, runtime.GOMAXPROCS(0))); err != nil {
+	if err := harness.Parallel(tier.Pick(2, 1) * runtime.GOMAXPROCS(0)); err != nil {
 		return 1, err
+	}
+
+	// The test binary's timeout would run on the virtual clock. The go command still enforces it.
+	if tier.Virtual {
+		if err := flag.Set("test.timeout", "0"); err != nil {
+			return 1, err
+		}
 	}
 
 	dir, err := scratch.Dir("scenario")

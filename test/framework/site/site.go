@@ -8,7 +8,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,7 +25,9 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/internal/management"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
@@ -85,6 +89,39 @@ func (s *Site) Kubectl(args ...string) string {
 	s.Expect(err).NotTo(HaveOccurred(), "%s", output)
 
 	return string(output)
+}
+
+// Apply applies manifest files and folders with kubectl. In virtual time, where kubectl cannot run, it uses server-side apply.
+func (s *Site) Apply(paths ...string) {
+	s.T.Helper()
+
+	if !tier.Virtual {
+		s.Kubectl("apply", "--filename", strings.Join(paths, ","))
+
+		return
+	}
+
+	for _, path := range paths {
+		files, err := filepath.Glob(filepath.Join(path, "*.yaml"))
+		s.Expect(err).NotTo(HaveOccurred())
+
+		if len(files) > 0 {
+			s.Apply(files...)
+
+			continue
+		}
+
+		content, err := os.ReadFile(path)
+		s.Expect(err).NotTo(HaveOccurred())
+
+		objects, err := management.DecodeYAML(content)
+		s.Expect(err).NotTo(HaveOccurred())
+
+		for _, object := range objects {
+			object.SetNamespace(s.Namespace)
+			s.Expect(s.Client.Apply(s.Ctx, client.ApplyConfigurationFromUnstructured(object), client.FieldOwner("kubectl"), client.ForceOwnership)).To(Succeed())
+		}
+	}
 }
 
 // Host reads a TalosHost.

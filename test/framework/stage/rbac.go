@@ -26,7 +26,7 @@ func (s *Stage) MissingAndUnusedPermissions() ([]string, error) {
 		return nil, err
 	}
 
-	granted, faults := permissions.Granted(s.controlPlane.Others, installation.ControlPlane.Account)
+	granted, faults := permissions.Granted(s.components[installation.ControlPlane.Account].Others, installation.ControlPlane.Account)
 	granted = slices.DeleteFunc(granted, func(r permissions.Permission) bool {
 		return r.Namespace != "" || r.Group == "authentication.k8s.io" || r.Group == "authorization.k8s.io" || strings.HasSuffix(r.Resource, "/finalizers")
 	})

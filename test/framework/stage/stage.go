@@ -68,15 +68,14 @@ type Stage struct {
 	// ControlPlane is the control-plane manager's process, or nil if it runs in-process.
 	ControlPlane *harness.Provider
 
-	options          Options
-	bootstrap        installation.Components
-	controlPlane     installation.Components
-	stopControlPlane func() error
-	infrastructure   installation.Components
-	hosts            installation.Components
-	stopHosts        func() error
-	provider         *inprocess.Provider
-	stops            []func() error
+	options Options
+
+	// components holds the manifests of Ichor's providers, and running the functions that stop their managers. Both are by account.
+	components map[string]installation.Components
+	running    map[string]func() error
+
+	infrastructure installation.Components
+	provider       *inprocess.Provider
 }
 
 // NewScheme returns a scheme with the kinds of Kubernetes, Cluster API, Ichor and sim.
@@ -93,7 +92,7 @@ func NewScheme() *runtime.Scheme {
 
 // Start starts a management cluster with all providers. It runs until Stop.
 func Start(ctx context.Context, options Options) (_ *Stage, err error) {
-	s := &Stage{Farm: options.Farm, options: options}
+	s := &Stage{Farm: options.Farm, options: options, components: map[string]installation.Components{}, running: map[string]func() error{}}
 	if s.Farm == nil {
 		s.Farm = machines.New(options.Machines)
 	}
@@ -114,24 +113,12 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 		return nil, err
 	}
 
-	s.stops = append(s.stops, s.ManagementCluster.Stop)
-
 	if s.Client, err = client.New(s.Config(), client.Options{Scheme: NewScheme()}); err != nil {
 		return nil, err
 	}
 
-	stop, err := s.bootstrap.Start(ctx, s.ManagementCluster, nil)
-	if err != nil {
-		return nil, err
-	}
-
-	s.stops = append(s.stops, stop)
-	if err = s.StartControlPlane(ctx, nil); err != nil {
-		return nil, err
-	}
-
-	if options.Hosts {
-		if err = s.StartHosts(ctx, nil); err != nil {
+	for _, provider := range s.Providers() {
+		if err = s.RestartManager(ctx, provider, nil); err != nil {
 			return nil, err
 		}
 	}
@@ -147,50 +134,47 @@ func (s *Stage) readComponents(ctx context.Context, cluster *harness.Options) er
 		return err
 	}
 
-	read := func(into *installation.Components, from func(context.Context, string) (installation.Components, error)) (err error) {
-		*into, err = from(ctx, root)
-		into.DefaultTiming = s.options.DefaultTiming
-		cluster.CRDs, cluster.Manifests = append(cluster.CRDs, into.CRDs...), append(cluster.Manifests, into.AggregatedRole)
-
-		return err
+	add := func(components installation.Components) {
+		cluster.CRDs, cluster.Manifests = append(cluster.CRDs, components.CRDs...), append(cluster.Manifests, components.AggregatedRole)
 	}
 
-	err = errors.Join(
-		read(&s.bootstrap, installation.Bootstrap.Read), read(&s.controlPlane, installation.ControlPlane.Read), read(&s.infrastructure, inprocess.Read))
-	if err == nil && s.options.Hosts {
-		err = read(&s.hosts, installation.Infrastructure.Read)
+	for _, provider := range s.Providers() {
+		components, err := provider.Read(ctx, root)
+		if err != nil {
+			return err
+		}
+
+		components.DefaultTiming = s.options.DefaultTiming
+		s.components[provider.Account] = components
+
+		add(components)
+	}
+
+	if s.infrastructure, err = inprocess.Read(ctx, root); err == nil {
+		add(s.infrastructure)
 	}
 
 	return err
 }
 
-// StartHosts starts the manager of Ichor's infrastructure provider again after StopHosts. A non-nil wrap wraps its transport.
-func (s *Stage) StartHosts(ctx context.Context, wrap func(http.RoundTripper) http.RoundTripper) (err error) {
-	s.stopHosts, err = s.StartSecondHosts(ctx, wrap)
-
-	return err
-}
-
-// StartSecondHosts starts a second infrastructure manager, without leader election. The caller must stop it.
-func (s *Stage) StartSecondHosts(ctx context.Context, wrap func(http.RoundTripper) http.RoundTripper) (stop func() error, err error) {
-	return s.hosts.Start(ctx, s.ManagementCluster, wrap)
-}
-
-// StopHosts stops the manager of Ichor's infrastructure provider if it is running.
-func (s *Stage) StopHosts() error {
-	stop := s.stopHosts
-	if s.stopHosts = nil; stop == nil {
-		return nil
+// Providers returns those of Ichor's providers that are installed.
+func (s *Stage) Providers() []installation.Provider {
+	if s.options.Hosts {
+		return []installation.Provider{installation.Bootstrap, installation.ControlPlane, installation.Infrastructure}
 	}
 
-	return stop()
+	return []installation.Provider{installation.Bootstrap, installation.ControlPlane}
 }
 
-// StartControlPlane starts the control-plane manager again after StopControlPlane. A non-nil wrap wraps the transport of an
-// in-process manager.
-func (s *Stage) StartControlPlane(ctx context.Context, wrap func(http.RoundTripper) http.RoundTripper) (err error) {
-	if s.options.ControlPlaneProgram == "" {
-		s.stopControlPlane, err = s.controlPlane.Start(ctx, s.ManagementCluster, wrap)
+// RestartManager starts a provider's manager, and first stops it if it runs. A non-nil wrap wraps the transport of an in-process manager.
+func (s *Stage) RestartManager(ctx context.Context, provider installation.Provider, wrap func(http.RoundTripper) http.RoundTripper) (err error) {
+	_ = s.StopManager(provider) // A manager that reaches no API server does not stop cleanly.
+
+	components := s.components[provider.Account]
+
+	inProcess := s.options.ControlPlaneProgram == "" || provider.Account != installation.ControlPlane.Account
+	if inProcess {
+		s.running[provider.Account], err = components.Start(ctx, s.ManagementCluster, wrap)
 
 		return err
 	}
@@ -199,25 +183,35 @@ func (s *Stage) StartControlPlane(ctx context.Context, wrap func(http.RoundTripp
 		return errors.New("the requests of a control-plane manager that is a process of its own cannot be wrapped")
 	}
 
-	s.ControlPlane, err = s.controlPlane.StartProcess(ctx, s.ManagementCluster, s.options.ControlPlaneProgram)
-	if err == nil {
-		s.stopControlPlane = s.ControlPlane.Stop
+	if s.ControlPlane, err = components.StartProcess(ctx, s.ManagementCluster, s.options.ControlPlaneProgram); err == nil {
+		s.running[provider.Account] = s.ControlPlane.Stop
 	}
 
 	return err
 }
 
-// StopControlPlane stops the control-plane manager if it is running.
-func (s *Stage) StopControlPlane() error {
-	stop := s.stopControlPlane
-	s.stopControlPlane, s.ControlPlane = nil, nil
+// StartSecondManager starts another manager of a provider, without leader election. It takes over the webhooks. The caller must stop it.
+func (s *Stage) StartSecondManager(ctx context.Context, provider installation.Provider) (stop func() error, err error) {
+	return s.components[provider.Account].Start(ctx, s.ManagementCluster, nil)
+}
 
-	if stop == nil {
+// StopManager stops a provider's manager if it is running.
+func (s *Stage) StopManager(provider installation.Provider) error {
+	stop := s.running[provider.Account]
+	if delete(s.running, provider.Account); stop == nil {
 		return nil
 	}
 
 	return stop()
 }
+
+// StartControlPlane starts the control-plane manager again after StopControlPlane.
+func (s *Stage) StartControlPlane(ctx context.Context, wrap func(http.RoundTripper) http.RoundTripper) error {
+	return s.RestartManager(ctx, installation.ControlPlane, wrap)
+}
+
+// StopControlPlane stops the control-plane manager if it is running.
+func (s *Stage) StopControlPlane() error { return s.StopManager(installation.ControlPlane) }
 
 func (s *Stage) startProvider(ctx context.Context) (err error) {
 	s.provider, err = inprocess.StartWith(ctx, s.infrastructure, s.ManagementCluster, s.Farm)
@@ -246,13 +240,15 @@ func (s *Stage) Stop() error {
 		errs = append(errs, s.provider.Stop())
 	}
 
-	errs = append(errs, s.StopHosts(), s.StopControlPlane())
-
-	for _, stop := range slices.Backward(s.stops) {
-		errs = append(errs, stop())
+	for _, provider := range slices.Backward(s.Providers()) {
+		errs = append(errs, s.StopManager(provider))
 	}
 
-	s.provider, s.stops = nil, nil
+	if s.ManagementCluster != nil {
+		errs = append(errs, s.ManagementCluster.Stop())
+	}
+
+	s.provider = nil
 
 	if s.options.Farm == nil {
 		errs = append(errs, s.Farm.Close())

@@ -6,13 +6,15 @@ package tier
 import (
 	"flag"
 	"os"
+	"strings"
+	"sync"
 	"testing"
 )
 
 var long = flag.Bool("long", os.Getenv("ICHOR_TEST_LONG") != "", "also run the long tests (or set ICHOR_TEST_LONG)")
 
-// Long reports whether the slow tests are enabled, as by make test-long.
-func Long() bool { return *long }
+// Long reports whether the slow tests are enabled, as by make test-long. In virtual time, they always are.
+func Long() bool { return *long || Virtual }
 
 // OnlyLong skips a test unless the slow tests are enabled.
 func OnlyLong(t *testing.T) {
@@ -30,4 +32,47 @@ func Pick[T any](short, long T) T {
 	}
 
 	return short
+}
+
+// OnlyReal skips a scenario in virtual time, because it needs a real etcd or API server, or runs another program.
+func OnlyReal(t *testing.T) {
+	t.Helper()
+
+	if Virtual {
+		t.Skip("needs real servers")
+	}
+
+	AlsoReal(t)
+}
+
+// AlsoReal makes a scenario run on real servers without -long. Call it before the scenario starts.
+func AlsoReal(t *testing.T) {
+	t.Helper()
+	onRealServers.Store(topLevel(t), true)
+}
+
+// onRealServers holds the names of the tests that have called AlsoReal.
+var onRealServers sync.Map
+
+func topLevel(t *testing.T) string {
+	t.Helper()
+
+	name, _, _ := strings.Cut(t.Name(), "/")
+
+	return name
+}
+
+var virtualPreferred bool
+
+// PreferVirtual declares in TestMain that the package's scenarios run in virtual time. On the real clock, only those that call AlsoReal or
+// OnlyReal then run, unless the slow tests are enabled.
+func PreferVirtual() { virtualPreferred = true }
+
+// Select skips a scenario that PreferVirtual leaves to virtual time.
+func Select(t *testing.T) {
+	t.Helper()
+
+	if _, onReal := onRealServers.Load(topLevel(t)); virtualPreferred && !onReal && !Long() {
+		t.Skip("runs in virtual time: run make test-virtual, or pass -long")
+	}
 }

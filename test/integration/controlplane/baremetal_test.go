@@ -75,8 +75,6 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 }
 
 func TestPendingKubeletCSRIsReported(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 

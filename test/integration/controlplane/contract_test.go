@@ -16,6 +16,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -26,6 +27,8 @@ import (
 // contract: conditions and counters are where Cluster API reads them, and Available is mirrored to the Cluster.
 // contract: the infrastructure template is owned by the Cluster.
 func TestControlPlaneFollowsTheClusterAPIContract(t *testing.T) {
+	tier.OnlyReal(t)
+
 	s := newScenario(t)
 	t.Parallel()
 

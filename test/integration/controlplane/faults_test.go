@@ -12,16 +12,14 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // Talos chooses the hostnames, and the platform reports a shared address for every node. The control plane still comes up, replaces the
 // etcd leader's machine, and is deleted.
 func TestControlPlaneWorksWithTalosGeneratedHostnamesAndASharedAddress(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
@@ -55,27 +53,19 @@ var troubles = map[string]struct {
 }
 
 // One of three machines gets a fault. The Machine and the plan report it, no other machine is disrupted, and everything recovers
-// afterwards. All faults run concurrently, each on its own control plane, because an unreachable node is reported only after minutes.
+// afterwards.
 func TestFaultOnOneMachineIsReportedAndDisruptsNoOtherMachine(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
-
-	all, machines := map[string]*scenario{}, map[string][]string{}
-
-	for name := range troubles {
-		all[name] = newScenario(t)
-		all[name].Create(clusterOf(infrav1.FidelityInMemory, 3))
-	}
-
-	for name, trouble := range troubles {
-		machines[name] = names(all[name].settled(3))
-		all[name].faults(machines[name][1], trouble.faults)
-	}
 
 	for name, trouble := range troubles {
 		t.Run(name, func(t *testing.T) {
-			s, there := all[name].of(t), machines[name]
+			t.Parallel()
+
+			s := newScenario(t)
+			s.Create(clusterOf(infrav1.FidelityInMemory, 3))
+
+			there := names(s.settled(3))
+			s.faults(there[1], trouble.faults)
 			s.awaitTalosHealthy(there[1], metav1.ConditionUnknown, trouble.words...)
 			s.Plans(controlplanev1.PlanMachineUnhealthyReason, append([]string{there[1]}, trouble.words...)...)
 			s.AwaitCondition(&controlplanev1.TalosControlPlane{}, "cp", controlplanev1.AvailableCondition, metav1.ConditionTrue)
@@ -86,4 +76,43 @@ func TestFaultOnOneMachineIsReportedAndDisruptsNoOtherMachine(t *testing.T) {
 			s.goes()
 		})
 	}
+}
+
+func TestLabelsPropagateWhileMachineCreationFails(t *testing.T) {
+	s := newScenario(t)
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	first := s.settled(1)[0].Name
+
+	s.Intercept(installation.ControlPlane, func(request play.Request) play.Fate {
+		if request.Writes() && request.Resource == "simmachines" && request.Name != first {
+			return play.Drop
+		}
+
+		return play.Pass
+	})
+	s.change(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Spec.Replicas = new(int32(3))
+		tcp.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold"}
+	})
+
+	s.Eventually(s.machineList).Should(ConsistOf(HaveField("Labels", HaveKeyWithValue("tier", "gold"))))
+	s.Eventually(s.controlPlane).Should(HaveField("Status.Plan", And(HaveField("Action", "CreateMachine"), HaveField("Message", ContainSubstring("SimMachine")))))
+}
+
+// Two TalosClusterConfigs could specify different ways to reach the nodes. The conflict is reported, and neither is used.
+func TestConflictingClusterConfigsAreReported(t *testing.T) {
+	const conflict = "TalosClusterConfigs a, c both target Cluster c"
+
+	s := newScenario(t)
+	t.Parallel()
+
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	machine := s.settled(1)[0].Name
+
+	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "a"}}
+	config.Spec.ClusterName = play.Cluster
+	s.Create(builder.These{config})
+
+	s.Eventually(s.controlPlane).Should(HaveField("Status.Plan.Message", ContainSubstring(conflict)))
+	s.AwaitCondition(&clusterv1.Machine{}, machine, controlplanev1.MachineTalosHealthyCondition, metav1.ConditionUnknown, conflict)
 }

@@ -12,15 +12,12 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // The first machine never boots. Before the cluster is initialized, switching to a working template does not replace that machine. Once the
 // user requests remediation, the machine is replaced and etcd is bootstrapped on the new one.
 func TestFirstMachineThatNeverBootsIsRemediated(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 

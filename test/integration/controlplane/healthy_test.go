@@ -20,6 +20,7 @@ import (
 )
 
 func TestNewClusterIsHealthyInClusterctlDescribe(t *testing.T) {
+	tier.OnlyReal(t)
 	t.Parallel()
 
 	tests := map[string]struct {

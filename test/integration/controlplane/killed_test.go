@@ -3,14 +3,10 @@
 package controlplane_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,6 +18,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/rollout"
 	"github.com/maesh-dev/ichor/internal/secrets"
+	"github.com/maesh-dev/ichor/test/framework/installation"
+	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -38,10 +36,9 @@ const sweeps = 2
 
 // A control plane grows to three machines while its manager is killed repeatedly, before a step or before its response arrives. Sometimes
 // the next manager finds a node unreachable for a while. A step is a write to the management cluster or the last read before Bootstrap. The
-// final state is normal, and etcd was bootstrapped once. The manager runs in-process, so killing it means blocking its requests and then
-// stopping it.
+// final state is normal, and etcd was bootstrapped once.
 func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.Select(t)
 
 	// The test is not parallel, because other scenarios need the manager that it kills.
 	killed, early := map[string]int{}, 0
@@ -50,33 +47,26 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 		t.Run(fmt.Sprintf("from the %d. step of a kind on", run+1), func(t *testing.T) {
 			s := newScenario(t)
 
-			s.Expect(s.StopControlPlane()).To(Succeed())
+			k := &killer{run: run, counts: map[string]int{}, doomed: map[string]bool{}, killed: killed}
+			manager := s.Intercept(installation.ControlPlane, k.judge)
 
-			// Whatever happens, leave a running manager for the next scenario.
-			t.Cleanup(func() {
-				NewWithT(t).Expect(s.StopControlPlane()).To(Succeed())
-				NewWithT(t).Expect(s.StartControlPlane(context.Background(), nil)).To(Succeed())
-			})
-
-			k := &killer{run: run, counts: map[string]int{}, killed: killed}
-			s.Expect(s.StartControlPlane(s.ctx, k.revive())).To(Succeed())
 			s.Create(clusterOf(infrav1.FidelityFull, 3))
 
 			o := &outages{s: s, spared: spared}
 
 			for begin := time.Now(); !s.isUp(3); {
-				select {
-				case <-k.dead:
+				if manager.Dead() {
 					begins := o.begin()
 
-					s.restart(k)
+					manager.Restart()
 
 					// A killed manager may take longer to stop than an outage lasts, so time the outage from the next manager's start.
 					if begins {
 						o.since = time.Now()
 					}
-				case <-time.After(250 * time.Millisecond):
 				}
+
+				time.Sleep(100 * time.Millisecond) //nolint:forbidigo // The pace of the loop.
 
 				if time.Since(o.since) > outage {
 					o.end()
@@ -87,14 +77,7 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 			}
 
 			o.end()
-			k.pardon()
-
-			select {
-			case <-k.dead: // killed at its last step
-				s.restart(k)
-			default:
-			}
-
+			manager.Release()
 			s.settled(3)
 			s.recorded()
 
@@ -103,7 +86,6 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 				s.tidy(3)
 			}
 
-			t.Logf("killed %d times, %d outages, %d of them before etcd was bootstrapped", k.times, o.count, o.early)
 			s.Expect(o.count).To(BeNumerically(">", 0), "how often a node was unreachable")
 
 			early += o.early
@@ -200,17 +182,6 @@ func (o *outages) end() {
 	o.back = nil
 }
 
-// restart replaces a killed manager, ignoring its exit error.
-func (s *scenario) restart(k *killer) {
-	s.t.Helper()
-
-	if err := s.StopControlPlane(); err != nil {
-		s.t.Logf("the manager that was killed: %v", err)
-	}
-
-	s.Expect(s.StartControlPlane(s.ctx, k.revive())).To(Succeed())
-}
-
 // isUp reports whether the control plane's status shows that it has come up.
 func (s *scenario) isUp(replicas int32) bool {
 	tcp := s.controlPlane()
@@ -251,136 +222,44 @@ func (s *scenario) recorded() {
 	}).Should(Succeed())
 }
 
-// killer simulates killing the control-plane manager by intercepting its requests to the API server.
+// killer chooses the requests at which the manager dies.
 type killer struct {
-	mu sync.Mutex
-
-	// run is the index of the test run. counts holds the number of requests by verb and resource, across manager restarts. times counts the
-	// kills.
+	// run is the index of the test run. counts holds the number of requests by verb and resource, across manager restarts.
 	run    int
 	counts map[string]int
-	times  int
 
-	// dead is closed when the manager is killed. pardoned disables further kills.
-	dead     chan struct{}
-	pardoned bool
+	// doomed holds the kinds of request at whose next reply the manager dies.
+	doomed map[string]bool
 
 	// killed counts how often the manager was killed at each kind of request.
 	killed map[string]int
 }
 
-var errKilled = errors.New("the manager was killed")
-
-// revive prepares the killer for a newly started manager, and returns the transport wrapper that intercepts that manager's requests.
-func (k *killer) revive() func(http.RoundTripper) http.RoundTripper {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-
-	dead := make(chan struct{})
-	k.dead = dead
-
-	return func(next http.RoundTripper) http.RoundTripper {
-		return roundTripper(func(request *http.Request) (*http.Response, error) { return k.pass(dead, next, request) })
+func (k *killer) judge(request play.Request) play.Fate {
+	// The manager reads a single TalosControlPlane only right before Bootstrap.
+	if !request.Writes() && request.Resource != "taloscontrolplanes" {
+		return play.Pass
 	}
+
+	step := strings.ToLower(request.Method) + " " + request.Resource
+
+	if !request.Answered() {
+		before := k.counts[step]
+		if k.counts[step]++; before%strides != k.run {
+			return play.Pass
+		}
+
+		if waitsForReply := (before/strides+k.run)%2 == 1; waitsForReply {
+			k.doomed[step] = true
+
+			return play.Pass
+		}
+	} else if !k.doomed[step] {
+		return play.Pass
+	}
+
+	delete(k.doomed, step)
+	k.killed[fmt.Sprintf("%s, done: %t", step, request.Answered())]++
+
+	return play.Kill
 }
-
-// pardon stops killing managers.
-func (k *killer) pardon() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-
-	k.pardoned = true
-}
-
-func (k *killer) pass(dead chan struct{}, next http.RoundTripper, request *http.Request) (*http.Response, error) {
-	select {
-	case <-dead:
-		return nil, errKilled
-	default:
-	}
-
-	step, after := k.step(dead, request)
-	if step != "" && !after {
-		return nil, errKilled
-	}
-
-	response, err := next.RoundTrip(request)
-	if step != "" && err == nil {
-		k.mu.Lock()
-		kill(dead)
-		k.mu.Unlock()
-
-		return nil, errors.Join(errKilled, response.Body.Close())
-	}
-
-	return response, err
-}
-
-// step decides whether to kill the manager at this request. If so, it returns the request's verb and resource, and whether the request
-// completes before the kill. Otherwise it returns an empty string.
-func (k *killer) step(dead chan struct{}, request *http.Request) (step string, after bool) {
-	if step = stepOf(request); step == "" {
-		return "", false
-	}
-
-	k.mu.Lock()
-	defer k.mu.Unlock()
-
-	before := k.counts[step]
-	k.counts[step]++
-
-	if k.pardoned || before%strides != k.run {
-		return "", false
-	}
-
-	k.times++
-	after = (before/strides+k.run)%2 == 1
-
-	if !after {
-		kill(dead)
-	}
-
-	k.killed[fmt.Sprintf("%s, done: %t", step, after)]++
-
-	return step, after
-}
-
-// kill signals that the manager is dead, at most once. The caller holds the lock.
-func kill(dead chan struct{}) {
-	select {
-	case <-dead:
-	default:
-		close(dead)
-	}
-}
-
-// stepOf returns the verb and resource of a request at which the manager may be killed, or an empty string for reads and events. The
-// exception is a get of a single TalosControlPlane, which is included because it happens only right before Bootstrap.
-func stepOf(request *http.Request) string {
-	_, path, namespaced := strings.Cut(request.URL.Path, "/namespaces/")
-	parts := strings.Split(path, "/")
-
-	if !namespaced || len(parts) < 2 {
-		return ""
-	}
-
-	resource := parts[1]
-	if len(parts) > 3 {
-		resource += "/" + parts[3]
-	}
-
-	switch {
-	case resource == "events":
-		return ""
-	case request.Method != http.MethodGet:
-		return strings.ToLower(request.Method) + " " + resource
-	case resource == "taloscontrolplanes" && len(parts) == 3:
-		return "get " + resource
-	default:
-		return ""
-	}
-}
-
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return f(request) }

@@ -15,7 +15,6 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -25,8 +24,6 @@ import (
 //
 // contract: the pre-terminate hook is held until the Machine's member has left etcd.
 func TestMachineIsDeletedOnlyAfterItsEtcdMemberIsRemoved(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
 
 	tests := map[string]func(*talossim.Node){
@@ -38,31 +35,19 @@ func TestMachineIsDeletedOnlyAfterItsEtcdMemberIsRemoved(t *testing.T) {
 		"its node does not answer":   func(n *talossim.Node) { n.SetFaults(talossim.Faults{Unreachable: true}) },
 	}
 
-	all := map[string]*scenario{}
-	for name := range tests {
-		all[name] = newScenario(t)
-		all[name].play(situation{})
-	}
-
-	for _, s := range all {
-		s.bootstrappedOnce()
-		s.add(second, infrav1.Faults{})
-	}
-
-	for _, s := range all {
-		s.hasVote(second)
-		s.add(odd, infrav1.Faults{})
-	}
-
-	for _, s := range all {
-		s.hasVote(odd)
-		s.initialized()
-		s.link(odd)
-	}
-
 	for name, spoil := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := all[name].of(t)
+			t.Parallel()
+
+			s := newScenario(t)
+			s.play(situation{})
+			s.bootstrappedOnce()
+			s.add(second, infrav1.Faults{})
+			s.hasVote(second)
+			s.add(odd, infrav1.Faults{})
+			s.hasVote(odd)
+			s.initialized()
+			s.link(odd)
 
 			node := s.Node(second)
 			member := node.EtcdMemberID()
@@ -80,8 +65,6 @@ func TestMachineIsDeletedOnlyAfterItsEtcdMemberIsRemoved(t *testing.T) {
 //
 // contract: a node that has not joined etcd does not join after its Machine's hook is removed.
 func TestMachineDeletedWhileStartingNeverJoinsEtcd(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 

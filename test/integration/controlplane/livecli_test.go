@@ -11,10 +11,13 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 func TestRenderExplainValidateAndImagesCommandsWorkOnALiveCluster(t *testing.T) {
+	tier.OnlyReal(t)
+
 	s := newScenario(t)
 	t.Parallel()
 

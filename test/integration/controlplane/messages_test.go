@@ -94,8 +94,10 @@ func (s *scenario) golden(path string, plan bool) {
 func (s *scenario) allMessages(plan bool) string {
 	var out strings.Builder
 
-	list := s.machineList()
-	slices.SortFunc(list, func(a, b clusterv1.Machine) int { return strings.Compare(s.anonymous(a.Name), s.anonymous(b.Name)) })
+	list, anonymous := s.machineList(), s.anonymizer()
+	slices.SortFunc(list, func(a, b clusterv1.Machine) int {
+		return strings.Compare(anonymous.Replace(a.Name), anonymous.Replace(b.Name))
+	})
 
 	for i := range list {
 		fmt.Fprintf(&out, "Machine %s\n", list[i].Name)
@@ -121,16 +123,19 @@ func (s *scenario) allMessages(plan bool) string {
 		fmt.Fprintf(&out, "  plan %s %s: %s\n", tcp.Status.Plan.Action, tcp.Status.Plan.Reason, tcp.Status.Plan.Message)
 	}
 
-	return s.anonymous(out.String())
+	return anonymous.Replace(out.String())
 }
 
-// anonymous replaces names, addresses and member IDs with stable ones.
-func (s *scenario) anonymous(text string) string {
-	var pairs []string
+// anonymizer replaces names, addresses and member IDs with stable ones.
+func (s *scenario) anonymizer() *strings.Replacer {
+	cluster := &clusterv1.Cluster{}
+	s.Expect(s.Client.Get(s.ctx, s.key("c"), cluster)).To(Succeed())
+
+	first, pairs := s.first(), []string{cluster.Spec.ControlPlaneEndpoint.String(), "ENDPOINT"}
 
 	for _, machine := range s.Stage.Machines(s.key("c")) {
 		name := machine.Node.Name()
-		if name == s.first() {
+		if name == first {
 			pairs = append(pairs, name, "first")
 			name = "first"
 		}
@@ -142,7 +147,7 @@ func (s *scenario) anonymous(text string) string {
 		pairs = append(pairs, machine.Node.Address()+":50000", "ADDRESS-"+name, machine.Node.Address(), "ADDRESS-"+name)
 	}
 
-	return strings.NewReplacer(pairs...).Replace(text)
+	return strings.NewReplacer(pairs...)
 }
 
 func memberOf(node *talossim.Node) string {

@@ -26,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -38,6 +39,8 @@ const (
 // contract: status is rebuilt after a move; neither bootstrap data nor cluster secrets are regenerated.
 // contract: everything that belongs to a cluster moves with it, and nothing is done while it is paused.
 func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
+	tier.OnlyReal(t)
+
 	s := newScenario(t)
 
 	// Start the target management cluster before any parallel test runs. On an overloaded host, Cluster API's cache lags so far that it

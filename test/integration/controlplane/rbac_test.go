@@ -18,6 +18,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -28,6 +29,8 @@ const refuse = "test.ichor.maesh.dev/no-machines"
 // user-supplied CAs, adoption, in-place propagation and deletion. Requests from other scenarios also count as uses of a permission, but
 // this test passes without them.
 func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
+	tier.OnlyReal(t)
+
 	s := newScenario(t)
 	t.Parallel()
 

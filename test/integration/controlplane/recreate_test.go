@@ -11,7 +11,6 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -20,8 +19,6 @@ import (
 //
 // contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
 func TestRecreatedControlPlaneBootstrapsEtcdOnlyAfterConfirmation(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 

@@ -25,7 +25,7 @@ import (
 )
 
 func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.OnlyReal(t)
 
 	const slowHook = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/slow"
 

@@ -22,8 +22,6 @@ const earlier = "v1.35.4"
 //
 // contract: an upgrade that fails on its first machine can be reverted.
 func TestFailedUpgradeCanBeReverted(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
 
 	tests := map[string]struct {

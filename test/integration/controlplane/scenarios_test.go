@@ -110,7 +110,7 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 }
 
 func TestControlPlaneScalesToFiveAndBackToOneOnRealEtcd(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.OnlyReal(t)
 
 	s := newScenario(t)
 	t.Parallel()
@@ -130,8 +130,6 @@ func TestControlPlaneScalesToFiveAndBackToOneOnRealEtcd(t *testing.T) {
 //
 // contract: metadata, timeouts, taints and readiness gates are added to and removed from machines in place.
 func TestTemplateChangesPropagateWithoutARollout(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
@@ -187,8 +185,6 @@ func TestTemplateChangesPropagateWithoutARollout(t *testing.T) {
 
 // contract: a control plane can be deleted from any state.
 func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
 
 	tests := map[string]struct {

@@ -12,7 +12,6 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -20,8 +19,6 @@ import (
 // before its etcd member leaves. The test then switches to rolling updates with spec.rollout.after in the future, which replaces the
 // Machine again.
 func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 

@@ -3,11 +3,9 @@
 package controlplane_test
 
 import (
-	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
@@ -18,7 +16,6 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -39,8 +36,8 @@ type situation struct {
 	// alone is true if the control plane's first machine is the faulty one, in which case no other machines are added.
 	alone bool
 
-	// brief marks a situation that the control plane resolves by itself within minutes. Such a situation is tested before the others. Its
-	// plan changes over time, so the plan is not compared with a golden file.
+	// brief marks a situation that the control plane resolves by itself within minutes. Its plan changes over time, so the
+	// plan is not compared with a golden file.
 	brief bool
 
 	// then is called once all three machines exist.
@@ -128,55 +125,27 @@ var situations = map[string]situation{
 }
 
 // For each stuck control plane, the Machine, the TalosControlPlane and the plan each report the cause and the remedy. The simulated
-// machines run no Kubernetes. All situations except those marked brief run concurrently.
+// machines run no Kubernetes, so the endpoint is down. The Available condition names it only if nothing else makes it false.
 //
 // contract: Machines without an owner are adopted.
 func TestEveryStuckControlPlaneReportsItsCause(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
 
-	all := map[string]*scenario{}
 	for name, each := range situations {
-		all[name] = newScenario(t)
-		all[name].play(each)
-	}
-
-	for name, each := range situations {
-		if s := all[name]; !each.alone {
-			s.bootstrappedOnce()
-			s.add(second, each.everyones)
-		}
-	}
-
-	for _, brief := range []bool{true, false} {
-		played := maps.Clone(situations)
-		maps.DeleteFunc(played, func(_ string, each situation) bool { return each.brief != brief })
-		playAll(t, all, played)
-	}
-}
-
-// playAll runs the given situations. It adds the faulty third machine to each control plane that needs one, and compares the resulting
-// condition and plan messages with golden files.
-func playAll(t *testing.T, all map[string]*scenario, played map[string]situation) {
-	t.Helper()
-
-	for name, each := range played {
-		if s := all[name]; !each.alone {
-			s.hasVote(second)
-			s.add(odd, merged(each))
-		}
-	}
-
-	for name, each := range played {
-		if s := all[name]; !each.alone {
-			s.initialized()
-		}
-	}
-
-	for name, each := range played {
 		t.Run(name, func(t *testing.T) {
-			s := all[name].of(t)
+			t.Parallel()
+
+			s := newScenario(t)
+			s.play(each)
+			s.Eventually(s.machineList).Should(HaveLen(1))
+
+			if !each.alone {
+				s.bootstrappedOnce()
+				s.add(second, each.everyones)
+				s.hasVote(second)
+				s.add(odd, merged(each))
+				s.initialized()
+			}
 
 			if each.then != nil {
 				s.hasVote(odd)
@@ -193,8 +162,6 @@ func playAll(t *testing.T, all map[string]*scenario, played map[string]situation
 // A node that accepts connections but never responds does not block status for other nodes or control planes. TestUnresponsiveNodesDoNotDelayTheOthers
 // in internal/talos measures the delay.
 func TestUnresponsiveNodeDoesNotBlockStatusUpdatesOfOtherMachines(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
 
 	s, other := newScenario(t), newScenario(t)
@@ -230,16 +197,6 @@ func merged(of situation) infrav1.Faults {
 	}
 
 	return of.everyones
-}
-
-// of returns a copy of the scenario that reports to a subtest.
-func (s *scenario) of(t *testing.T) *scenario {
-	t.Helper()
-
-	part := &scenario{Scenario: s.For(t), t: t, ctx: s.ctx, namespace: s.namespace, begin: s.begin}
-	part.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
-
-	return part
 }
 
 // play creates a TalosControlPlane with three replicas, which creates its first Machine.

@@ -8,6 +8,7 @@ import (
 
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 )
 
@@ -18,6 +19,7 @@ const waitTimeout = 4 * time.Minute
 var suite *play.Suite
 
 func TestMain(m *testing.M) {
+	tier.PreferVirtual()
 	play.Main(m, &suite, stage.Options{
 		CAPIFeatureGates: map[string]bool{"MachineTaintPropagation": true, "ClusterTopology": true},
 		Machines:         machines.Options{Schematics: schematics, NodeMonitorGrace: 25 * time.Second},

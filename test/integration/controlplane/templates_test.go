@@ -61,8 +61,6 @@ const theirs = "infrastructure.cluster.x-k8s.io"
 // The real clusterctl generates a cluster from each file in templates/. The API server and all webhooks accept it with strict validation,
 // and its control plane comes up. Simulated machines replace those of other providers.
 func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
-	tier.OnlyLong(t)
-
 	t.Parallel()
 
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "templates", "cluster-template*.yaml"))
@@ -108,6 +106,7 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 }
 
 func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
+	tier.OnlyReal(t)
 	dir := os.Getenv("ICHOR_PROVIDER_CRDS")
 	if dir == "" {
 		t.Skip("set ICHOR_PROVIDER_CRDS to a directory with the CRDs in metal3/, proxmox/ and vsphere/")

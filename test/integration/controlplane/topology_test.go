@@ -32,7 +32,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -44,8 +43,6 @@ var ladder = []string{"v1.34.4", "v1.35.2", "v1.36.1"}
 //
 // contract: a TalosControlPlaneTemplate works in a ClusterClass: dry runs are accepted, and nothing is written without a change.
 func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
@@ -86,8 +83,6 @@ func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
 //
 // contract: a chained upgrade passes through each version, and status.versions signals when the next version and the workers can proceed.
 func TestTopologyUpgradePassesThroughEachMinor(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
@@ -273,6 +268,10 @@ func (s *scenario) workers(version string, before []string) []string {
 		g.Expect(deployment.Status.Replicas).To(HaveValue(Equal(want)), play.Describe(deployment))
 		g.Expect(deployment.Status.UpToDateReplicas).To(HaveValue(Equal(want)), play.Describe(deployment))
 		g.Expect(deployment.Status.AvailableReplicas).To(HaveValue(Equal(want)), play.Describe(deployment))
+
+		sets := &clusterv1.MachineSetList{}
+		g.Expect(s.Client.List(s.ctx, sets, client.InNamespace(s.namespace))).To(Succeed())
+		g.Expect(sets.Items).To(HaveLen(1), "Cluster API deletes the old MachineSet and its templates")
 
 		machines := &clusterv1.MachineList{}
 		g.Expect(s.Client.List(s.ctx, machines, client.InNamespace(s.namespace),

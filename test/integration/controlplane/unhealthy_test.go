@@ -3,18 +3,22 @@
 package controlplane_test
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -31,8 +35,6 @@ const guestService = "ext-qemu-guest-agent is waiting"
 //
 // contract: a cluster without a network plugin gets all of its machines.
 func TestControlPlaneScalesUpWithoutANetworkPlugin(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
@@ -62,8 +64,6 @@ func TestControlPlaneScalesUpWithoutANetworkPlugin(t *testing.T) {
 //
 // contract: a Talos problem stops a rollout at its first machine, but does not block the correction.
 func TestExtensionServiceThatBlocksBootStopsTheRolloutUntilFixed(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
@@ -96,8 +96,6 @@ func TestExtensionServiceThatBlocksBootStopsTheRolloutUntilFixed(t *testing.T) {
 // While one of three Nodes is not ready, a scale-up creates no machine. After a template change, the unready Node's machine is replaced
 // before the others.
 func TestNotReadyNodeIsReplacedFirst(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
@@ -125,8 +123,6 @@ func TestNotReadyNodeIsReplacedFirst(t *testing.T) {
 // The only machine never finishes booting, and the user deletes it. A replacement is created before the old machine leaves etcd, although
 // Talos is unhealthy on both.
 func TestDeletedSoleMachineIsReplacedEvenIfTalosIsUnhealthy(t *testing.T) {
-	tier.OnlyLong(t)
-
 	s := newScenario(t)
 	t.Parallel()
 
@@ -215,4 +211,57 @@ func (s *scenario) held(all []string) {
 	}
 
 	s.Expect(s.Watch.Check(s.ctx)).To(Succeed())
+}
+
+// The Machine's conditions stay unchanged for the grace period, but status.plan reports the outage at once.
+func TestPlanReportsAPoweredOffMachineImmediately(t *testing.T) {
+	s := newScenario(t)
+	t.Parallel()
+
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	name := s.settled(1)[0].Name
+
+	s.Watch.Pause(invariants.Quorum)
+	s.Power(name, infrav1.PowerOff)
+	s.Plans(controlplanev1.PlanMachineUnhealthyReason)
+	s.Expect(s.machineCondition(name, controlplanev1.MachineTalosHealthyCondition)).To(HavePrefix("True"))
+
+	machine := &clusterv1.Machine{}
+	s.AwaitCondition(machine, name, controlplanev1.MachineTalosHealthyCondition, metav1.ConditionUnknown)
+	s.Expect(conditions.GetReason(machine, controlplanev1.MachineTalosHealthyCondition)).To(Equal(controlplanev1.MachineConnectionDownReason))
+}
+
+// A Talos node keeps only its latest events, so the health check must not depend on them, however long ago the node booted.
+func TestRestartedManagerKnowsNodeHealthImmediately(t *testing.T) {
+	s := newScenario(t)
+	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
+	machine := s.settled(1)[0]
+	node := s.Node(machine.Name)
+
+	s.Expect(s.StopManager(installation.ControlPlane)).To(Succeed())
+	s.loseStatus()
+	node.ForgetEvents()
+
+	before := len(node.Calls())
+
+	var firstWrite atomic.Pointer[[]byte]
+
+	s.Intercept(installation.ControlPlane, func(request play.Request) play.Fate {
+		if request.Resource == "machines/status" {
+			firstWrite.CompareAndSwap(nil, &request.Body)
+		}
+
+		return play.Pass
+	})
+	s.settled(1)
+
+	written := &clusterv1.Machine{}
+	s.Expect(json.Unmarshal(*firstWrite.Load(), written)).To(Succeed())
+	s.Expect(machine.Spec.ReadinessGates).NotTo(BeEmpty())
+
+	for _, gate := range machine.Spec.ReadinessGates {
+		s.Expect(conditions.IsTrue(written, gate.ConditionType)).To(BeTrue(), "after one reconcile: %s", play.Describe(written))
+	}
+
+	s.Expect(node.Calls()[before:]).NotTo(ContainElement(HaveField("Method", "Events")))
 }

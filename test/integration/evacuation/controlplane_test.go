@@ -10,13 +10,10 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // hyperconverged creates three control-plane nodes that hold all three replicas of a volume. It has no TalosStorage.
 func hyperconverged(t *testing.T) (*env, []string) {
-	tier.OnlyLong(t)
-
 	e := newEnv(t)
 	e.Create(withControlPlane(3))
 	e.Settled(3)

@@ -3,8 +3,6 @@
 package evacuation_test
 
 import (
-	"errors"
-	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -21,14 +19,13 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli"
-	"github.com/maesh-dev/ichor/test/framework/tier"
+	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
 // threeWorkers creates the workers w1, w2 and w3. Each holds the only replica of a volume that is named after it.
 func threeWorkers(t *testing.T) *env {
-	tier.OnlyLong(t)
-
 	e := newEnv(t)
 	e.Create(workerStorage(), withControlPlane(1), workers("w1", "w2", "w3"))
 	cp, w := e.joined(4)
@@ -88,32 +85,6 @@ func TestObstaclesAndQueuedDeletionsDelayAnEvacuation(t *testing.T) {
 	e.finish()
 }
 
-// crash simulates killing a manager at its first write to the disruption lease or to Machine w1: before the write, or before its response.
-type crash struct {
-	next    http.RoundTripper
-	after   bool
-	crashed *atomic.Bool
-}
-
-func (c crash) RoundTrip(request *http.Request) (*http.Response, error) {
-	path := request.URL.Path
-	step := strings.Contains(path, "/machines/w1") || strings.HasSuffix(path, "/configmaps") || strings.HasSuffix(path, "-disruption-lease")
-
-	if request.Method == http.MethodGet || (!step && !c.crashed.Load()) {
-		return c.next.RoundTrip(request)
-	}
-
-	if c.after && !c.crashed.Load() {
-		if response, err := c.next.RoundTrip(request); err == nil {
-			_ = response.Body.Close()
-		}
-	}
-
-	c.crashed.Store(true)
-
-	return nil, errors.New("the manager crashed")
-}
-
 func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 	e := threeWorkers(t)
 	done := func() bool {
@@ -125,28 +96,37 @@ func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 	e.must(e.StopControlPlane())
 	e.startDeletion("w1")
 
-	kills := 0
+	// Each manager is killed at its first write to the disruption lease or to the Machine: in turns before the write and before its reply.
+	var kills atomic.Int32
 
-	for ; !done(); kills++ {
-		var crashed atomic.Bool
+	manager := e.Intercept(installation.ControlPlane, func(request scenario.Request) scenario.Fate {
+		toMachine := strings.HasPrefix(request.Resource, "machines") && request.Name == "w1"
+		toLease := request.Resource == "configmaps" && (request.Name == "" || strings.HasSuffix(request.Name, "-disruption-lease"))
+		afterWrite := kills.Load()%2 == 1
 
-		e.Expect(kills).To(BeNumerically("<", 60), "the deletion makes no progress")
-		e.must(e.StartControlPlane(e.Ctx, func(next http.RoundTripper) http.RoundTripper { return crash{next, kills%2 == 1, &crashed} }))
-		e.Eventually(func() bool { return crashed.Load() || done() }).Should(BeTrue())
-		e.must(e.StopControlPlane())
+		if request.Writes() && (toMachine || toLease) && request.Answered() == afterWrite {
+			kills.Add(1)
+
+			return scenario.Kill
+		}
+
+		return scenario.Pass
+	})
+
+	for ; !done(); manager.Restart() {
+		e.Expect(kills.Load()).To(BeNumerically("<", 60), "the deletion makes no progress")
+		e.Eventually(func() bool { return manager.Dead() || done() }).Should(BeTrue())
 	}
 
 	// Acquiring and releasing the disruption lease, and writing the condition and two hooks, take at least five writes. The manager is
 	// killed twice for each.
-	e.Expect(kills).To(BeNumerically(">=", 10))
-	e.must(e.StartControlPlane(e.Ctx, nil))
+	e.Expect(kills.Load()).To(BeNumerically(">=", 10))
+	manager.Release()
 	e.finish()
 }
 
 func TestMachineDeletionWaitsWhileAnUpgradeHoldsTheDisruptionLease(t *testing.T) {
 	t.Parallel()
-	tier.OnlyLong(t)
-
 	e := newEnv(t)
 	e.Create(workerStorage(), withControlPlane(1), workers("w1", "w2", "w3"))
 	cp, w := e.joined(4)

@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -33,7 +34,10 @@ const (
 
 var suite *scenario.Suite
 
-func TestMain(m *testing.M) { scenario.Main(m, &suite, stage.Options{}) }
+func TestMain(m *testing.M) {
+	tier.PreferVirtual()
+	scenario.Main(m, &suite, stage.Options{})
+}
 
 type env struct {
 	*scenario.Scenario

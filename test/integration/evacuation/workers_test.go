@@ -30,6 +30,8 @@ func (e *env) createVolumes(user string, w []string) {
 }
 
 func TestScaleDownEvacuatesReplicas(t *testing.T) {
+	tier.AlsoReal(t)
+
 	t.Parallel()
 	e := newEnv(t)
 
@@ -79,8 +81,6 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 
 func TestRollingReplacementKeepsVolumesReadable(t *testing.T) {
 	t.Parallel()
-	tier.OnlyLong(t)
-
 	e, md := newEnv(t), &clusterv1.MachineDeployment{}
 	e.Create(workerStorage(), withControlPlane(1), builder.Workers(cluster, "md", 5))
 	cp, w := e.joined(6)
@@ -98,8 +98,6 @@ func TestRollingReplacementKeepsVolumesReadable(t *testing.T) {
 // node.
 func TestReplacementWithoutSpareHostWaitsForLonghorn(t *testing.T) {
 	t.Parallel()
-	tier.OnlyLong(t)
-
 	e, md, objects := newEnv(t), &clusterv1.MachineDeployment{}, workerStorage()
 	objects[0].(*bootstrapv1.TalosStorage).Spec.Delete.Strategy = bootstrapv1.StorageStrategyWaitHealthy
 
@@ -143,8 +141,6 @@ func TestReplacementWithoutSpareHostWaitsForLonghorn(t *testing.T) {
 
 func TestRemediationEvacuatesOrRequiresAcceptingDataLoss(t *testing.T) {
 	t.Parallel()
-	tier.OnlyLong(t)
-
 	e, check := newEnv(t), builder.HealthCheck(cluster, "workers")
 	check[0].(*clusterv1.MachineHealthCheck).Spec.Selector.MatchLabels = map[string]string{clusterv1.MachineDeploymentNameLabel: "md"}
 
@@ -180,8 +176,6 @@ func TestRemediationEvacuatesOrRequiresAcceptingDataLoss(t *testing.T) {
 // The cluster autoscaler drains a node before it deletes the Machine. This cluster also has no TalosControlPlane.
 func TestNodeDrainedBeforeDeletionIsEvacuated(t *testing.T) {
 	t.Parallel()
-	tier.OnlyLong(t)
-
 	e := newEnv(t)
 	e.Create(workerStorage(), builder.Cluster(cluster).On(builder.Sim{Fidelity: "Full"}), builder.ControlPlaneMachine(cluster, "cp1"), workers("w1", "w2", "w3", "w4"))
 	e.WriteKubeconfig()

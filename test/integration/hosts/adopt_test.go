@@ -29,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/talosctl"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/factorysim"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
@@ -116,7 +117,7 @@ func (r *running) writeManifests() {
 // takeOver waits until Ichor plans no changes, and checks that the bootstrap by talosctl is the only call that has changed a node.
 func (r *running) takeOver(controlPlanes int) {
 	r.T.Helper()
-	r.Kubectl("apply", "-f", r.secrets, "-f", r.folder)
+	r.Apply(r.secrets, r.folder)
 	r.Settled(controlPlanes)
 	r.UpToDate(len(r.nodes))
 	r.Plans(controlplanev1.PlanUpToDateReason)
@@ -233,7 +234,7 @@ func TestManifestsOfAnAdoptionApplyInAnyOrder(t *testing.T) {
 
 	holds := func(machines int, reason string, files ...string) {
 		for _, file := range files {
-			r.Kubectl("apply", "-f", file)
+			r.Apply(file)
 		}
 
 		r.Plans(controlplanev1.PlanAdoptionIncompleteReason, reason)
@@ -263,6 +264,8 @@ func TestManifestsOfAnAdoptionApplyInAnyOrder(t *testing.T) {
 
 // The test is not parallel, because two sets of managers and servers use both cores of a small host.
 func TestAdoptedClusterManagesItselfAndCanStopUsingIchor(t *testing.T) {
+	tier.OnlyReal(t)
+
 	r := newRunning(t, infrav1.FidelityFull, "v1.13.9", 8, 1, 2)
 	r.writeManifests()
 	r.manageItself()

@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/sim/factorysim"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -167,8 +168,11 @@ func TestHostIsNotErasedIfItsSchematicIsInvalidOrItsHostnameIsTaken(t *testing.T
 	l.Step("a hostname that another host has holds the install", func() {
 		l.Create(machineOn(builder.Hosts{HostName: "second"}, "m2"))
 		l.HostIs("second", infrastructurev1.HostClaimed, infrastructurev1.WaitingForBootstrapDataReason, "see its TalosConfig")
-		l.Eventually(func() string { return l.Kubectl("get", "machine", "m2", "-o", "jsonpath={.status.conditions}") }).
-			Should(ContainSubstring("copied is also the hostname of m1"))
+		l.Eventually(func(g Gomega) {
+			machine := &clusterv1.Machine{}
+			g.Expect(l.Client.Get(l.Ctx, l.Key("m2"), machine)).To(Succeed())
+			g.Expect(scenario.Describe(machine)).To(ContainSubstring("copied is also the hostname of m1"))
+		}).Should(Succeed())
 		l.Steady()
 		l.untouched("first", "second")
 	})

@@ -3,11 +3,9 @@
 package hosts_test
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -16,7 +14,9 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -71,7 +71,7 @@ func TestTwoManagersNeverClaimTheSameHost(t *testing.T) {
 
 	l := newLab(t, infrav1.FidelityLight)
 
-	stop, err := suite.StartSecondHosts(l.Ctx, nil)
+	stop, err := l.StartSecondManager(l.Ctx, installation.Infrastructure)
 	l.Expect(err).NotTo(HaveOccurred())
 
 	defer func() { l.Expect(stop()).To(Succeed()) }()
@@ -96,95 +96,53 @@ func TestTwoManagersNeverClaimTheSameHost(t *testing.T) {
 	l.Expect(l.nodes["h3"].CallCount("Reset")).To(BeZero())
 }
 
-// crash simulates killing a manager after a given number of writes, not counting status writes. The last write is stored, but its response
-// is lost.
-type crash struct {
-	mu     sync.Mutex
-	writes int
-}
-
-func (c *crash) send(next http.RoundTripper, request *http.Request) (*http.Response, error) {
-	errCrashed := errors.New("the manager has crashed")
-
-	if request.Method != http.MethodPatch || strings.HasSuffix(request.URL.Path, "/status") || strings.Contains(request.URL.Path, "/events") {
-		return next.RoundTrip(request)
-	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	if c.writes == 0 {
-		return nil, errCrashed
-	}
-
-	response, err := next.RoundTrip(request)
-	if err != nil || response.StatusCode != http.StatusOK {
-		return response, err
-	}
-
-	if c.writes--; c.writes > 0 {
-		return response, nil
-	}
-
-	return nil, errors.Join(errCrashed, response.Body.Close())
-}
-
-// crashUntil kills and restarts the manager after each write, until done returns true. Every third manager is killed only at its second
+// The manager is killed after each write other than to a status, before it sees the reply. Every third manager is killed only at its second
 // write, so that it can make the Talos call that follows the first.
-func (l *lab) crashUntil(done func() bool) (crashes int) {
-	var current *crash
+func TestManagerKilledAtEachStepStillProvisionsAndReleasesHosts(t *testing.T) {
+	const (
+		hosts = 2
 
-	l.Eventually(func() bool {
-		if current == nil || current.happened() {
-			next := &crash{writes: 1 + crashes%3/2}
-			current, crashes = next, crashes+1
+		// writesOfThreeManagers is 1 + 1 + 2.
+		writesOfThreeManagers = 4
+	)
 
-			l.Expect(suite.StopHosts()).To(Succeed())
-			l.Expect(suite.StartHosts(l.Ctx, next.wrap)).To(Succeed())
+	l, writes := newLab(t, infrav1.FidelityLight), 0
+
+	manager := l.Intercept(installation.Infrastructure, func(request scenario.Request) scenario.Fate {
+		if !request.Stored() || request.Method != http.MethodPatch || strings.HasSuffix(request.Resource, "/status") {
+			return scenario.Pass
 		}
 
-		return done()
-	}).Should(BeTrue())
+		if writes++; writes%writesOfThreeManagers == writesOfThreeManagers-1 {
+			return scenario.Pass
+		}
 
-	return crashes
-}
+		return scenario.Kill
+	})
 
-func (c *crash) happened() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	crashUntil := func(done func() bool) (crashes int) {
+		l.Eventually(func() bool {
+			if manager.Dead() {
+				crashes++
 
-	return c.writes == 0
-}
+				manager.Restart()
+			}
 
-func (c *crash) wrap(next http.RoundTripper) http.RoundTripper {
-	return roundTripper(func(request *http.Request) (*http.Response, error) { return c.send(next, request) })
-}
+			return done()
+		}).Should(BeTrue())
 
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return f(request) }
-
-func TestManagerKilledAtEachStepStillProvisionsAndReleasesHosts(t *testing.T) {
-	const hosts = 2
-
-	l := newLab(t, infrav1.FidelityLight)
-	l.Expect(suite.StopHosts()).To(Succeed())
-
-	restart := func() {
-		l.Expect(suite.StopHosts()).To(Succeed())
-		l.Expect(suite.StartHosts(l.Ctx, nil)).To(Succeed())
+		return crashes
 	}
-	defer restart()
 
 	l.compete(hosts, hosts+1)
-	l.Expect(l.crashUntil(func() bool { return len(l.holders()) == hosts })).To(BeNumerically(">=", 8))
+	l.Expect(crashUntil(func() bool { return len(l.holders()) == hosts })).To(BeNumerically(">=", 8))
 	l.expectExclusiveClaims()
 
 	old := l.holders()["h0"]
 	l.DeleteMachine(old)
-	l.Expect(l.crashUntil(func() bool { return l.holders()["h0"] != "" && l.holders()["h0"] != old })).To(BeNumerically(">=", 4))
+	l.Expect(crashUntil(func() bool { return l.holders()["h0"] != "" && l.holders()["h0"] != old })).To(BeNumerically(">=", 4))
 
-	restart()
+	manager.Release()
 	l.Steady()
 	l.expectExclusiveClaims()
 	l.Expect(l.nodes["h0"].CallCount("Reset")).To(Equal(1))

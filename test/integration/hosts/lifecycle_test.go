@@ -26,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/factorysim"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
@@ -48,6 +49,8 @@ var (
 
 // The test is not parallel, because three API servers and a second set of managers use both cores of a small host.
 func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
+	tier.OnlyReal(t)
+
 	l, factory := newLab(t, infrav1.FidelityFull), factorysim.Start(t, storage.Extensions()...)
 
 	l.Step("init, then kubectl apply", func() {
@@ -243,7 +246,7 @@ func TestClusterTemplateYieldsAWorkingClusterOnHosts(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "cluster.yaml")
 	l.Expect(os.WriteFile(file, manifests, 0o600)).To(Succeed())
-	l.Kubectl("apply", "-f", file)
+	l.Apply(file)
 	l.UpToDate(2)
 }
 
@@ -253,7 +256,7 @@ func TestInitCreatesASingleHostClusterWithoutTheEndpointFlag(t *testing.T) {
 	l := newLab(t, infrav1.FidelityInMemory)
 	node := l.Boot(talossim.NodeOptions{Name: "only", Image: "ghcr.io/siderolabs/installer:" + nextTalos})
 
-	l.Kubectl("apply", "-f", l.Init("--control-plane", node.Address()))
+	l.Apply(l.Init("--control-plane", node.Address()))
 	l.Settled(1)
 	l.UpToDate(1)
 	l.Expect(string(node.Config())).To(ContainSubstring(`disk.dev_path == "/dev/vda"`))
@@ -265,7 +268,7 @@ func TestHostBootedFromAnOlderTalosIsProvisionedWithThatVersion(t *testing.T) {
 	l := newLab(t, infrav1.FidelityInMemory)
 	node := l.Boot(talossim.NodeOptions{Name: "old", Image: "ghcr.io/siderolabs/installer:v1.12.11"})
 
-	l.Kubectl("apply", "-f", l.Init("--control-plane", node.Address(), "--endpoint", l.endpoint))
+	l.Apply(l.Init("--control-plane", node.Address(), "--endpoint", l.endpoint))
 	l.UpToDate(1)
 	l.Expect(string(node.Config())).To(MatchRegexp("metal-installer/.*:v1.12.11"))
 }

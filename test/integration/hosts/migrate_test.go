@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,9 +17,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/util/jsonpath"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/migrate"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -84,14 +88,19 @@ func newOld(t *testing.T, minor int, controlPlanes int64, specs func(generator *
 	t.Cleanup(func() { stop(); running.Wait() })
 
 	o.Machines(int(controlPlanes) + 1)
-	o.Eventually(func(g Gomega) {
-		output, exit := o.migrate()
-		g.Expect(exit).To(BeZero(), output)
-	}).Should(Succeed())
+	o.awaitMigratable()
 
 	o.machines = o.machineUIDs()
 
 	return o
+}
+
+func (o *old) awaitMigratable() {
+	o.T.Helper()
+	o.Eventually(func(g Gomega) {
+		output, exit := o.migrate()
+		g.Expect(exit).To(BeZero(), output)
+	}).WithPolling(time.Second).Should(Succeed())
 }
 
 // supplyTalosconfig creates the Secret that the old control plane needs, and that the old bootstrap provider writes only for generated configs.
@@ -152,9 +161,25 @@ func (o *old) wiring() string {
 		`{.metadata.labels.bootstrap\.ichor\.maesh\.dev/machine} {.metadata.annotations.cluster\.x-k8s\.io/paused} ` +
 		`{.metadata.annotations.pre-terminate\.delete\.hook\.machine\.cluster\.x-k8s\.io/ichor-etcd} {.spec}{"\n"}{end}`
 
-	return o.Kubectl("get", "-o", "jsonpath="+fields, "clusters,machines,machinesets,machinedeployments,talosclusterconfigs,talosconfigpatches,"+
-		"taloscontrolplanes.controlplane.cluster.x-k8s.io,taloscontrolplanes.controlplane.ichor.maesh.dev,"+
-		"talosconfigs.bootstrap.cluster.x-k8s.io,talosconfigs.bootstrap.ichor.maesh.dev,talosconfigtemplates.bootstrap.ichor.maesh.dev")
+	var printed strings.Builder
+
+	for _, kind := range []schema.GroupVersionKind{
+		clusterv1.GroupVersion.WithKind("Cluster"), clusterv1.GroupVersion.WithKind("Machine"),
+		clusterv1.GroupVersion.WithKind("MachineSet"), clusterv1.GroupVersion.WithKind("MachineDeployment"),
+		bootstrapv1.GroupVersion.WithKind("TalosClusterConfig"), bootstrapv1.GroupVersion.WithKind("TalosConfigPatch"),
+		bootstrapv1.GroupVersion.WithKind("TalosConfig"), bootstrapv1.GroupVersion.WithKind("TalosConfigTemplate"),
+		controlplanev1.GroupVersion.WithKind("TalosControlPlane"), oldproviders.ControlPlane, oldproviders.Config,
+	} {
+		list := &unstructured.UnstructuredList{}
+		list.SetGroupVersionKind(kind)
+		o.Expect(o.Client.List(o.Ctx, list, client.InNamespace(o.Namespace))).To(Succeed())
+
+		printer := jsonpath.New("wiring").AllowMissingKeys(true)
+		o.Expect(printer.Parse(fields)).To(Succeed())
+		o.Expect(printer.Execute(&printed, list.UnstructuredContent())).To(Succeed())
+	}
+
+	return printed.String()
 }
 
 // interrupt runs the migration for at most the given number of steps, and reports whether more remained.
@@ -311,6 +336,7 @@ func TestMigrationTakesTheKubernetesVersionFromNodesThatTalosctlHasUpgraded(t *t
 		o.Expect(unstructured.SetNestedField(controlPlane.Object, upgraded, "spec", "version")).To(Succeed())
 	})
 
+	o.awaitMigratable() // Cluster API must notice the rollback
 	o.mustMigrate("--apply")
 	o.finish(1)
 	o.Expect(o.wiring()).To(And(ContainSubstring(upgraded), Not(ContainSubstring(talosctl.Kubernetes))))

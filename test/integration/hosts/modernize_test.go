@@ -27,7 +27,7 @@ func TestAnAdoptedClusterMovesToTheDocumentsWithoutAReboot(t *testing.T) {
 	r.Expect(err).NotTo(HaveOccurred())
 
 	for _, file := range append(files, filepath.Join(r.folder, "cluster.yaml")) {
-		r.Kubectl("apply", "-f", file)
+		r.Apply(file)
 	}
 
 	r.enableNodeOperations()

@@ -9,18 +9,21 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// make test runs only this scenario of the package; make test-hosts runs the others.
 func TestHostIsProvisionedAndReleased(t *testing.T) {
+	tier.AlsoReal(t)
+
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityInMemory)
@@ -88,9 +91,9 @@ func TestUnjoinedControlPlaneHostIsResetAndNotPoweredOff(t *testing.T) {
 	node := l.nodes["c-cp-2"]
 	node.SetFaults(talossim.Faults{EtcdNeverStarts: true})
 
-	l.Kubectl("apply", "-f", filepath.Join(folder, "cluster.yaml"), "-f", filepath.Join(folder, "host-c-cp-1.yaml"))
+	l.Apply(filepath.Join(folder, "cluster.yaml"), filepath.Join(folder, "host-c-cp-1.yaml"))
 	l.HostIs("c-cp-1", provisioned, infrastructurev1.ProvisionedReason)
-	l.Kubectl("apply", "-f", filepath.Join(folder, "host-c-cp-2.yaml"))
+	l.Apply(filepath.Join(folder, "host-c-cp-2.yaml"))
 	l.HostIs("c-cp-2", provisioned, infrastructurev1.ProvisionedReason)
 
 	old := l.MachineOn("c-cp-2")
@@ -108,7 +111,7 @@ func TestHostIsRetainedIfItsDrainIsSkipped(t *testing.T) {
 	l.create(1, 1)
 
 	machine := l.MachineOn(firstWorker)
-	l.Kubectl("delete", "taloshostmachine", machine, "--wait=false")
+	l.Expect(l.Client.Delete(l.Ctx, &infrastructurev1.TalosHostMachine{ObjectMeta: metav1.ObjectMeta{Namespace: l.Namespace, Name: machine}})).To(Succeed())
 	l.HostIs(firstWorker, provisioned, infrastructurev1.WaitingForMachineDeletionReason, machine)
 
 	l.removeWorker(firstWorker, 0)
@@ -148,6 +151,13 @@ func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) 
 	}
 
 	l.Step("a host that lost its record is claimed again, and not reconfigured", func() {
+		l.Eventually(func() (string, error) {
+			machine := &infrastructurev1.TalosHostMachine{}
+			err := l.Client.Get(l.Ctx, l.Key("plain"), machine)
+
+			return machine.Spec.ProviderID, err
+		}).ShouldNot(BeEmpty())
+
 		l.editHost("plain", func(host *infrastructurev1.TalosHost) { host.Annotations, host.Finalizers = nil, nil })
 		l.Eventually(l.Host).WithArguments("plain").Should(HaveField("Finalizers", HaveLen(1)))
 		l.HostIs("plain", provisioned, infrastructurev1.ProvisionedReason)

@@ -10,7 +10,6 @@ import (
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -20,10 +19,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/schematic"
 	"github.com/maesh-dev/ichor/internal/storage"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -45,7 +44,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	utilruntime.Must(harness.Parallel(3))
+	tier.PreferVirtual()
 	scenario.Main(m, &suite, stage.Options{Hosts: true, Machines: machines.Options{Schematics: map[string][]string{longhornSchematic: storage.Extensions()}}})
 }
 
@@ -104,7 +103,7 @@ func (l *lab) create(controlPlanes, workers int, flags ...string) {
 	l.T.Helper()
 
 	flags = append(flags, "--endpoint", l.endpoint, "--control-plane", l.boot("cp", controlPlanes), "--worker", l.boot("worker", workers))
-	l.Kubectl("apply", "-f", l.Init(flags...))
+	l.Apply(l.Init(flags...))
 	l.Settled(controlPlanes)
 	l.UpToDate(controlPlanes + workers)
 }

@@ -3,10 +3,6 @@
 package nodeoperations_test
 
 import (
-	"errors"
-	"net/http"
-	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/secrets"
 	"github.com/maesh-dev/ichor/internal/talos"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -88,45 +85,30 @@ func (c *cluster) reachesAllNodes(g Gomega) {
 	}
 }
 
-// killAtNextPhase fails all writes of a manager once it has stored a phase, so that no process sees two phases through.
-func killAtNextPhase() func(http.RoundTripper) http.RoundTripper {
-	var dead atomic.Bool
-
-	return func(next http.RoundTripper) http.RoundTripper {
-		return roundTripper(func(request *http.Request) (*http.Response, error) {
-			if request.Method != http.MethodGet && dead.Load() {
-				return nil, errors.New("killed")
-			}
-
-			if request.Method == http.MethodPatch && strings.HasSuffix(request.URL.Path, "/secrets/"+secrets.BundleName(scenario.Cluster)) {
-				response, err := next.RoundTrip(request)
-				dead.Store(err == nil && response.StatusCode == http.StatusOK)
-
-				return response, err
-			}
-
-			return next.RoundTrip(request)
-		})
+// killAtNextPhase kills a manager once it has stored a phase, so that no process sees two phases through.
+func killAtNextPhase(request scenario.Request) scenario.Fate {
+	if request.Stored() && request.Resource == "secrets" && request.Name == secrets.BundleName(scenario.Cluster) {
+		return scenario.Kill
 	}
+
+	return scenario.Pass
 }
 
 // This test replaces the manager that all tests share, so it is not parallel.
 func TestCARotationInterruptedAtEachStepKeepsAccessAndRevokesTheOldCA(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := newCluster(t, shape{controlPlanes: 3, workers: 1})
 
 	old, err := stage.Talosconfig(c.Ctx, c.Client, c.Key(scenario.Cluster))
 	c.Expect(err).NotTo(HaveOccurred())
 
 	c.Step("rotate, and restart the manager after each change", func() {
-		defer c.restartManager(nil)
-
 		var phases []secrets.CAPhase
 
 		progress := c.caProgress()
 
-		c.restartManager(killAtNextPhase())
+		manager := c.Intercept(installation.ControlPlane, killAtNextPhase)
+		defer manager.Release()
+
 		c.requestCARotation()
 
 		for !c.caRotated() {
@@ -138,7 +120,7 @@ func TestCARotationInterruptedAtEachStepKeepsAccessAndRevokesTheOldCA(t *testing
 			phases = append(phases, c.caPhase())
 
 			c.reachesAllNodes(c.WithT)
-			c.restartManager(killAtNextPhase())
+			manager.Restart()
 		}
 
 		c.Expect(phases).To(ContainElements(secrets.CAAccept, secrets.CAIssue, secrets.CADrop))
@@ -170,7 +152,7 @@ func TestCARotationInterruptedAtEachStepKeepsAccessAndRevokesTheOldCA(t *testing
 }
 
 func TestCARotationIsHeldByAReplacePoolAndByAnUnreachableNode(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.AlsoReal(t)
 
 	c := parallel(t, shape{workers: 2})
 
@@ -246,8 +228,6 @@ func (c *cluster) applyCAPhase(secret *corev1.Secret, machine string) {
 }
 
 func TestCARotationByTalosctlIsDetectedAndTheNewCACanBeImported(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 1})
 	foreign := c.bundleSecret()
 

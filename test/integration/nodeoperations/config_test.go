@@ -10,6 +10,7 @@ import (
 	"github.com/onsi/gomega/types"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	corev1 "k8s.io/api/core/v1"
+	eventsv1 "k8s.io/api/events/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -18,7 +19,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // configured waits until the running config of each node matches, and the cluster is up to date.
@@ -43,7 +43,7 @@ func (c *cluster) tamper(machine, from, to string, mode machineapi.ApplyConfigur
 }
 
 func (c *cluster) countEvents(reason string) int {
-	events := &corev1.EventList{}
+	events := &eventsv1.EventList{}
 	c.Expect(c.Client.List(c.Ctx, events, client.InNamespace(c.Namespace), client.MatchingFields{"reason": reason})).To(Succeed())
 
 	return len(events.Items)
@@ -130,7 +130,6 @@ func TestChangeThatCutsTheNodeOffIsUndone(t *testing.T) {
 
 // After each step, the scenario searches all objects, events and logs for the password.
 func TestRotatedRegistryPasswordReachesNodesWithoutLeaking(t *testing.T) {
-	tier.OnlyLong(t)
 	t.Parallel()
 
 	for talos, calls := range map[string][]string{talos113: {"STAGED", "Reboot"}, talos114: {"TRY", "NO_REBOOT"}} {

@@ -61,7 +61,7 @@ func TestEtcdSnapshotsAreUploadedAndFailuresReported(t *testing.T) {
 }
 
 func TestEtcdIsRestoredAfterLosingAllNodes(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.OnlyReal(t)
 
 	c := parallel(t, shape{controlPlanes: 3, talos: talos114, full: true})
 	file := filepath.Join(t.TempDir(), "snapshot")
@@ -84,7 +84,7 @@ func TestEtcdIsRestoredAfterLosingAllNodes(t *testing.T) {
 }
 
 func TestEtcdRestoreFindsAtRiskLonghornVolumesLiveOrInTheSnapshot(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.OnlyReal(t)
 
 	c := newCluster(t, shape{controlPlanes: 1, workers: 1, talos: talos114, full: true})
 	file, sim := filepath.Join(t.TempDir(), "snapshot"), c.installLonghorn()

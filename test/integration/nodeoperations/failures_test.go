@@ -17,7 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -61,8 +60,6 @@ func TestFailedPullInstallOrBootStopsTheTalosUpgrade(t *testing.T) {
 
 // The MachineHealthCheck would remediate the node after one second if the upgrade did not suspend remediation.
 func TestNodeNeverReturnsFromRebootAndBlocksTheUpgradeUntilDeleted(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 2})
 	c.first("w1")
 
@@ -99,8 +96,6 @@ func TestMachineDeletedMidwayDoesNotBlockTheUpgrade(t *testing.T) {
 }
 
 func TestAbortEndsARunningInstall(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 2})
 	c.first("w1")
 
@@ -121,8 +116,6 @@ func TestAbortEndsARunningInstall(t *testing.T) {
 }
 
 func TestUnreadableMachineDoesNotBlockUpgradingOtherMachines(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 2})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.MaxUnavailableWorkers = new(intstr.FromInt32(2)) })
 
@@ -136,8 +129,6 @@ func TestUnreadableMachineDoesNotBlockUpgradingOtherMachines(t *testing.T) {
 }
 
 func TestRebootHangsAreReportedAndTheUpgradeResumes(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 2})
 	c.first("w1")
 
@@ -152,8 +143,6 @@ func TestRebootHangsAreReportedAndTheUpgradeResumes(t *testing.T) {
 }
 
 func TestCanaryNeverBecomingReadyStopsTheRollout(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 3})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) {
 		spec.Order.Canary, spec.MaxUnavailableWorkers = controlplanev1.CanaryPerPool, new(intstr.FromString("100%"))
@@ -173,8 +162,6 @@ func TestCanaryNeverBecomingReadyStopsTheRollout(t *testing.T) {
 }
 
 func TestRevertedSchematicRollsBackANodeThatNeverBecameReady(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 1})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ReadyTimeoutSeconds = 3600 })
 
@@ -188,8 +175,6 @@ func TestRevertedSchematicRollsBackANodeThatNeverBecameReady(t *testing.T) {
 }
 
 func TestNoRollbackAfterEtcdUpgradedItsStorageVersion(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
 

@@ -33,6 +33,9 @@ type harmfulPatch struct {
 	rule, cause string
 
 	deadServer string
+
+	// needsRealAPIServer is true if only kube-apiserver shows the harm.
+	needsRealAPIServer bool
 }
 
 // harmfulPatches break the cluster although every process on the first node stays healthy.
@@ -47,13 +50,13 @@ var harmfulPatches = []harmfulPatch{
 	{name: "kubeprism-off", rule: "kubeprism", cause: "DaemonSet kube-system/kube-proxy reaches the Kubernetes API through KubePrism"},
 	{name: "node-ip", cause: "matches the kubelet's node IP subnets"},
 	{name: "kubelet-eviction", cause: "its Node reports DiskPressure"},
-	{name: "no-node-authorizer", cause: "no longer authorizes kubelets"},
-	{name: "token-issuer", rule: "token-issuer", cause: "rejects the service account tokens"},
+	{name: "no-node-authorizer", cause: "no longer authorizes kubelets", needsRealAPIServer: true},
+	{name: "token-issuer", rule: "token-issuer", cause: "rejects the service account tokens", needsRealAPIServer: true},
 	{name: "api-port", rule: "endpoint-port", cause: "listens on port 7443"},
 }
 
 func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.AlsoReal(t)
 
 	c := parallel(t, shape{controlPlanes: 3, workers: 1, talos: talos114, full: true})
 	pod := &corev1.Pod{
@@ -70,6 +73,11 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 	})
 
 	for _, patch := range harmfulPatches {
+		// Each patch runs on one of the two clocks. The long tier runs all on the real one.
+		if patch.needsRealAPIServer == tier.Virtual && (tier.Virtual || !tier.Long()) {
+			continue
+		}
+
 		c.Step(patch.name, func() {
 			before := c.configs()
 
@@ -88,8 +96,10 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 		})
 	}
 
-	c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod)).To(Succeed())
-	c.Expect(pod.Status.Reason).To(Equal("Evicted"), "an undo does not bring an evicted pod back")
+	if tier.Long() {
+		c.Expect(c.kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod)).To(Succeed())
+		c.Expect(pod.Status.Reason).To(Equal("Evicted"), "an undo does not bring an evicted pod back")
+	}
 
 	c.Step("valid-flag", func() {
 		c.createFromFile("valid-flag")
@@ -101,8 +111,6 @@ func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 
 // The only etcd member does not start after the reboot, so Ichor must undo the patch through the Talos API alone.
 func TestHarmfulPatchThatBreaksEtcdAfterARebootIsUndoneOnASingleNode(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{talos: talos114})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
 
@@ -114,8 +122,6 @@ func TestHarmfulPatchThatBreaksEtcdAfterARebootIsUndoneOnASingleNode(t *testing.
 }
 
 func TestHarmfulPatchDeletedWhileBeingAppliedIsUndoneOnASingleNode(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{talos: talos114})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
 

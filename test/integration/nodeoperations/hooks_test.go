@@ -15,13 +15,14 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/nodeops"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
 // The cluster has a real Job controller and garbage collector. No container runs, so the test ends the Pods as a kubelet would.
 // It restarts the manager, so it is not parallel.
 func TestHooksSurroundEveryReboot(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.OnlyReal(t)
 
 	const before, after = nodeops.HookBeforeDrain, nodeops.HookAfterReboot
 
@@ -41,7 +42,7 @@ func TestHooksSurroundEveryReboot(t *testing.T) {
 	c.Step("a failed first hook blocks, and a restart does not repeat it", func() {
 		pod := c.hookPod(before, "w1", nodeops.KindUpgrade)
 
-		c.restartManager(nil)
+		c.Restart(installation.ControlPlane)
 		c.endPod(pod, corev1.PodFailed, 3)
 		c.reports(controlplanev1.OperationStuckReason, "step BeforeDrainHook", pod.Name+" exited with code 3", "Delete the Job")
 		c.Expect(c.run("plan")).To(ContainSubstring("exited with code 3"))

@@ -74,7 +74,7 @@ func (c *cluster) runKubernetes(version string, names ...string) bool {
 }
 
 func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.AlsoReal(t)
 
 	c := parallel(t, shape{full: true})
 	node, tcp := c.Node(c.controlPlanes[0]), &controlplanev1.TalosControlPlane{}
@@ -97,8 +97,6 @@ func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
 }
 
 func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
-	tier.OnlyLong(t)
-
 	created := suite.New(t)
 
 	for _, object := range manifests(created, "templates/clusterclass-ichor.yaml") {

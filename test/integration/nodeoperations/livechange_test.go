@@ -19,7 +19,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -152,7 +151,6 @@ func (c *cluster) undone(patch, quoted string) {
 }
 
 func TestLiveChangesKeepTheAPIAvailable(t *testing.T) {
-	tier.OnlyLong(t)
 	t.Parallel()
 
 	for talos, patches := range patchesByTalos {
@@ -215,8 +213,6 @@ func (c *cluster) upgradeKubernetes() {
 
 // The change takes down the only API server, so Ichor must undo it without the workload cluster's Kubernetes API.
 func TestLiveChangeIsUndoneAfterAManagerRestart(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := newCluster(t, shape{})
 	name := c.controlPlanes[0]
 
@@ -229,14 +225,13 @@ func TestLiveChangeIsUndoneAfterAManagerRestart(t *testing.T) {
 	c.Eventually(c.Node(name).ServesAPI).WithPolling(10 * time.Millisecond).Should(BeFalse())
 	c.Expect(suite.StopControlPlane()).To(Succeed())
 	c.Expect(nodeops.StateOf(c.machine(name))).To(HaveField("Record.Step", nodeops.StepTry))
-	c.restartManager(nil)
+	c.Restart(installation.ControlPlane)
 
 	c.undone("missing-file", "/var/authz/kubeconfig")
 	c.Expect(c.changes()).To(Equal(each(c.controlPlanes, "STAGED", "TRY", "NO_REBOOT")))
 }
 
 func TestLiveChangeRepairsANodeThatNeverJoined(t *testing.T) {
-	tier.OnlyLong(t)
 	t.Parallel()
 
 	const quoted = `service kubelet is failing: failed to run Kubelet: unknown policy: "fastest"`
@@ -276,8 +271,6 @@ func TestLiveChangeRepairsANodeThatNeverJoined(t *testing.T) {
 }
 
 func TestLiveChangeThatBreaksAKubeletIsUndone(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 2, talos: talos114})
 	c.first("w1")
 

@@ -22,8 +22,8 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -130,16 +130,12 @@ func (c *cluster) editAllVersions() {
 }
 
 func TestUpgradePathCrossesTwoMinorVersionsOfTalosAndKubernetes(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := newPathCluster(t, 1)
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
 	c.followPath()
 }
 
 func TestQuorumAndLonghornVolumesSurviveAnUpgradePath(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := newPathCluster(t, 3)
 	sim := c.installLonghorn()
 
@@ -173,7 +169,7 @@ func (c *cluster) followPath() {
 	}
 
 	c.Step("restart the manager during a Kubernetes hop", func() {
-		c.restartManager(nil)
+		c.Restart(installation.ControlPlane)
 		c.registerExtension()
 		c.afterHop(func(g Gomega) { g.Expect(hops()).To(ContainElement(kubernetes137)) })
 		c.Expect(metav1.HasAnnotation(c.machine(pooled).ObjectMeta, clusterv1.UpdateInProgressAnnotation)).To(BeTrue(), "the update ended early")

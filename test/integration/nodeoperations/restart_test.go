@@ -5,14 +5,11 @@ package nodeoperations_test
 import (
 	"bytes"
 	"context"
-	"errors"
-	"io"
-	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,25 +31,15 @@ import (
 
 // The tests of this file replace the manager that all tests share, so they are not parallel.
 
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return f(request) }
-
-func (c *cluster) restartManager(wrap func(http.RoundTripper) http.RoundTripper) {
-	_ = suite.StopControlPlane() // a manager without an API server does not stop cleanly
-
-	c.Expect(suite.StartControlPlane(context.WithoutCancel(c.Ctx), wrap)).To(Succeed())
-}
-
 var (
 	stepPattern      = regexp.MustCompile(`\\"step\\":\\"(\w+)`)
 	componentPattern = regexp.MustCompile(`\\"component\\":\\"([\w-]+)`)
 )
 
 // transition names the operation step that an API request records: "cp Drain", "worker kubelet Apply", "worker end" or "lease".
-func transition(request *http.Request, body []byte) string {
-	name := "worker "
-	if strings.Contains(request.URL.Path, "/machines/cp-") {
+func transition(request scenario.Request) string {
+	name, body := "worker ", request.Body
+	if strings.HasPrefix(request.Name, "cp-") {
 		name = "cp "
 	}
 
@@ -63,7 +50,7 @@ func transition(request *http.Request, body []byte) string {
 	switch step := stepPattern.FindSubmatch(body); {
 	case bytes.Contains(body, []byte("-disruption-lease")):
 		return "lease"
-	case !strings.Contains(request.URL.Path, "/machines/"):
+	case !strings.HasPrefix(request.Resource, "machines"):
 		return ""
 	case bytes.Contains(body, []byte(`/operation":null`)):
 		return name + "end"
@@ -78,75 +65,53 @@ func transition(request *http.Request, body []byte) string {
 // the kill happens while the installer runs. It returns the steps once done returns true.
 func (c *cluster) killAtEachStep(start func(), done func() bool, restarted func()) []string {
 	var (
-		dead atomic.Bool
-		seen sync.Map
+		mu    sync.Mutex
+		steps []string
 	)
 
-	killed := make(chan string, 100)
-	kill := func(step string) bool {
-		if _, again := seen.LoadOrStore(step, true); again || step == "" {
+	isNew := func(step string) bool {
+		mu.Lock()
+		defer mu.Unlock()
+
+		if step == "" || slices.Contains(steps, step) {
 			return false
 		}
 
-		dead.Store(true)
-		killed <- step
+		steps = append(steps, step)
 
 		return true
 	}
 
+	manager := c.Intercept(installation.ControlPlane, func(request scenario.Request) scenario.Fate {
+		if step := transition(request); request.Stored() && !strings.HasSuffix(step, "Install") && isNew(step) {
+			return scenario.Kill
+		}
+
+		return scenario.Pass
+	})
+	defer manager.Release()
+
 	for _, name := range c.all() {
 		c.Node(name).SetFaults(talossim.Faults{InstallTakes: 2 * time.Second})
 		c.Node(name).OnCall(func(_ context.Context, method string, _ any) {
-			if method == "LifecycleService/Upgrade" {
-				kill(name[:1] + " Install")
+			if method == "LifecycleService/Upgrade" && isNew(name[:1]+" Install") {
+				manager.Kill()
 			}
 		})
 	}
 
-	wrap := func(next http.RoundTripper) http.RoundTripper {
-		return roundTripper(func(request *http.Request) (*http.Response, error) {
-			if request.Body == nil {
-				return next.RoundTrip(request)
-			}
-
-			body, err := io.ReadAll(request.Body)
-			if err != nil || dead.Load() {
-				return nil, errors.New("killed")
-			}
-
-			request.Body = io.NopCloser(bytes.NewReader(body))
-			response, err := next.RoundTrip(request)
-
-			if step := transition(request, body); err == nil && response.StatusCode < 300 && !strings.HasSuffix(step, "Install") && kill(step) {
-				return nil, errors.Join(errors.New("killed"), response.Body.Close())
-			}
-
-			return response, err
-		})
-	}
-
-	defer c.restartManager(nil)
-
-	var steps []string
+	restarted()
+	start()
 
 	for {
-		_ = suite.StopControlPlane()
+		c.eventually(func(g Gomega) { g.Expect(manager.Dead() || done()).To(BeTrue()) })
 
-		dead.Store(false)
-		c.restartManager(wrap)
-		restarted()
-
-		if steps == nil {
-			start()
-		}
-
-		c.eventually(func(g Gomega) { g.Expect(len(killed) > 0 || done()).To(BeTrue(), "after %v", steps) })
-
-		if len(killed) == 0 {
+		if !manager.Dead() {
 			return steps
 		}
 
-		steps = append(steps, <-killed)
+		manager.Restart()
+		restarted()
 	}
 }
 
@@ -162,8 +127,6 @@ func (c *cluster) upgradedOnce(names ...string) {
 }
 
 func TestManagerKilledAtEachStepUpgradesEachNodeOnce(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := newCluster(t, shape{controlPlanes: 3, workers: 1})
 	c.Step("upgrade", func() {
 		steps := c.killAtEachStep(func() { c.setVersion(talos114) }, func() bool {
@@ -180,18 +143,13 @@ func TestManagerKilledAtEachStepUpgradesEachNodeOnce(t *testing.T) {
 }
 
 func TestTwoManagersUpgradeEachNodeOnce(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := newCluster(t, shape{controlPlanes: 3, workers: 2})
 
-	components, err := installation.ControlPlane.Read(c.Ctx, "../../..")
-	c.Expect(err).NotTo(HaveOccurred())
-
-	stop, err := components.Start(c.Ctx, suite.ManagementCluster, nil)
+	stop, err := c.StartSecondManager(c.Ctx, installation.ControlPlane)
 	c.Expect(err).NotTo(HaveOccurred())
 
 	defer func() {
-		c.restartManager(nil) // takes the webhooks back
+		c.Restart(installation.ControlPlane) // takes the webhooks back
 		c.Expect(stop()).To(Succeed())
 	}()
 
@@ -202,7 +160,7 @@ func TestTwoManagersUpgradeEachNodeOnce(t *testing.T) {
 }
 
 func TestMoveDuringAnInstallDoesNotRepeatTheUpgrade(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.OnlyReal(t)
 
 	c := newCluster(t, shape{workers: 2})
 	c.first("w1")
@@ -254,8 +212,6 @@ func (c *cluster) provideInClusterConfig() {
 }
 
 func TestManagerEvictedByItsOwnDrainResumesTheUpgrade(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := newCluster(t, shape{workers: 2, full: true})
 	c.provideInClusterConfig()
 
@@ -264,7 +220,7 @@ func TestManagerEvictedByItsOwnDrainResumesTheUpgrade(t *testing.T) {
 		t.Setenv("POD_NAMESPACE", pod.Namespace)
 		t.Setenv("POD_NAME", pod.Name)
 		t.Setenv("POD_UID", string(pod.UID))
-		c.restartManager(nil)
+		c.Restart(installation.ControlPlane)
 
 		return pod
 	}

@@ -98,8 +98,6 @@ func (c *cluster) addPod(name, node string) *corev1.Pod {
 
 // The cluster has real etcd members and API servers. The scenario checks quorum ten times a second.
 func TestTalosUpgradeKeepsLonghornVolumesReadable(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := newCluster(t, shape{controlPlanes: 3, workers: 5, talos: talos112, full: true})
 	sim := c.installLonghorn()
 	c.addVolume(sim, "detached", "", "w4", "w5")
@@ -125,8 +123,6 @@ func TestTalosUpgradeKeepsLonghornVolumesReadable(t *testing.T) {
 }
 
 func TestDrainAndStorageObstaclesDelayAnUpgrade(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 2, full: true})
 	sim := c.installLonghorn()
 	c.addVolume(sim, "data", c.controlPlanes[0], "w1", "w2")
@@ -211,7 +207,7 @@ webhooks:
 }
 
 func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
-	tier.OnlyLong(t)
+	tier.AlsoReal(t)
 
 	c := parallel(t, shape{workers: 1, full: true})
 	sim := c.installLonghorn()
@@ -242,8 +238,6 @@ func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
 // In each step, Longhorn keeps the PodDisruptionBudget of its instance-manager pod forever, so the drain must skip that pod instead of
 // evicting it.
 func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 2, full: true})
 	sim, controlPlane := c.installLonghorn(), c.controlPlanes[0]
 
@@ -279,8 +273,6 @@ func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
 }
 
 func TestUpgradeRespectsMachineDrainRulesAndPodLabels(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 1, full: true})
 	sim := c.installLonghorn()
 	c.addVolume(sim, "skipped", "w1", c.controlPlanes[0], "w1")
@@ -312,8 +304,6 @@ func TestUpgradeRespectsMachineDrainRulesAndPodLabels(t *testing.T) {
 
 // longhorn-manager exits at startup if the new image lacks iscsi-tools.
 func TestStorageNeverRecoversAfterARebootAndStopsTheRollout(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 2, full: true})
 	sim := c.installLonghorn()
 	c.addVolume(sim, "data", c.controlPlanes[0], c.controlPlanes[0], "w1")
@@ -344,8 +334,6 @@ func TestStorageNeverRecoversAfterARebootAndStopsTheRollout(t *testing.T) {
 }
 
 func TestEvictionWithoutProgressOfLonghornReplicasIsReportedAsStuck(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{workers: 1, full: true})
 	sim := c.installLonghorn()
 	c.addVolume(sim, "single", "", "w1")
@@ -368,8 +356,6 @@ func TestEvictionWithoutProgressOfLonghornReplicasIsReportedAsStuck(t *testing.T
 }
 
 func TestSingleNodeUpgradeRequiresAllowDowntime(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{full: true})
 	node, sim := c.controlPlanes[0], c.installLonghorn()
 	c.addVolume(sim, "data", node, node)

@@ -16,7 +16,6 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -31,9 +30,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/disruption"
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/builder"
-	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/infrastructure/machines"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -52,7 +51,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	utilruntime.Must(harness.Parallel(4))
+	tier.PreferVirtual()
 	scenario.Main(m, &suite, stage.Options{
 		Machines:         machines.Options{Schematics: map[string][]string{schematic: {"iscsi-tools"}}},
 		CAPIFeatureGates: map[string]bool{"ClusterTopology": true, "RuntimeSDK": true, "InPlaceUpdates": true},

@@ -15,12 +15,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestTalosIsUpgradedAndDowngradedInPlace(t *testing.T) {
+func TestTalosIsUpgradedInPlaceAndADowngradeIsRefused(t *testing.T) {
 	c := parallel(t, shape{controlPlanes: 3, workers: 2, talos: talos112})
 
 	c.Step("skip a minor version", func() {
@@ -111,8 +110,6 @@ func TestUpgradeRespectsAPauseAndAChangedTargetVersion(t *testing.T) {
 }
 
 func TestMachinesThatBootAnOlderTalosAreUpgradedToTheTargetVersion(t *testing.T) {
-	tier.OnlyLong(t)
-
 	c := parallel(t, shape{})
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
 	c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) {

@@ -56,7 +56,7 @@ var admissionClaims = []claim{
 		},
 	},
 	{
-		behavior: "an unresponsive webhook rejects everything", source: "facts 1.5: failurePolicy Fail, connection refused during a roll",
+		behavior: "an unresponsive webhook rejects everything", source: "Longhorn webhook/server/server.go, runAdmissionWebhookListenAndServe: failurePolicy Fail",
 		check: func(s *subject) {
 			s.SetWebhookDown(true)
 			err := s.EvictNode(s.ctx, s.a)
@@ -137,7 +137,7 @@ var admissionClaims = []claim{
 		},
 	},
 	{
-		behavior: "the source of a linked clone cannot be deleted", source: "facts 1.4.5 (1.12.1)",
+		behavior: "the source of a linked clone cannot be deleted", source: sourceReplicaHook + ", validateLinkedCloneReplicaDeletion",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
 			s.create(longhornsim.NewVolume("clone").On(s.a).LinkedCloneOf("data"))
@@ -158,7 +158,7 @@ var admissionClaims = []claim{
 		},
 	},
 	{
-		behavior: "a sharded volume has one replica in its spec", source: "facts 1.5 (1.12.1)",
+		behavior: "a sharded volume has one replica in its spec", source: sourceVolumeHook + ", validateShardedConstraints",
 		check: func(s *subject) {
 			v := longhornsim.NewVolume("data").Sharded(1, s.a, s.b, s.c).Wants(3)
 			s.Expect(s.Create(s.ctx, v)).To(MatchError(ContainSubstring("should be 1 when the data layout is sharded")))
@@ -213,7 +213,7 @@ var admissionClaims = []claim{
 		},
 	},
 	{
-		behavior: "a setting may have a value for each data engine", source: "facts 1.1 (1.10)",
+		behavior: "a setting may have a value for each data engine", source: "Longhorn types/setting.go, validateSettingInt",
 		check: func(s *subject) {
 			s.Expect(s.SetSetting(s.ctx, model.SettingEngineReplicaTimeout, `{"v1":"12","v2":"20"}`)).To(Succeed())
 			s.invalid(s.SetSetting(s.ctx, model.SettingEngineReplicaTimeout, `{"v1":`), "no JSON")

@@ -29,7 +29,7 @@ func cordoned(s *subject, policy string, volumes ...*longhornsim.VolumeBuilder) 
 
 var budgetClaims = []claim{
 	{
-		behavior: "each instance manager has a budget of its name, for its pod, of which one must be available", source: sourceBudget + "; facts 1.1",
+		behavior: "each instance manager has a budget of its name, for its pod, of which one must be available", source: sourceManager + ", generateInstanceManagerPDBManifest",
 		check: func(s *subject) {
 			budget, err := s.Budget(s.ctx, s.a, lh.DataEngineV1)
 			s.Expect(err).NotTo(HaveOccurred())
@@ -95,7 +95,7 @@ var budgetClaims = []claim{
 		},
 	},
 	{
-		behavior: "allow-if-replica-is-stopped permits draining the last copy only of a detached volume", source: sourceBudget + "; facts 1.3",
+		behavior: "allow-if-replica-is-stopped permits draining the last copy only of a detached volume", source: sourceBudget,
 		check: func(s *subject) {
 			s.Expect(cordoned(s, model.DrainAllowIfStopped, longhornsim.NewVolume("only").On(s.a).AttachedTo(s.b))).To(BeTrue())
 			s.ticket("only", "")
@@ -112,7 +112,7 @@ var budgetClaims = []claim{
 		},
 	},
 	{
-		behavior: "two nodes that are cordoned at once block each other", source: "facts 1.3 (a); Longhorn datastore/longhorn.go, ListVolumePDBProtectedHealthyReplicasRO",
+		behavior: "two nodes that are cordoned at once block each other", source: "Longhorn datastore/longhorn.go, ListVolumePDBProtectedHealthyReplicasRO",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
 			s.faults(func(f *model.Faults) { f.OrphanEngine[s.a], f.OrphanEngine[s.b] = true, true })
@@ -124,7 +124,7 @@ var budgetClaims = []claim{
 		},
 	},
 	{
-		behavior: "a copy on a deleted Kubernetes Node keeps other nodes' budgets forever", source: "longhorn#10833, #12821 (open in 1.12.1); facts 1.3 (b)",
+		behavior: "a copy on a deleted Kubernetes Node keeps other nodes' budgets forever", source: "Longhorn datastore/longhorn.go, ListVolumePDBProtectedHealthyReplicasRO; longhorn#10833, #12821 (open in 1.12.1)",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b, s.c))
 			s.Expect(s.DeleteKubeNode(s.ctx, s.c)).To(Succeed())
@@ -152,7 +152,7 @@ var budgetClaims = []claim{
 		},
 	},
 	{
-		behavior: "an orphaned engine keeps the budget", source: "longhorn#6552; facts 1.10",
+		behavior: "an orphaned engine keeps the budget", source: sourceManager + ", areAllVolumesDetachedFromNode; longhorn#6552",
 		check: func(s *subject) {
 			s.faults(func(f *model.Faults) { f.OrphanEngine[s.a] = true })
 			s.Expect(s.Cordon(s.ctx, s.a, true)).To(Succeed())
@@ -160,7 +160,7 @@ var budgetClaims = []claim{
 		},
 	},
 	{
-		behavior: "a manually attached volume keeps the budget, unless a setting detaches it", source: "longhorn#9183; facts 1.2",
+		behavior: "a manually attached volume keeps the budget, unless a setting detaches it", source: "Longhorn controller/volume_attachment_controller.go, handleNodeCordoned; longhorn#9183",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.b, s.c).ManuallyAttachedTo(s.a))
 			s.Expect(s.Cordon(s.ctx, s.a, true)).To(Succeed())
@@ -170,7 +170,7 @@ var budgetClaims = []claim{
 		},
 	},
 	{
-		behavior: "with the cluster autoscaler's setting only last copies are protected", source: sourceManager + ", syncInstanceManagerPDB; facts 1.2",
+		behavior: "with the cluster autoscaler's setting only last copies are protected", source: sourceManager + ", syncInstanceManagerPDB",
 		settings: map[string]string{model.SettingClusterAutoscaler: "true"},
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("only").On(s.a))
@@ -179,7 +179,7 @@ var budgetClaims = []claim{
 		},
 	},
 	{
-		behavior: "the CSI sidecars are protected unless all volumes are detached", source: "facts 1.3: extra budgets",
+		behavior: "the CSI sidecars are protected unless all volumes are detached", source: "Longhorn controller/kubernetes_pdb_controller.go, reconcile",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b).AttachedTo(s.a))
 			s.get("csi-attacher", &policyv1.PodDisruptionBudget{})
@@ -190,7 +190,7 @@ var budgetClaims = []claim{
 		},
 	},
 	{
-		behavior: "no budget protects a shard", source: "facts 1.3: shards have no budget",
+		behavior: "no budget protects a shard", source: sourceBudget + ", which does not consider shards",
 		check: func(s *subject) {
 			s.Expect(cordoned(s, model.DrainBlockIfLastReplica, longhornsim.NewVolume("data").Sharded(1, s.a, s.b, s.c))).To(BeFalse())
 		},

@@ -52,7 +52,7 @@ var evictionClaims = []claim{
 		},
 	},
 	{
-		behavior: "with three nodes, three replicas and hard anti-affinity, eviction never ends and deletes nothing", source: "facts 1.4.6; longhorn#12870, maintainers on 2026-05-04",
+		behavior: "with three nodes, three replicas and hard anti-affinity, eviction never ends and deletes nothing", source: sourceScheduler + ", ScheduleReplica; longhorn#12870, maintainers on 2026-05-04",
 		nodes: func(s *subject) []*longhornsim.NodeBuilder {
 			return []*longhornsim.NodeBuilder{longhornsim.NewNode(s.a), longhornsim.NewNode(s.b), longhornsim.NewNode(s.c)}
 		},
@@ -107,7 +107,7 @@ var evictionClaims = []claim{
 		},
 	},
 	{
-		behavior: "a leftover eviction ticket keeps the volume attached", source: "longhorn#9781, #9857; facts 1.10",
+		behavior: "a leftover eviction ticket keeps the volume attached", source: "longhorn#9781, #9857",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
 			s.faults(func(f *model.Faults) { f.TicketStays["data"] = true })
@@ -132,7 +132,7 @@ var evictionClaims = []claim{
 		},
 	},
 	{
-		behavior: "a strict-local volume is not evicted, but V1 attempts a second replica", source: sourceVolume + ", EvictReplicas; longhorn#8753, #8323; facts 1.4.5",
+		behavior: "a strict-local volume is not evicted, but V1 attempts a second replica", source: sourceVolume + ", EvictReplicas; longhorn#8753, #8323",
 		check: func(s *subject) {
 			s.create(
 				longhornsim.NewVolume("data").On(s.a).Locality(lh.DataLocalityStrictLocal).AttachedTo(s.a),
@@ -145,7 +145,7 @@ var evictionClaims = []claim{
 		},
 	},
 	{
-		behavior: "a limit of 0 rebuilds for a node evicts nothing", source: "facts 1.2, concurrent-replica-rebuild-per-node-limit; " + sourceReplenish,
+		behavior: "a limit of 0 rebuilds for a node evicts nothing", source: sourceReplenish,
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b).AttachedTo(s.b))
 			s.Expect(s.SetSetting(s.ctx, model.SettingConcurrentRebuildPerNode, "0")).To(Succeed())
@@ -155,7 +155,10 @@ var evictionClaims = []claim{
 		},
 	},
 	{
-		behavior: "a volume that is restored, cloned, expanded or migrated is not evicted", source: sourceVolume + ", ReconcileEngineReplicaState; facts 1.4.5",
+		behavior: "a volume that is restored, cloned, expanded or migrated is not evicted",
+		// The simulator is stricter than Longhorn here. For a restore or an expansion, Longhorn holds back only the rebuild of a degraded
+		// volume, and still creates the extra replica that evicts a healthy one.
+		source: sourceVolume + ", ReconcileEngineReplicaState and getReplenishReplicasCount",
 		check: func(s *subject) {
 			s.create(
 				longhornsim.NewVolume("restored").On(s.a, s.b).AttachedTo(s.b).Status(func(v *lh.VolumeStatus) { v.RestoreRequired = true }),
@@ -205,7 +208,7 @@ var evictionClaims = []claim{
 		},
 	},
 	{
-		behavior: "a backing image leaves its node after it was copied", source: sourceNode + ", syncBackingImageEvictionRequested; facts 1.4; longhorn#11053, #10464",
+		behavior: "a backing image leaves its node after it was copied", source: sourceNode + ", syncBackingImageEvictionRequested; longhorn#11053, #10464",
 		check: func(s *subject) {
 			s.Expect(s.CreateBackingImage(s.ctx, "base", 1<<30, s.a)).To(Succeed())
 			s.Expect(s.EvictNode(s.ctx, s.a)).To(Succeed())

@@ -18,7 +18,7 @@ import (
 
 const (
 	sourceStopPods = "Talos v1alpha1 sequencer, Reboot: StopAllPods; Longhorn: a replica is a process of an instance manager's pod"
-	sourceDiskUUID = "Longhorn writes a disk's UUID into its file longhorn-disk.cfg; talos#14000; longhorn#12700; facts 1.7"
+	sourceDiskUUID = "Longhorn controller/monitor/disk_utils.go, generateFilesystemTypeDiskConfig; talos#14000; longhorn#12700"
 )
 
 // startMachines starts a simulated Talos node for each node that the conformance case may use.

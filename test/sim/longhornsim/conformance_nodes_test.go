@@ -14,25 +14,24 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// Sources of the conformance cases. "Longhorn" is longhorn-manager, version 1.12 unless noted; "facts" is the reference's section on
-// Longhorn.
+// Sources of the conformance cases. "Longhorn" is longhorn-manager, version 1.12.1 unless noted.
 const (
 	sourceNode         = "Longhorn controller/node_controller.go"
 	sourceKubeNode     = "Longhorn controller/kubernetes_node_controller.go"
 	sourceVolume       = "Longhorn controller/volume_controller.go"
-	sourceEvict        = "Longhorn controller/volume_controller.go, EvictReplicas and cleanupEvictionRequestedReplicas; facts 1.4"
-	sourceEvictTicket  = "Longhorn controller/volume_eviction_controller.go; facts 1.4.4"
-	sourceShouldEvict  = "Longhorn controller/node_controller.go, shouldEvictReplica; facts 1.3"
-	sourceBudget       = "Longhorn controller/instance_manager_controller.go, canDeleteInstanceManagerPDB; facts 1.3"
+	sourceEvict        = "Longhorn controller/volume_controller.go, EvictReplicas and cleanupEvictionRequestedReplicas"
+	sourceEvictTicket  = "Longhorn controller/volume_eviction_controller.go"
+	sourceShouldEvict  = "Longhorn controller/node_controller.go, shouldEvictReplica"
+	sourceBudget       = "Longhorn controller/instance_manager_controller.go, canDeleteInstanceManagerPDB"
 	sourceScheduler    = "Longhorn scheduler/replica_scheduler.go"
 	sourceReplenish    = "Longhorn controller/volume_controller.go, replenishReplicas; scheduler/replica_scheduler.go, RequireNewReplica"
-	sourceNodeHook     = "Longhorn webhook/resources/node/validator.go; facts 1.5"
-	sourceReplicaHook  = "Longhorn webhook/resources/replica/validator.go; facts 1.5"
-	sourceVolumeHook   = "Longhorn webhook/resources/volume/validator.go; facts 1.5"
+	sourceNodeHook     = "Longhorn webhook/resources/node/validator.go"
+	sourceReplicaHook  = "Longhorn webhook/resources/replica/validator.go"
+	sourceVolumeHook   = "Longhorn webhook/resources/volume/validator.go"
 	sourceSettingHook  = "Longhorn webhook/resources/setting/validator.go"
 	sourceTicketHook   = "Longhorn webhook/resources/volumeattachment/validator.go"
 	sourceManager      = "Longhorn controller/instance_manager_controller.go"
-	sourceDefaultDisks = "Longhorn 1.12 documentation: nodes, default disks and node configuration; facts 1.6"
+	sourceDefaultDisks = "Longhorn 1.12 documentation: nodes, default disks and node configuration"
 )
 
 func oneNode(change func(*subject, *longhornsim.NodeBuilder)) func(*subject) []*longhornsim.NodeBuilder {
@@ -79,7 +78,7 @@ var nodeClaims = []claim{
 		},
 	},
 	{
-		behavior: "the annotation is applied once, and a later change of it has no effect", source: sourceKubeNode + ", syncDefaultDisks; facts 1.6",
+		behavior: "the annotation is applied once, and a later change of it has no effect", source: sourceKubeNode + ", syncDefaultDisks",
 		settings: map[string]string{model.SettingCreateDefaultDiskLabeled: "true"},
 		nodes: oneNode(func(_ *subject, b *longhornsim.NodeBuilder) {
 			b.Label(model.LabelCreateDefaultDisk, "config").Annotation(model.AnnotationDisks, `[{"name":"longhorn","path":"/var/mnt/longhorn"}]`)
@@ -94,7 +93,7 @@ var nodeClaims = []claim{
 		},
 	},
 	{
-		behavior: "one wrong disk makes Longhorn ignore the whole annotation", source: "Longhorn types/types.go, CreateDisksFromAnnotation; longhorn#1285; facts 1.6",
+		behavior: "one wrong disk makes Longhorn ignore the whole annotation", source: "Longhorn types/types.go, CreateDisksFromAnnotation; longhorn#1285",
 		settings: map[string]string{model.SettingCreateDefaultDiskLabeled: "true"},
 		nodes: oneNode(func(_ *subject, b *longhornsim.NodeBuilder) {
 			b.Label(model.LabelCreateDefaultDisk, "config").
@@ -103,7 +102,7 @@ var nodeClaims = []claim{
 		check: func(s *subject) { s.Expect(s.node(s.a).Spec.Disks).To(BeEmpty()) },
 	},
 	{
-		behavior: "a disk that is mounted later is added once it exists", source: sourceKubeNode + ", syncDefaultDisks; facts 1.6",
+		behavior: "a disk that is mounted later is added once it exists", source: sourceKubeNode + ", syncDefaultDisks",
 		settings: map[string]string{model.SettingCreateDefaultDiskLabeled: "true"},
 		nodes: oneNode(func(s *subject, b *longhornsim.NodeBuilder) {
 			s.SetDisk(s.a, "/var/mnt/longhorn", 0)
@@ -118,7 +117,7 @@ var nodeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a cordoned node is not schedulable, unless a setting says otherwise", source: sourceNode + ", SetSchedulableCondition; facts 1.2",
+		behavior: "a cordoned node is not schedulable, unless a setting says otherwise", source: sourceNode + ", SetSchedulableCondition",
 		check: func(s *subject) {
 			schedulable := func() lh.Condition { return lh.FindCondition(s.node(s.a).Status.Conditions, lh.ConditionSchedulable) }
 			s.Expect(s.Cordon(s.ctx, s.a, true)).To(Succeed())
@@ -230,7 +229,7 @@ var nodeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a full disk is under pressure and accepts no replicas", source: sourceScheduler + ", IsSchedulableToDisk; facts 1.4.6",
+		behavior: "a full disk is under pressure and accepts no replicas", source: sourceScheduler + ", IsSchedulableToDisk",
 		check: func(s *subject) {
 			s.Expect(s.FillDisk(s.ctx, s.a, s.path(s.a), 80<<30)).To(Succeed())
 			_, status := s.disk(s.a)
@@ -238,7 +237,7 @@ var nodeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a node whose Kubernetes Node is gone is deleted only once scheduling is disabled", source: "Longhorn webhook/resources/node/validator.go, Delete; longhorn#7475; facts 1.5",
+		behavior: "a node whose Kubernetes Node is gone is deleted only once scheduling is disabled", source: "Longhorn webhook/resources/node/validator.go, Delete; longhorn#7475",
 		check: func(s *subject) {
 			s.Expect(s.DeleteKubeNode(s.ctx, s.a)).To(Succeed())
 			s.Expect(s.ready(s.a)).To(Equal("False " + lh.ReasonKubernetesNodeGone))
@@ -254,7 +253,7 @@ var nodeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a new Kubernetes Node with the same name gets the old Longhorn node and its settings", source: "facts 2.4, E10",
+		behavior: "a new Kubernetes Node with the same name gets the old Longhorn node and its settings", source: "Longhorn app/daemon.go, initDaemonNode",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b))
 			s.Expect(s.EvictNode(s.ctx, s.a)).To(Succeed())

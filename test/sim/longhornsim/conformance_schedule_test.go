@@ -38,7 +38,7 @@ func twoNodes(s *subject) []*longhornsim.NodeBuilder {
 
 var scheduleClaims = []claim{
 	{
-		behavior: "replicas are on different nodes, and a surplus one is reported as unscheduled", source: sourceScheduler + "; facts 1.2",
+		behavior: "replicas are on different nodes, and a surplus one is reported as unscheduled", source: sourceScheduler,
 		nodes: twoNodes,
 		check: func(s *subject) {
 			s.Expect(scheduled(s, longhornsim.NewVolume("data"))).To(ConsistOf(s.a, s.b, ""))
@@ -56,7 +56,7 @@ var scheduleClaims = []claim{
 		},
 	},
 	{
-		behavior: "with soft anti-affinity replicas may share a node", source: sourceScheduler + "; facts 1.2; blackjid#6382",
+		behavior: "with soft anti-affinity replicas may share a node", source: sourceScheduler + "; blackjid#6382",
 		nodes: twoNodes, settings: map[string]string{model.SettingReplicaSoftAffinity: "true"},
 		check: func(s *subject) {
 			s.Expect(scheduled(s, longhornsim.NewVolume("data"))).To(ConsistOf(s.a, s.b, Or(Equal(s.a), Equal(s.b))))
@@ -107,7 +107,7 @@ var scheduleClaims = []claim{
 		},
 	},
 	{
-		behavior: "nodes and disks have the tags that a volume selects", source: sourceScheduler + ", IsSelectorsInTags; facts 1.4.6",
+		behavior: "nodes and disks have the tags that a volume selects", source: sourceScheduler + "; types/types.go, IsSelectorsInTags",
 		nodes: func(s *subject) []*longhornsim.NodeBuilder {
 			return []*longhornsim.NodeBuilder{
 				longhornsim.NewNode(s.a).Tags("storage").Disk("one", 100<<30, "ssd"),
@@ -120,7 +120,7 @@ var scheduleClaims = []claim{
 		},
 	},
 	{
-		behavior: "what is scheduled stays within the over-provisioning, less what is reserved", source: sourceScheduler + ", IsSchedulableToDisk; facts 1.4.6",
+		behavior: "what is scheduled stays within the over-provisioning, less what is reserved", source: sourceScheduler + ", IsSchedulableToDisk",
 		nodes: func(s *subject) []*longhornsim.NodeBuilder {
 			return []*longhornsim.NodeBuilder{longhornsim.NewNode(s.a).Disk("one", 100<<30)}
 		},
@@ -134,7 +134,7 @@ var scheduleClaims = []claim{
 		},
 	},
 	{
-		behavior: "a quarter of a disk stays free", source: sourceScheduler + ", IsSchedulableToDisk; facts 1.2",
+		behavior: "a quarter of a disk stays free", source: sourceScheduler + ", IsSchedulableToDisk",
 		nodes: func(s *subject) []*longhornsim.NodeBuilder { return twoNodes(s)[:1] },
 		check: func(s *subject) {
 			s.Expect(s.FillDisk(s.ctx, s.a, s.path(s.a), 76<<30)).To(Succeed())
@@ -154,7 +154,7 @@ var scheduleClaims = []claim{
 		},
 	},
 	{
-		behavior: "a v1 volume goes to file systems and a v2 volume to block disks", source: sourceScheduler + ", filterNodeDisksForReplica; facts 1.7",
+		behavior: "a v1 volume goes to file systems and a v2 volume to block disks", source: sourceScheduler + ", IsDiskEligibleForVolume",
 		settings: map[string]string{model.SettingV2DataEngine: "true"},
 		nodes: func(s *subject) []*longhornsim.NodeBuilder {
 			return []*longhornsim.NodeBuilder{
@@ -181,7 +181,7 @@ var scheduleClaims = []claim{
 
 var rebuildClaims = []claim{
 	{
-		behavior: "a degraded volume waits for its failed replica before it creates a new one", source: sourceReplenish + "; facts 1.2, replica-replenishment-wait-interval",
+		behavior: "a degraded volume waits for its failed replica before it creates a new one", source: sourceReplenish,
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b).AttachedTo(s.a))
 			s.Expect(s.PowerOff(s.ctx, s.b)).To(Succeed())
@@ -207,7 +207,7 @@ var rebuildClaims = []claim{
 		},
 	},
 	{
-		behavior: "a rebuild takes time proportional to its size, and reports progress", source: "facts 1.1, rebuildStatus",
+		behavior: "a rebuild takes time proportional to its size, and reports progress", source: "Longhorn controller/engine_controller.go, refresh, for the progress; the constant rate is assumed",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a).Wants(2).AttachedTo(s.a).Size(50<<30, 10<<30))
 			s.advance(51 * time.Second)
@@ -219,7 +219,7 @@ var rebuildClaims = []claim{
 		},
 	},
 	{
-		behavior: "healthyAt is empty during a rebuild", source: "facts 1.1",
+		behavior: "healthyAt is empty during a rebuild", source: sourceVolume + ", replenishReplicas and ReconcileEngineReplicaState",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b).AttachedTo(s.a))
 			s.faults(func(f *model.Faults) { f.RebuildStalls["data"] = true })
@@ -238,7 +238,7 @@ var rebuildClaims = []claim{
 		},
 	},
 	{
-		behavior: "the setting limits a node's concurrent rebuilds", source: "facts 1.2, concurrent-replica-rebuild-per-node-limit; mitchross#2268",
+		behavior: "the setting limits a node's concurrent rebuilds", source: "Longhorn controller/replica_controller.go, CanStartRebuildingReplica; mitchross#2268",
 		settings: map[string]string{model.SettingConcurrentRebuildPerNode: "1"},
 		nodes:    twoNodes,
 		check: func(s *subject) {
@@ -253,7 +253,7 @@ var rebuildClaims = []claim{
 		},
 	},
 	{
-		behavior: "leaked rebuild slots stop rebuilding", source: "longhorn#8535, #13629; facts 1.10",
+		behavior: "leaked rebuild slots stop rebuilding", source: "longhorn#8535, #13629",
 		nodes: twoNodes,
 		check: func(s *subject) {
 			s.faults(func(f *model.Faults) { f.RebuildSlotsTaken[s.b] = 5 })
@@ -291,7 +291,7 @@ var rebuildClaims = []claim{
 		},
 	},
 	{
-		behavior: "detached volumes are not rebuilt, unless offline rebuilding is on", source: "longhorn#3619; facts 1.2, offline-replica-rebuilding",
+		behavior: "detached volumes are not rebuilt, unless offline rebuilding is on", source: "Longhorn controller/volume_rebuilding_controller.go, isVolumeOfflineRebuildEnabled; longhorn#3619",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b).FailedOn(s.b))
 			s.advance(24 * time.Hour)
@@ -336,7 +336,7 @@ var rebuildClaims = []claim{
 
 var otherClaims = []claim{
 	{
-		behavior: "a sharded volume has shards instead of replicas, and tolerates as many losses as it has parity shards", source: "facts 1.1: dataLayout, shards, shardgroups (1.12.1)",
+		behavior: "a sharded volume has shards instead of replicas, and tolerates as many losses as it has parity shards", source: "Longhorn controller/shard_group_controller.go, syncStatus and deriveState",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").Sharded(1, s.a, s.b, s.c).AttachedTo(s.d))
 			group := &lh.ShardGroup{}
@@ -349,7 +349,7 @@ var otherClaims = []claim{
 		},
 	},
 	{
-		behavior: "a shard leaves a node that is evicted", source: "facts 1.1, shards: evictionRequested and evictingSlots (1.12.1)",
+		behavior: "a shard leaves a node that is evicted", source: sourceNode + ", syncShardEvictionRequested; controller/shard_group_controller.go, reconcileEvictedShards",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").Sharded(1, s.a, s.b, s.c))
 			s.Expect(s.EvictNode(s.ctx, s.a)).To(Succeed())

@@ -17,7 +17,7 @@ import (
 
 var volumeClaims = []claim{
 	{
-		behavior: "the robustness of a detached volume is unknown", source: "facts 1.1",
+		behavior: "the robustness of a detached volume is unknown", source: sourceVolume + ", closeVolumeDependentResources",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b).FailedOn(s.b))
 			s.Expect(s.volume("data").Status).To(And(HaveField("State", lh.VolumeDetached), HaveField("Robustness", lh.RobustnessUnknown)))
@@ -83,7 +83,7 @@ var volumeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a volume whose node is gone is unknown, and stays attached until no ticket requests that node", source: "Longhorn tests: docs/content/manual/pre-release/node/test-node-deletion.md; facts 1.1",
+		behavior: "a volume whose node is gone is unknown, and stays attached until no ticket requests that node", source: "Longhorn tests: docs/content/manual/pre-release/node/test-node-deletion.md",
 		loses: true,
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b, s.c).AttachedTo(s.a))
@@ -97,7 +97,7 @@ var volumeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a volume without a readable replica is faulted, and recovers with its last one", source: sourceVolume + ", isAutoSalvageNeeded; facts 1.2, auto-salvage",
+		behavior: "a volume without a readable replica is faulted, and recovers with its last one", source: sourceVolume + ", isAutoSalvageNeeded",
 		loses: true,
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.b).AttachedTo(s.a))
@@ -110,7 +110,7 @@ var volumeClaims = []claim{
 		},
 	},
 	{
-		behavior: "without auto-salvage a faulted volume stays faulted", source: sourceVolume + ", isAutoSalvageNeeded; facts 1.2, auto-salvage",
+		behavior: "without auto-salvage a faulted volume stays faulted", source: sourceVolume + ", isAutoSalvageNeeded",
 		settings: map[string]string{model.SettingAutoSalvage: "false"}, loses: true,
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.b).AttachedTo(s.a))
@@ -133,7 +133,7 @@ var volumeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a reboot ends what ran on the node", source: "Kubernetes: pods with restartPolicy Never; facts 1.1, instance manager pods",
+		behavior: "a reboot ends what ran on the node", source: sourceManager + ", createGenericManagerPodSpec: restartPolicy Never",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b).AttachedTo(s.a))
 			s.faults(func(f *model.Faults) { f.RebuildStalls["*"] = true })
@@ -145,7 +145,7 @@ var volumeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a ReadWriteMany volume is attached where its share manager runs, wherever its users are", source: "Longhorn controller/share_manager_controller.go; facts 1.1",
+		behavior: "a ReadWriteMany volume is attached where its share manager runs, wherever its users are", source: "Longhorn controller/share_manager_controller.go",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On(s.b, s.c).Shared().AttachedTo(s.d))
 			sm := &lh.ShareManager{}
@@ -171,7 +171,7 @@ var volumeClaims = []claim{
 		},
 	},
 	{
-		behavior: "auto-balance spreads replicas that share a node when there is another one", source: sourceVolume + ", getReplicaCountForAutoBalanceNode; facts 1.2, replica-auto-balance",
+		behavior: "auto-balance spreads replicas that share a node when there is another one", source: sourceVolume + ", getReplicaCountForAutoBalanceNode",
 		settings: map[string]string{model.SettingReplicaAutoBalance: lh.AutoBalanceLeastEffort, model.SettingReplicaSoftAffinity: "true"},
 		check: func(s *subject) {
 			s.Expect(s.PatchNode(s.ctx, s.a, func(spec *lh.NodeSpec) {
@@ -200,7 +200,7 @@ var volumeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a pod has its volume attached by Kubernetes, and the volume names claim and pod", source: "facts 1.1, kubernetesStatus; Kubernetes: external-attacher",
+		behavior: "a pod has its volume attached by Kubernetes, and the volume names claim and pod", source: "Longhorn controller/kubernetes_pv_controller.go, syncKubernetesStatus and setWorkloads; Kubernetes: external-attacher",
 		check: func(s *subject) {
 			namespace := s.namespace("app")
 			s.create(longhornsim.NewVolume("data").On(s.a, s.b).Claim(namespace, "pg"))

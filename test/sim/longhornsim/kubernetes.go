@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
@@ -57,7 +58,7 @@ func (s *Sim) wanted(o *objects, state *model.State) *cluster {
 		}
 	}
 
-	if s.options.Workloads {
+	if s.attachesVolumes() {
 		c.pods = slices.DeleteFunc(o.pods.Items, func(pod corev1.Pod) bool { return state.KubeNodes[pod.Spec.NodeName] == nil })
 	}
 
@@ -107,11 +108,11 @@ func (s *Sim) writeKubernetes(ctx context.Context, state *model.State, c *cluste
 		done = done || changed
 	}
 
-	if !s.options.Workloads {
+	if !s.attachesVolumes() {
 		return done, nil
 	}
 
-	for i := range c.pods {
+	for i := 0; s.options.Workloads && i < len(c.pods); i++ {
 		changed, err := s.playKubelet(ctx, state, &c.pods[i])
 		if err != nil {
 			return false, fmt.Errorf("pod %s/%s: %w", c.pods[i].Namespace, c.pods[i].Name, err)
@@ -124,6 +125,9 @@ func (s *Sim) writeKubernetes(ctx context.Context, state *model.State, c *cluste
 
 	return done || changed, err
 }
+
+// attachesVolumes reports whether the Sim replaces the attach-detach controller, which a cluster in virtual time lacks.
+func (s *Sim) attachesVolumes() bool { return s.options.Workloads || tier.Virtual }
 
 // answer marks a Kubernetes VolumeAttachment as attached once its volume is, and releases it once the volume is detached.
 func (s *Sim) answer(ctx context.Context, state *model.State, c *cluster, attachment *storagev1.VolumeAttachment) (bool, error) {

@@ -27,16 +27,16 @@ import (
 // Sources of the conformance cases.
 const (
 	sourceRoles     = "Talos source: internal/app/machined/pkg/system/services/machined.go, rules"
-	sourceApply     = "Talos source: internal/app/machined/internal/server/v1alpha1, ApplyConfiguration (facts 4.4)"
-	sourceUpgrade   = "Talos source: internal/app/machined/internal/server, lifecycle (facts 4.3)"
-	sourceEtcd      = "Talos source: internal/app/machined/internal/server/v1alpha1, Etcd* (facts 4.6)"
+	sourceApply     = "Talos source: internal/app/machined/internal/server/v1alpha1, ApplyConfiguration"
+	sourceUpgrade   = "Talos source: internal/app/lifecycle, Upgrade; internal/app/machined/internal/server/v1alpha1, Upgrade"
+	sourceEtcd      = "Talos source: internal/app/machined/internal/server/v1alpha1, Etcd*"
 	sourceBootstrap = "Talos source: internal/app/machined/internal/server/v1alpha1, Bootstrap; v1alpha1 sequencer, Bootstrap"
 	sourceStrict    = "etcd source: server/etcdserver, mayAddMember, mayPromoteMember, mayRemoveMember (3.6.16)"
 	sourceJoin      = "Talos source: internal/app/machined/pkg/system/services/etcd.go, addMember"
 	sourceFiles     = "Talos source: internal/app/machined/internal/server, List; pkg/archiver, Walker"
-	sourceReset     = "Talos source: v1alpha1 sequencer, Reset (facts 4.6)"
-	sourceClient    = "tried with machinery's client (facts 4.5, 5)"
-	sourceResources = "Talos source: pkg/machinery/resources, Sensitivity of each kind (facts 4.2)"
+	sourceReset     = "Talos source: v1alpha1 sequencer, Reset"
+	sourceClient    = "tried with machinery's client"
+	sourceResources = "Talos source: pkg/machinery/resources, Sensitivity of each kind"
 	sourceImmediate = "Talos documentation: Editing machine configuration"
 )
 
@@ -144,7 +144,7 @@ var conformance = map[string][]claim{
 			},
 		},
 		{
-			behavior: "before 1.14 the boot ID is only in a file", source: "Talos 1.14 release notes; facts 4.3",
+			behavior: "before 1.14 the boot ID is only in a file", source: "Talos source: pkg/machinery/resources/runtime/boot_id.go, which 1.13 lacks",
 			options: subjectOptions{image: image113},
 			check: func(_ *testing.T, s *subject) {
 				c := s.as(role.Admin)

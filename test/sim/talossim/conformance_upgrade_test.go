@@ -155,7 +155,7 @@ var upgradeClaims = []claim{
 		},
 	},
 	{
-		behavior: "does not exist in 1.12, nor does the pull", source: "Talos 1.13 release notes; facts 4.1", options: subjectOptions{image: image112},
+		behavior: "does not exist in 1.12, nor does the pull", source: "Talos 1.13 release notes", options: subjectOptions{image: image112},
 		check: func(_ *testing.T, s *subject) {
 			s.Expect(pull(s, s.as(role.Admin), image113)).To(code(codes.Unimplemented))
 			_, err := upgrade(s, s.as(role.Admin), image113)
@@ -224,7 +224,7 @@ var upgradeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a system that fails to boot is not reverted after a META write", source: "Talos source: pkg/meta, Flush, and the installer's fallback tag (facts 4.3, inferred)",
+		behavior: "a system that fails to boot is not reverted after a META write", source: "Talos source: internal/pkg/meta, Flush; cmd/installer/pkg/install, the Upgrade tag; internal/app/machined/revert.go (inferred)",
 		options: subjectOptions{faults: talossim.Faults{BootFails: ":v1.14.2"}},
 		check: func(_ *testing.T, s *subject) {
 			pullAndUpgrade(s, newer114)

@@ -286,8 +286,7 @@ func (k *kubelet) tick(ctx context.Context) {
 	if err := k.boot.node.LabelError(); err != nil && !apierrors.IsForbidden(err) {
 		k.own(ctx)
 	}
-	// Renew the Node's lease only with a real API server, because the in-memory API has no leases.
-	if k.boot.node.world.memory == nil && time.Since(k.leased) >= kubeletLease && k.renewLease(ctx) == nil {
+	if time.Since(k.leased) >= kubeletLease && k.renewLease(ctx) == nil {
 		k.leased = time.Now()
 	}
 	if time.Since(k.renewed) >= kubeletStatus && k.updateStatus(ctx) == nil {

@@ -3,146 +3,71 @@
 package talossim
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	stdx509 "crypto/x509"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
-	"strings"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/go-logr/logr"
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
-	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	netutils "k8s.io/utils/net"
-	inmemoryruntime "sigs.k8s.io/cluster-api/test/infrastructure/inmemory/pkg/runtime"
-	"sigs.k8s.io/cluster-api/test/infrastructure/inmemory/pkg/server/api"
-	ctrl "sigs.k8s.io/controller-runtime"
+
+	"github.com/maesh-dev/ichor/test/sim/kubesim"
 )
 
-// memory is the in-memory Kubernetes that Options.Kubernetes enables: for each cluster, the API of Cluster API's in-memory provider, plus
-// the controller manager behavior that Machine health depends on. It has Nodes, Pods and the other kinds that Cluster API needs. It has no
-// leases, admission, server-side apply, evictions or garbage collection, and any client with a cluster certificate is authorized. Scenarios
-// that need more use Options.Full.
+// memory holds the in-memory Kubernetes API of each cluster, which Options.Kubernetes enables. See package kubesim for its limits.
 type memory struct {
-	manager inmemoryruntime.Manager
-	cancel  context.CancelFunc
-	tasks   sync.WaitGroup
-	// grace is the node lifecycle controller's grace period.
-	grace time.Duration
+	options kubesim.Options
 
-	mu       sync.Mutex
-	handlers map[string]http.Handler // by cluster
+	mu      sync.Mutex
+	servers map[string]*kubesim.Server // by cluster
 }
 
-const (
-	nodeMonitorPeriod = time.Second
-	nodeMonitorGrace  = 50 * time.Second
-
-	// memoryServerHeader is the timeout for reading a request's headers.
-	memoryServerHeader = 10 * time.Second
-)
-
-func newMemory(grace time.Duration) (*memory, error) {
-	scheme := runtime.NewScheme()
-	if err := clientgoscheme.AddToScheme(scheme); err != nil {
-		return nil, fmt.Errorf("kubernetes in memory: %w", err)
-	}
-	ctx, cancel := context.WithCancel(ctrl.LoggerInto(context.Background(), logr.Discard()))
-	m := &memory{manager: inmemoryruntime.NewManager(scheme), cancel: cancel, grace: grace, handlers: map[string]http.Handler{}}
-	if m.grace == 0 {
-		m.grace = nodeMonitorGrace
-	}
-	if err := m.manager.Start(ctx); err != nil {
-		cancel()
-		return nil, fmt.Errorf("kubernetes in memory: %w", err)
-	}
-	m.tasks.Go(func() { m.monitorNodes(ctx) })
-	return m, nil
-}
+// memoryServerHeader is the timeout for reading a request's headers.
+const memoryServerHeader = 10 * time.Second
 
 func (m *memory) close() {
-	m.cancel()
-	m.tasks.Wait()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	for _, server := range m.servers {
+		server.Close()
+	}
 }
 
 // handler returns a cluster's API, creating it on first use.
 func (m *memory) handler(cluster string) http.Handler {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if known := m.handlers[cluster]; known != nil {
-		return known
+
+	if m.servers[cluster] == nil {
+		m.servers[cluster] = kubesim.New(m.options)
 	}
-	group := hex.EncodeToString([]byte(cluster)) // used as a metric label
-	m.manager.AddResourceGroup(group)
-	upstream := api.NewAPIServerHandler(m.manager, logr.Discard(), func(string) (string, error) { return group, nil })
-	m.handlers[cluster] = withPersistentVolumes(upstream, m.manager.GetResourceGroup(group).GetClient())
-	return m.handlers[cluster]
+
+	return m.servers[cluster]
 }
 
-// groups returns the clusters' names in the API's store.
-func (m *memory) groups() []string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var all []string
-	for cluster := range m.handlers {
-		all = append(all, hex.EncodeToString([]byte(cluster)))
-	}
-	return all
-}
+// deletionLog is the path of an audit log that keeps only deletions.
+type deletionLog string
 
-// monitorNodes sets a Node's conditions to Unknown when its kubelet stops reporting, as the node lifecycle controller does.
-func (m *memory) monitorNodes(ctx context.Context) {
-	ticker := time.NewTicker(nodeMonitorPeriod)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		for _, group := range m.groups() {
-			m.monitor(ctx, group)
-		}
+func (path deletionLog) Write(event []byte) (int, error) {
+	if !bytes.Contains(event, []byte(`"verb":"delete`)) {
+		return len(event), nil
 	}
-}
-
-func (m *memory) monitor(ctx context.Context, group string) {
-	c := m.manager.GetResourceGroup(group).GetClient()
-	// List the Nodes as unstructured objects. The in-memory store keeps patched objects in that form, which makes a typed list fail.
-	list := &unstructured.UnstructuredList{}
-	list.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
-	if c.List(ctx, list) != nil {
-		return // there is none yet
+	file, err := os.OpenFile(string(path), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return 0, err
 	}
-	for i := range list.Items {
-		node := &corev1.Node{}
-		if runtime.DefaultUnstructuredConverter.FromUnstructured(list.Items[i].Object, node) != nil {
-			continue
-		}
-		lost := false
-		for j := range node.Status.Conditions {
-			condition := &node.Status.Conditions[j]
-			if condition.Status == corev1.ConditionUnknown || time.Since(condition.LastHeartbeatTime.Time) < m.grace {
-				continue
-			}
-			condition.Status, condition.Reason, condition.Message = corev1.ConditionUnknown, "NodeStatusUnknown", "Kubelet stopped posting node status."
-			condition.LastTransitionTime.Time = time.Now()
-			lost = true
-		}
-		if lost {
-			_ = c.Update(ctx, node) // on a conflict, the next round retries
-		}
-	}
+	n, err := file.Write(event)
+	return n, errors.Join(err, file.Close())
 }
 
 // memoryServer serves a cluster's API at one of its control-plane nodes.
@@ -190,7 +115,7 @@ func (p *controlPlane) etcdServes(ctx context.Context) error {
 	return err
 }
 
-// memoryHandler adds what the in-memory API lacks: health endpoints, the status subresource, and failing while etcd is unavailable.
+// memoryHandler serves the API while etcd is available.
 func (p *controlPlane) memoryHandler() http.Handler {
 	handler := p.node.world.memory.handler(p.node.etcdKey)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -198,12 +123,6 @@ func (p *controlPlane) memoryHandler() http.Handler {
 			http.Error(w, "etcdserver: "+err.Error(), http.StatusInternalServerError)
 			return
 		}
-		switch r.URL.Path {
-		case "/readyz", "/livez", "/healthz":
-			w.WriteHeader(http.StatusOK)
-			return
-		}
-		r.URL.Path = strings.TrimSuffix(r.URL.Path, "/status")
 		handler.ServeHTTP(w, r)
 	})
 }

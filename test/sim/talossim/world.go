@@ -19,6 +19,8 @@ import (
 
 	"github.com/maesh-dev/ichor/test/framework/loopback"
 	"github.com/maesh-dev/ichor/test/framework/scratch"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+	"github.com/maesh-dev/ichor/test/sim/kubesim"
 )
 
 // Options are the settings shared by a world's nodes. The zero value suits most tests.
@@ -31,11 +33,11 @@ type Options struct {
 	MissingImages []string
 
 	// Full gives control-plane nodes a real etcd member and API server, clusters a controller manager, and all nodes a fake kubelet.
-	// Without it, etcd is a model and there is no Kubernetes.
+	// Without it, etcd is a model and there is no Kubernetes. In virtual time, where no other process can run, it stands for Kubernetes.
 	Full bool
 
-	// Kubernetes gives clusters without Full the in-memory Kubernetes API of Cluster API's test provider. Each control-plane node serves it
-	// while its etcd has quorum, and each node has a fake kubelet. memory.go lists its limits.
+	// Kubernetes gives clusters without Full the in-memory API of package kubesim. Each control-plane node serves it while its etcd has
+	// quorum, and each node has a fake kubelet.
 	Kubernetes bool
 
 	// NodeMonitorGrace is how long the in-memory Kubernetes waits for a kubelet's heartbeat before it sets the Node's conditions to
@@ -107,16 +109,22 @@ func New(options Options) (*World, error) {
 	if options.Keep && options.Dir == "" {
 		return nil, errors.New("simulated nodes: Options.Keep wants Options.Dir, a directory that outlives the process")
 	}
-	if options.Kubernetes && !options.Full {
-		if w.memory, err = newMemory(options.NodeMonitorGrace); err != nil {
-			return nil, fmt.Errorf("simulated nodes: %w", err)
-		}
-	}
 	if options.Full && options.Dir == "" {
 		if w.options.Dir, err = scratch.Dir("talos"); err != nil {
 			return nil, fmt.Errorf("simulated nodes: %w", err)
 		}
 		w.temporary = true
+	}
+	inMemory := kubesim.Options{NodeMonitorGrace: options.NodeMonitorGrace}
+	if options.Full && tier.Virtual {
+		w.options.Full, w.options.Kubernetes = false, true
+		if err := os.MkdirAll(w.auditDir(), 0o700); err != nil {
+			return nil, fmt.Errorf("simulated nodes: %w", err)
+		}
+		inMemory.Audit = deletionLog(filepath.Join(w.auditDir(), "memory.log"))
+	}
+	if w.options.Kubernetes && !w.options.Full {
+		w.memory = &memory{options: inMemory, servers: map[string]*kubesim.Server{}}
 	}
 	return w, nil
 }
@@ -181,7 +189,7 @@ func (w *World) Nodes() []*Node {
 
 // AuditLogs returns the audit log files of the full-fidelity API servers. Those of destroyed machines are kept, as if shipped elsewhere.
 func (w *World) AuditLogs() ([]string, error) {
-	if !w.options.Full {
+	if w.options.Dir == "" {
 		return nil, nil
 	}
 	return filepath.Glob(filepath.Join(w.auditDir(), "*.log"))

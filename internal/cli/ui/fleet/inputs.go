@@ -12,6 +12,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/manifest"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/machineconfig"
 	"github.com/maesh-dev/ichor/internal/secrets"
 )
@@ -35,11 +36,7 @@ func referenced(objects *Objects, cluster *clusterv1.Cluster, more []*bootstrapv
 
 	// The render reports a selection error.
 	if config, _ := machineconfig.SelectClusterConfig(cluster, objects.ClusterConfigs(cluster.Namespace)); config != nil {
-		secretNames = append(secretNames, machineconfig.SecretNames(config)...)
-
-		if ref := config.Spec.SecretsRef; ref != nil {
-			secretNames = append(secretNames, ref.Name)
-		}
+		secretNames = append(secretNames, inputs.ReferencedSecrets(config)...)
 	}
 
 	for _, patch := range slices.Concat(objects.Set.TalosConfigPatches, more) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/manifest"
 	"github.com/maesh-dev/ichor/internal/etcd"
 	"github.com/maesh-dev/ichor/internal/talos"
 )
@@ -47,7 +48,7 @@ func (l *Live) Etcd(ctx context.Context, objects *Objects, cluster *clusterv1.Cl
 		}
 
 		return etcdOf(nodes.Observe(ctx), func(machine string) string {
-			return Find(objects.Machines, cluster.Namespace, machine).Status.NodeRef.Name
+			return manifest.Find(objects.Machines, cluster.Namespace, machine).Status.NodeRef.Name
 		}), nil
 	})
 }

@@ -11,7 +11,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -87,24 +86,13 @@ func (s Snapshot) Notices(kinds ...string) []Notice {
 	return notices
 }
 
-// Find returns an object by namespace and name, or nil.
-func Find[T metav1.Object](objects []T, namespace, name string) (found T) {
-	for _, object := range objects {
-		if object.GetName() == name && object.GetNamespace() == namespace {
-			return object
-		}
-	}
-
-	return found
-}
-
 // ControlPlane returns the TalosControlPlane of a Cluster, or nil.
 func (o *Objects) ControlPlane(cluster *clusterv1.Cluster) *controlplanev1.TalosControlPlane {
 	if cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group {
 		return nil
 	}
 
-	return Find(o.Set.TalosControlPlanes, cluster.Namespace, cluster.Spec.ControlPlaneRef.Name)
+	return manifest.Find(o.Set.TalosControlPlanes, cluster.Namespace, cluster.Spec.ControlPlaneRef.Name)
 }
 
 // MachinesOf returns the Machines of a Cluster.
@@ -116,27 +104,12 @@ func (o *Objects) MachinesOf(cluster *clusterv1.Cluster) []*clusterv1.Machine {
 
 // Storages returns the TalosStorages of a namespace.
 func (o *Objects) Storages(namespace string) []bootstrapv1.TalosStorage {
-	return valuesIn(o.Set.TalosStorages, namespace)
+	return manifest.In(o.Set.TalosStorages, namespace)
 }
 
 // ClusterConfigs returns the TalosClusterConfigs of a namespace.
 func (o *Objects) ClusterConfigs(namespace string) []bootstrapv1.TalosClusterConfig {
-	return valuesIn(o.Set.TalosClusterConfigs, namespace)
-}
-
-func valuesIn[S any, T interface {
-	*S
-	metav1.Object
-}](objects []T, namespace string) []S {
-	var values []S
-
-	for _, object := range objects {
-		if object.GetNamespace() == namespace {
-			values = append(values, *object)
-		}
-	}
-
-	return values
+	return manifest.In(o.Set.TalosClusterConfigs, namespace)
 }
 
 // Plan returns what the plan command reports for a Cluster.
@@ -156,7 +129,7 @@ func (o *Objects) Get(_ context.Context, key client.ObjectKey, into client.Objec
 		return fmt.Errorf("%T is not cached", into)
 	}
 
-	found := Find(o.plans, key.Namespace, key.Name)
+	found := manifest.Find(o.plans, key.Namespace, key.Name)
 	if found == nil {
 		return apierrors.NewNotFound(corev1.Resource("configmaps"), key.Name)
 	}
@@ -174,7 +147,7 @@ func (o *Objects) List(_ context.Context, into client.ObjectList, options ...cli
 	case *bootstrapv1.TalosClusterConfigList:
 		list.Items = o.ClusterConfigs(selection.Namespace)
 	case *clusterv1.MachineList:
-		list.Items = slices.DeleteFunc(valuesIn(o.Machines, selection.Namespace), func(machine clusterv1.Machine) bool {
+		list.Items = slices.DeleteFunc(manifest.In(o.Machines, selection.Namespace), func(machine clusterv1.Machine) bool {
 			return selection.LabelSelector != nil && !selection.LabelSelector.Matches(labels.Set(machine.Labels))
 		})
 	default:

@@ -7,7 +7,6 @@ package inprocess
 import (
 	"context"
 	"errors"
-	"time"
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
@@ -24,9 +23,6 @@ const (
 	managerUser      = "system:serviceaccount:" + managerNamespace + ":ichor-infrastructure-sim-manager"
 )
 
-// syncTimeout bounds the wait for the manager's cache.
-const syncTimeout = time.Minute
-
 // Read renders the sim provider's manifests from the repository at root. Pass their CRDs and aggregated role in harness.Options.
 func Read(ctx context.Context, root string) (installation.Components, error) {
 	return installation.Read(ctx, root, "test/sim/infrastructure/config")
@@ -37,9 +33,8 @@ type Provider struct {
 	// Machines are the simulated machines.
 	Machines *machines.Farm
 
-	own    bool
-	cancel context.CancelFunc
-	ended  chan error
+	own  bool
+	stop func() error
 }
 
 // Start installs the components, starts an in-process manager, and waits until it is running. Its machines stop with it.
@@ -77,36 +72,25 @@ func StartWith(ctx context.Context, components installation.Components, cluster 
 	settings.Diagnostics.InsecureDiagnostics = true
 	settings.Diagnostics.TLSMinVersion = "VersionTLS12"
 
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-
-	mgr, _, err := setup.NewManager(ctx, config, settings, func(o *ctrl.Options) {
+	mgr, _, err := setup.NewManager(context.WithoutCancel(ctx), config, settings, func(o *ctrl.Options) {
 		// Controller names repeat when one process runs managers for several management clusters.
 		o.Controller.SkipNameValidation = new(true)
 	})
 	if err != nil {
-		cancel()
-
 		return nil, err
 	}
 
-	p := &Provider{Machines: farm, cancel: cancel, ended: make(chan error, 1)}
-	go func() { p.ended <- graceful.Run(ctx, mgr) }()
-
-	synced, stop := context.WithTimeout(ctx, syncTimeout)
-	defer stop()
-
-	if !mgr.GetCache().WaitForCacheSync(synced) {
-		return nil, errors.Join(errors.New("the cache of the infrastructure provider does not fill"), p.Stop())
+	stop, err := graceful.Start(ctx, mgr, false)
+	if err != nil {
+		return nil, err
 	}
 
-	return p, nil
+	return &Provider{Machines: farm, stop: stop}, nil
 }
 
 // Stop stops the manager, and its machines if it owns them.
 func (p *Provider) Stop() error {
-	p.cancel()
-
-	err := <-p.ended
+	err := p.stop()
 	if p.own {
 		err = errors.Join(err, p.Machines.Close())
 	}

@@ -12,10 +12,10 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// blame returns an error that names the field that fails to decode. It keeps the decoder's message only if that cannot leak
+// decodeError returns an error that names the field that fails to decode. It keeps the decoder's message only if that cannot leak
 // a secret.
-func (d *patchDocument) blame(target config.Document) error {
-	if err := probe(d.said, d.plan, secretsOf(target)); err != nil {
+func (d *patchDocument) decodeError(target config.Document) error {
+	if err := firstScalarError(d.presence, d.plan, secretsOf(target)); err != nil {
 		return err
 	}
 
@@ -23,22 +23,22 @@ func (d *patchDocument) blame(target config.Document) error {
 	return errors.New("the document does not decode as its kind; check its values against the Talos reference")
 }
 
-// probe decodes each scalar separately and returns the first error.
-func probe(s *said, p *plan, secrets *secretNode) error {
+// firstScalarError decodes each scalar separately and returns the first error.
+func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
 	if s == nil || s.node == nil {
 		return nil
 	}
 
 	switch p.shape {
 	case shapePointer:
-		return probe(s, p.elem, secrets)
+		return firstScalarError(s, p.elem, secrets)
 	case shapeStruct:
 		if byteFields[p.typ] != nil {
 			break // has a custom unmarshaler
 		}
 
 		for _, f := range s.fields {
-			if err := probe(f.said, p.fields[f.index].plan, secrets.child(p.fields[f.index].name)); err != nil {
+			if err := firstScalarError(f.presence, p.fields[f.index].plan, secrets.child(p.fields[f.index].name)); err != nil {
 				return under(p.fields[f.index].name, err)
 			}
 		}
@@ -46,7 +46,7 @@ func probe(s *said, p *plan, secrets *secretNode) error {
 		return nil
 	case shapeMap:
 		for _, k := range s.keys {
-			if err := probe(k.said, p.elem, secrets.element(k.key)); err != nil {
+			if err := firstScalarError(k.presence, p.elem, secrets.element(k.key)); err != nil {
 				return under(k.key, err)
 			}
 		}
@@ -54,7 +54,7 @@ func probe(s *said, p *plan, secrets *secretNode) error {
 		return nil
 	case shapeList:
 		for i, item := range s.items {
-			if err := probe(item, p.elem, secrets.element("")); err != nil {
+			if err := firstScalarError(item, p.elem, secrets.element("")); err != nil {
 				return under(itoa(i), err)
 			}
 		}
@@ -63,10 +63,10 @@ func probe(s *said, p *plan, secrets *secretNode) error {
 	case shapeScalar, shapeFreeForm:
 	}
 
-	return probeScalar(s.node, p, secrets)
+	return scalarError(s.node, p, secrets)
 }
 
-func probeScalar(node *yaml.Node, p *plan, secrets *secretNode) error {
+func scalarError(node *yaml.Node, p *plan, secrets *secretNode) error {
 	err := node.Decode(reflect.New(p.typ).Interface())
 
 	switch {
@@ -75,13 +75,13 @@ func probeScalar(node *yaml.Node, p *plan, secrets *secretNode) error {
 	case byteFields[p.typ] != nil:
 		return at(node, errors.New("want base64 of PEM text"))
 	case p.custom && node.Kind != yaml.ScalarNode && forms[p.typ] != "":
-		return at(node, fmt.Errorf("want %s, found %s", forms[p.typ], found(node)))
+		return at(node, fmt.Errorf("want %s, found %s", forms[p.typ], describeNode(node)))
 	case !p.custom && node.ShortTag() == "!!str" && decodesPlain(node, p.typ):
-		return at(node, fmt.Errorf("want %s, found a string: write it without quotes", wanted(p.typ)))
+		return at(node, fmt.Errorf("want %s, found a string: write it without quotes", describeType(p.typ)))
 	case !p.custom && node.ShortTag() == "!!timestamp":
-		return at(node, fmt.Errorf("want %s, found a date: write it in quotation marks", wanted(p.typ)))
+		return at(node, fmt.Errorf("want %s, found a date: write it in quotation marks", describeType(p.typ)))
 	case !p.custom || node.Kind != yaml.ScalarNode:
-		return at(node, fmt.Errorf("want %s, found %s that is invalid here", wanted(p.typ), found(node)))
+		return at(node, fmt.Errorf("want %s, found %s that is invalid here", describeType(p.typ), describeNode(node)))
 	case p.typ == urlType || p.typ == endpointType:
 		// Omit the value, because a URL may contain a password.
 		return at(node, errors.New("want a URL such as https://host:port/path"))

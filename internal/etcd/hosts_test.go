@@ -9,8 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/etcd"
 )
 
-// world returns a healthy control plane of cp1, cp2 and so on, with etcd members 1, 2 and so on, led by member 1.
-func world(n int) []etcd.Host {
+// healthy returns a healthy control plane of cp1, cp2 and so on, with etcd members 1, 2 and so on, led by member 1.
+func healthy(n int) []etcd.Host {
 	var members []etcd.Member
 	for i := range n {
 		members = append(members, member(i+1))
@@ -41,8 +41,8 @@ func host(i int, members []etcd.Member) etcd.Host {
 	}
 }
 
-// silent makes a node unreachable.
-func silent(hosts []etcd.Host, names ...string) []etcd.Host {
+// unreachable makes a node unreachable.
+func unreachable(hosts []etcd.Host, names ...string) []etcd.Host {
 	for i := range hosts {
 		if slices.Contains(names, hosts[i].Name) {
 			hosts[i].View = etcd.View{Problem: "connection refused"}
@@ -52,8 +52,8 @@ func silent(hosts []etcd.Host, names ...string) []etcd.Host {
 	return hosts
 }
 
-// led makes all nodes report another etcd leader.
-func led(hosts []etcd.Host, leader etcd.MemberID) []etcd.Host {
+// withLeader makes all nodes report another etcd leader.
+func withLeader(hosts []etcd.Host, leader etcd.MemberID) []etcd.Host {
 	for i := range hosts {
 		if hosts[i].View.Answered {
 			hosts[i].View.Leader = leader
@@ -63,8 +63,8 @@ func led(hosts []etcd.Host, leader etcd.MemberID) []etcd.Host {
 	return hosts
 }
 
-// changed makes every reachable node report a different etcd member list.
-func changed(hosts []etcd.Host, change func([]etcd.Member) []etcd.Member) []etcd.Host {
+// withMembers makes every reachable node report a different etcd member list.
+func withMembers(hosts []etcd.Host, change func([]etcd.Member) []etcd.Member) []etcd.Host {
 	for i := range hosts {
 		if hosts[i].View.Answered && len(hosts[i].View.Members) > 0 {
 			hosts[i].View.Members = change(slices.Clone(hosts[i].View.Members))
@@ -74,9 +74,9 @@ func changed(hosts []etcd.Host, change func([]etcd.Member) []etcd.Member) []etcd
 	return hosts
 }
 
-// with adds an etcd member to the list that every node reports.
-func with(hosts []etcd.Host, m etcd.Member) []etcd.Host {
-	return changed(hosts, func(members []etcd.Member) []etcd.Member { return append(members, m) })
+// withMember adds an etcd member to the list that every node reports.
+func withMember(hosts []etcd.Host, m etcd.Member) []etcd.Host {
+	return withMembers(hosts, func(members []etcd.Member) []etcd.Member { return append(members, m) })
 }
 
 // edited applies a change to one control-plane host.

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package evacuation
+
+import (
+	"testing"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+func TestOnlyRelevantChangesOfAMachineCauseAReconcile(t *testing.T) {
+	for change, want := range map[string]bool{
+		"metadata: {generation: 2}":                                                   true,
+		"metadata: {labels: {a: b}}":                                                  true,
+		"metadata: {annotations: {a: b}}":                                             true,
+		"status: {nodeRef: {name: w1}}":                                               true,
+		"status: {conditions: [{type: Deleting, reason: DrainingNode}]}":              true,
+		"status: {conditions: [{type: Ready, reason: Ready}]}":                        false,
+		"metadata: {annotations: {" + controlplanev1.OperationAnnotation + ": '{}'}}": false,
+	} {
+		if got := machineChanged(event.UpdateEvent{ObjectOld: &clusterv1.Machine{}, ObjectNew: parse[clusterv1.Machine](t, change)}); got != want {
+			t.Errorf("%s: got %t", change, got)
+		}
+	}
+}

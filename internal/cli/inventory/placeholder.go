@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package inventory
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/machineconfig"
+)
+
+// placeholder returns a substitute for a missing object. It derives each value from its reference, so that another reference shows as a
+// change. The values are valid as passphrases, tokens and WireGuard keys.
+func placeholder(object machineconfig.ObjectKey, seen inputs.Observed, bundle *bundle) machineconfig.Object {
+	data := map[string][]byte{}
+	for _, each := range referencesTo(object, seen) {
+		data[each.key] = fmt.Appendf(nil, placeholderForm(each.field), digestOf(object.Name+"/"+each.key))
+	}
+
+	if seen.ClusterConfig != nil && object.Kind == machineconfig.KindSecret {
+		maps.Copy(data, bundle.standIn(seen.ClusterConfig, object.Name))
+	}
+
+	return machineconfig.SecretObject(&corev1.Secret{Data: data})
+}
+
+// placeholderForm keeps manifests and files parsable, so that the rest of their document can be checked.
+func placeholderForm(field string) string {
+	switch {
+	case field == "/manifest", strings.HasPrefix(field, "/cluster/inlineManifests/"):
+		return "{apiVersion: v1, kind: ConfigMap, metadata: {name: placeholder, namespace: default}, data: {digest: %q}}\n"
+	case strings.HasPrefix(field, "/machine/files/"):
+		return "# %s\n"
+	default:
+		return "%s"
+	}
+}
+
+func digestOf(text string) string {
+	sum := sha256.Sum256([]byte(text))
+
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+const standInEncryption = `apiVersion: v1alpha1
+kind: KubeEtcdEncryptionConfig
+config: {resources: [{resources: [secrets], providers: [{secretbox: {keys: [{name: key2, secret: %q}]}}]}]}`
+
+// standIn returns placeholder data that satisfies the config's references to a Secret.
+func (b *bundle) standIn(config *bootstrapv1.TalosClusterConfig, name string) map[string][]byte {
+	values := map[string][]byte{}
+	named := func(ref *corev1.LocalObjectReference) bool { return ref != nil && ref.Name == name }
+
+	if named(config.Spec.AcceptedCAsSecretRef) {
+		values[bootstrapv1.KubernetesCAKey] = b.content.Certs.K8s.Crt
+	}
+
+	if named(config.Spec.KeyDocumentsSecretRef) {
+		key := cmp.Or(b.content.Secrets.SecretboxEncryptionSecret, b.content.Secrets.AESCBCEncryptionSecret)
+		values[bootstrapv1.KeyDocumentsKey] = fmt.Appendf(nil, standInEncryption, key)
+	}
+
+	for i := range config.Spec.Registries {
+		registry := &config.Spec.Registries[i]
+
+		if named(registry.AuthSecretRef) {
+			key := bootstrapv1.RegistryAuthKey
+			if registry.Username != "" {
+				key = bootstrapv1.RegistryPasswordKey
+			}
+
+			values[key] = []byte("c3RhbmQ6aW4=")
+		}
+
+		if named(registry.TLS.CASecretRef) {
+			values[bootstrapv1.CACertificateKey] = b.content.Certs.OS.Crt
+		}
+
+		if named(registry.TLS.ClientCertificateSecretRef) {
+			values[corev1.TLSCertKey], values[corev1.TLSPrivateKeyKey] = b.content.Certs.OS.Crt, b.content.Certs.OS.Key
+		}
+	}
+
+	return values
+}

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build faketime
+
+package tier
+
+import (
+	"os"
+	"syscall"
+)
+
+// Virtual reports whether the tests run in virtual time. With the build tag faketime, Go's runtime stops the clock while any goroutine can
+// run, and then moves it to the next timer. That needs CGO_ENABLED=0, and holds only within one process.
+const Virtual = true
+
+func init() {
+	// The runtime adds binary headers to what is written to the descriptors 1 and 2, but not to their copies.
+	for _, file := range []**os.File{&os.Stdout, &os.Stderr} {
+		if copied, err := syscall.Dup(int((*file).Fd())); err == nil {
+			originals, *file = append(originals, *file), os.NewFile(uintptr(copied), (*file).Name())
+		}
+	}
+
+	// The tools that a test runs are built as usual.
+	_ = os.Unsetenv("CGO_ENABLED")
+}
+
+// originals keeps the garbage collector from closing the standard streams.
+var originals []*os.File

@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/disruption"
+	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/site"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the seed of the first random sequence")
+	seeds     = flag.Uint64("seeds", 6, "the number of random sequences")
+)
+
+// The chance that a write of a manager is lost, that its reply is lost, and that the manager is killed at either moment.
+const (
+	dropChance = 0.03
+	killChance = 0.002
+)
+
+// Each sequence creates a cluster with init, and then mixes edits, node faults and manager restarts, while writes and their replies get
+// lost. It must keep the invariants. Once the user has done what the plan advises, the cluster must converge and make no more writes.
+//
+// A seed fixes the layout and the events. It does not fix how goroutines interleave, so a failure may take a few runs to recur.
+func TestRandomSequencesKeepTheInvariantsAndConverge(t *testing.T) {
+	if !tier.Virtual {
+		t.Skip("needs virtual time: run make test-virtual")
+	}
+
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			s := newSequence(t, seed)
+			s.Step("create the cluster", s.createCluster)
+
+			for range 3 + s.IntN(4) {
+				s.Step("a random event", pick(s, s.edit, s.edit, s.edit, s.breakNode, s.breakNode, s.restartManager))
+				s.wait(pick(s, 0, 1, 2, 4, 8, 20))
+			}
+
+			s.Step("converge", s.converge)
+			s.Step("stay converged", s.verify)
+		})
+	}
+}
+
+// sequence is one run. Its fields are what the user has asked for.
+type sequence struct {
+	*lab
+	*rand.Rand
+
+	managers []*scenario.Victim
+	longhorn *longhornsim.Sim
+
+	controlPlanes, workers int
+	talos                  string
+
+	// patches holds, by the name of each TalosConfigPatch, a text that it puts in every config.
+	patches map[string]string
+
+	// removals is how many Machines the user has deleted or scaled away.
+	removals int
+}
+
+func pick[T any](s *sequence, choices ...T) T { return choices[s.IntN(len(choices))] }
+
+func newSequence(t *testing.T, seed uint64) *sequence {
+	t.Helper()
+
+	s := &sequence{lab: newLab(t, infrav1.FidelityInMemory), Rand: random(seed, 0), talos: site.BootTalos, patches: map[string]string{}}
+	s.controlPlanes, s.workers = pick(s, 1, 3), 3
+
+	for i, provider := range s.Providers() {
+		s.managers = append(s.managers, s.Intercept(provider, unreliable(random(seed, uint64(i+1))))) //nolint:gosec // It is positive.
+	}
+
+	return s
+}
+
+func random(seed, stream uint64) *rand.Rand {
+	return rand.New(rand.NewPCG(seed, stream)) //nolint:gosec // The runs must be reproducible.
+}
+
+func unreliable(random *rand.Rand) func(scenario.Request) scenario.Fate {
+	return func(request scenario.Request) scenario.Fate {
+		switch chance := random.Float64(); {
+		case !request.Writes():
+			return scenario.Pass
+		case chance < killChance:
+			return scenario.Kill
+		case chance < killChance+dropChance:
+			return scenario.Drop
+		default:
+			return scenario.Pass
+		}
+	}
+}
+
+// revive restarts the managers that were killed.
+func (s *sequence) revive() {
+	for _, manager := range s.managers {
+		if manager.Dead() {
+			manager.Restart()
+		}
+	}
+}
+
+func (s *sequence) wait(seconds int) {
+	for range seconds {
+		s.revive()
+		time.Sleep(time.Second) //nolint:forbidigo // The moment of the next event is part of the sequence.
+	}
+}
+
+func (s *sequence) await(assert func(Gomega)) {
+	s.T.Helper()
+	s.Eventually(func(g Gomega) { s.revive(); assert(g) }).WithPolling(time.Second).WithTimeout(15 * time.Minute).Should(Succeed())
+}
+
+func (s *sequence) log(format string, args ...any) {
+	s.T.Helper()
+	s.T.Logf("%s %s", time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+}
+
+func (s *sequence) ichor(args ...string) {
+	s.T.Helper()
+
+	output, _ := s.Ichor(args...)
+	s.log("ichor %s: %s", strings.Join(args, " "), strings.TrimSpace(output))
+}
+
+func (s *sequence) createCluster() {
+	flags := []string{"--control-plane", s.boot("cp", s.controlPlanes), "--worker", s.boot("worker", s.workers)}
+
+	// Without an endpoint, the workers are reached through the apid of the only control-plane node.
+	if s.controlPlanes > 1 {
+		flags = append(flags, "--endpoint", s.endpoint)
+	}
+
+	withLonghorn := s.IntN(2) == 0
+	s.log("%d control-plane nodes, Longhorn: %t", s.controlPlanes, withLonghorn)
+
+	if withLonghorn {
+		storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
+		storage.Spec.ClusterName, storage.Spec.Preset, storage.Spec.Volume.Type = cluster, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StorageVolumeDirectory
+		s.Create(builder.These{storage})
+	}
+
+	s.Apply(s.Init(flags...))
+	s.await(s.converged)
+
+	tcp := s.ControlPlane()
+	s.Patch(tcp, tcp.Name, func() {
+		tcp.Spec.NodeOperations.AllowDowntime, tcp.Spec.NodeOperations.ReadyTimeoutSeconds = new(s.controlPlanes == 1), 60
+	})
+
+	if withLonghorn {
+		s.longhorn = s.startLonghorn(nil)
+		s.T.Cleanup(func() { _ = s.longhorn.Stop() })
+		s.awaitLonghornDisks(s.longhorn)
+		s.Expect(s.longhorn.Create(s.Ctx, longhornsim.NewVolume("data").Size(256<<20, 64<<20).On(firstWorker, secondWorker))).To(Succeed())
+	}
+}
+
+func (s *sequence) restartManager() {
+	provider := s.IntN(len(s.managers))
+	s.log("restart the manager of %s", s.Providers()[provider].Account)
+	s.managers[provider].Restart()
+}
+
+func (s *sequence) cluster() *clusterv1.Cluster {
+	return &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: cluster}}
+}
+
+// converged asserts that every node runs what the user has asked for, and that nothing is left to do.
+func (s *sequence) converged(g Gomega) {
+	plan, err := disruption.ReadSummary(s.Ctx, s.Client, s.cluster())
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(plan.Reason).To(Equal(controlplanev1.PlanUpToDateReason), plan.Message)
+	g.Expect(plan.UpToDate).To(Equal(s.controlPlanes + s.workers))
+	g.Expect(plan.Total).To(Equal(plan.UpToDate))
+	g.Expect(disruption.Read(s.Ctx, s.Client, s.cluster())).To(HaveField("Entries", BeEmpty()))
+
+	for _, host := range s.Hosts() {
+		g.Expect(host.Status.Phase).To(BeElementOf(provisioned, available), host.Name)
+
+		if node := s.nodes[host.Name]; host.Status.Phase == provisioned {
+			g.Expect(node.Version()).To(Equal(s.talos), host.Name)
+
+			for patch, text := range s.patches {
+				g.Expect(strings.Contains(string(node.ActiveConfig()), text)).To(BeTrue(), "%s lacks the patch %s", host.Name, patch)
+			}
+		}
+	}
+}
+
+var insistCommand = regexp.MustCompile(`ichor (insist \w+)`)
+
+// converge withdraws the harmful patch, and then follows the advice of the plan until the cluster has converged.
+func (s *sequence) converge() {
+	s.deletePatch(harmfulPatch)
+	s.wait(5) // so that the plan reflects it
+
+	advice := 0
+
+	s.await(func(g Gomega) {
+		plan, err := disruption.ReadSummary(s.Ctx, s.Client, s.cluster())
+		g.Expect(err).NotTo(HaveOccurred())
+
+		if plan.Reason == controlplanev1.OperationFailedReason && !plan.TakingBack {
+			s.log("the plan says: %s", plan.Message)
+
+			if insist := insistCommand.FindStringSubmatch(plan.Message); insist != nil {
+				s.ichor(strings.Fields(insist[1])...)
+			} else {
+				s.ichor("retry")
+			}
+
+			s.wait(10)
+
+			advice++
+			s.Expect(advice).To(BeNumerically("<", 8), "the advice does not help")
+		}
+
+		s.converged(g)
+	})
+}
+
+func (s *sequence) verify() {
+	for _, manager := range s.managers {
+		manager.Release()
+	}
+
+	s.managers = nil
+	s.converge()
+	s.Settled(s.controlPlanes)
+	s.UpToDate(s.controlPlanes + s.workers)
+	s.Steady()
+
+	nodes := &corev1.NodeList{}
+	s.Expect(s.workload().List(s.Ctx, nodes)).To(Succeed())
+	s.Expect(nodes.Items).To(HaveLen(s.controlPlanes + s.workers))
+	s.Expect(nodes.Items).To(HaveEach(HaveField("Spec.Unschedulable", false)))
+
+	resets := 0
+	for _, node := range s.nodes {
+		resets += node.CallCount("Reset")
+	}
+
+	s.Expect(resets).To(BeNumerically("<=", s.removals), "hosts that were reset")
+
+	if s.longhorn != nil {
+		s.Expect(s.longhorn.Violations()).To(BeEmpty())
+		s.Eventually(s.volumeCopies).Should(Equal(2))
+	}
+}
+
+func (s *sequence) volumeCopies() int {
+	state, err := s.longhorn.State(s.Ctx)
+	s.Expect(err).NotTo(HaveOccurred())
+
+	return len(state.UsableCopies("data"))
+}
