@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
@@ -55,6 +56,9 @@ type Reality struct {
 	moves     map[string]time.Time
 	backoffs  map[string]backoff
 	names     int
+
+	// endedPods are the pods that a reboot has ended. They are remembered, because the write that deletes them can fail.
+	endedPods map[types.UID]bool
 }
 
 // backoff holds the time before which each failed replica is not reused.
@@ -110,6 +114,7 @@ func NewReality(pace Pace, mounted func(node, path string) (string, int64, bool)
 		machines: map[string]machine{}, disks: map[diskKey]disk{}, processes: map[string]process{},
 		rebuilds: map[string]rebuild{}, attaching: map[string]time.Time{}, moves: map[string]time.Time{},
 		backoffs: map[string]backoff{}, unpolled: map[string]time.Time{}, evictions: map[string]time.Time{},
+		endedPods: map[types.UID]bool{},
 	}
 }
 
@@ -119,6 +124,7 @@ func (r *Reality) clone() *Reality {
 	c.machines, c.disks, c.processes = maps.Clone(r.machines), maps.Clone(r.disks), maps.Clone(r.processes)
 	c.rebuilds, c.attaching, c.moves = maps.Clone(r.rebuilds), maps.Clone(r.attaching), maps.Clone(r.moves)
 	c.backoffs, c.unpolled, c.evictions = maps.Clone(r.backoffs), maps.Clone(r.unpolled), maps.Clone(r.evictions)
+	c.endedPods = maps.Clone(r.endedPods)
 
 	return &c
 }
@@ -224,6 +230,8 @@ func (r *Reality) Kill(name string) { delete(r.processes, name) }
 // syncReality tracks the machines' state and advances the rebuilds.
 func (s *State) syncReality() {
 	r := s.Reality
+
+	maps.DeleteFunc(s.Pods, func(_ string, pod *corev1.Pod) bool { return pod.UID != "" && r.endedPods[pod.UID] })
 
 	for name := range s.Nodes {
 		if _, known := s.KubeNodes[name]; !known {
@@ -337,6 +345,8 @@ func (s *State) endProcesses(node string) {
 
 	for name, pod := range s.Pods {
 		if pod.Spec.NodeName == node {
+			s.Reality.endedPods[pod.UID] = true
+
 			delete(s.Pods, name)
 		}
 	}
