@@ -8,6 +8,14 @@ SHELL := /usr/bin/env bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
+# Every target compiles with the same settings, so that each package is compiled once, also across checkouts. test/tools/job.go repeats them.
+# No binary keeps its debug information, and kustomize's support of Go plugins would force a slower link.
+TAGS := kustomize_disable_go_plugin_support
+export GOFLAGS := $(shell go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false -tags=$(TAGS)
+export CGO_ENABLED := 0
+# Trade memory for CPU time in the compiler, the linker, the linters and the tests.
+verify test test-%: export GOGC ?= 300
+
 BIN := bin
 TOOL := go tool -modfile=internal/tools/tools.mod
 CONTROLLER_GEN := $(TOOL) controller-gen
@@ -201,13 +209,6 @@ SERVER_PACKAGES = $(LIST_TESTS) | grep -E '$(NEEDS_TOOLS)' | cut -d ' ' -f 1 | g
 # Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
-TEST_TARGETS = test-unit test-integration test-slow test-virtual test-sequences test-hosts test-up
-# Trade memory for CPU time in the compiler, the linker and the servers.
-$(TEST_TARGETS): export GOGC ?= 300
-# kubectl's libraries import kustomize, whose Go plugin support forces a slower external link.
-TEST_TAGS = kustomize_disable_go_plugin_support
-$(TEST_TARGETS): export GOFLAGS := $(shell go env GOFLAGS) -tags=$(TEST_TAGS)
-
 .PHONY: test
 test: ## Run the unit, integration and race tests
 	$(MAKE) test-unit
@@ -235,7 +236,7 @@ test-race: ## Run the tests of RACE_PACKAGES with the race detector
 	CGO_ENABLED=1 $(GO_TEST) -race $(RACE_PACKAGES) $(TESTFLAGS)
 
 # With the tag faketime, the Go runtime moves the clock to the next timer whenever all goroutines wait. A second thread gains little there.
-GO_TEST_VIRTUAL = CGO_ENABLED=0 $(GO_TEST) -tags=$(TEST_TAGS),faketime -exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0'
+GO_TEST_VIRTUAL = $(GO_TEST) -tags=$(TAGS),faketime -exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0'
 
 .PHONY: test-virtual test-failures
 test-virtual: test-tools ## Run the scenarios of the control plane, node operations, evacuation and hosts in virtual time
@@ -380,8 +381,8 @@ CLI_PLATFORMS ?= linux_amd64 linux_arm64 darwin_amd64 darwin_arm64
 
 # $(call cross-build,DIRECTORY,PLATFORMS,BINARY,PACKAGE) builds a static, reproducible binary for each platform.
 cross-build = for platform in $(2); do \
-	CGO_ENABLED=0 GOOS=$${platform%_*} GOARCH=$${platform\#*_} \
-	go build -trimpath -ldflags '-s -w -X main.version=$(REPOSITORY_VERSION)' -o $(1)/$$platform/$(3) $(4); done
+	GOOS=$${platform%_*} GOARCH=$${platform\#*_} \
+	go build -ldflags '-s -w -X main.version=$(REPOSITORY_VERSION)' -o $(1)/$$platform/$(3) $(4); done
 
 .PHONY: images
 images: ## Build the manager images as OCI layouts in _artifacts/images, without Docker; PUSH=true pushes them to REGISTRY

@@ -24,8 +24,11 @@ type job struct {
 	output    string
 }
 
-// goBuildEnvironment overrides the caller's settings that could change or break the build.
-var goBuildEnvironment = []string{"GOFLAGS=", "GOWORK=off", "GO111MODULE=on", "GOOS=", "GOARCH=", "GOEXPERIMENT="}
+// goBuildEnvironment overrides the caller's settings that could change or break the build. The compiler's settings are the
+// Makefile's, because any others would recompile every dependency that the tools share with Ichor.
+var goBuildEnvironment = []string{
+	"GOFLAGS=-trimpath -gcflags=all=-dwarf=false", "CGO_ENABLED=0", "GOWORK=off", "GO111MODULE=on", "GOOS=", "GOARCH=", "GOEXPERIMENT=",
+}
 
 func (j job) run() error {
 	if j.tool.make != nil {
@@ -37,8 +40,7 @@ func (j job) run() error {
 	return err
 }
 
-// buildFlags affect only the linker. A compiler setting such as -trimpath or CGO_ENABLED=0 would recompile every dependency that
-// the tools share with Ichor.
+// buildFlags affect only the linker.
 func buildFlags(t tool, version string) []string {
 	ldflags := []string{"-s", "-w"}
 	major, minor := majorMinor(version)
@@ -93,7 +95,7 @@ func (j job) command(name string, args ...string) ([]byte, error) {
 	cmd.Dir = j.moduleDir
 	cmd.Env = append(os.Environ(), goBuildEnvironment...)
 	if system, architecture, cross := strings.Cut(j.platform, "_"); cross {
-		cmd.Env = append(cmd.Env, "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0", "GOFLAGS=-trimpath")
+		cmd.Env = append(cmd.Env, "GOOS="+system, "GOARCH="+architecture)
 	}
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	// An interrupted go command ends its compilers; a killed one would leave them running.

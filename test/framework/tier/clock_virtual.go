@@ -20,9 +20,6 @@ func init() {
 			originals, *file = append(originals, *file), os.NewFile(uintptr(copied), (*file).Name())
 		}
 	}
-
-	// The tools that a test runs are built as usual.
-	_ = os.Unsetenv("CGO_ENABLED")
 }
 
 // originals keeps the garbage collector from closing the standard streams.
