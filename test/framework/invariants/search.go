@@ -3,10 +3,14 @@
 package invariants
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,6 +35,8 @@ type Search struct {
 
 	mu      sync.Mutex
 	written Texts
+	// searched holds the number of bytes of each log that a search has read.
+	searched map[string]int64
 }
 
 // kind is an API kind whose objects Search lists and scans for secret values.
@@ -52,7 +58,7 @@ func NewSearch(config *rest.Config, c client.Client, logs ...string) (*Search, e
 		return nil, fmt.Errorf("search for secrets: kinds: %w", err)
 	}
 
-	s := &Search{client: c, logs: logs, written: Texts{}}
+	s := &Search{client: c, logs: logs, written: Texts{}, searched: map[string]int64{}}
 
 	for _, list := range served {
 		version, err := schema.ParseGroupVersion(list.GroupVersion)
@@ -79,10 +85,10 @@ func (s *Search) Wrote(value, origin string) {
 	s.written.Add(value, origin)
 }
 
-// Texts returns the values to search for, from current Secrets and those seen by earlier searches.
-func (s *Search) Texts(ctx context.Context) (Texts, error) {
+// Texts returns the values to search for, from the Secrets in a namespace, or in all, and those seen by earlier searches.
+func (s *Search) Texts(ctx context.Context, namespace string) (Texts, error) {
 	list := &corev1.SecretList{}
-	if err := s.client.List(ctx, list); err != nil {
+	if err := s.client.List(ctx, list, client.InNamespace(namespace)); err != nil {
 		return nil, fmt.Errorf("search for secrets: %w", err)
 	}
 
@@ -98,16 +104,16 @@ func (s *Search) Texts(ctx context.Context) (Texts, error) {
 	return maps.Clone(s.written), nil
 }
 
-// Leaks reports the origin and location of each leaked secret, never its value. It searches the logs and the objects in
-// namespace, or all objects if namespace is empty.
+// Leaks reports the origin and location of each leaked secret, never its value. It searches the objects in namespace, and the
+// lines that were logged since the last search. If namespace is empty, it searches all objects and the whole logs.
 func (s *Search) Leaks(ctx context.Context, namespace string) ([]string, error) {
-	texts, err := s.Texts(ctx)
+	texts, err := s.Texts(ctx, namespace)
 	if err != nil {
 		return nil, err
 	}
 
 	places := map[string]string{}
-	if err := s.readLogs(places); err != nil {
+	if err := s.readLogs(places, namespace == ""); err != nil {
 		return nil, fmt.Errorf("search for secrets: %w", err)
 	}
 
@@ -132,7 +138,14 @@ func (s *Search) Leaks(ctx context.Context, namespace string) ([]string, error) 
 	return leaksIn(places, texts), nil
 }
 
-func (s *Search) readLogs(places map[string]string) error {
+func (s *Search) readLogs(places map[string]string, whole bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if whole {
+		clear(s.searched)
+	}
+
 	for _, pattern := range s.logs {
 		paths, err := filepath.Glob(pattern)
 		if err != nil {
@@ -140,16 +153,28 @@ func (s *Search) readLogs(places map[string]string) error {
 		}
 
 		for _, path := range paths {
-			content, err := os.ReadFile(path)
+			content, err := readFrom(path, s.searched[path])
 			if err != nil {
 				return err
 			}
 
+			s.searched[path] += int64(bytes.LastIndexByte(content, '\n') + 1)
 			places["the log "+filepath.Base(path)] = string(content)
 		}
 	}
 
 	return nil
+}
+
+func readFrom(path string, offset int64) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+
+	content, err := io.ReadAll(io.NewSectionReader(file, offset, math.MaxInt64-offset))
+
+	return content, errors.Join(err, file.Close())
 }
 
 func (s *Search) readObjects(ctx context.Context, of kind, namespace string, places map[string]string) error {

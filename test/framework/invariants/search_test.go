@@ -126,7 +126,7 @@ func TestLogsAndObjectsAreSearchedForLeakedSecrets(t *testing.T) {
 			registry := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "registry"}, Data: map[string][]byte{"password": []byte(password)}}
 			s := &Search{
 				client: fake.NewClientBuilder().WithScheme(management.NewScheme()).WithObjects(registry, test.object).Build(),
-				logs:   []string{filepath.Join(dir, "*.log")}, written: Texts{},
+				logs:   []string{filepath.Join(dir, "*.log")}, written: Texts{}, searched: map[string]int64{},
 				kinds: []kind{
 					{corev1.SchemeGroupVersion.WithKind("ConfigMap"), true},
 					{corev1.SchemeGroupVersion.WithKind("Event"), true},
@@ -145,6 +145,7 @@ func TestLogsAndObjectsAreSearchedForLeakedSecrets(t *testing.T) {
 			}
 
 			g.Expect(leaks).To(ConsistOf(And(HavePrefix(test.want), Not(ContainSubstring(password)))))
+			g.Expect(s.Leaks(t.Context(), "")).To(Equal(leaks), "the search of everything reads the logs again")
 		})
 	}
 }
@@ -156,13 +157,13 @@ func TestLeakSearchStillLooksForOverwrittenSecretValues(t *testing.T) {
 	s := &Search{client: c, written: Texts{}}
 	s.Wrote("what-was-there-before", "ns/registry password")
 
-	_, err := s.Texts(t.Context())
+	_, err := s.Texts(t.Context(), "")
 	g.Expect(err).NotTo(HaveOccurred())
 
 	registry.Data["password"] = []byte("the-second-password")
 	g.Expect(c.Update(t.Context(), registry)).To(Succeed())
 
-	texts, err := s.Texts(t.Context())
+	texts, err := s.Texts(t.Context(), "")
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(texts).To(And(HaveKey("what-was-there-before"), HaveKey("the-first-password"), HaveKey("the-second-password")))
 	g.Expect(texts.Origins()).To(Equal([]string{"ns/registry password"}))

@@ -24,7 +24,7 @@ func leaks(ctx context.Context) error {
 func checkSecrets(t *testing.T, w *tenant) {
 	g := NewWithT(t)
 
-	texts, err := search.Texts(t.Context())
+	texts, err := search.Texts(t.Context(), "")
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(texts).To(And(HaveKey("hunter3-hunter3"), HaveKey("hunter2-hunter2")))
 
